@@ -8,13 +8,15 @@ use crate::{Cluster, Input};
 use rhapsody_cib::digest::{in_op_digest, op_digest};
 
 /// The private parameters, for a history entry that does not list them.
-const PRIVATE: &str = "passwd password user";
+const DEFAULT_PRIVATE_PARAMETERS: &str = "passwd password user";
 
+/// How the configured parameters differ from those of a recorded operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Change {
     None,
     /// Only parameters that the agent can reload have changed.
     Reloadable,
+    /// The change needs a restart.
     Other,
 }
 
@@ -56,7 +58,7 @@ impl<'a> Context<'a> {
 /// Whether a failed start or monitor is to be cleared, because its parameters changed or the monitor was removed.
 pub fn failure_is_obsolete<'a>(
     context: impl Into<Context<'a>>,
-    unit: ResourceIdx,
+    primitive: ResourceIdx,
     node: NodeIdx,
     record: &Record,
 ) -> bool {
@@ -64,15 +66,15 @@ pub fn failure_is_obsolete<'a>(
     if !record.is_last_failure || !matches!(record.task, Task::Start | Task::Monitor) {
         return false;
     }
-    if context.config[unit].is_removed() || context.config.bundle_of(unit).is_some() {
+    if context.config[primitive].is_removed() || context.config.bundle_of(primitive).is_some() {
         return false;
     }
     let is_gone = record.interval_ms > 0
-        && context.config.operation(unit, "monitor", record.interval_ms.into()).is_none();
-    let still_counts = context.observed[unit].fail_count(node).is_some_and(|count| count.effective > 0);
+        && context.config.operation(primitive, "monitor", record.interval_ms.into()).is_none();
+    let still_counts = context.observed[primitive].fail_count(node).is_some_and(|count| count.effective > 0);
     (is_gone && still_counts)
         || (context.input.doc.has_attr(record.element, "op-digest")
-            && compare(context, unit, node, record) != Change::None)
+            && compare(context, primitive, node, record) != Change::None)
 }
 
 /// The parameters of the resource on a node, together with those of the operation.
@@ -100,7 +102,7 @@ pub fn parameters<'a>(
 /// Compares the configured parameters with those of a recorded operation.
 pub fn compare<'a>(
     context: impl Into<Context<'a>>,
-    unit: ResourceIdx,
+    primitive: ResourceIdx,
     node: NodeIdx,
     record: &Record,
 ) -> Change {
@@ -109,42 +111,51 @@ pub fn compare<'a>(
     let interval_ms = u64::from(record.interval_ms);
     // Every one-time operation is compared with the parameters of a start.
     let name = if interval_ms == 0 { "start" } else { recorded("operation").unwrap_or_default() };
-    let mut parameters = parameters(context, unit, Some(node), name, interval_ms);
+    let mut parameters = parameters(context, primitive, Some(node), name, interval_ms);
     if interval_ms > 0 {
         let attributes = context.attributes(Some(node));
-        let mut meta = context.config.operation_meta(context.input, unit, name, interval_ms, attributes);
+        let mut meta = context.config.operation_meta(context.input, primitive, name, interval_ms, attributes);
         parameters.extend(meta.swap_remove("timeout").map(|timeout| ("CRM_meta_timeout".into(), timeout)));
     }
     let is_listed = |list: &str, name: &str| list.split_whitespace().any(|listed| listed == name);
     let needs_restart = recorded("op-restart-digest").filter(|_| interval_ms == 0).map(|digest| {
-        let fixed = recorded("op-force-restart");
-        digest != digest_of(&parameters, |name| fixed.is_none_or(|list| is_listed(list, name)))
+        let non_reloadable = recorded("op-force-restart");
+        digest != digest_of(&parameters, |name| non_reloadable.is_none_or(|list| is_listed(list, name)))
     });
     let change = match needs_restart {
         Some(true) => Change::Other,
         _ if recorded("op-digest") == Some(&digest_of(&parameters, |_| true)) => return Change::None,
         // The operation's own parameters differ, and the agent has not declared those reloadable.
-        Some(false) if recorded("op-digest") == Some(&of_unit(context, unit, node)[0]) => Change::Other,
+        Some(false) if recorded("op-digest") == Some(&resource_digests(context, primitive, node)[0]) => {
+            Change::Other
+        }
         Some(false) => Change::Reloadable,
         None => Change::Other,
     };
     let only_secrets_differ = context.input.sanitized
         && recorded("op-secure-digest").is_some_and(|digest| {
-            let private = recorded("op-secure-params").unwrap_or(PRIVATE);
-            digest == public_digest(context, unit, &parameters, private)
+            let private = recorded("op-secure-params").unwrap_or(DEFAULT_PRIVATE_PARAMETERS);
+            digest == public_digest(context, primitive, &parameters, private)
         });
     if only_secrets_differ { Change::None } else { change }
 }
 
-/// The digests of all parameters of a unit and of its public ones, without those of any operation.
-pub fn of_unit<'a>(context: impl Into<Context<'a>>, unit: ResourceIdx, node: NodeIdx) -> [String; 2] {
+/// The digests of all parameters of a primitive and of its public ones, without those of any operation.
+pub fn resource_digests<'a>(
+    context: impl Into<Context<'a>>,
+    primitive: ResourceIdx,
+    node: NodeIdx,
+) -> [String; 2] {
     let context = context.into();
-    let parameters = context.config.parameters(context.input, unit, context.attributes(Some(node)));
-    [digest_of(&parameters, |_| true), public_digest(context, unit, &parameters, PRIVATE)]
+    let parameters = context.config.parameters(context.input, primitive, context.attributes(Some(node)));
+    [
+        digest_of(&parameters, |_| true),
+        public_digest(context, primitive, &parameters, DEFAULT_PRIVATE_PARAMETERS),
+    ]
 }
 
-fn public_digest(context: Context, unit: ResourceIdx, parameters: &Values, private: &str) -> String {
-    let is_device = context.config[unit].is_fence_device();
+fn public_digest(context: Context, primitive: ResourceIdx, parameters: &Values, private: &str) -> String {
+    let is_device = context.config[primitive].is_fence_device();
     digest_of(parameters, |name| {
         let is_for_cluster = is_device && (name.starts_with("pcmk_") || name == "provides");
         !is_for_cluster
@@ -153,7 +164,7 @@ fn public_digest(context: Context, unit: ResourceIdx, parameters: &Values, priva
     })
 }
 
-fn digest_of(parameters: &Values, counts: impl Fn(&str) -> bool) -> String {
-    let all = parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-    op_digest(all.filter(|(name, _)| in_op_digest(name, true) && counts(name)))
+fn digest_of(parameters: &Values, is_included: impl Fn(&str) -> bool) -> String {
+    let pairs = parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    op_digest(pairs.filter(|(name, _)| in_op_digest(name, true) && is_included(name)))
 }

@@ -1,9 +1,11 @@
 //! Errors and warnings about a configuration. The scheduler reports them and continues without the element.
 
+/// An error or warning about one element of the configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Issue {
     /// The id of the element, which the text names too.
     pub id: Option<String>,
+    /// False for a warning.
     pub is_error: bool,
     pub text: String,
 }

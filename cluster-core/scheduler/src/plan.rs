@@ -21,6 +21,7 @@ pub struct PlanContext<'a> {
     pub placement: &'a Placement,
 }
 
+/// The results of the stages after placement.
 pub struct Plan {
     /// All candidate steps.
     pub steps: Steps,
@@ -47,23 +48,23 @@ impl<'a> PlanContext<'a> {
         PlanContext { input, cluster, config: &cluster.config, observed: &cluster.observed, facts, placement }
     }
 
-    /// The node on which a unit is active. For a group, that of its first active member.
+    /// The node on which a primitive is active. For a group, that of its first active member.
     pub fn current(self, rsc: ResourceIdx) -> Option<NodeIdx> {
         let state = &self.observed[rsc];
-        let up = || state.active.iter().copied().find(|&node| self.is_up(node));
+        let healthy_copy = || state.active.iter().copied().find(|&node| self.is_up(node));
         let source =
             state.migration.map(|migration| migration.source).filter(|node| state.active.contains(node));
-        // A unit that needs no fencing prefers its copy on a healthy node to one on a lost node.
-        let clean = || if self.config[rsc].needs_fencing() { None } else { up() };
-        source.or_else(clean).or(state.active.first().copied())
+        // A primitive that needs no fencing prefers its copy on a healthy node to one on a lost node.
+        let preferred_copy = || if self.config[rsc].needs_fencing() { None } else { healthy_copy() };
+        source.or_else(preferred_copy).or(state.active.first().copied())
     }
 
-    /// The node on which a unit is placed. For a group, that of its first placed member.
+    /// The node on which a primitive is placed. For a group, that of its first placed member.
     pub fn target(self, rsc: ResourceIdx) -> Option<NodeIdx> {
-        if self.config[rsc].is_unit() {
+        if self.config[rsc].is_primitive() {
             return self.placement[rsc].node;
         }
-        self.config.units_of(rsc).find_map(|unit| self.placement[unit].node)
+        self.config.primitives_of(rsc).find_map(|primitive| self.placement[primitive].node)
     }
 
     pub fn is_active(self, rsc: ResourceIdx) -> bool {
@@ -77,7 +78,8 @@ impl<'a> PlanContext<'a> {
 
     /// A remote node that has not been seen yet does not count as unclean if its connection is placed.
     pub fn is_unclean(self, node: NodeIdx) -> bool {
-        let can_connect = || self.config[node].connection.is_some_and(|unit| self.target(unit).is_some());
+        let can_connect =
+            || self.config[node].connection.is_some_and(|primitive| self.target(primitive).is_some());
         self.observed[node].is_unclean() && !(self.observed[node].unseen && can_connect())
     }
 
@@ -86,9 +88,9 @@ impl<'a> PlanContext<'a> {
         self.placement.score(rsc, node).is_some()
     }
 
-    /// Whether the unit may start without quorum and without fencing.
-    pub fn starts_unconditionally(self, unit: ResourceIdx) -> bool {
-        let resource = &self.config[unit];
+    /// Whether the primitive may start without quorum and without fencing.
+    pub fn starts_unconditionally(self, primitive: ResourceIdx) -> bool {
+        let resource = &self.config[primitive];
         let ignores_quorum =
             self.config.settings.no_quorum == NoQuorum::Ignore && resource.meta("requires").is_none();
         let is_plain = !resource.is_fence_device() && resource.connects.is_none();
@@ -99,16 +101,16 @@ impl<'a> PlanContext<'a> {
         node.map(|node| &self.observed[node].attributes)
     }
 
-    /// Whether the unit's state on the node is known. The history of any anonymous instance counts for all.
-    pub fn is_known_on(self, unit: ResourceIdx, node: NodeIdx) -> bool {
-        if self.observed[unit].is_known_on(node) {
+    /// Whether the primitive's state on the node is known. The history of any anonymous instance counts for all.
+    pub fn is_known_on(self, primitive: ResourceIdx, node: NodeIdx) -> bool {
+        if self.observed[primitive].is_known_on(node) {
             return true;
         }
-        let resource = &self.config[unit];
-        let clone = self.config.clone_of(unit).filter(|_| !resource.unique);
+        let resource = &self.config[primitive];
+        let clone = self.config.clone_of(primitive).filter(|_| !resource.unique);
         clone.is_some_and(|(clone, _)| {
-            let mut units = self.config.units_of(clone);
-            units.any(|other| {
+            let mut primitives = self.config.primitives_of(clone);
+            primitives.any(|other| {
                 self.config[other].name == resource.name && self.observed[other].is_known_on(node)
             })
         })

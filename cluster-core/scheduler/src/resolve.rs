@@ -8,6 +8,7 @@ use crate::precedence::{Cause, Fact, Precedences};
 use crate::steps::{Need, StepIdx, Steps};
 use std::collections::VecDeque;
 
+/// The facts that hold for each step, with the cause of each.
 pub struct Resolution {
     /// Indexed by [`slot`].
     holds: Vec<bool>,
@@ -21,22 +22,23 @@ pub fn resolve(steps: &Steps, precedences: &Precedences) -> Resolution {
         precedences.premises(implication).iter().map(move |&premise| (slot(premise), number as u32))
     });
     let watchers = Adjacency::new(slots, premises);
-    let mut missing: Vec<u32> = implications.iter().map(|implication| implication.needed).collect();
+    let mut missing_premises: Vec<u32> = implications.iter().map(|implication| implication.needed).collect();
 
     let mut worklist = VecDeque::new();
     for (at, step) in steps.iter() {
         worklist.extend(step.need.is_required().then_some(Fact::Required(at)));
         worklist.extend(step.obstacle.map(|_| Fact::Blocked(at)));
     }
-    let mut given = vec![false; slots];
-    worklist.iter().for_each(|&fact| given[slot(fact)] = true);
-    let (mut holds, mut causes) = (given.clone(), vec![None; slots]);
-    let mut reached: Vec<usize> = (0..missing.len()).filter(|&number| missing[number] == 0).collect();
+    let mut is_initial = vec![false; slots];
+    worklist.iter().for_each(|&fact| is_initial[slot(fact)] = true);
+    let (mut holds, mut causes) = (is_initial.clone(), vec![None; slots]);
+    let mut triggered: Vec<usize> =
+        (0..missing_premises.len()).filter(|&number| missing_premises[number] == 0).collect();
     loop {
-        for implication in reached.drain(..).map(|number| &implications[number]) {
+        for implication in triggered.drain(..).map(|number| &implications[number]) {
             let at = slot(implication.conclusion);
             let is_overriding = matches!(implication.cause, Some(Cause::Colocation { prevails: true, .. }));
-            if !given[at] && (causes[at].is_none() || is_overriding) {
+            if !is_initial[at] && (causes[at].is_none() || is_overriding) {
                 causes[at] = implication.cause;
             }
             if !std::mem::replace(&mut holds[at], true) {
@@ -45,14 +47,15 @@ pub fn resolve(steps: &Steps, precedences: &Precedences) -> Resolution {
         }
         let Some(fact) = worklist.pop_front() else { return Resolution { holds, causes } };
         for number in watchers.of(slot(fact)).iter().map(|&number| number as usize) {
-            if missing[number] == 1 {
-                reached.push(number);
+            if missing_premises[number] == 1 {
+                triggered.push(number);
             }
-            missing[number] = missing[number].saturating_sub(1);
+            missing_premises[number] = missing_premises[number].saturating_sub(1);
         }
     }
 }
 
+/// The index of a fact in the tables: each step has two consecutive entries.
 fn slot(fact: Fact) -> usize {
     match fact {
         Fact::Required(step) => 2 * step.index(),
@@ -69,7 +72,7 @@ impl Resolution {
         self.holds[slot(Fact::Blocked(step))]
     }
 
-    /// The first cause outside the step's own unit from which the fact followed.
+    /// The first cause outside the step's own primitive from which the fact followed.
     pub fn cause(&self, fact: Fact) -> Option<Cause> {
         self.causes[slot(fact)]
     }

@@ -1,4 +1,4 @@
-//! Builds the transition summary: an entry for each fenced node, and for each unit that changes or is blocked from
+//! Builds the transition summary: an entry for each fenced node, and for each primitive that changes or is blocked from
 //! changing.
 
 use crate::config::{NodeIdx, ResourceIdx, Role};
@@ -8,6 +8,7 @@ use crate::precedence::{Cause, Fact};
 use crate::steps::{Need, Obstacle, StepIdx, Task, Verb};
 use smol_str::SmolStr;
 
+/// One entry of the transition summary.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
     Fence {
@@ -21,6 +22,7 @@ pub enum Change {
     Resource(ResourceChange),
 }
 
+/// The change that a transition makes to one resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ResourceChange {
     /// `Start`, `Move`, `Recover`, ...
@@ -31,6 +33,7 @@ pub struct ResourceChange {
     pub from: Option<SmolStr>,
     pub to: Option<SmolStr>,
     pub reason: Option<String>,
+    /// The change is needed, but cannot be carried out.
     pub is_blocked: bool,
 }
 
@@ -43,24 +46,25 @@ impl ResourceChange {
 
 pub(crate) fn changes(ctx: PlanContext, plan: &Plan) -> Vec<Change> {
     let config = ctx.config;
-    let fencings = config.node_indices().rev().filter_map(|node| of_node(ctx, plan, node));
-    let units = config.top.iter().flat_map(|&top| in_listed_order(ctx, top));
-    let resources = units.flat_map(|unit| Unit { ctx, plan, unit }.changes()).map(Change::Resource);
+    let fencings = config.node_indices().rev().filter_map(|node| fencing_change(ctx, plan, node));
+    let primitives = config.top.iter().flat_map(|&top| in_listed_order(ctx, top));
+    let resources =
+        primitives.flat_map(|primitive| Summarizer { ctx, plan, primitive }.changes()).map(Change::Resource);
     fencings.chain(resources).collect()
 }
 
 /// A bundle is listed replica by replica.
 fn in_listed_order(ctx: PlanContext, top: ResourceIdx) -> Vec<ResourceIdx> {
-    let Some(bundle) = ctx.config[top].as_bundle() else { return ctx.config.units_of(top).collect() };
+    let Some(bundle) = ctx.config[top].as_bundle() else { return ctx.config.primitives_of(top).collect() };
     bundle
         .replicas
         .iter()
-        .flat_map(|part| [part.ip, Some(part.container), part.connection, part.instance])
+        .flat_map(|replica| [replica.ip, Some(replica.container), replica.connection, replica.instance])
         .flatten()
         .collect()
 }
 
-fn of_node(ctx: PlanContext, plan: &Plan, at: NodeIdx) -> Option<Change> {
+fn fencing_change(ctx: PlanContext, plan: &Plan, at: NodeIdx) -> Option<Change> {
     let (action, reason) = match &plan.steps.fencings[at.index()] {
         Some(fencing) => (fencing.action, &fencing.reason),
         None => ("on", plan.steps.unfencings[at.index()].as_ref()?.reason.as_ref()?),
@@ -74,49 +78,54 @@ fn of_node(ctx: PlanContext, plan: &Plan, at: NodeIdx) -> Option<Change> {
     })
 }
 
+/// Builds the entries of one primitive.
 #[derive(Clone, Copy)]
-struct Unit<'a> {
+struct Summarizer<'a> {
     ctx: PlanContext<'a>,
     plan: &'a Plan,
-    unit: ResourceIdx,
+    primitive: ResourceIdx,
 }
 
-impl Unit<'_> {
+impl Summarizer<'_> {
     fn changes(self) -> Vec<ResourceChange> {
-        let Unit { ctx, plan, unit } = self;
-        let (state, placed) = (&ctx.observed[unit], &ctx.placement[unit]);
-        let Some(start) = plan.steps.start(unit).filter(|_| state.managed) else { return Vec::new() };
-        let required = |task| plan.steps.doing(unit, task).find(|&step| plan.resolution.is_required(step));
-        let running = |task| plan.steps.find(unit, task).filter(|&step| plan.graph.runs(step));
-        let (from, to) = (ctx.current(unit), placed.node);
+        let Summarizer { ctx, plan, primitive } = self;
+        let (state, placed) = (&ctx.observed[primitive], &ctx.placement[primitive]);
+        let Some(start) = plan.steps.start(primitive).filter(|_| state.managed) else { return Vec::new() };
+        let required =
+            |task| plan.steps.doing(primitive, task).find(|&step| plan.resolution.is_required(step));
+        let running = |task| plan.steps.find(primitive, task).filter(|&step| plan.graph.runs(step));
+        let (from, to) = (ctx.current(primitive), placed.node);
         let promote = required(Task::Change(Verb::Promote)).filter(|_| placed.role == Role::Promoted);
         let demote = required(Task::Change(Verb::Demote));
-        let one = |change, step, from, to| vec![self.entry(change, step, self.reason(step), from, to)];
+        let single_entry =
+            |change, step, from, to| vec![self.entry(change, step, self.reason(step), from, to)];
 
         if let Some(arrival) = running(Task::MigrateFrom) {
-            return one("Migrate", arrival, from, to);
+            return single_entry("Migrate", arrival, from, to);
         }
         if from.is_none() {
             return match (to, promote) {
                 (None, _) => Vec::new(),
                 _ if self.lacks_partner(start) => Vec::new(),
-                (_, Some(promote)) => one("Promote", promote, None, to),
-                _ => one("Start", start, None, to),
+                (_, Some(promote)) => single_entry("Promote", promote, None, to),
+                _ => single_entry("Start", start, None, to),
             };
         }
         if required(Task::Change(Verb::Stop)).is_none() {
             return match (demote, promote, running(Task::Reload)) {
-                (_, _, Some(reload)) => one("Reload", reload, from, to),
-                (Some(_), Some(promote), _) => one("Re-promote", promote, from, to),
-                (Some(demote), None, _) => one("Demote", demote, from, to),
-                (None, Some(promote), _) if state.role != Role::Promoted => one("Promote", promote, from, to),
+                (_, _, Some(reload)) => single_entry("Reload", reload, from, to),
+                (Some(_), Some(promote), _) => single_entry("Re-promote", promote, from, to),
+                (Some(demote), None, _) => single_entry("Demote", demote, from, to),
+                (None, Some(promote), _) if state.role != Role::Promoted => {
+                    single_entry("Promote", promote, from, to)
+                }
                 _ => Vec::new(),
             };
         }
         if self.is_blocked(start) {
             let is_active_there =
                 |&stop: &StepIdx| plan.steps[stop].node.is_some_and(|node| state.active.contains(&node));
-            let stops = plan.steps.stops(unit).filter(is_active_there);
+            let stops = plan.steps.stops(primitive).filter(is_active_there);
             let entry = |stop| {
                 self.entry("Stop", stop, self.reason_to_stop(stop, start), plan.steps[stop].node, None)
             };
@@ -124,10 +133,12 @@ impl Unit<'_> {
         }
         // With `multiple-active=stop_unexpected` the copy that stays is the one to report.
         let from = if plan.steps[start].implied { to } else { from };
-        let change = match () {
-            () if state.failed => "Recover",
-            () if from != to => "Move",
-            () => "Restart",
+        let change = if state.failed {
+            "Recover"
+        } else if from != to {
+            "Move"
+        } else {
+            "Restart"
         };
         let reason = match plan.steps[start].implied && state.failed {
             true => Some("being multiply active".to_owned()),
@@ -144,13 +155,13 @@ impl Unit<'_> {
         from: Option<NodeIdx>,
         to: Option<NodeIdx>,
     ) -> ResourceChange {
-        let Unit { ctx, unit, .. } = self;
+        let Summarizer { ctx, primitive, .. } = self;
         let name = |node: NodeIdx| ctx.config[node].name.clone();
         ResourceChange {
             change,
-            id: ctx.config[unit].id.clone(),
-            role: ctx.observed[unit].role,
-            next_role: ctx.placement[unit].role,
+            id: ctx.config[primitive].id.clone(),
+            role: ctx.observed[primitive].role,
+            next_role: ctx.placement[primitive].role,
             from: from.map(name),
             to: to.map(name),
             reason,
@@ -209,7 +220,7 @@ impl Unit<'_> {
     }
 
     fn reason_not_to_migrate(self) -> Option<String> {
-        let arrival = self.plan.steps.find(self.unit, Task::MigrateFrom)?;
+        let arrival = self.plan.steps.find(self.primitive, Task::MigrateFrom)?;
         Some(self.describe("unmigrateable", self.plan.resolution.cause(Fact::Blocked(arrival))?))
     }
 
@@ -219,7 +230,8 @@ impl Unit<'_> {
             (Some(Obstacle::NoQuorum), _) => Some("no quorum".to_owned()),
             (Some(Obstacle::QuorumFreeze), _) => Some("quorum freeze".to_owned()),
             (_, Need::Redefined)
-                if !self.ctx.starts_unconditionally(self.unit) && !self.ctx.observed[self.unit].failed =>
+                if !self.ctx.starts_unconditionally(self.primitive)
+                    && !self.ctx.observed[self.primitive].failed =>
             {
                 Some("resource definition change".to_owned())
             }

@@ -13,6 +13,8 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 const DEFAULT_CONTROL_PORT: &str = "3121";
+/// The monitor interval of a replica's address and container.
+const MONITOR_INTERVAL_MS: u64 = 60_000;
 const AUTHKEY: &str = "/etc/pacemaker/authkey";
 const LOG_ROOT: &str = "/var/log/pacemaker/bundles";
 
@@ -32,6 +34,7 @@ struct Spec<'a> {
     addresses: Vec<Ipv4Addr>,
 }
 
+/// Adds the bundle and its implicit resources to `config`, or reports why the bundle is ignored.
 pub(super) fn add(config: &mut Config, reader: &mut Reader, element: Element) {
     let id = reader.input.doc.attr(element, "id").unwrap_or_default();
     let meta = reader.explicit_meta([element], None, &Values::default());
@@ -64,12 +67,13 @@ pub(super) fn add(config: &mut Config, reader: &mut Reader, element: Element) {
         bundle.inner = Some(clone);
         for (number, replica) in bundle.replicas.iter_mut().enumerate() {
             replica.instance = config[clone].children.get(number).copied();
-            config.remote_node(&spec.replica_name(number as u32)).reserved_for = replica.instance;
+            config.ensure_remote_node(&spec.replica_name(number as u32)).reserved_for = replica.instance;
         }
     }
     Arc::make_mut(&mut config.resources[rsc.index()].definition).kind = Kind::Bundle(Box::new(bundle));
 }
 
+/// The implicit clone of the bundle's primitive, if the bundle has one.
 fn inner_clone(reader: &mut Reader, spec: &Spec, bundle_meta: &Values) -> Result<Option<Outline>, String> {
     let Some(primitive) = spec.primitive else { return Ok(None) };
     let promotable = spec.promoted_max > 0;
@@ -107,12 +111,12 @@ fn add_replica(
     let mut add = |definition: Definition| {
         config.push(definition.name.clone(), Arc::new(definition), Some(bundle), None, Origin::Implicit)
     };
-    let mut monitored = |id: &str, agent: &str, implicit_parameters: Values| {
+    let mut monitored_primitive = |id: &str, agent: &str, implicit_parameters: Values| {
         let definition =
             reader.define(id, Kind::Primitive(Agent::ocf("heartbeat", agent)), meta.clone(), None);
         Definition {
             implicit_parameters,
-            operations: vec![Operation::implicit("monitor", 60_000, None)],
+            operations: vec![Operation::implicit("monitor", MONITOR_INTERVAL_MS, None)],
             ..definition
         }
     };
@@ -121,10 +125,11 @@ fn add_replica(
         let netmask = spec.network_option("host-netmask").unwrap_or("32");
         let nic = spec.network_option("host-interface");
         let parameters = values([("ip", Some(address)), ("nic", nic), ("cidr_netmask", Some(netmask))]);
-        add(monitored(&format!("{}-ip-{address}", spec.id), "IPaddr2", parameters))
+        add(monitored_primitive(&format!("{}-ip-{address}", spec.id), "IPaddr2", parameters))
     });
     let container_id = format!("{}-{}-{number}", spec.id, spec.runtime_name());
-    let container = add(monitored(&container_id, spec.runtime_name(), spec.container_parameters(number)));
+    let container =
+        add(monitored_primitive(&container_id, spec.runtime_name(), spec.container_parameters(number)));
     let connection = spec.primitive.map(|_| {
         // Without an address of its own the container is reached at its host.
         let addr = address.as_deref().unwrap_or("#uname");
@@ -213,30 +218,30 @@ impl<'a> Spec<'a> {
     fn container_parameters(&self, number: u32) -> Values {
         let name = self.replica_name(number);
         let address = self.addresses.get(number as usize);
-        let mut words = vec![String::new()];
-        words.extend((self.runtime_name() == "docker").then(|| "--restart=no".to_owned()));
-        words.extend(address.map(|_| format!("-h {name}")));
-        words.push("-e PCMK_stderr=1".to_owned());
-        words.extend(self.option("network").map(|network| format!("--net={network}")));
-        words.push(format!("-e PCMK_remote_port={}", self.control_port()));
+        let mut run_options = vec![String::new()];
+        run_options.extend((self.runtime_name() == "docker").then(|| "--restart=no".to_owned()));
+        run_options.extend(address.map(|_| format!("-h {name}")));
+        run_options.push("-e PCMK_stderr=1".to_owned());
+        run_options.extend(self.option("network").map(|network| format!("--net={network}")));
+        run_options.push(format!("-e PCMK_remote_port={}", self.control_port()));
         let mut directories = Vec::new();
         for Mount { source, is_root, target, options } in self.mounts() {
             let source = if is_root { format!("{source}/{name}") } else { source.to_owned() };
             let options = options.map(|options| format!(":{options}")).unwrap_or_default();
-            words.push(format!("-v {source}:{target}{options}"));
+            run_options.push(format!("-v {source}:{target}{options}"));
             directories.extend(is_root.then_some(source));
         }
-        for (outside, inside) in self.ports() {
+        for (host_port, container_port) in self.ports() {
             match address {
-                Some(address) => words.push(format!("-p {address}:{outside}:{inside}")),
+                Some(address) => run_options.push(format!("-p {address}:{host_port}:{container_port}")),
                 None if self.option("network") == Some("host") => {}
-                None => words.push(format!("-p {outside}:{inside}")),
+                None => run_options.push(format!("-p {host_port}:{container_port}")),
             }
         }
-        words.extend(self.option("options").map(str::to_owned));
-        words.push(String::new());
+        run_options.extend(self.option("options").map(str::to_owned));
+        run_options.push(String::new());
         let add_host = self.network_option("add-host").and_then(boolean::parse).unwrap_or(true);
-        words.extend((0..).zip(&self.addresses).map(|(number, address)| match add_host {
+        run_options.extend((0..).zip(&self.addresses).map(|(number, address)| match add_host {
             true => format!("--add-host={}:{address}", self.replica_name(number)),
             false => format!("--hosts-entry={address}={}", self.replica_name(number)),
         }));
@@ -246,7 +251,7 @@ impl<'a> Spec<'a> {
             ("allow_pull", Some("true")),
             ("force_kill", Some("false")),
             ("reuse", Some("false")),
-            ("run_opts", Some(&words.join(" "))),
+            ("run_opts", Some(&run_options.join(" "))),
             ("mount_points", Some(&directories.join(","))),
             ("run_cmd", command),
             ("monitor_cmd", Some("/bin/true")),

@@ -29,6 +29,7 @@ pub(super) struct Parent<'a> {
     pub clone_is_unique: Option<bool>,
 }
 
+/// Reads resource definitions, and collects the issues that it finds.
 pub(super) struct Reader<'a> {
     pub input: &'a Input<'a>,
     pub settings: &'a Settings,
@@ -54,12 +55,12 @@ impl<'a> Reader<'a> {
     /// A primitive, group or clone; `None`, with an issue, if it cannot be used.
     pub fn outline(&mut self, element: Element, parent: Parent) -> Option<Outline> {
         let doc = self.input.doc;
-        let what = doc.name(element);
+        let tag = doc.name(element);
         let Some(id) = doc.attr(element, "id").filter(|id| !id.is_empty()) else {
-            self.issues.push(Issue::error("resources", format!("A {what} without an id is ignored")));
+            self.issues.push(Issue::error("resources", format!("A {tag} without an id is ignored")));
             return None;
         };
-        let outline = match what {
+        let outline = match tag {
             "primitive" => self.primitive(element, id, parent),
             "group" => Ok(self.group(element, id, parent)),
             _ => self.clone_set(element, id, parent),
@@ -105,8 +106,11 @@ impl<'a> Reader<'a> {
         let meta = self.explicit_meta([element], None, parent.meta);
         let members = self.input.doc.children_named(element, "primitive");
         let children = members.filter_map(|e| self.outline(e, Parent { meta: &meta, ..parent })).collect();
-        let all = self.with_defaults(meta.clone(), None);
-        let group = Group { ordered: flag(&all, "ordered", true), colocated: flag(&all, "collocated", true) };
+        let effective_meta = self.with_defaults(meta.clone(), None);
+        let group = Group {
+            ordered: flag(&effective_meta, "ordered", true),
+            colocated: flag(&effective_meta, "collocated", true),
+        };
         let definition = self.define(id, Kind::Group(group), meta, parent.clone_is_unique);
         Outline { definition: Arc::new(Definition { element: Some(element), ..definition }), children }
     }
@@ -126,9 +130,9 @@ impl<'a> Reader<'a> {
         meta: Values,
         child: Element,
     ) -> Result<Outline, String> {
-        let all = self.with_defaults(meta.clone(), None);
+        let effective_meta = self.with_defaults(meta.clone(), None);
         let mut count = |names: &[&str], default: u32| {
-            let given = names.iter().filter_map(|&name| Some((name, all.get(name)?)));
+            let given = names.iter().filter_map(|&name| Some((name, effective_meta.get(name)?)));
             let number = given.clone().find_map(|(_, text)| number::integer(text));
             let count = number.map_or(default, |number| number.clamp(0, INFINITY.into()) as u32);
             for (name, text) in given.filter(|(_, text)| number::integer(text).is_none_or(|n| n < 0)) {
@@ -141,15 +145,18 @@ impl<'a> Reader<'a> {
             max: count(&["clone-max"], self.node_count.max(1)),
             node_max: count(&["clone-node-max"], 1),
             min: count(&["clone-min"], 0),
-            promotable: flag(&all, "promotable", false),
+            promotable: flag(&effective_meta, "promotable", false),
             promoted_max: count(&["promoted-max", "master-max"], 1),
             promoted_node_max: count(&["promoted-node-max", "master-node-max"], 1),
-            ordered: flag(&all, "ordered", false),
-            interleave: flag(&all, "interleave", false),
+            ordered: flag(&effective_meta, "ordered", false),
+            interleave: flag(&effective_meta, "interleave", false),
         };
         clone.max = self.bounded(id, clone.max);
-        let mut unique =
-            flag(&all, "globally-unique", clone.node_max > 1 && !self.settings.predates_pacemaker_3());
+        let mut unique = flag(
+            &effective_meta,
+            "globally-unique",
+            clone.node_max > 1 && !self.settings.predates_pacemaker_3(),
+        );
         if unique && !self.can_tell_instances_apart(child) {
             let text = format!("Clone '{id}' is anonymous: only OCF and fence agents can be globally unique");
             self.issues.push(Issue::warning(id, text));
@@ -167,6 +174,7 @@ impl<'a> Reader<'a> {
         Ok(Outline { definition: Arc::new(definition), children })
     }
 
+    /// Limits a number of instances to [`MAX_INSTANCES`], and reports an error if it was higher.
     pub fn bounded(&mut self, id: &str, instances: u32) -> u32 {
         if instances > MAX_INSTANCES {
             let text =
@@ -284,10 +292,12 @@ impl<'a> Reader<'a> {
     fn requires(&mut self, id: &str, meta: &Values, agent: Option<&Agent>) -> Requires {
         let is_device = agent.is_some_and(|agent| agent.class == "stonith");
         let fencing = self.settings.fencing;
-        let default = match () {
-            () if is_device || !fencing || agent.is_some_and(Agent::is_remote_connection) => Requires::Quorum,
-            () if self.unfencing => Requires::Unfencing,
-            () => Requires::Fencing,
+        let default = if is_device || !fencing || agent.is_some_and(Agent::is_remote_connection) {
+            Requires::Quorum
+        } else if self.unfencing {
+            Requires::Unfencing
+        } else {
+            Requires::Fencing
         };
         let Some(text) = meta.get("requires") else { return default };
         let (requires, why) = match text.to_ascii_lowercase().as_str() {
@@ -305,6 +315,7 @@ impl<'a> Reader<'a> {
     }
 }
 
+/// Reads a boolean meta-attribute. The value `default` counts as unset.
 fn flag(meta: &Values, name: &str, default: bool) -> bool {
     match meta.get(name) {
         Some(text) if !text.eq_ignore_ascii_case("default") => boolean::is_true(text),

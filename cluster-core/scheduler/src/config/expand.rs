@@ -13,7 +13,13 @@ use smol_str::{SmolStr, format_smolstr};
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+/// The default of `remote-connect-timeout`.
+const GUEST_CONNECT_TIMEOUT_MS: u64 = 60_000;
+/// The interval and the timeout of an implicit connection's monitor.
+const CONNECTION_MONITOR_MS: u64 = 30_000;
+
 impl Config {
+    /// Reads the `<configuration>` section. Invalid elements are left out and reported in [`Config::issues`].
     pub fn read(input: &Input) -> Config {
         let doc = input.doc;
         let mut issues = Vec::new();
@@ -52,7 +58,7 @@ impl Config {
         config.read_tags_and_templates(input);
         config.has_fence_device = config.resources.iter().any(|rsc| rsc.is_fence_device());
         if settings.fencing && !config.can_fence() {
-            // Programs search for these words.
+            // Other programs match this text, so it must not change.
             let text = "No resource will start: fencing is enabled, but there is no fence device. Add one, or set \
                 fencing-enabled=false.";
             reader.issues.push(Issue { id: None, is_error: true, text: text.to_owned() });
@@ -115,6 +121,7 @@ impl Config {
         }
     }
 
+    /// Adds the resource and its descendants, with all instances of a clone.
     pub(super) fn instantiate(
         &mut self,
         outline: &Outline,
@@ -179,9 +186,9 @@ impl Config {
     }
 
     /// The node of this name, which is added if `<nodes>` does not have it.
-    pub(super) fn remote_node(&mut self, name: &str) -> &mut Node {
-        let known = self.nodes.iter().position(|node| node.name.eq_ignore_ascii_case(name));
-        let at = known.unwrap_or_else(|| {
+    pub(super) fn ensure_remote_node(&mut self, name: &str) -> &mut Node {
+        let existing = self.nodes.iter().position(|node| node.name.eq_ignore_ascii_case(name));
+        let at = existing.unwrap_or_else(|| {
             self.nodes.push(Node::new(name, name, NodeKind::Remote));
             self.nodes.len() - 1
         });
@@ -199,13 +206,13 @@ impl Config {
                 if primitive == top
                     && Agent::of(doc, primitive).is_some_and(|agent| agent.is_remote_connection())
                 {
-                    self.remote_node(id);
+                    self.ensure_remote_node(id);
                     continue;
                 }
                 let Some(name) = nvpair::value(doc, primitive, "meta_attributes", "remote-node") else {
                     continue;
                 };
-                if self.remote_node(name).kind == NodeKind::Member {
+                if self.ensure_remote_node(name).kind == NodeKind::Member {
                     let text =
                         format!("The remote-node of '{id}' is ignored: '{name}' is a member of the cluster");
                     reader.issues.push(Issue::error(id, text));
@@ -225,13 +232,15 @@ impl Config {
             reader.issues.push(Issue::error(&id, text));
             return;
         }
-        let own = |name| nvpair::value(reader.input.doc, element, "meta_attributes", name);
+        let guest_meta = |name| nvpair::value(reader.input.doc, element, "meta_attributes", name);
         let renamed = |pairs: [(&str, &'static str); 2]| -> Values {
-            pairs.into_iter().filter_map(|(to, from)| Some((to.into(), own(from)?.into()))).collect()
+            pairs.into_iter().filter_map(|(to, from)| Some((to.into(), guest_meta(from)?.into()))).collect()
         };
         let parameters = renamed([("addr", "remote-addr"), ("port", "remote-port")]);
         let meta = renamed([("is-managed", "is-managed"), ("allow-migrate", "remote-allow-migrate")]);
-        let timeout_ms = own("remote-connect-timeout").and_then(duration::parse_ms).unwrap_or(60_000);
+        let timeout_ms = guest_meta("remote-connect-timeout")
+            .and_then(duration::parse_ms)
+            .unwrap_or(GUEST_CONNECT_TIMEOUT_MS);
         let mut definition = connection(reader, &name, &id, meta, parameters);
         definition.operations.push(Operation::implicit("start", 0, Some(timeout_ms)));
         let rsc = self.push(name, Arc::new(definition), None, None, Origin::Implicit);
@@ -248,7 +257,7 @@ impl Config {
                 && let Some(id) = doc.attr(history, "id")
                 && self.resource_or_instance(id).is_none()
             {
-                let node = self.remote_node(id);
+                let node = self.ensure_remote_node(id);
                 node.is_removed = node.element.is_none();
             }
         }
@@ -258,8 +267,9 @@ impl Config {
     fn link_containers(&mut self, issues: &mut Vec<Issue>) {
         for rsc in self.resource_indices() {
             let resource = &self[rsc];
-            let Some(name) =
-                resource.meta("container").filter(|_| resource.is_unit() && resource.container.is_none())
+            let Some(name) = resource
+                .meta("container")
+                .filter(|_| resource.is_primitive() && resource.container.is_none())
             else {
                 continue;
             };
@@ -351,7 +361,7 @@ pub(super) fn connection(
 ) -> Definition {
     meta.insert("container".into(), container.into());
     let definition = reader.define(name, Kind::Primitive(Agent::ocf("pacemaker", "remote")), meta, None);
-    let operations = vec![Operation::implicit("monitor", 30_000, Some(30_000))];
+    let operations = vec![Operation::implicit("monitor", CONNECTION_MONITOR_MS, Some(CONNECTION_MONITOR_MS))];
     Definition { implicit_parameters, operations, ..definition }
 }
 

@@ -1,8 +1,9 @@
 //! The configuration as typed data: settings, nodes, and the tree of resources.
 //!
 //! Templates, defaults and inheritance are resolved here, and clones and bundles are expanded: every instance is an
-//! entry of its own. The leaves of the tree are the *units*, which are placed on nodes. The running state is in
-//! [`crate::observe`].
+//! entry of its own. The leaves of the tree are the primitives, including each instance of a cloned one; only they
+//! are placed on nodes. Public names call such a leaf a *unit*, which has nothing to do with systemd. The running
+//! state is in [`crate::observe`].
 
 mod bundle;
 mod definition;
@@ -54,11 +55,12 @@ impl ResourceIdx {
     }
 }
 
+/// The `<configuration>` section of a CIB.
 #[derive(Debug, Clone, Default)]
 pub struct Config {
     pub settings: Settings,
     pub nodes: Vec<Node>,
-    /// Units and collections alike. Those that appear only in the status come last.
+    /// Primitives and collections alike. Those that appear only in the status come last.
     pub resources: Vec<Resource>,
     /// Resources without a parent: by descending priority, else as configured; removed ones last.
     pub top: Vec<ResourceIdx>,
@@ -89,13 +91,17 @@ impl Config {
 
     /// All primitives and instances of primitives.
     pub fn units(&self) -> impl Iterator<Item = ResourceIdx> {
-        self.resource_indices().filter(|&rsc| self[rsc].is_unit())
+        self.primitives()
+    }
+
+    pub(crate) fn primitives(&self) -> impl Iterator<Item = ResourceIdx> {
+        self.resource_indices().filter(|&rsc| self[rsc].is_primitive())
     }
 
     /// Finds a node by name, ignoring case.
     pub fn node(&self, name: &str) -> Option<NodeIdx> {
-        let known = |name: &str| self.node_by_name.get(name).copied();
-        known(name).or_else(|| known(&name.to_ascii_lowercase()))
+        let lookup = |name: &str| self.node_by_name.get(name).copied();
+        lookup(name).or_else(|| lookup(&name.to_ascii_lowercase()))
     }
 
     /// Finds a resource by its exact id, such as `db`, `db:1` or `db-clone`.
@@ -118,6 +124,7 @@ impl Config {
         std::iter::successors(Some(rsc), |&at| self[at].parent)
     }
 
+    /// The top-level resource that contains this one, or the resource itself.
     pub fn outermost(&self, rsc: ResourceIdx) -> ResourceIdx {
         self.lineage(rsc).last().unwrap_or(rsc)
     }
@@ -148,9 +155,13 @@ impl Config {
         })
     }
 
-    /// The units at or below a resource, in order.
+    /// The primitives at or below a resource, in order.
     pub fn units_of(&self, rsc: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
-        self.subtree(rsc).filter(|&at| self[at].is_unit())
+        self.primitives_of(rsc)
+    }
+
+    pub(crate) fn primitives_of(&self, rsc: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
+        self.subtree(rsc).filter(|&at| self[at].is_primitive())
     }
 
     /// Whether fencing is enabled and there is a fence device or a watchdog.

@@ -8,12 +8,15 @@ use std::cmp::Ordering;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeKind {
+    /// A full cluster node.
     Member,
+    /// A Pacemaker Remote node, reached through an `ocf:pacemaker:remote` resource.
     Remote,
     /// A remote node inside a resource: a virtual machine, or a replica of a bundle.
     Guest,
 }
 
+/// The configuration of a node.
 #[derive(Debug, Clone)]
 pub struct Node {
     pub name: SmolStr,
@@ -27,9 +30,9 @@ pub struct Node {
     pub is_quorum_only: bool,
     /// The node is known only from the history of its deleted connection.
     pub is_removed: bool,
-    /// The `ocf:pacemaker:remote` unit through which a remote or guest node is reached.
+    /// The `ocf:pacemaker:remote` primitive through which a remote or guest node is reached.
     pub connection: Option<ResourceIdx>,
-    /// The unit that a guest node is inside of.
+    /// The primitive that a guest node is inside of.
     pub container: Option<ResourceIdx>,
     /// For the node of a bundle's replica: the one instance that runs on it. Nothing else may.
     pub reserved_for: Option<ResourceIdx>,
@@ -40,9 +43,7 @@ impl Node {
     pub fn is_remote(&self) -> bool {
         self.kind != NodeKind::Member
     }
-}
 
-impl Node {
     pub(super) fn new(name: &str, id: &str, kind: NodeKind) -> Node {
         let (name, id) = (name.into(), id.into());
         Node {

@@ -90,7 +90,7 @@ impl OnFail {
     }
 
     /// Whether this response is valid for the operation.
-    fn suits(self, task: Task, interval_ms: u64, role: Option<Role>) -> bool {
+    fn is_valid_for(self, task: Task, interval_ms: u64, role: Option<Role>) -> bool {
         match self {
             OnFail::Demote => {
                 task == Task::Promote
@@ -128,34 +128,41 @@ pub(super) fn read(
     fencing: bool,
     issues: &mut Vec<Issue>,
 ) -> Vec<Operation> {
-    let mut of = |owner: Element| -> Vec<Operation> {
-        let lists = doc.children_named(owner, "operations").filter_map(|list| rules::referenced(doc, list));
-        let entries = lists.flat_map(|list| doc.children_named(list, "op"));
-        entries.filter_map(|op| read_one(doc, op, fencing, issues)).collect()
+    let mut operations_of = |owner: Element| -> Vec<Operation> {
+        let blocks =
+            doc.children_named(owner, "operations").filter_map(|block| rules::referenced(doc, block));
+        let entries = blocks.flat_map(|block| doc.children_named(block, "op"));
+        entries.filter_map(|op| read_operation(doc, op, fencing, issues)).collect()
     };
-    let mut operations = of(primitive);
-    let mut inherited = template.map(of).unwrap_or_default();
+    let mut operations = operations_of(primitive);
+    let mut inherited = template.map(operations_of).unwrap_or_default();
     let role = |op: &Operation| op.role.filter(|role| !matches!(role, Role::Started | Role::Unpromoted));
     inherited.retain(|op| !operations.iter().any(|own| own.name == op.name && role(own) == role(op)));
     operations.append(&mut inherited);
     operations
 }
 
-fn read_one(doc: &Document, element: Element, fencing: bool, issues: &mut Vec<Issue>) -> Option<Operation> {
+fn read_operation(
+    doc: &Document,
+    element: Element,
+    fencing: bool,
+    issues: &mut Vec<Issue>,
+) -> Option<Operation> {
     let id = doc.attr(element, "id").unwrap_or_default();
-    let mut complain = |what: String| issues.push(Issue::warning(id, format!("Operation '{id}' {what}")));
+    let mut warn = |problem: String| issues.push(Issue::warning(id, format!("Operation '{id}' {problem}")));
     let Some(name) = doc.attr(element, "name") else {
-        complain("is ignored: it has no name".to_owned());
+        warn("is ignored: it has no name".to_owned());
         return None;
     };
     let interval = doc.attr(element, "interval").unwrap_or("0");
     let interval_ms = duration::parse_ms(interval).unwrap_or(0).min(u32::MAX.into());
     let role = doc.attr(element, "role").and_then(Role::parse);
     if let Some(text) = doc.attr(element, "on-fail") {
-        match OnFail::parse(text).filter(|on_fail| on_fail.suits(Task::parse(name), interval_ms, role)) {
-            None => complain(format!("has its default on-fail: '{text}' is not valid for it")),
+        match OnFail::parse(text).filter(|on_fail| on_fail.is_valid_for(Task::parse(name), interval_ms, role))
+        {
+            None => warn(format!("has its default on-fail: '{text}' is not valid for it")),
             Some(OnFail::Fence) if !fencing => {
-                complain("has on-fail=stop in place of 'fence' because fencing is disabled".to_owned());
+                warn("has on-fail=stop in place of 'fence' because fencing is disabled".to_owned());
             }
             Some(_) => {}
         }
@@ -294,9 +301,9 @@ impl Config {
             .operations
             .iter()
             .find(|op| !op.enabled && op.name == name && op.interval_ms == interval_ms);
-        let of_disabled = disabled.and_then(|op| input.doc.attr(op.element?, "on-fail"));
-        OnFail::parse(meta.get("on-fail").map(SmolStr::as_str).or(of_disabled)?)
-            .filter(|on_fail| on_fail.suits(Task::parse(name), interval_ms, role))
+        let disabled_on_fail = disabled.and_then(|op| input.doc.attr(op.element?, "on-fail"));
+        OnFail::parse(meta.get("on-fail").map(SmolStr::as_str).or(disabled_on_fail)?)
+            .filter(|on_fail| on_fail.is_valid_for(Task::parse(name), interval_ms, role))
     }
 
     fn timeout_of_most_frequent_monitor(&self, doc: &Document, rsc: ResourceIdx) -> Option<SmolStr> {

@@ -28,7 +28,7 @@ impl Config {
         sets.any(|set| nvpair::have_rules(doc, &[set]))
     }
 
-    /// The capacity that a unit uses on its node. In a bundle, the container uses that of the bundle.
+    /// The capacity that a primitive uses on its node. In a bundle, the container uses that of the bundle.
     pub fn utilization(&self, input: &Input, rsc: ResourceIdx) -> Vec<(SmolStr, i64)> {
         let mut values = Values::default();
         self.inherit(input, rsc, "utilization", None, &mut values);
@@ -42,6 +42,7 @@ impl Config {
         amounts(values.unwrap_or_default())
     }
 
+    /// Adds the values of the `kind` sets of the resource and its ancestors. The nearest definition wins.
     fn inherit(
         &self,
         input: &Input,

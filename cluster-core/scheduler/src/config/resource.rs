@@ -19,16 +19,18 @@ pub struct Resource {
     /// The number of the clone instance that this is, or is a member of.
     pub instance: Option<u32>,
     pub origin: Origin,
-    /// The remote or guest node whose connection this is.
+    /// If this is an `ocf:pacemaker:remote` connection: the remote or guest node that it connects to.
     pub connects: Option<NodeIdx>,
-    /// The unit that this runs inside of (`container`); for a guest's connection, the guest's container.
+    /// The primitive that this runs inside of (`container`); for a guest's connection, the guest's container.
     pub container: Option<ResourceIdx>,
-    /// The reverse of `container`.
+    /// The resources whose `container` is this one.
     pub contents: Vec<ResourceIdx>,
 }
 
+/// Where a resource comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Origin {
+    /// It has an element in `<resources>`.
     Configured,
     /// Made for a bundle or a guest node.
     Implicit,
@@ -59,9 +61,10 @@ pub struct Definition {
     /// The configured value. [`crate::observe::ResourceState::managed`] is the effective one.
     pub managed: bool,
     pub maintenance: bool,
-    /// False in an anonymous clone.
+    /// `globally-unique`. It is false only in an anonymous clone or bundle.
     pub unique: bool,
     pub notify: bool,
+    /// `critical`: the default of `influence` in colocations in which this is the dependent.
     pub critical: bool,
     pub allow_migrate: bool,
     pub allow_unhealthy_nodes: bool,
@@ -75,6 +78,7 @@ pub struct Definition {
     pub reconnect_interval_ms: u64,
 }
 
+/// The kind of a resource, with the options of that kind.
 #[derive(Debug, Clone)]
 pub enum Kind {
     Primitive(Agent),
@@ -83,6 +87,7 @@ pub enum Kind {
     Bundle(Box<Bundle>),
 }
 
+/// The name of a resource agent, such as `ocf:heartbeat:IPaddr2`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Agent {
     pub class: SmolStr,
@@ -91,16 +96,21 @@ pub struct Agent {
     pub name: SmolStr,
 }
 
+/// The `ordered` and `collocated` meta-attributes of a group.
 #[derive(Debug, Clone, Copy)]
 pub struct Group {
     pub ordered: bool,
     pub colocated: bool,
 }
 
+/// The meta-attributes of a clone.
 #[derive(Debug, Clone, Copy)]
 pub struct CloneSet {
+    /// `clone-max`.
     pub max: u32,
+    /// `clone-node-max`.
     pub node_max: u32,
+    /// `clone-min`.
     pub min: u32,
     pub promotable: bool,
     pub promoted_max: u32,
@@ -109,6 +119,7 @@ pub struct CloneSet {
     pub interleave: bool,
 }
 
+/// The options of a bundle, and the implicit resources that it expands to.
 #[derive(Debug, Clone)]
 pub struct Bundle {
     /// `docker` or `podman`.
@@ -121,14 +132,19 @@ pub struct Bundle {
     pub inner: Option<ResourceIdx>,
 }
 
+/// The implicit resources of one replica of a bundle.
 #[derive(Debug, Clone)]
 pub struct Replica {
+    /// The replica's IP address, if the bundle has `ip-range-start`.
     pub address: Option<SmolStr>,
+    /// The `IPaddr2` resource for that address.
     pub ip: Option<ResourceIdx>,
     pub container: ResourceIdx,
+    /// The remote connection into the container, if the bundle has a primitive.
     pub connection: Option<ResourceIdx>,
-    /// The guest node inside the container, and the instance of the inner clone that runs there.
+    /// The guest node inside the container.
     pub node: Option<NodeIdx>,
+    /// The instance of the bundle's primitive that runs on that node.
     pub instance: Option<ResourceIdx>,
 }
 
@@ -141,6 +157,7 @@ pub enum Requires {
     Unfencing,
 }
 
+/// The `multiple-active` meta-attribute: the response to a resource that is active on several nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MultipleActive {
     StopStart,
@@ -164,7 +181,12 @@ impl Resource {
 }
 
 impl Definition {
+    /// Whether this is a primitive. This is the released name of `is_primitive`, and is unrelated to systemd.
     pub fn is_unit(&self) -> bool {
+        self.is_primitive()
+    }
+
+    pub(crate) fn is_primitive(&self) -> bool {
         matches!(self.kind, Kind::Primitive(_))
     }
 

@@ -4,6 +4,7 @@ use super::{INFINITY, Values};
 use crate::{Input, Issue};
 use rhapsody_cib::{ClusterOptions, Score, boolean, duration, number};
 
+/// The values of `no-quorum-policy`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum NoQuorum {
     #[default]
@@ -14,6 +15,7 @@ pub enum NoQuorum {
     Fence,
 }
 
+/// The values of `placement-strategy`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum PlacementStrategy {
     #[default]
@@ -23,6 +25,7 @@ pub enum PlacementStrategy {
     Minimal,
 }
 
+/// The values of `node-health-strategy`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum HealthStrategy {
     #[default]
@@ -33,6 +36,7 @@ pub enum HealthStrategy {
     Custom,
 }
 
+/// The cluster options that the scheduler uses, with their defaults applied.
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
     /// The text of the properties in [`AS_WRITTEN`].
@@ -40,8 +44,11 @@ pub struct Settings {
     /// False in a Rhapsody cluster, which has no client for Pacemaker Remote. Connections are then ordinary
     /// resources without a node behind them, so that no node that cannot be reached holds up the rest.
     pub remote_nodes: bool,
+    /// `symmetric-cluster`.
     pub symmetric: bool,
+    /// `maintenance-mode`.
     pub maintenance: bool,
+    /// `stop-all-resources`.
     pub stop_all: bool,
     pub no_quorum: NoQuorum,
     pub placement: PlacementStrategy,
@@ -50,7 +57,9 @@ pub struct Settings {
     pub red: i32,
     pub yellow: i32,
     pub green: i32,
+    /// `node-health-base`; 0 unless the strategy is `progressive`.
     pub health_base: i32,
+    /// `fencing-enabled`, also known as `stonith-enabled`.
     pub fencing: bool,
     /// `reboot` or `off`.
     pub fencing_action: &'static str,
@@ -75,6 +84,7 @@ pub struct Settings {
 }
 
 impl Settings {
+    /// The configured text of `cluster-name`, `cluster-delay`, `dc-version` or `fencing-timeout`.
     pub fn property(&self, name: &str) -> Option<&str> {
         self.properties.get(name).map(|value| value.as_str())
     }
@@ -92,9 +102,7 @@ impl Settings {
         let score = colour.map(|(_, score)| score).or_else(|| Some(Score::read(text)?.0));
         score.map(|score| score.clamp(-INFINITY, INFINITY))
     }
-}
 
-impl Settings {
     pub(super) fn read(input: &Input, issues: &mut Vec<Issue>) -> Settings {
         let doc = input.doc;
         let sets: Vec<_> =

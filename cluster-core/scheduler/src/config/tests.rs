@@ -56,7 +56,7 @@ fn own_values_win_over_template_parent_and_defaults() {
 
 /// "Clone Options", "Bundle Network Properties", "Guest Nodes".
 #[test]
-fn collections_are_expanded_to_units() {
+fn collections_are_expanded_to_primitives() {
     let clone = read("<clone id='c'><group id='g'><primitive id='a' DUMMY/></group></clone>", "");
     assert_eq!(ids(&clone), ["c", "g:0", "a:0", "g:1", "a:1"]);
 

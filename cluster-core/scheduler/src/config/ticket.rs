@@ -6,6 +6,7 @@ use rhapsody_cib::rules;
 use rhapsody_xml::Element;
 use smol_str::SmolStr;
 
+/// The `loss-policy` of a constraint: the response when its ticket is revoked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LossPolicy {
     Stop,
@@ -14,6 +15,7 @@ pub enum LossPolicy {
     Freeze,
 }
 
+/// The dependency of one resource on a ticket.
 #[derive(Debug, Clone)]
 pub struct TicketDependency {
     /// The id of the constraint.
@@ -26,15 +28,15 @@ pub struct TicketDependency {
 }
 
 pub(super) fn read(input: &Input, config: &Config, issues: &mut Vec<Issue>) -> Vec<TicketDependency> {
-    let mut all = Vec::new();
+    let mut result = Vec::new();
     for element in input.entries("constraints").filter(|&e| input.doc.name(e) == "rsc_ticket") {
         let id = input.doc.attr(element, "id").unwrap_or_default();
         match dependencies(input, config, element, id, issues) {
-            Ok(found) => all.extend(found),
+            Ok(parsed) => result.extend(parsed),
             Err(why) => issues.push(Issue::error(id, format!("Constraint '{id}' is ignored: {why}"))),
         }
     }
-    all
+    result
 }
 
 fn dependencies(
@@ -46,13 +48,14 @@ fn dependencies(
 ) -> Result<Vec<TicketDependency>, String> {
     let doc = input.doc;
     let ticket = doc.attr(element, "ticket").ok_or("it names no ticket")?;
-    let mut named: Vec<(&str, Option<&str>)> = Vec::new();
+    let mut references: Vec<(&str, Option<&str>)> = Vec::new();
     for set in doc.children_named(element, "resource_set").filter_map(|set| rules::referenced(doc, set)) {
         let members = doc.children_named(set, "resource_ref").filter_map(|member| doc.attr(member, "id"));
-        named.extend(members.map(|member| (member, doc.attr(set, "role"))));
+        references.extend(members.map(|member| (member, doc.attr(set, "role"))));
     }
-    if named.is_empty() {
-        named.push((doc.attr(element, "rsc").ok_or("it names no resource")?, doc.attr(element, "rsc-role")));
+    if references.is_empty() {
+        references
+            .push((doc.attr(element, "rsc").ok_or("it names no resource")?, doc.attr(element, "rsc-role")));
     }
     let policy = match doc.attr(element, "loss-policy") {
         Some("fence") if !config.settings.fencing => {
@@ -66,14 +69,14 @@ fn dependencies(
         Some("stop") => Some(LossPolicy::Stop),
         _ => None,
     };
-    let mut found = Vec::new();
-    for (name, role) in named {
+    let mut dependencies = Vec::new();
+    for (name, role) in references {
         let role = role.map(|text| Role::parse(text).ok_or(format!("'{text}' is not a role"))).transpose()?;
         let role = role.filter(|role| !matches!(role, Role::Started | Role::Unknown));
         let default = if role == Some(Role::Promoted) { LossPolicy::Demote } else { LossPolicy::Stop };
-        let own = [SmolStr::new(name)];
+        let itself = [SmolStr::new(name)];
         let listed = config.listed_under(name).filter(|_| config.resource_or_instance(name).is_none());
-        for name in listed.unwrap_or(&own) {
+        for name in listed.unwrap_or(&itself) {
             let resource =
                 config.resource_or_instance(name).ok_or(format!("there is no resource '{name}'"))?;
             // All instances of a cloned resource depend on the ticket.
@@ -81,7 +84,7 @@ fn dependencies(
             let resource =
                 config.clone_of(resource).filter(|_| is_cloned).map_or(resource, |(clone, _)| clone);
             let loss_policy = policy.unwrap_or(default);
-            found.push(TicketDependency {
+            dependencies.push(TicketDependency {
                 id: id.into(),
                 ticket: ticket.into(),
                 resource,
@@ -90,5 +93,5 @@ fn dependencies(
             });
         }
     }
-    Ok(found)
+    Ok(dependencies)
 }

@@ -10,11 +10,13 @@ use std::fmt;
 pub enum Cause {
     /// A failed operation that trying again would not cure.
     History,
+    /// The location constraint with this id.
     Location(SmolStr),
     /// A rule of the cluster, such as that a guest does not run on itself.
     Internal(SmolStr),
     Health,
     Stickiness,
+    /// The fail count has reached `migration-threshold`.
     Failures {
         count: i32,
         threshold: i32,
@@ -24,7 +26,9 @@ pub enum Cause {
     Ticket(SmolStr),
     /// A colocation with a primary or with a dependent.
     Colocation(SmolStr),
+    /// `target-role`, `on-fail` or a cluster option requires the resource to be stopped.
     Stopped,
+    /// The node has no free slot for an instance of the clone or bundle.
     InstanceLimit,
     Utilization,
     PromotionScore,

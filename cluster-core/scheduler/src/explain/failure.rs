@@ -17,18 +17,19 @@ pub struct FailedOperation {
     /// The `op-status`: 0 if the agent ran to its end.
     pub execution: i32,
     pub exit_reason: String,
+    /// The lines of the agent's standard error that the history has kept.
     pub stderr: Vec<String>,
 }
 
 impl Decision<'_> {
-    /// The failures of a unit on a node that have not expired, oldest first.
-    pub(super) fn failures(&self, unit: ResourceIdx, node: NodeIdx) -> Vec<FailedOperation> {
+    /// The failures of a primitive on a node that have not expired, oldest first.
+    pub(super) fn failures(&self, primitive: ResourceIdx, node: NodeIdx) -> Vec<FailedOperation> {
         let config = &self.cluster.config;
         // The history of an anonymous instance may have been assigned to any other instance.
-        let clone = config.clone_of(unit).filter(|_| !config[unit].unique);
-        let alike = config.units_of(clone.map_or(unit, |(clone, _)| clone));
-        let alike = alike.filter(|&other| config[other].name == config[unit].name);
-        alike.flat_map(|unit| self.failed(unit, node, |_| true)).collect()
+        let clone = config.clone_of(primitive).filter(|_| !config[primitive].unique);
+        let instances = config.primitives_of(clone.map_or(primitive, |(clone, _)| clone));
+        let instances = instances.filter(|&other| config[other].name == config[primitive].name);
+        instances.flat_map(|primitive| self.failed_operations(primitive, node, |_| true)).collect()
     }
 
     /// The failure for which `source` bans `banned` from the node. It may have happened on another node.
@@ -39,7 +40,7 @@ impl Decision<'_> {
         node: NodeIdx,
     ) -> Option<FailedOperation> {
         let config = &self.cluster.config;
-        let (fits, is_global): (fn(&Record) -> bool, bool) = match source {
+        let (is_relevant, is_global): (fn(&Record) -> bool, bool) = match source {
             Source::Threshold { .. } => (|record| record.result == Verdict::Failed, false),
             Source::Failure(BanCause::HardError) => (|_| true, false),
             Source::Failure(BanCause::FailedStop) => {
@@ -49,20 +50,31 @@ impl Decision<'_> {
             Source::Failure(BanCause::OnFail(_)) => (|record| record.result == Verdict::Failed, true),
             _ => return None,
         };
-        let latest = |node| config.units_of(banned).flat_map(|unit| self.failed(unit, node, fits)).last();
+        let latest = |node| {
+            config
+                .primitives_of(banned)
+                .flat_map(|primitive| self.failed_operations(primitive, node, is_relevant))
+                .last()
+        };
         latest(node).or_else(|| config.node_indices().filter(|_| is_global).find_map(latest))
     }
 
-    fn failed(&self, unit: ResourceIdx, node: NodeIdx, fits: fn(&Record) -> bool) -> Vec<FailedOperation> {
+    fn failed_operations(
+        &self,
+        primitive: ResourceIdx,
+        node: NodeIdx,
+        is_relevant: fn(&Record) -> bool,
+    ) -> Vec<FailedOperation> {
         let (observed, doc) = (&self.cluster.observed, self.doc);
-        let records = observed[unit].history(node).into_iter().flat_map(|history| observed.records(history));
+        let records =
+            observed[primitive].history(node).into_iter().flat_map(|history| observed.records(history));
         let has_failed = |record: &&Record| {
             matches!(record.result, Verdict::Failed | Verdict::Unavailable) && record.task != Task::Notify
         };
         let read = |record: &Record| {
             let text = |name| doc.attr(record.element, name).unwrap_or_default();
             FailedOperation {
-                resource: self.name(unit),
+                resource: self.name(primitive),
                 node: self.cluster.config[node].name.clone(),
                 operation: if record.is_probe() { "probe" } else { record.name(doc) }.into(),
                 rc: record.rc,
@@ -71,6 +83,6 @@ impl Decision<'_> {
                 stderr: text("rhapsody-stderr").lines().map(str::to_owned).collect(),
             }
         };
-        records.filter(has_failed).filter(|record| fits(record)).map(read).collect()
+        records.filter(has_failed).filter(|record| is_relevant(record)).map(read).collect()
     }
 }

@@ -28,6 +28,7 @@ pub struct Reasons {
     pub active_on: Vec<SmolStr>,
     pub role: Role,
     pub next_role: Role,
+    /// The node that placement has chosen, if any.
     pub assigned: Option<SmolStr>,
     pub promotion_score: Option<i32>,
     /// Conditions of the resource itself, such as being disabled, unmanaged or failed.
@@ -41,13 +42,14 @@ pub struct Reasons {
     pub nodes: Vec<NodeReasons>,
 }
 
+/// The explanation of a resource's score on one node.
 #[derive(Debug, Clone)]
 pub struct NodeReasons {
     pub node: SmolStr,
     /// `None` if the node was never a candidate.
     pub score: Option<i32>,
     pub is_chosen: bool,
-    /// One for each cause.
+    /// The contributions to the score, one for each cause.
     pub parts: Vec<Part>,
     /// The reasons why the node can run no resources at all.
     pub obstacles: Vec<&'static str>,
@@ -62,10 +64,11 @@ pub struct Part {
     pub score: i32,
     pub cause: Cause,
     pub text: String,
-    /// The resource that it follows, or that follows it.
+    /// For a colocation or a group: the resource on the other side.
     pub other: Option<SmolStr>,
     /// The bans that keep that resource from the node.
     pub origins: Vec<Origin>,
+    /// The failed operation behind a ban.
     pub failure: Option<FailedOperation>,
 }
 
@@ -81,33 +84,38 @@ pub fn explain(cib: &rhapsody_cib::Cib, now: i64, id: &str) -> Result<Vec<Reason
     let cib = cib.upgraded();
     let input = Input::new(&cib, now);
     let cluster = Cluster::read(&input).for_planning();
-    let units = units_named(&cluster, id);
-    if units.is_empty() {
+    let primitives = primitives_named(&cluster, id);
+    if primitives.is_empty() {
         return Err(format!("resource '{id}' does not exist"));
     }
-    Ok(explain_units(&input, &cluster, &lower::placement_facts(&input, &cluster), &units))
+    Ok(explain_units(&input, &cluster, &lower::placement_facts(&input, &cluster), &primitives))
 }
 
-/// One entry for each unit, from a single placement. `cluster` is [for planning](Cluster::for_planning).
-pub fn explain_units(input: &Input, cluster: &Cluster, facts: &Facts, units: &[ResourceIdx]) -> Vec<Reasons> {
-    let watched = Side::Primary.reach(&cluster.config, facts, units.to_vec());
+/// One entry for each primitive, from a single placement. `cluster` is [for planning](Cluster::for_planning).
+pub fn explain_units(
+    input: &Input,
+    cluster: &Cluster,
+    facts: &Facts,
+    primitives: &[ResourceIdx],
+) -> Vec<Reasons> {
+    let watched = Side::Primary.reachable(&cluster.config, facts, primitives.to_vec());
     let options = Options { now: input.now, ..Options::default() };
     let placement = place::place_watching(input, cluster, facts, &options, &watched);
     let ctx = plan::PlanContext::new(input, cluster, facts, &placement);
     let changes = summary::changes(ctx, &plan::plan(ctx));
     let terms = terms(facts, &placement);
     let decision = Decision { doc: input.doc, cluster, facts, placement: &placement, terms };
-    units.iter().map(|&unit| decision.reasons(unit, &changes)).collect()
+    primitives.iter().map(|&primitive| decision.reasons(primitive, &changes)).collect()
 }
 
 /// The id of a cloned resource selects all of its instances.
-fn units_named(cluster: &Cluster, id: &str) -> Vec<ResourceIdx> {
+fn primitives_named(cluster: &Cluster, id: &str) -> Vec<ResourceIdx> {
     let config = &cluster.config;
     let named = match config.resource(id) {
         Some(rsc) => vec![rsc],
         None => config.resource_indices().filter(|&rsc| config[rsc].name == id).collect(),
     };
-    named.into_iter().flat_map(|rsc| config.units_of(rsc)).collect()
+    named.into_iter().flat_map(|rsc| config.primitives_of(rsc)).collect()
 }
 
 /// One addition to the score of a resource on a node.
@@ -137,6 +145,7 @@ fn terms<'a>(facts: &'a Facts, placement: &'a Placement) -> Terms<'a> {
     terms
 }
 
+/// A finished placement, with everything that is needed to explain it.
 struct Decision<'a> {
     doc: &'a Document,
     cluster: &'a Cluster,
@@ -152,40 +161,41 @@ impl<'a> Decision<'a> {
         if resource.unique { resource.id.clone() } else { resource.name.clone() }
     }
 
-    fn terms(&self, unit: ResourceIdx, node: NodeIdx) -> impl Iterator<Item = Term<'a>> {
-        self.terms.get(&(unit, node)).into_iter().flatten().copied()
+    fn terms(&self, primitive: ResourceIdx, node: NodeIdx) -> impl Iterator<Item = Term<'a>> {
+        self.terms.get(&(primitive, node)).into_iter().flatten().copied()
     }
 
-    fn reasons(&self, unit: ResourceIdx, changes: &[Change]) -> Reasons {
+    fn reasons(&self, primitive: ResourceIdx, changes: &[Change]) -> Reasons {
         let Cluster { config, observed, .. } = self.cluster;
-        let placed = self.placement[unit];
+        let placed = self.placement[primitive];
         let name = |node: NodeIdx| config[node].name.clone();
-        let of_unit = |change: &Change| match change {
-            Change::Resource(change) if change.id == config[unit].id => Some(change.clone()),
+        let own_change = |change: &Change| match change {
+            Change::Resource(change) if change.id == config[primitive].id => Some(change.clone()),
             _ => None,
         };
-        let is_open = |node| {
-            self.placement.is_usable(node) && self.placement.score(unit, node).is_some_and(|score| score >= 0)
+        let is_allowed = |node| {
+            self.placement.is_usable(node)
+                && self.placement.score(primitive, node).is_some_and(|score| score >= 0)
         };
         Reasons {
-            id: config[unit].id.clone(),
-            agent: config[unit].agent().map(ToString::to_string).unwrap_or_default(),
-            active_on: observed[unit].active.iter().copied().map(name).collect(),
-            role: observed[unit].role,
+            id: config[primitive].id.clone(),
+            agent: config[primitive].agent().map(ToString::to_string).unwrap_or_default(),
+            active_on: observed[primitive].active.iter().copied().map(name).collect(),
+            role: observed[primitive].role,
             next_role: placed.role,
             assigned: placed.node.map(name),
             promotion_score: placed.promotion_score,
-            conditions: self.conditions(unit),
-            role_reason: self.role_reason(unit).map(str::to_owned),
-            lacks_node: placed.node.is_none() && !config.node_indices().any(is_open),
-            change: changes.iter().find_map(of_unit),
-            nodes: config.node_indices().map(|node| self.on_node(unit, node)).collect(),
+            conditions: self.conditions(primitive),
+            role_reason: self.role_reason(primitive).map(str::to_owned),
+            lacks_node: placed.node.is_none() && !config.node_indices().any(is_allowed),
+            change: changes.iter().find_map(own_change),
+            nodes: config.node_indices().map(|node| self.on_node(primitive, node)).collect(),
         }
     }
 
-    fn role_reason(&self, unit: ResourceIdx) -> Option<&'static str> {
-        let role = self.placement[unit].role;
-        match self.facts.item(unit).ceiling.as_ref().filter(|(limit, _)| *limit == role) {
+    fn role_reason(&self, primitive: ResourceIdx) -> Option<&'static str> {
+        let role = self.placement[primitive].role;
+        match self.facts.item(primitive).ceiling.as_ref().filter(|(limit, _)| *limit == role) {
             Some((_, Source::TargetRole)) => Some("target-role"),
             Some((_, Source::OnFail)) => Some("on-fail"),
             Some((_, Source::StopAll)) => Some("stop-all-resources"),
@@ -194,14 +204,14 @@ impl<'a> Decision<'a> {
         }
     }
 
-    fn conditions(&self, unit: ResourceIdx) -> Vec<String> {
+    fn conditions(&self, primitive: ResourceIdx) -> Vec<String> {
         let Cluster { config, observed, .. } = self.cluster;
-        let (resource, state) = (&config[unit], &observed[unit]);
+        let (resource, state) = (&config[primitive], &observed[primitive]);
         let cannot_fence = config.settings.fencing && !config.can_fence();
         let group = resource.parent.map(|parent| config[parent].children.as_slice()).unwrap_or_default();
         let why_blocked = if state.failed {
             "it is blocked after a failure"
-        } else if group.iter().chain([&unit]).any(|&member| observed[member].active.len() > 1) {
+        } else if group.iter().chain([&primitive]).any(|&member| observed[member].active.len() > 1) {
             "it is blocked because it, or another member of its group, is active in several places"
         } else {
             "it stays as it is: a ticket that it needs was lost (loss-policy=freeze)"
@@ -218,10 +228,10 @@ impl<'a> Decision<'a> {
             (config.settings.stop_all, "stop-all-resources is set"),
         ];
         let parent = resource.parent.map(|parent| format!("it is part of '{}'", config[parent].id));
-        parent.into_iter().chain(that_hold(conditions).map(str::to_owned)).collect()
+        parent.into_iter().chain(applicable_texts(conditions).map(str::to_owned)).collect()
     }
 
-    fn on_node(&self, unit: ResourceIdx, node: NodeIdx) -> NodeReasons {
+    fn on_node(&self, primitive: ResourceIdx, node: NodeIdx) -> NodeReasons {
         let state = &self.cluster.observed[node];
         let obstacles = [
             (!state.online && !state.is_unclean(), "the node is offline"),
@@ -231,41 +241,44 @@ impl<'a> Decision<'a> {
             (state.maintenance, "the node is in maintenance"),
             (state.shutdown && state.online, "the node is shutting down"),
         ];
-        let parts = self.parts(unit, node);
-        let with_origins = parts.iter().chain(parts.iter().flat_map(|part| &part.origins).map(|it| &it.part));
+        let parts = self.parts(primitive, node);
+        let with_origins =
+            parts.iter().chain(parts.iter().flat_map(|part| &part.origins).map(|origin| &origin.part));
         let mut failures = Vec::new();
-        for failure in self.failures(unit, node).iter().chain(with_origins.flat_map(|part| &part.failure)) {
+        for failure in
+            self.failures(primitive, node).iter().chain(with_origins.flat_map(|part| &part.failure))
+        {
             if !failures.contains(failure) {
                 failures.push(failure.clone());
             }
         }
         NodeReasons {
             node: self.cluster.config[node].name.clone(),
-            score: self.placement.score(unit, node).map(|score| score.clamp(-INFINITY, INFINITY)),
-            is_chosen: self.placement[unit].node == Some(node),
+            score: self.placement.score(primitive, node).map(|score| score.clamp(-INFINITY, INFINITY)),
+            is_chosen: self.placement[primitive].node == Some(node),
             parts,
             failures,
-            obstacles: that_hold(obstacles).collect(),
+            obstacles: applicable_texts(obstacles).collect(),
         }
     }
 
     /// Lists every ban although one suffices, because a user who lifts one needs to know about the others.
-    fn parts(&self, unit: ResourceIdx, node: NodeIdx) -> Vec<Part> {
-        if self.placement.score(unit, node).is_none() {
+    fn parts(&self, primitive: ResourceIdx, node: NodeIdx) -> Vec<Part> {
+        if self.placement.score(primitive, node).is_none() {
             return Vec::new();
         }
         let mut sums: Vec<(Cause, Term)> = Vec::new();
-        for term in self.terms(unit, node) {
+        for term in self.terms(primitive, node) {
             let cause = Cause::of(&self.cluster.config, term.source);
-            match sums.iter_mut().find(|(known, _)| *known == cause) {
+            match sums.iter_mut().find(|(summed, _)| *summed == cause) {
                 Some((_, sum)) => sum.score = (Score(sum.score) + Score(term.score)).0,
                 None => sums.push((cause, term)),
             }
         }
         let traced = |term: &Term| {
-            let relation = self.relation(unit, node, term.source).filter(|_| term.score <= -INFINITY);
+            let relation = self.relation(primitive, node, term.source).filter(|_| term.score <= -INFINITY);
             let origins = relation.map(|relation| self.origins(relation, node)).unwrap_or_default();
-            Part { origins, ..self.part(unit, node, term) }
+            Part { origins, ..self.part(primitive, node, term) }
         };
         sums.iter().map(|(_, term)| term).filter(|term| term.score != 0).map(traced).collect()
     }
@@ -299,23 +312,23 @@ impl<'a> Decision<'a> {
         failure: &FailedOperation,
     ) -> String {
         let FailedOperation { resource, operation, node: at, .. } = failure;
-        let what = if *resource == self.name(rsc) {
+        let subject = if *resource == self.name(rsc) {
             format!("its {operation}")
         } else {
             format!("the {operation} of '{resource}'")
         };
-        let place =
+        let location =
             if *at == self.cluster.config[node].name { "here".to_owned() } else { format!("on {at}") };
         let scope = match source {
             Source::Failure(BanCause::FatalError) => " with a configuration error, which rules out all nodes",
             Source::Failure(BanCause::OnFail(_)) => ", and on-fail forbids a restart on this node",
             _ => "",
         };
-        format!("{what} failed {place}{scope}")
+        format!("{subject} failed {location}{scope}")
     }
 }
 
-fn that_hold(
+fn applicable_texts(
     statements: impl IntoIterator<Item = (bool, &'static str)>,
 ) -> impl Iterator<Item = &'static str> {
     statements.into_iter().filter_map(|(holds, text)| holds.then_some(text))

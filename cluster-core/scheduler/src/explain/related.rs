@@ -13,27 +13,32 @@ pub(super) enum Side {
 }
 
 impl Side {
-    fn of(self, affinity: &Affinity) -> ResourceIdx {
+    fn resource_of(self, affinity: &Affinity) -> ResourceIdx {
         if self == Side::Primary { affinity.primary } else { affinity.dependent }
     }
 
-    fn affinities(self, facts: &Facts, unit: ResourceIdx) -> impl Iterator<Item = &Affinity> {
-        let item = facts.item(unit);
+    fn affinities(self, facts: &Facts, primitive: ResourceIdx) -> impl Iterator<Item = &Affinity> {
+        let item = facts.item(primitive);
         let indices = if self == Side::Primary { &item.primaries } else { &item.dependents };
         indices.iter().map(|&index| facts.affinity(index))
     }
 
-    /// Returns the units and all those reachable through mandatory affinities on this side, the nearest first.
-    pub fn reach(self, config: &Config, facts: &Facts, mut units: Vec<ResourceIdx>) -> Vec<ResourceIdx> {
-        let mut seen: FxHashSet<ResourceIdx> = units.iter().copied().collect();
+    /// Returns the primitives and all those reachable through mandatory affinities on this side, the nearest first.
+    pub fn reachable(
+        self,
+        config: &Config,
+        facts: &Facts,
+        mut primitives: Vec<ResourceIdx>,
+    ) -> Vec<ResourceIdx> {
+        let mut seen: FxHashSet<ResourceIdx> = primitives.iter().copied().collect();
         let mut next = 0;
-        while let Some(&unit) = units.get(next) {
-            let others = self.affinities(facts, unit).filter(|affinity| affinity.binds());
-            let others = others.flat_map(|affinity| config.units_of(self.of(affinity)));
-            units.extend(others.filter(|&other| seen.insert(other)));
+        while let Some(&primitive) = primitives.get(next) {
+            let others = self.affinities(facts, primitive).filter(|affinity| affinity.binds());
+            let others = others.flat_map(|affinity| config.primitives_of(self.resource_of(affinity)));
+            primitives.extend(others.filter(|&other| seen.insert(other)));
             next += 1;
         }
-        units
+        primitives
     }
 }
 
@@ -45,21 +50,27 @@ pub(super) struct Relation<'a> {
 
 impl Relation<'_> {
     pub fn other(self) -> ResourceIdx {
-        self.side.of(self.affinity)
+        self.side.resource_of(self.affinity)
     }
 }
 
 impl<'a> Decision<'a> {
-    /// The affinity by which `source` changed the score of the unit on the node.
-    pub(super) fn relation(&self, unit: ResourceIdx, node: NodeIdx, source: &Source) -> Option<Relation<'a>> {
+    /// The affinity by which `source` changed the score of the primitive on the node.
+    pub(super) fn relation(
+        &self,
+        primitive: ResourceIdx,
+        node: NodeIdx,
+        source: &Source,
+    ) -> Option<Relation<'a>> {
         let find = |side: Side| {
-            let affinity = side.affinities(self.facts, unit).find(|affinity| affinity.source == *source)?;
+            let affinity =
+                side.affinities(self.facts, primitive).find(|affinity| affinity.source == *source)?;
             Some(Relation { affinity, side })
         };
         // A member in the middle of a group has both relations. Its predecessor matters on nodes where that is not
         // placed.
         match (find(Side::Primary), find(Side::Dependent)) {
-            (Some(primary), Some(dependent)) if self.places(primary.affinity).contains(&node) => {
+            (Some(primary), Some(dependent)) if self.primary_nodes(primary.affinity).contains(&node) => {
                 Some(dependent)
             }
             (primary, dependent) => primary.or(dependent),
@@ -67,11 +78,11 @@ impl<'a> Decision<'a> {
     }
 
     /// The nodes of the primary, in the role that the affinity asks for.
-    fn places(&self, affinity: &Affinity) -> Vec<NodeIdx> {
+    fn primary_nodes(&self, affinity: &Affinity) -> Vec<NodeIdx> {
         // A mandatory colocation with a group needs its last member. Any other needs only the first.
         let decisive = |rsc| {
-            let mut units = self.cluster.config.units_of(rsc);
-            Some(self.placement[if affinity.binds() { units.last() } else { units.next() }?])
+            let mut primitives = self.cluster.config.primitives_of(rsc);
+            Some(self.placement[if affinity.binds() { primitives.last() } else { primitives.next() }?])
         };
         let Some(copies) = self.facts.copies(affinity.primary) else {
             return decisive(affinity.primary).and_then(|placed| placed.node).into_iter().collect();
@@ -95,7 +106,7 @@ impl<'a> Decision<'a> {
     pub(super) fn describe_relation(&self, relation: Relation, score: i32) -> String {
         let (config, affinity) = (&self.cluster.config, relation.affinity);
         let other = self.name(relation.other());
-        let by = match &affinity.source {
+        let origin = match &affinity.source {
             Source::Colocation(id) => format!(" (colocation constraint '{id}')"),
             Source::Group(group) => format!(" (group '{}')", self.name(*group)),
             Source::Bundle(bundle) => format!(" (bundle '{}')", self.name(*bundle)),
@@ -109,13 +120,15 @@ impl<'a> Decision<'a> {
         };
         if relation.side == Side::Dependent {
             let preference_text = if (score < 0) == (affinity.score < 0) { "prefers" } else { "avoids" };
-            return format!("'{other}' {constraint_text} it and {preference_text} this node{by}");
+            return format!("'{other}' {constraint_text} it and {preference_text} this node{origin}");
         }
-        let nodes: Vec<&str> = self.places(affinity).into_iter().map(|at| config[at].name.as_str()).collect();
-        let place = if nodes.is_empty() { "nowhere".to_owned() } else { format!("on {}", nodes.join(", ")) };
+        let nodes: Vec<&str> =
+            self.primary_nodes(affinity).into_iter().map(|at| config[at].name.as_str()).collect();
+        let location =
+            if nodes.is_empty() { "nowhere".to_owned() } else { format!("on {}", nodes.join(", ")) };
         let state =
             self.primary_role(affinity).map_or("placed".to_owned(), |role| role.as_str().to_lowercase());
-        format!("it {constraint_text} '{other}', which is {state} {place}{by}")
+        format!("it {constraint_text} '{other}', which is {state} {location}{origin}")
     }
 
     /// Finds the bans that keep the other resource from the node, through any number of colocations.
@@ -125,22 +138,24 @@ impl<'a> Decision<'a> {
         if !relation.affinity.binds() {
             return origins;
         }
-        for unit in relation.side.reach(config, self.facts, config.units_of(relation.other()).collect()) {
-            if self.placement[unit].node == Some(node) {
+        for primitive in
+            relation.side.reachable(config, self.facts, config.primitives_of(relation.other()).collect())
+        {
+            if self.placement[primitive].node == Some(node) {
                 continue;
             }
-            let is_excluded = self.placement.score(unit, node).is_some_and(|score| score < 0);
-            let is_unplaced = is_excluded && self.placement[unit].node.is_none();
-            for term in self.terms(unit, node) {
+            let is_excluded = self.placement.score(primitive, node).is_some_and(|score| score < 0);
+            let is_unplaced = is_excluded && self.placement[primitive].node.is_none();
+            for term in self.terms(primitive, node) {
                 let is_ban = term.score <= -INFINITY || (term.score < 0 && is_unplaced);
                 // A dependent is placed later, so only its configured preferences can have counted.
                 let has_counted = relation.side == Side::Primary || term.stated_for.is_some();
                 let is_passed_on =
-                    self.relation(unit, node, term.source).is_some_and(|next| next.affinity.binds());
+                    self.relation(primitive, node, term.source).is_some_and(|next| next.affinity.binds());
                 if !is_ban || !has_counted || is_passed_on || *term.source == Source::InstanceLimit {
                     continue;
                 }
-                let subject = term.stated_for.unwrap_or(unit);
+                let subject = term.stated_for.unwrap_or(primitive);
                 let origin = Origin { resource: self.name(subject), part: self.part(subject, node, &term) };
                 if !origins.contains(&origin) {
                     origins.push(origin);

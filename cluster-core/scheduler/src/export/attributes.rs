@@ -14,95 +14,99 @@ type Params = BTreeMap<String, String>;
 pub(super) struct Attributes<'a> {
     ctx: PlanContext<'a>,
     plan: &'a Plan,
-    /// Caches the latest result of [`Attributes::configured`] that is valid on every node. The probes of a unit are
-    /// consecutive, and they make up most of a large graph.
-    latest: Option<(ResourceIdx, Task, Params)>,
+    /// Caches the latest result of [`Attributes::configured`] that is valid on every node. The probes of a primitive
+    /// are consecutive, and they make up most of a large graph.
+    cached_probe: Option<(ResourceIdx, Task, Params)>,
     environments: FxHashMap<ResourceIdx, Vec<(String, String)>>,
 }
 
-fn set(params: &mut Params, name: &str, value: impl ToString) {
+/// Sets `CRM_meta_NAME`.
+fn set_meta(params: &mut Params, name: &str, value: impl ToString) {
     params.insert(["CRM_meta_", name].concat(), value.to_string());
 }
 
 impl<'a> Attributes<'a> {
     pub fn new(ctx: PlanContext<'a>, plan: &'a Plan) -> Attributes<'a> {
-        Attributes { ctx, plan, latest: None, environments: FxHashMap::default() }
+        Attributes { ctx, plan, cached_probe: None, environments: FxHashMap::default() }
     }
 
-    pub fn of(&mut self, step: &Step, is_pseudo: bool) -> Params {
+    pub fn for_step(&mut self, step: &Step, is_pseudo: bool) -> Params {
         let mut params = match step.resource {
-            Some(rsc) => self.of_resource(step, rsc),
-            None => self.of_node(step),
+            Some(rsc) => self.for_resource_step(step, rsc),
+            None => self.for_node_step(step),
         };
         if let Some(node) = step.node.filter(|_| !is_pseudo || step.task == Task::Fence) {
-            set(&mut params, "on_node", &self.ctx.config[node].name);
-            set(&mut params, "on_node_uuid", &self.ctx.config[node].id);
+            set_meta(&mut params, "on_node", &self.ctx.config[node].name);
+            set_meta(&mut params, "on_node_uuid", &self.ctx.config[node].id);
         }
         params
     }
 
-    fn of_node(&self, step: &Step) -> Params {
+    fn for_node_step(&self, step: &Step) -> Params {
         let (steps, mut params) = (&self.plan.steps, Params::new());
         let Some(node) = step.node else { return params };
         match step.task {
-            Task::Shutdown => set(&mut params, "op_no_wait", true),
+            Task::Shutdown => set_meta(&mut params, "op_no_wait", true),
             Task::Fence | Task::Unfence => {
-                set(&mut params, "stonith_action", names::fence_action(steps, step))
+                set_meta(&mut params, "stonith_action", names::fence_action(steps, step))
             }
             _ => {}
         }
         if let (Task::Fence, Some(fencing)) = (step.task, &steps.fencings[node.index()]) {
-            fencing.delay_s.into_iter().for_each(|delay| set(&mut params, "priority_fencing_delay", delay));
+            fencing
+                .delay_s
+                .into_iter()
+                .for_each(|delay| set_meta(&mut params, "priority_fencing_delay", delay));
         }
         if let (Task::Unfence, Some(unfencing)) = (step.task, &steps.unfencings[node.index()]) {
-            set(&mut params, "digests_all", &unfencing.digests[0]);
-            set(&mut params, "digests_secure", &unfencing.digests[1]);
+            set_meta(&mut params, "digests_all", &unfencing.digests[0]);
+            set_meta(&mut params, "digests_secure", &unfencing.digests[1]);
         }
         params
     }
 
-    fn of_resource(&mut self, step: &Step, rsc: ResourceIdx) -> Params {
+    fn for_resource_step(&mut self, step: &Step, rsc: ResourceIdx) -> Params {
         let (ctx, config) = (self.ctx, self.ctx.config);
-        let mut params = match &self.latest {
-            Some((latest, task, params)) if (*latest, *task) == (rsc, step.task) => params.clone(),
+        let mut params = match &self.cached_probe {
+            Some((cached, task, params)) if (*cached, *task) == (rsc, step.task) => params.clone(),
             _ => {
                 let params = self.configured(step, rsc);
                 if step.task == Task::Probe
                     && !config.parameters_vary(ctx.input, rsc)
                     && !self.operations_vary(rsc)
                 {
-                    self.latest = Some((rsc, step.task, params.clone()));
+                    self.cached_probe = Some((rsc, step.task, params.clone()));
                 }
                 params
             }
         };
         if let Some(expected) = self.expected_rc(step, rsc) {
-            set(&mut params, "op_target_rc", expected);
+            set_meta(&mut params, "op_target_rc", expected);
         }
         match step.task {
             Task::MigrateTo | Task::MigrateFrom => {
                 for (name, node) in
                     [("migrate_source", ctx.current(rsc)), ("migrate_target", ctx.target(rsc))]
                 {
-                    node.into_iter().for_each(|node| set(&mut params, name, &config[node].name));
+                    node.into_iter().for_each(|node| set_meta(&mut params, name, &config[node].name));
                 }
                 // If the DC is lost meanwhile, the next one must know that the migration has begun.
                 if step.task == Task::MigrateTo && config[rsc].connects.is_none() {
-                    set(&mut params, "record_pending", true);
+                    set_meta(&mut params, "record_pending", true);
                 }
             }
             Task::Cancel(which) => {
-                set(&mut params, "operation", names::recurring(ctx, step).map_or("", |(name, _)| name));
+                set_meta(&mut params, "operation", names::recurring(ctx, step).map_or("", |(name, _)| name));
                 if let Recurring::Recorded { entry, .. } = which {
                     ctx.input
                         .doc
                         .attr(entry, "call-id")
                         .into_iter()
-                        .for_each(|id| set(&mut params, "call_id", id));
+                        .for_each(|id| set_meta(&mut params, "call_id", id));
                 }
             }
-            Task::ClearFailures => set(&mut params, "op_no_wait", true),
-            Task::ClearHistory => set(&mut params, "on_fail", "ignore"),
+            Task::ClearFailures => set_meta(&mut params, "op_no_wait", true),
+            Task::ClearHistory => set_meta(&mut params, "on_fail", "ignore"),
             _ => {}
         }
         // Once its node is back, a stop is an ordinary one.
@@ -111,18 +115,19 @@ impl<'a> Attributes<'a> {
             step.node == Some(node) && holds && step.task != Task::ClearHistory
         };
         if let Some(lock) = ctx.observed[rsc].lock.filter(|lock| is_locked(lock.node)) {
-            set(&mut params, "shutdown_lock", lock.since);
+            set_meta(&mut params, "shutdown_lock", lock.since);
         }
         self.add_host(step, rsc, &mut params);
         self.add_notification(step, rsc, &mut params);
         params
     }
 
+    /// Whether rules or references can make the options of the resource's operations differ between nodes.
     fn operations_vary(&self, rsc: ResourceIdx) -> bool {
         let doc = self.ctx.input.doc;
         let operations = self.ctx.config[rsc].operations.iter().filter_map(|operation| operation.element);
-        let mut all = operations.chain(self.ctx.input.section("op_defaults"));
-        all.any(|owner| doc.descendants(owner).any(|e| doc.name(e) == "rule" || doc.has_attr(e, "id-ref")))
+        let mut owners = operations.chain(self.ctx.input.section("op_defaults"));
+        owners.any(|owner| doc.descendants(owner).any(|e| doc.name(e) == "rule" || doc.has_attr(e, "id-ref")))
     }
 
     /// The parameters and meta-attributes that come from the configuration of the resource and the operation.
@@ -135,7 +140,7 @@ impl<'a> Attributes<'a> {
             _ => (&task, 0),
         });
         let parameters =
-            resource.is_unit().then(|| digest::parameters(ctx, rsc, step.node, name, interval_ms));
+            resource.is_primitive().then(|| digest::parameters(ctx, rsc, step.node, name, interval_ms));
         let mut params: Params =
             parameters.into_iter().flatten().map(|(name, value)| (name.into(), value.into())).collect();
         let mut meta = config.operation_meta(ctx.input, rsc, name, interval_ms, ctx.attributes(step.node));
@@ -153,37 +158,42 @@ impl<'a> Attributes<'a> {
         for (key, value) in
             meta.iter().filter(|(key, value)| *key != "on-fail" || is_valid_on_fail(name, role, value))
         {
-            set(&mut params, &key.replace('-', "_"), value);
+            set_meta(&mut params, &key.replace('-', "_"), value);
         }
         if let Some((clone, limits)) = config.clone_of(rsc) {
-            set(&mut params, "globally_unique", config[clone].unique);
-            set(&mut params, "notify", config[clone].notify);
-            set(&mut params, "clone_max", limits.max);
-            set(&mut params, "clone_node_max", limits.node_max);
+            set_meta(&mut params, "globally_unique", config[clone].unique);
+            set_meta(&mut params, "notify", config[clone].notify);
+            set_meta(&mut params, "clone_max", limits.max);
+            set_meta(&mut params, "clone_node_max", limits.node_max);
             for role in ["promoted", "master"].into_iter().filter(|_| limits.promotable) {
-                set(&mut params, &format!("{role}_max"), limits.promoted_max);
-                set(&mut params, &format!("{role}_node_max"), limits.promoted_node_max);
+                set_meta(&mut params, &format!("{role}_max"), limits.promoted_max);
+                set_meta(&mut params, &format!("{role}_node_max"), limits.promoted_node_max);
             }
         }
-        if resource.is_unit() {
-            resource.instance.into_iter().for_each(|number| set(&mut params, "clone", number));
-            resource.meta("remote-node").into_iter().for_each(|guest| set(&mut params, "remote_node", guest));
+        if resource.is_primitive() {
+            resource.instance.into_iter().for_each(|number| set_meta(&mut params, "clone", number));
+            resource
+                .meta("remote-node")
+                .into_iter()
+                .for_each(|guest| set_meta(&mut params, "remote_node", guest));
             let containers = config.lineage(rsc).filter_map(|at| config[at].container);
-            containers.take(1).for_each(|container| set(&mut params, "container", &config[container].id));
+            containers
+                .take(1)
+                .for_each(|container| set_meta(&mut params, "container", &config[container].id));
         }
         params
     }
 
     /// The expected exit code, if it is not 0.
-    fn expected_rc(&self, step: &Step, unit: ResourceIdx) -> Option<i32> {
-        let (state, placed) = (&self.ctx.observed[unit], &self.ctx.placement[unit]);
+    fn expected_rc(&self, step: &Step, primitive: ResourceIdx) -> Option<i32> {
+        let (state, placed) = (&self.ctx.observed[primitive], &self.ctx.placement[primitive]);
         match step.task {
             Task::Probe if !step.node.is_some_and(|node| state.active.contains(&node)) => {
                 Some(rc::NOT_RUNNING)
             }
             Task::Probe if state.role == Role::Promoted => Some(rc::PROMOTED),
             Task::Monitor(at)
-                if self.ctx.config[unit].operations[at as usize].role == Some(Role::Stopped) =>
+                if self.ctx.config[primitive].operations[at as usize].role == Some(Role::Stopped) =>
             {
                 Some(rc::NOT_RUNNING)
             }
@@ -193,31 +203,32 @@ impl<'a> Attributes<'a> {
     }
 
     /// Passes the guest's host to an agent that runs in the guest (Pacemaker Explained, "Bundle Node Attributes").
-    fn add_host(&self, step: &Step, unit: ResourceIdx, params: &mut Params) {
+    fn add_host(&self, step: &Step, primitive: ResourceIdx, params: &mut Params) {
         let calls_agent =
             matches!(step.task, Task::Change(_) | Task::Probe | Task::Monitor(_) | Task::Notify(..));
         if let Some(host) = routing::host(self.ctx, step).filter(|_| calls_agent) {
-            set(params, "physical_host", &self.ctx.config[host].name);
-            if let Some(target) = self.ctx.config[unit].meta("container-attribute-target") {
-                set(params, "container_attribute_target", target);
+            set_meta(params, "physical_host", &self.ctx.config[host].name);
+            if let Some(target) = self.ctx.config[primitive].meta("container-attribute-target") {
+                set_meta(params, "container_attribute_target", target);
             }
         }
     }
 
     fn add_notification(&mut self, step: &Step, rsc: ResourceIdx, params: &mut Params) {
         if let Some(notice) = names::notification(step.task) {
-            set(params, "notify_type", notice.when);
-            set(params, "notify_operation", notice.verb.name());
-            set(params, "notify_key_type", notice.key_type);
-            set(params, "notify_key_operation", notice.key_operation);
+            set_meta(params, "notify_type", notice.when);
+            set_meta(params, "notify_operation", notice.verb.name());
+            set_meta(params, "notify_key_type", notice.key_type);
+            set_meta(params, "notify_key_operation", notice.key_operation);
         }
         let (Task::Change(verb) | Task::Notify(verb, _)) = step.task else { return };
         let Some((clone, _)) = self.ctx.config.clone_of(rsc) else { return };
-        let mut stops = self.ctx.config.units_of(clone).flat_map(|unit| self.plan.steps.stops(unit));
+        let mut stops =
+            self.ctx.config.primitives_of(clone).flat_map(|primitive| self.plan.steps.stops(primitive));
         if step.task == Task::Notify(Verb::Stop, When::Post)
             && stops.any(|stop| self.plan.steps[stop].implied && self.plan.graph.runs(stop))
         {
-            set(params, "notify_key_operation", "stonith");
+            set_meta(params, "notify_key_operation", "stonith");
         }
         if self
             .plan

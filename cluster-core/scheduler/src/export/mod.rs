@@ -17,6 +17,7 @@ use attributes::Attributes;
 use rhapsody_transition::{Action, ActionId, ActionKind, ActionResource, Transition};
 use std::collections::BTreeMap;
 
+/// Builds the whole transition, with all actions and their parameters.
 pub fn transition(ctx: PlanContext, plan: &Plan) -> Transition {
     let settings = &ctx.config.settings;
     let mut exporter = Exporter::new(ctx, plan);
@@ -41,16 +42,17 @@ pub fn transition(ctx: PlanContext, plan: &Plan) -> Transition {
 /// expires.
 fn uncounted_failure_expires(ctx: PlanContext) -> Option<i64> {
     let PlanContext { input, config, observed, .. } = ctx;
-    let expiring = config.units().filter(|&unit| input.live && config[unit].failure_timeout_s > 0);
-    let times = expiring.flat_map(|unit| {
-        let uncounted = observed[unit]
+    let expiring =
+        config.primitives().filter(|&primitive| input.live && config[primitive].failure_timeout_s > 0);
+    let times = expiring.flat_map(|primitive| {
+        let uncounted = observed[primitive]
             .histories
             .iter()
-            .filter(move |history| observed[unit].fail_count(history.node).is_none());
+            .filter(move |history| observed[primitive].fail_count(history.node).is_none());
         let records = uncounted.flat_map(|history| observed.records(history));
         let failures =
             records.filter(|record| matches!(record.result, Verdict::Failed | Verdict::Unavailable));
-        failures.map(move |record| record.time.saturating_add(config[unit].failure_timeout_s))
+        failures.map(move |record| record.time.saturating_add(config[primitive].failure_timeout_s))
     });
     times.filter(|&time| time > input.now).min()
 }
@@ -75,8 +77,8 @@ impl<'a> Exporter<'a> {
         let step = self.plan.graph.step(&self.plan.steps, at);
         let mut action = self.heading(at);
         let is_pseudo = action.kind == ActionKind::Pseudo;
-        action.resource = step.resource.filter(|_| !is_pseudo).and_then(|unit| self.resource(unit));
-        action.params = self.attributes.of(step, is_pseudo);
+        action.resource = step.resource.filter(|_| !is_pseudo).and_then(|primitive| self.resource(primitive));
+        action.params = self.attributes.for_step(step, is_pseudo);
         action.downed =
             self.downed(step).into_iter().map(|node| self.ctx.config[node].id.to_string()).collect();
         action.priority = self.priority(step);
@@ -96,10 +98,10 @@ impl<'a> Exporter<'a> {
         let step = self.plan.graph.step(steps, at);
         let kind = self.kind(step);
         let node = step.node.filter(|_| kind != ActionKind::Pseudo || step.task == Task::Fence);
-        let own_key = key(self.ctx, steps, step);
+        let step_key = key(self.ctx, steps, step);
         let (key, internal_key) = match names::history_key(self.ctx, steps, step) {
-            Some(key) if key != own_key => (key, Some(own_key)),
-            _ => (own_key, None),
+            Some(key) if key != step_key => (key, Some(step_key)),
+            _ => (step_key, None),
         };
         let router = node.filter(|_| step.resource.is_some()).and_then(|_| routing::router(self.ctx, step));
         Action {
@@ -123,7 +125,7 @@ impl<'a> Exporter<'a> {
     fn kind(&self, step: &Step) -> ActionKind {
         match step.task {
             _ if step.implied => ActionKind::Pseudo,
-            Task::Change(Verb::Start) if step.resource.is_some_and(|unit| self.migrates(unit)) => {
+            Task::Change(Verb::Start) if step.resource.is_some_and(|primitive| self.migrates(primitive)) => {
                 ActionKind::Pseudo
             }
             Task::Milestone(..) | Task::FencingNotice(_) | Task::Vacated | Task::Barrier(_) => {
@@ -136,15 +138,18 @@ impl<'a> Exporter<'a> {
         }
     }
 
-    fn migrates(&self, unit: ResourceIdx) -> bool {
-        self.plan.steps.find(unit, Task::MigrateFrom).is_some_and(|arrival| self.plan.graph.runs(arrival))
+    fn migrates(&self, primitive: ResourceIdx) -> bool {
+        self.plan
+            .steps
+            .find(primitive, Task::MigrateFrom)
+            .is_some_and(|arrival| self.plan.graph.runs(arrival))
     }
 
     /// An anonymous instance is known to its node without a number.
-    fn resource(&self, unit: ResourceIdx) -> Option<ActionResource> {
-        let resource = &self.ctx.config[unit];
+    fn resource(&self, primitive: ResourceIdx) -> Option<ActionResource> {
+        let resource = &self.ctx.config[primitive];
         let agent = resource.agent()?;
-        let recorded = self.ctx.observed[unit].history_id.as_ref();
+        let recorded = self.ctx.observed[primitive].history_id.as_ref();
         let (id, long_id) = match recorded {
             _ if resource.unique || resource.instance.is_none() => (&resource.id, None),
             Some(recorded) if *recorded != resource.name && resource.is_removed() => {
@@ -162,12 +167,13 @@ impl<'a> Exporter<'a> {
         })
     }
 
+    /// The nodes that are expected to go down because of the step.
     fn downed(&self, step: &Step) -> Vec<NodeIdx> {
         match (step.task, step.resource, step.node) {
             (Task::Shutdown, _, Some(node)) => vec![node],
             (Task::Fence, _, Some(node)) => [node].into_iter().chain(guests_on(self.ctx, node)).collect(),
-            (Task::Change(Verb::Stop), Some(unit), _) if !step.implied && !self.migrates(unit) => {
-                self.ctx.config[unit].connects.into_iter().collect()
+            (Task::Change(Verb::Stop), Some(primitive), _) if !step.implied && !self.migrates(primitive) => {
+                self.ctx.config[primitive].connects.into_iter().collect()
             }
             _ => Vec::new(),
         }
@@ -190,23 +196,24 @@ impl<'a> Exporter<'a> {
 
     /// The first member of a promotable group also has the scores of the colocations that draw its
     /// promotion to its node (promotion/cloned-group-with-primitive).
-    fn promotion_colocation_score(&self, unit: ResourceIdx) -> i32 {
+    fn promotion_colocation_score(&self, primitive: ResourceIdx) -> i32 {
         let PlanContext { config, facts, placement, .. } = self.ctx;
-        let leads =
-            |group: ResourceIdx| config[group].as_group().is_some() && config[group].children[0] == unit;
-        if !config[unit].parent.is_some_and(leads) || !config.is_promotable(unit) {
+        let is_first_member_of =
+            |group: ResourceIdx| config[group].as_group().is_some() && config[group].children[0] == primitive;
+        if !config[primitive].parent.is_some_and(is_first_member_of) || !config.is_promotable(primitive) {
             return 0;
         }
         let is_met = |affinity: &&Affinity| {
-            let mut primaries = config.units_of(affinity.primary).map(|primary| placement[primary]);
+            let mut primaries = config.primitives_of(affinity.primary).map(|primary| placement[primary]);
             primaries.any(|primary| {
                 primary.node.is_some()
-                    && primary.node == placement[unit].node
+                    && primary.node == placement[primitive].node
                     && affinity.primary_role.is_none_or(|role| role == primary.role)
             })
         };
-        let own = facts.affinities.iter().filter(|affinity| affinity.dependent == config.outermost(unit));
-        let promoting = own.filter(|affinity| affinity.dependent_role == Some(Role::Promoted));
+        let as_dependent =
+            facts.affinities.iter().filter(|affinity| affinity.dependent == config.outermost(primitive));
+        let promoting = as_dependent.filter(|affinity| affinity.dependent_role == Some(Role::Promoted));
         promoting.filter(is_met).fold(0, |sum, affinity| sum.saturating_add(affinity.score))
     }
 }

@@ -9,7 +9,7 @@ pub fn task_name<'a>(ctx: PlanContext<'a>, steps: &Steps, step: &Step) -> Cow<'a
     let node = || step.node.map_or("", |node| &ctx.config[node].name);
     Cow::Borrowed(match step.task {
         Task::Change(verb) | Task::Milestone(verb, Mark::Begin) => verb.name(),
-        Task::Milestone(verb, Mark::End) => completed(verb),
+        Task::Milestone(verb, Mark::End) => completed_name(verb),
         Task::Milestone(_, Mark::Notified(_)) | Task::FencingNotice(Mark::Notified(_)) => "notified",
         Task::Milestone(_, Mark::Notify(_)) | Task::FencingNotice(_) | Task::Notify(..) => "notify",
         Task::Probe => "monitor",
@@ -31,7 +31,8 @@ pub fn task_name<'a>(ctx: PlanContext<'a>, steps: &Steps, step: &Step) -> Cow<'a
     })
 }
 
-pub(super) fn completed(verb: Verb) -> &'static str {
+/// The name of the pseudo-action that ends a collection's change.
+pub(super) fn completed_name(verb: Verb) -> &'static str {
     match verb {
         Verb::Start => "running",
         Verb::Stop => "stopped",
@@ -79,7 +80,7 @@ pub(super) fn notification(task: Task) -> Option<Notification> {
     let key_operation = match task {
         Task::FencingNotice(_) => "stonith",
         _ if when == "pre" => verb.name(),
-        _ => completed(verb),
+        _ => completed_name(verb),
     };
     Some(Notification { when, verb, key_type, key_operation })
 }
@@ -92,17 +93,17 @@ pub fn key(ctx: PlanContext, steps: &Steps, step: &Step) -> String {
         Some(notice) if !matches!(step.task, Task::Notify(..)) => {
             format!("{id}_{}_notify_{}_0", notice.key_type, notice.key_operation)
         }
-        _ => key_under(id, ctx, steps, step),
+        _ => key_with_id(id, ctx, steps, step),
     }
 }
 
 /// The key with the id under which the history records an instance, if that differs from its own.
 pub(super) fn history_key(ctx: PlanContext, steps: &Steps, step: &Step) -> Option<String> {
     let id = ctx.observed[step.resource?].history_id.as_ref()?;
-    Some(key_under(id, ctx, steps, step))
+    Some(key_with_id(id, ctx, steps, step))
 }
 
-fn key_under(id: &str, ctx: PlanContext, steps: &Steps, step: &Step) -> String {
+fn key_with_id(id: &str, ctx: PlanContext, steps: &Steps, step: &Step) -> String {
     if let Some((name, interval_ms)) = recurring(ctx, step) {
         return format!("{id}_{name}_{interval_ms}");
     }

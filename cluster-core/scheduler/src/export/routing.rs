@@ -10,7 +10,7 @@ pub(super) fn router(ctx: PlanContext, step: &Step) -> Option<NodeIdx> {
     if ctx.observed[connection].migration.is_some() {
         return ctx.target(connection);
     }
-    place_during(ctx, step, connection)
+    node_during(ctx, step, connection)
 }
 
 /// The node that runs the container of the step's node.
@@ -18,18 +18,18 @@ pub(super) fn host(ctx: PlanContext, step: &Step) -> Option<NodeIdx> {
     let container = ctx.config[step.node?].container?;
     match step.task {
         Task::Change(Verb::Stop | Verb::Demote) => ctx.current(container),
-        _ => place_during(ctx, step, container),
+        _ => node_during(ctx, step, container),
     }
 }
 
 /// Stops, demotes, cancels and migrations are done before the connection or container moves; other steps, afterwards.
-fn place_during(ctx: PlanContext, step: &Step, unit: ResourceIdx) -> Option<NodeIdx> {
-    let (from, to) = (ctx.current(unit), ctx.target(unit));
-    let is_early = match step.task {
+fn node_during(ctx: PlanContext, step: &Step, primitive: ResourceIdx) -> Option<NodeIdx> {
+    let (from, to) = (ctx.current(primitive), ctx.target(primitive));
+    let precedes_move = match step.task {
         Task::Change(verb) | Task::Notify(verb, _) => matches!(verb, Verb::Stop | Verb::Demote),
         Task::Cancel(_) | Task::MigrateTo | Task::MigrateFrom => true,
         _ => false,
     };
     let is_lost = from.is_some_and(|node| !ctx.is_up(node));
-    if is_early && (!is_lost || step.implied) { from.or(to) } else { to.or(from) }
+    if precedes_move && (!is_lost || step.implied) { from.or(to) } else { to.or(from) }
 }

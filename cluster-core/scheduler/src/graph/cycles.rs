@@ -23,14 +23,18 @@ pub(super) fn without_cycles(
         candidates.iter().enumerate().map(|(number, wait)| (wait.before.index(), number)),
     );
     let mut is_kept = vec![true; candidates.len()];
+    // For each step, the last candidate whose search has reached it. That saves clearing a set for each search.
     let mut seen_in = vec![usize::MAX; size];
     for (round, candidate) in candidates.iter().enumerate() {
-        let mut open = vec![candidate.after];
-        while let Some(at) = open.pop().filter(|_| seen_in[candidate.before.index()] != round) {
-            let kept = weak.of(at.index()).iter().filter(|&&number| is_kept[number]);
-            let next =
-                followers.of(at.index()).iter().copied().chain(kept.map(|&number| candidates[number].after));
-            open.extend(next.filter(|step| std::mem::replace(&mut seen_in[step.index()], round) != round));
+        let mut stack = vec![candidate.after];
+        while let Some(at) = stack.pop().filter(|_| seen_in[candidate.before.index()] != round) {
+            let remaining = weak.of(at.index()).iter().filter(|&&number| is_kept[number]);
+            let next = followers
+                .of(at.index())
+                .iter()
+                .copied()
+                .chain(remaining.map(|&number| candidates[number].after));
+            stack.extend(next.filter(|step| std::mem::replace(&mut seen_in[step.index()], round) != round));
         }
         is_kept[round] = seen_in[candidate.before.index()] != round;
     }
@@ -49,18 +53,20 @@ pub fn cycles(ctx: PlanContext, steps: &Steps, precedences: &Precedences, graph:
             .iter()
             .filter(|(_, waits)| precedences.waits[waits.clone()].iter().any(is_in_cycle));
         let mut ids: Vec<&str> = sources.filter_map(|&(constraint, _)| doc.attr(constraint, "id")).collect();
-        let what = if ids.is_empty() { "resources" } else { "order constraints" };
+        let subject = if ids.is_empty() { "resources" } else { "order constraints" };
         if ids.is_empty() {
             let resources = cycle.iter().filter_map(|&at| graph.step(steps, at).resource);
             ids.extend(resources.map(|rsc| ctx.config[rsc].id.as_str()));
         }
         ids.sort_unstable();
         ids.dedup();
-        let text =
-            format!("Actions wait for each other and cannot be done; see the {what} '{}'", ids.join("', '"));
+        let text = format!(
+            "Actions wait for each other and cannot be done; see the {subject} '{}'",
+            ids.join("', '")
+        );
         Issue::warning(ids.first().copied().unwrap_or_default(), text)
     };
-    let mut issues: Vec<Issue> = find(graph).into_iter().map(describe).collect();
+    let mut issues: Vec<Issue> = find_cycles(graph).into_iter().map(describe).collect();
     issues.dedup();
     issues
 }
@@ -69,7 +75,7 @@ pub fn cycles(ctx: PlanContext, steps: &Steps, precedences: &Precedences, graph:
 const MAX_REPORTED_CYCLES: usize = 8;
 
 /// Cycles, each as a list of steps of which every one waits for the next.
-fn find(graph: &Graph) -> Vec<Vec<StepIdx>> {
+fn find_cycles(graph: &Graph) -> Vec<Vec<StepIdx>> {
     #[derive(Clone, Copy, PartialEq)]
     enum Visit {
         Never,
@@ -77,7 +83,7 @@ fn find(graph: &Graph) -> Vec<Vec<StepIdx>> {
         Finished,
     }
     let mut visits = vec![Visit::Never; graph.capacity()];
-    let (mut path, mut found): (Vec<(StepIdx, usize)>, _) = (Vec::new(), Vec::new());
+    let (mut path, mut cycles): (Vec<(StepIdx, usize)>, _) = (Vec::new(), Vec::new());
     for root in graph.actions() {
         if visits[root.index()] == Visit::Never {
             path.push((root, 0));
@@ -92,13 +98,13 @@ fn find(graph: &Graph) -> Vec<Vec<StepIdx>> {
             *next += 1;
             match visits[input.index()] {
                 Visit::Never => path.push((input, 0)),
-                Visit::OnPath if found.len() < MAX_REPORTED_CYCLES => {
-                    found
+                Visit::OnPath if cycles.len() < MAX_REPORTED_CYCLES => {
+                    cycles
                         .push(path.iter().map(|&(step, _)| step).skip_while(|&step| step != input).collect());
                 }
                 Visit::OnPath | Visit::Finished => {}
             }
         }
     }
-    found
+    cycles
 }

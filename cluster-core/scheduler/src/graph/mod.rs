@@ -14,6 +14,7 @@ use crate::precedence::{Precedence, Precedences};
 use crate::resolve::{Adjacency, Resolution};
 use crate::steps::{Step, StepIdx, Steps, Task};
 
+/// The steps that run, each with the steps that it waits for.
 pub struct Graph {
     /// The notification steps. Their indices continue after those of [`Steps`].
     notices: Vec<Step>,
@@ -22,6 +23,7 @@ pub struct Graph {
     inputs: Adjacency<StepIdx>,
 }
 
+/// Keeps the steps that run and the waits between them, and adds the notifications.
 pub fn select(ctx: PlanContext, steps: &Steps, precedences: &Precedences, resolution: &Resolution) -> Graph {
     let mut runs: Vec<bool> = steps.iter().map(|(at, _)| resolution.runs(steps, at)).collect();
     let (notices, mut waits) = notices::derive(ctx, steps, resolution);
@@ -35,15 +37,15 @@ pub fn select(ctx: PlanContext, steps: &Steps, precedences: &Precedences, resolu
 
     // A migration does not wait for a start that only completes another migration.
     let ends_migration = |step: &Step| {
-        let arrival = step.resource.and_then(|unit| steps.find(unit, Task::MigrateFrom));
+        let arrival = step.resource.and_then(|primitive| steps.find(primitive, Task::MigrateFrom));
         arrival.is_some_and(|arrival| runs[arrival.index()])
     };
     let weak = precedences
         .weak_waits
         .iter()
         .filter(|wait| is_relevant(wait) && !ends_migration(&steps[wait.before]));
-    let harmless = cycles::without_cycles(runs.len(), &waits, weak.copied().collect());
-    waits.extend(harmless);
+    let acyclic = cycles::without_cycles(runs.len(), &waits, weak.copied().collect());
+    waits.extend(acyclic);
 
     waits.sort_unstable_by_key(|wait| (wait.after, wait.before));
     waits.dedup_by_key(|wait| (wait.after, wait.before));
@@ -65,6 +67,7 @@ impl Graph {
         self.runs[at.index()]
     }
 
+    /// The steps that this one waits for.
     pub fn inputs(&self, at: StepIdx) -> &[StepIdx] {
         self.inputs.of(at.index())
     }

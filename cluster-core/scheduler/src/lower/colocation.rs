@@ -10,14 +10,16 @@ use rhapsody_xml::Element;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 
-type Party = (ResourceIdx, Option<Role>);
+type ResourceInRole = (ResourceIdx, Option<Role>);
 
+/// One of the pairs of resources that a constraint expands to.
 struct Pair {
-    dependent: Party,
-    primary: Party,
+    dependent: ResourceInRole,
+    primary: ResourceInRole,
     score: i32,
 }
 
+/// Reads all `rsc_colocation` constraints. An invalid one is reported and ignored.
 pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Affinity> {
     let (doc, config) = (input.doc, &cluster.config);
     let mut affinities = Vec::new();
@@ -40,8 +42,8 @@ pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Af
         let sites = attribute
             .map(|name| sites_by_attribute.entry(name).or_insert_with(|| sites(cluster, name)).clone());
         let influence = doc.attr(element, "influence").and_then(boolean::parse);
-        let counts = |pair: &Pair| pair.score != 0 && pair.dependent.0 != pair.primary.0;
-        affinities.extend(pairs.into_iter().filter(counts).map(|pair| Affinity {
+        let has_effect = |pair: &Pair| pair.score != 0 && pair.dependent.0 != pair.primary.0;
+        affinities.extend(pairs.into_iter().filter(has_effect).map(|pair| Affinity {
             dependent: pair.dependent.0,
             dependent_role: pair.dependent.1,
             primary: pair.primary.0,
@@ -55,7 +57,7 @@ pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Af
     affinities
 }
 
-/// Values are compared without regard to case, and nodes without one are together too.
+/// Groups the nodes by their value of `node-attribute`, ignoring case. Nodes without a value form one group.
 fn sites(cluster: &Cluster, attribute: &str) -> Arc<Sites> {
     let mut first_with: FxHashMap<Option<String>, NodeIdx> = FxHashMap::default();
     let site = |node: NodeIdx| {
@@ -77,15 +79,16 @@ fn pairs(input: &Input, cluster: &Cluster, element: Element) -> Result<Vec<Pair>
     let score = score_of(element)?.unwrap_or(0);
     let sets = references::sets(input, cluster, element)?;
     if sets.is_empty() {
-        return plain(input, cluster, element, score);
+        return pairs_without_sets(input, cluster, element, score);
     }
     let mut pairs = Vec::new();
     for set in &sets {
-        pairs.extend(within(input, set, score_of(set.element)?.unwrap_or(score)));
+        pairs.extend(pairs_within_set(input, set, score_of(set.element)?.unwrap_or(score)));
     }
     for adjacent in sets.windows(2) {
         // One member represents a sequential set, because the others are already colocated with it.
-        let (mut dependents, mut primaries) = (parties(input, &adjacent[0]), parties(input, &adjacent[1]));
+        let (mut dependents, mut primaries) =
+            (members_with_role(input, &adjacent[0]), members_with_role(input, &adjacent[1]));
         if is_sequential(input, &adjacent[0]) {
             dependents.truncate(1);
         }
@@ -97,14 +100,22 @@ fn pairs(input: &Input, cluster: &Cluster, element: Element) -> Result<Vec<Pair>
     Ok(pairs)
 }
 
-fn plain(input: &Input, cluster: &Cluster, element: Element, score: i32) -> Result<Vec<Pair>, String> {
+fn pairs_without_sets(
+    input: &Input,
+    cluster: &Cluster,
+    element: Element,
+    score: i32,
+) -> Result<Vec<Pair>, String> {
     let doc = input.doc;
     let side = |name: &str, role: &str| {
         let id = doc.attr(element, name).ok_or_else(|| format!("'{name}' is missing"))?;
         let role = references::role(doc.attr(element, role));
         let resources = references::resources(cluster, id).map_err(unknown)?;
         let is_list = references::resource(cluster, id).is_none();
-        Ok::<_, String>((resources.into_iter().map(|rsc| (rsc, role)).collect::<Vec<Party>>(), is_list))
+        Ok::<_, String>((
+            resources.into_iter().map(|rsc| (rsc, role)).collect::<Vec<ResourceInRole>>(),
+            is_list,
+        ))
     };
     match (side("rsc", "rsc-role")?, side("with-rsc", "with-rsc-role")?) {
         ((_, true), (_, true)) => Err("two tags or templates cannot be colocated".to_owned()),
@@ -113,26 +124,26 @@ fn plain(input: &Input, cluster: &Cluster, element: Element, score: i32) -> Resu
 }
 
 /// The members of a sequential set form a chain; with a negative score each avoids all before it.
-fn within(input: &Input, set: &Set, score: i32) -> Vec<Pair> {
+fn pairs_within_set(input: &Input, set: &Set, score: i32) -> Vec<Pair> {
     if !is_sequential(input, set) {
         return Vec::new();
     }
-    let mut members = parties(input, set);
+    let mut members = members_with_role(input, set);
     if score < 0 {
         return (0..members.len()).flat_map(|at| product(&members[at..=at], &members[..at], score)).collect();
     }
     if input.doc.attr(set.element, "ordering").is_some_and(|ordering| ordering != "group") {
         members.reverse();
     }
-    members.windows(2).map(|two| Pair { dependent: two[1], primary: two[0], score }).collect()
+    members.windows(2).map(|adjacent| Pair { dependent: adjacent[1], primary: adjacent[0], score }).collect()
 }
 
-fn product(dependents: &[Party], primaries: &[Party], score: i32) -> Vec<Pair> {
+fn product(dependents: &[ResourceInRole], primaries: &[ResourceInRole], score: i32) -> Vec<Pair> {
     let with_all = |&dependent| primaries.iter().map(move |&primary| Pair { dependent, primary, score });
     dependents.iter().flat_map(with_all).collect()
 }
 
-fn parties(input: &Input, set: &Set) -> Vec<Party> {
+fn members_with_role(input: &Input, set: &Set) -> Vec<ResourceInRole> {
     let role = references::role(input.doc.attr(set.element, "role"));
     set.members.iter().map(|&member| (member, role)).collect()
 }

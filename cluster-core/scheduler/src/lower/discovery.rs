@@ -4,10 +4,13 @@ use super::location::{self, DiscoveryMode, Location};
 use super::{Discovery, Effect, Preference, Source, banned};
 use crate::config::Config;
 
+/// Collects the nodes for which location constraints set `resource-discovery` to `never` or `exclusive`.
 pub fn modes(config: &Config, locations: &[Location]) -> Discovery {
     let mut discovery = Discovery::default();
     for location in locations.iter().filter(|location| location.discovery != DiscoveryMode::Always) {
-        for preference in location::lower(config, location).iter().filter(|p| p.effect == Effect::Admit) {
+        for preference in
+            location::lower(config, location).iter().filter(|preference| preference.effect == Effect::Admit)
+        {
             let nodes = preference.scores.iter().map(|&(node, _)| node);
             if location.discovery == DiscoveryMode::Exclusive {
                 discovery.exclusive.entry(preference.resource).or_default().extend(nodes);

@@ -7,6 +7,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use smol_str::SmolStr;
 use std::sync::Arc;
 
+/// The input of placement: all constraints and options, reduced to scores and colocations.
 #[derive(Debug, Clone, Default)]
 pub struct Facts {
     /// In the order in which they add up.
@@ -21,7 +22,7 @@ pub struct Facts {
 /// A score for each of some nodes. Resources with the same preference share it.
 pub type NodeScores = Arc<[(NodeIdx, i32)]>;
 
-/// The scores of a unit, or of a collection as a whole, for some nodes.
+/// The scores of a primitive, or of a collection as a whole, for some nodes.
 #[derive(Debug, Clone)]
 pub struct Preference {
     pub resource: ResourceIdx,
@@ -32,6 +33,7 @@ pub struct Preference {
     pub source: Source,
 }
 
+/// How the scores of a [`Preference`] apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effect {
     /// The nodes become candidates, and the scores are added.
@@ -66,6 +68,7 @@ pub enum Source {
     Stickiness,
     Unmanaged,
     Health,
+    /// The fail count has reached `migration-threshold`.
     Threshold {
         count: i32,
         threshold: i32,
@@ -77,6 +80,7 @@ pub enum Source {
     ShutdownLock,
     Ticket(SmolStr),
     TargetRole,
+    /// The resource is no longer configured.
     Removed,
     /// The remote node of a connection is shutting down.
     Shutdown,
@@ -130,9 +134,10 @@ pub struct Item {
     pub ceiling: Option<(Role, Source)>,
 }
 
-/// How the units of a resource are placed.
+/// How the primitives of a resource are placed.
 #[derive(Debug, Clone, Default)]
 pub enum Shape {
+    /// A primitive, which is placed on one node.
     #[default]
     Unit,
     /// The members are placed in order.
@@ -141,6 +146,7 @@ pub enum Shape {
     Copies(Box<Copies>),
 }
 
+/// The members of a group, or the instances of a bundle's inner clone.
 #[derive(Debug, Clone)]
 pub struct Members {
     pub members: Vec<ResourceIdx>,
@@ -148,6 +154,7 @@ pub struct Members {
     pub chained: bool,
 }
 
+/// The instances of a clone or the replicas of a bundle, and their limits.
 #[derive(Debug, Clone)]
 pub struct Copies {
     pub instances: Vec<Instance>,
@@ -162,6 +169,7 @@ pub struct Copies {
     pub promotion: Option<Promotion>,
 }
 
+/// One instance of a clone, or one replica of a bundle.
 #[derive(Debug, Clone, Copy)]
 pub struct Instance {
     /// The resource that occupies a slot. Its node is the instance's location for colocations.
@@ -170,6 +178,7 @@ pub struct Instance {
     pub actor: ResourceIdx,
 }
 
+/// The limits and score sources for promoting the instances of a clone.
 #[derive(Debug, Clone)]
 pub struct Promotion {
     /// The clone whose instances are promoted; in a bundle, the inner one.
@@ -182,9 +191,10 @@ pub struct Promotion {
     pub vetoes: Vec<Source>,
 }
 
-/// Where the promotion score of one unit is found.
+/// Where the promotion score of one primitive is found.
 #[derive(Debug, Clone)]
 pub struct ScoreAttribute {
+    /// The primitive whose agent sets the score.
     pub unit: ResourceIdx,
     /// The attribute names. The first one that the node has is used.
     pub names: Vec<SmolStr>,
@@ -200,17 +210,17 @@ pub struct Discovery {
 }
 
 impl Facts {
-    /// Whether the location constraints allow probing the unit on the node.
-    pub fn may_probe(&self, unit: ResourceIdx, node: NodeIdx) -> bool {
-        match self.discovery.exclusive.get(&unit) {
+    /// Whether the location constraints allow probing the primitive on the node.
+    pub fn may_probe(&self, primitive: ResourceIdx, node: NodeIdx) -> bool {
+        match self.discovery.exclusive.get(&primitive) {
             Some(nodes) => nodes.contains(&node),
-            None => !self.discovery.never.contains(&(unit, node)),
+            None => !self.discovery.never.contains(&(primitive, node)),
         }
     }
 
-    /// Whether the unit is probed only on the nodes that are named for it.
-    pub fn has_exclusive_discovery(&self, unit: ResourceIdx) -> bool {
-        self.discovery.exclusive.contains_key(&unit)
+    /// Whether the primitive is probed only on the nodes that are named for it.
+    pub fn has_exclusive_discovery(&self, primitive: ResourceIdx) -> bool {
+        self.discovery.exclusive.contains_key(&primitive)
     }
 
     pub fn item(&self, resource: ResourceIdx) -> &Item {

@@ -1,4 +1,4 @@
-//! Passes affinities that name a collection, or a member of one, on to the units that they affect.
+//! Passes affinities that name a collection, or a member of one, on to the primitives that they affect.
 
 use super::{Affinity, AffinityIdx, Item, Shape, Source};
 use crate::Cluster;
@@ -9,9 +9,9 @@ use std::cmp::Reverse;
 pub fn link(cluster: &Cluster, affinities: &[Affinity], items: &mut [Item]) {
     let config = &cluster.config;
     let affinity = |index: AffinityIdx| &affinities[index.0 as usize];
-    for (index, stated) in (0..).map(AffinityIdx).zip(affinities) {
-        items[stated.dependent.index()].primaries.push(index);
-        items[stated.primary.index()].dependents.push(index);
+    for (index, colocation) in (0..).map(AffinityIdx).zip(affinities) {
+        items[colocation.dependent.index()].primaries.push(index);
+        items[colocation.primary.index()].dependents.push(index);
     }
     for item in items.iter_mut() {
         item.primaries.sort_by_key(|&index| (sort_key(config, affinity(index).primary), Reverse(index.0)));
@@ -42,13 +42,14 @@ pub fn link(cluster: &Cluster, affinities: &[Affinity], items: &mut [Item]) {
                     members.iter().skip_while(|&&member| cluster.observed[member].managed).skip(1);
                 let after_unmanaged: Vec<ResourceIdx> = after_unmanaged.copied().collect();
                 // Members are together, so a colocation of one member applies to all.
-                let stated = |&&index: &&AffinityIdx| matches!(affinity(index).source, Source::Colocation(_));
+                let is_configured =
+                    |&&index: &&AffinityIdx| matches!(affinity(index).source, Source::Colocation(_));
                 for &member in members.iter().filter(|_| group.chained) {
                     let item = &items[member.index()];
-                    primaries.extend(item.primaries.iter().filter(stated).filter(|&&index| {
+                    primaries.extend(item.primaries.iter().filter(is_configured).filter(|&&index| {
                         member != first && config[affinity(index).primary].parent != Some(rsc)
                     }));
-                    dependents.extend(item.dependents.iter().filter(stated).filter(|&&index| {
+                    dependents.extend(item.dependents.iter().filter(is_configured).filter(|&&index| {
                         member != last && config[affinity(index).dependent].parent != Some(rsc)
                     }));
                 }

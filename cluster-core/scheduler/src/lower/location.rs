@@ -10,6 +10,9 @@ use rhapsody_cib::{RuleContext, rules};
 use rhapsody_xml::Element;
 use smol_str::SmolStr;
 
+/// Only `%0` to `%9` refer to the capture groups of `rsc-pattern`.
+const CAPTURES_MAX: usize = 10;
+
 /// The scores that one constraint, or one of its rules, gives to one resource.
 pub struct Location {
     pub resource: ResourceIdx,
@@ -39,7 +42,7 @@ pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Lo
     let mut locations = Vec::new();
     for element in input.entries("constraints").filter(|&e| input.doc.name(e) == "rsc_location") {
         match constraint(input, cluster, element) {
-            Ok(found) => locations.extend(found),
+            Ok(parsed) => locations.extend(parsed),
             Err(reason) => issues.push(ignored(input.doc.attr(element, "id").unwrap_or_default(), &reason)),
         }
     }
@@ -116,8 +119,8 @@ fn matching(config: &Config, pattern: &str) -> Result<Vec<Subject<'static>>, Str
     let regex = Regex::new(expression).map_err(|_| format!("invalid pattern '{pattern}'"))?;
     let subject = |&resource: &ResourceIdx| {
         let captures = match regex.captures(&config[resource].id) {
-            Some(found) if !inverted => {
-                found.iter().map(|part| part.map_or("", |part| part.as_str()).to_owned()).collect()
+            Some(groups) if !inverted => {
+                groups.iter().map(|group| group.map_or("", |group| group.as_str()).to_owned()).collect()
             }
             None if inverted => Vec::new(),
             _ => return None,
@@ -161,11 +164,13 @@ fn rule_scores(
     Ok(config.node_indices().filter_map(on_node).collect())
 }
 
+/// Replaces `%0`, `%1` and so on in an attribute name by the captured texts.
 fn with_captures(name: &str, captures: &[String]) -> String {
-    let numbered = captures.iter().enumerate().take(10);
+    let numbered = captures.iter().enumerate().take(CAPTURES_MAX);
     numbered.fold(name.to_owned(), |name, (number, text)| name.replace(&format!("%{number}"), text))
 }
 
+/// Converts a location into preferences for its resource and that resource's descendants.
 pub fn lower(config: &Config, location: &Location) -> Vec<Preference> {
     let Location { resource, scores, source, .. } = location;
     if !location.for_promotion {
@@ -179,27 +184,28 @@ pub fn lower(config: &Config, location: &Location) -> Vec<Preference> {
 /// Passes the preference of a collection on to its descendants.
 pub fn distribute(config: &Config, preference: Preference) -> Vec<Preference> {
     let mut pending = vec![preference];
-    let mut all = Vec::new();
+    let mut preferences = Vec::new();
     while let Some(next) = pending.pop() {
         let resource = &config[next.resource];
-        let same = |resource| Preference { resource, ..next.clone() };
+        let copy_for = |resource| Preference { resource, ..next.clone() };
         match &resource.kind {
             Kind::Primitive(_) => {}
             // The score counts once, for the first member; the others are admitted to follow it.
             Kind::Group(_) => {
                 let admitted: NodeScores = next.scores.iter().map(|&(node, _)| (node, 0)).collect();
-                pending.extend(resource.children.first().map(|&first| same(first)));
+                pending.extend(resource.children.first().map(|&first| copy_for(first)));
                 let later = resource.children.iter().skip(1);
-                pending.extend(later.map(|&member| Preference { scores: admitted.clone(), ..same(member) }));
+                pending
+                    .extend(later.map(|&member| Preference { scores: admitted.clone(), ..copy_for(member) }));
             }
-            Kind::Clone(_) => pending.extend(resource.children.iter().map(|&instance| same(instance))),
+            Kind::Clone(_) => pending.extend(resource.children.iter().map(|&instance| copy_for(instance))),
             Kind::Bundle(bundle) => {
                 let on_hosts =
                     bundle.replicas.iter().flat_map(|replica| [Some(replica.container), replica.ip]);
-                pending.extend(on_hosts.flatten().map(same));
+                pending.extend(on_hosts.flatten().map(copy_for));
             }
         }
-        all.push(next);
+        preferences.push(next);
     }
-    all
+    preferences
 }

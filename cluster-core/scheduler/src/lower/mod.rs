@@ -20,6 +20,7 @@ pub use facts::*;
 use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx};
 use crate::{Cluster, Input};
 
+/// Collects the facts for placement. `cluster` should be [prepared for planning](Cluster::for_planning).
 pub fn placement_facts(input: &Input, cluster: &Cluster) -> Facts {
     let config = &cluster.config;
     let mut issues = Vec::new();

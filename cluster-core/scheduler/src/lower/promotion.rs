@@ -7,21 +7,22 @@ use rhapsody_cib::Score;
 use rustc_hash::FxHashMap;
 use smol_str::format_smolstr;
 
-pub fn of(cluster: &Cluster, clone: ResourceIdx) -> Option<Promotion> {
+/// The promotion facts of a clone; `None` if it is not promotable.
+pub fn for_clone(cluster: &Cluster, clone: ResourceIdx) -> Option<Promotion> {
     let config = &cluster.config;
     let limits = config[clone].as_clone().filter(|limits| limits.promotable)?;
-    let attribute = |unit: ResourceIdx| {
-        let resource = &config[unit];
-        let own = cluster.observed[unit].history_id.as_ref().unwrap_or(&resource.id);
-        let ids = [Some(own), (!resource.unique).then_some(&resource.name)];
+    let attribute = |primitive: ResourceIdx| {
+        let resource = &config[primitive];
+        let recorded_id = cluster.observed[primitive].history_id.as_ref().unwrap_or(&resource.id);
+        let ids = [Some(recorded_id), (!resource.unique).then_some(&resource.name)];
         ScoreAttribute {
-            unit,
+            unit: primitive,
             names: ids.into_iter().flatten().map(|id| format_smolstr!("master-{id}")).collect(),
             on_host: resource.meta("container-attribute-target") == Some("host"),
         }
     };
     let of_instance =
-        |&instance: &ResourceIdx| (instance, config.units_of(instance).map(attribute).collect());
+        |&instance: &ResourceIdx| (instance, config.primitives_of(instance).map(attribute).collect());
     Some(Promotion {
         clone,
         max: limits.promoted_max,
@@ -32,7 +33,7 @@ pub fn of(cluster: &Cluster, clone: ResourceIdx) -> Option<Promotion> {
 }
 
 impl ScoreAttribute {
-    /// Reads the unit's promotion score from the attributes of the node.
+    /// Reads the primitive's promotion score from the attributes of the node.
     pub fn read(&self, cluster: &Cluster, node: NodeIdx) -> Option<i32> {
         let text = self.names.iter().find_map(|name| cluster.observed[node].attr(name))?;
         Some(cluster.config.settings.score(text).unwrap_or(0))
@@ -53,7 +54,7 @@ impl ScoreAttribute {
         let name = &config[self.unit].name;
         let is_sibling = |&other: &ResourceIdx| config[other].name == *name;
         !observed[node].active.iter().any(is_sibling)
-            && config.units_of(clone).filter(is_sibling).any(|other| observed[other].is_known_on(node))
+            && config.primitives_of(clone).filter(is_sibling).any(|other| observed[other].is_known_on(node))
     }
 }
 
@@ -61,32 +62,33 @@ impl ScoreAttribute {
 pub fn preferences(cluster: &Cluster, items: &[Item], earlier: &[Preference]) -> Vec<Preference> {
     let config = &cluster.config;
     let mut totals: FxHashMap<(ResourceIdx, NodeIdx), Score> = FxHashMap::default();
-    for preference in
-        earlier.iter().filter(|p| p.effect != Effect::Promote && config.is_promotable(p.resource))
-    {
+    for preference in earlier.iter().filter(|preference| {
+        preference.effect != Effect::Promote && config.is_promotable(preference.resource)
+    }) {
         for &(node, score) in preference.scores.iter().filter(|&&(_, score)| score != 0) {
             *totals.entry((preference.resource, node)).or_default() += Score(score);
         }
     }
-    let may_run = |unit, node| totals.get(&(unit, node)).is_none_or(|&total| total >= Score::ZERO);
-    let mut all = Vec::new();
+    let may_run = |primitive, node| totals.get(&(primitive, node)).is_none_or(|&total| total >= Score::ZERO);
+    let mut preferences = Vec::new();
     for item in items {
         let Shape::Copies(copies) = &item.shape else { continue };
         let Some(promotion) = &copies.promotion else { continue };
         for instance in copies.instances.iter().filter(|instance| instance.seat == instance.actor) {
             let Some(attributes) = promotion.attributes.get(&instance.actor) else { continue };
             let on_node = |node: NodeIdx| {
-                let counted = attributes.iter().filter(|a| may_run(a.unit, node));
-                let found =
-                    counted.filter_map(|a| a.read(cluster, node).filter(|_| a.applies(cluster, node)));
-                let sum = found.fold(0, i32::saturating_add).min(INFINITY);
+                let counted = attributes.iter().filter(|attribute| may_run(attribute.unit, node));
+                let scores = counted.filter_map(|attribute| {
+                    attribute.read(cluster, node).filter(|_| attribute.applies(cluster, node))
+                });
+                let sum = scores.fold(0, i32::saturating_add).min(INFINITY);
                 (sum > 0 && (cluster.can_host(node) || config[node].is_remote())).then_some((node, sum))
             };
             let scores = config.node_indices().filter_map(on_node).collect();
-            all.push(Preference::new(instance.seat, scores, Effect::Adjust, Source::PromotionScore));
+            preferences.push(Preference::new(instance.seat, scores, Effect::Adjust, Source::PromotionScore));
         }
     }
-    all
+    preferences
 }
 
 /// The instance with the best promotion score chooses its node first.

@@ -11,15 +11,18 @@ pub fn resource(cluster: &Cluster, id: &str) -> Option<ResourceIdx> {
     let config = &cluster.config;
     config.resource(id).or_else(|| {
         let top = config.outermost(config.resource_or_instance(id)?);
-        let is_known = |unit: ResourceIdx| cluster.observed[unit].history_id.as_deref() == Some(id);
-        config.units_of(top).any(|unit| !config[unit].unique && is_known(unit)).then_some(top)
+        let is_known = |primitive: ResourceIdx| cluster.observed[primitive].history_id.as_deref() == Some(id);
+        config
+            .primitives_of(top)
+            .any(|primitive| !config[primitive].unique && is_known(primitive))
+            .then_some(top)
     })
 }
 
 /// Resolves the id of a resource, tag or template. The error is the unknown id.
 pub fn resources<'a>(cluster: &'a Cluster, id: &'a str) -> Result<Vec<ResourceIdx>, &'a str> {
-    if let Some(found) = resource(cluster, id) {
-        return Ok(vec![found]);
+    if let Some(rsc) = resource(cluster, id) {
+        return Ok(vec![rsc]);
     }
     let listed = cluster.config.listed_under(id).ok_or(id)?;
     listed.iter().map(|id| resource(cluster, id).ok_or(id.as_str())).collect()
@@ -49,10 +52,12 @@ pub fn sets(input: &Input, cluster: &Cluster, constraint: Element) -> Result<Vec
     doc.children_named(constraint, "resource_set").map(set).collect()
 }
 
+/// The reason for ignoring a constraint that names an unknown resource.
 pub fn unknown(id: &str) -> String {
     format!("no resource '{id}'")
 }
 
+/// The error for a constraint that is ignored.
 pub fn ignored(constraint: &str, reason: &str) -> Issue {
     Issue::error(constraint, format!("Ignoring constraint '{constraint}': {reason}"))
 }

@@ -6,6 +6,7 @@ use crate::config::{Config, INFINITY, Kind, Replica, ResourceIdx};
 
 use rhapsody_cib::boolean;
 
+/// The item of a resource. Its primaries and dependents are filled in later.
 pub fn item(cluster: &Cluster, rsc: ResourceIdx) -> Item {
     let resource = &cluster.config[rsc];
     let shape = match &resource.kind {
@@ -24,40 +25,50 @@ pub fn item(cluster: &Cluster, rsc: ResourceIdx) -> Item {
             interleave: clone.interleave,
             always_paired: false,
             attendants: Vec::new(),
-            promotion: promotion::of(cluster, rsc),
+            promotion: promotion::for_clone(cluster, rsc),
         })),
         Kind::Bundle(bundle) => {
-            let instance =
-                |r: &Replica| Instance { seat: r.container, actor: r.instance.unwrap_or(r.container) };
-            let parts = bundle.replicas.iter().flat_map(|r| [r.ip, r.connection, r.instance]);
+            let instance = |replica: &Replica| Instance {
+                seat: replica.container,
+                actor: replica.instance.unwrap_or(replica.container),
+            };
+            let helpers =
+                bundle.replicas.iter().flat_map(|replica| [replica.ip, replica.connection, replica.instance]);
             Shape::Copies(Box::new(Copies {
                 instances: bundle.replicas.iter().map(instance).collect(),
                 max: bundle.replicas.len() as u32,
                 node_max: bundle.replicas_per_host,
                 interleave: resource.meta("interleave").and_then(boolean::parse).unwrap_or(false),
                 always_paired: true,
-                attendants: parts.chain([bundle.inner]).flatten().collect(),
-                promotion: bundle.inner.and_then(|inner| promotion::of(cluster, inner)),
+                attendants: helpers.chain([bundle.inner]).flatten().collect(),
+                promotion: bundle.inner.and_then(|inner| promotion::for_clone(cluster, inner)),
             }))
         }
     };
     Item { shape, priority: resource.priority, ceiling: state::ceiling(cluster, rsc), ..Item::default() }
 }
 
+/// The colocations that groups and bundles imply.
 pub fn affinities(config: &Config) -> Vec<Affinity> {
-    let mut all = Vec::new();
+    let mut affinities = Vec::new();
     for rsc in config.resource_indices() {
         match &config[rsc].kind {
-            Kind::Group(group) if group.colocated => all.extend(config[rsc].children.windows(2).map(|two| {
-                Affinity { influence: config[two[1]].critical, ..implied(two[1], two[0], Source::Group(rsc)) }
-            })),
-            Kind::Bundle(bundle) => all.extend(
-                bundle.replicas.iter().filter_map(|r| Some(implied(r.ip?, r.container, Source::Bundle(rsc)))),
+            Kind::Group(group) if group.colocated => {
+                affinities.extend(config[rsc].children.windows(2).map(|adjacent| Affinity {
+                    influence: config[adjacent[1]].critical,
+                    ..implied(adjacent[1], adjacent[0], Source::Group(rsc))
+                }))
+            }
+            Kind::Bundle(bundle) => affinities.extend(
+                bundle
+                    .replicas
+                    .iter()
+                    .filter_map(|replica| Some(implied(replica.ip?, replica.container, Source::Bundle(rsc)))),
             ),
             _ => {}
         }
     }
-    all
+    affinities
 }
 
 /// A mandatory affinity that no constraint states.

@@ -8,22 +8,22 @@ use crate::{Cluster, Input, digest};
 pub fn health(cluster: &Cluster) -> Vec<Preference> {
     let config = &cluster.config;
     let scores = config.node_indices().filter_map(|node| Some((node, cluster.observed[node].health?)));
-    let all: NodeScores = scores.filter(|&(_, score)| score != 0).collect();
-    if all.is_empty() {
+    let all_scores: NodeScores = scores.filter(|&(_, score)| score != 0).collect();
+    if all_scores.is_empty() {
         return Vec::new();
     }
-    let healthy: NodeScores = all.iter().copied().filter(|&(_, score)| score > 0).collect();
-    let of = |&rsc: &ResourceIdx| {
-        let scores = if config[rsc].allow_unhealthy_nodes { &healthy } else { &all };
+    let healthy: NodeScores = all_scores.iter().copied().filter(|&(_, score)| score > 0).collect();
+    let preferences_of = |&rsc: &ResourceIdx| {
+        let scores = if config[rsc].allow_unhealthy_nodes { &healthy } else { &all_scores };
         location::distribute(config, Preference::new(rsc, scores.clone(), Effect::Admit, Source::Health))
     };
-    config.top.iter().flat_map(of).collect()
+    config.top.iter().flat_map(preferences_of).collect()
 }
 
-/// A managed unit sticks to its node only if it has exactly one. An unmanaged one is pinned to all its nodes.
+/// A managed primitive sticks to its node only if it has exactly one. An unmanaged one is pinned to all its nodes.
 pub fn stickiness(cluster: &Cluster) -> impl Iterator<Item = Preference> {
-    cluster.config.units().filter_map(|unit| {
-        let (resource, state) = (&cluster.config[unit], &cluster.observed[unit]);
+    cluster.config.primitives().filter_map(|primitive| {
+        let (resource, state) = (&cluster.config[primitive], &cluster.observed[primitive]);
         let is_held =
             !resource.managed || state.maintenance || (state.blocked && state.on_fail == Some(OnFail::Block));
         let (score, effect, source) = match state.active.len() {
@@ -33,63 +33,74 @@ pub fn stickiness(cluster: &Cluster) -> impl Iterator<Item = Preference> {
             }
             _ => return None,
         };
-        Some(Preference::new(unit, state.active.iter().map(|&node| (node, score)).collect(), effect, source))
+        Some(Preference::new(
+            primitive,
+            state.active.iter().map(|&node| (node, score)).collect(),
+            effect,
+            source,
+        ))
     })
 }
 
-/// Pacemaker Explained, "Failure Response".
+/// The bans that result from failures, from `migration-threshold` and from `multiple-active=stop_only` (Pacemaker
+/// Explained, "Failure Response").
 pub fn failures(input: &Input, cluster: &Cluster) -> Vec<Preference> {
     let Cluster { config, observed, .. } = cluster;
     let everywhere = banned(config.node_indices());
-    let mut all = Vec::new();
+    let mut preferences = Vec::new();
     let mut ban = |rsc, scores, source| {
-        all.extend(Preference::new(rsc, scores, Effect::Admit, source).throughout(config));
+        preferences.extend(Preference::new(rsc, scores, Effect::Admit, source).throughout(config));
     };
-    for found in &observed.bans {
-        let scores = found.node.map_or_else(|| everywhere.clone(), |node| banned([node]));
-        ban(found.resource, scores, Source::Failure(found.cause));
+    for failure_ban in &observed.bans {
+        let scores = failure_ban.node.map_or_else(|| everywhere.clone(), |node| banned([node]));
+        ban(failure_ban.resource, scores, Source::Failure(failure_ban.cause));
     }
     let mut reached = rustc_hash::FxHashSet::default();
-    for unit in config.units() {
-        let (resource, state) = (&config[unit], &observed[unit]);
+    for primitive in config.primitives() {
+        let (resource, state) = (&config[primitive], &observed[primitive]);
         let threshold = resource.migration_threshold;
         // The instances of an anonymous clone are interchangeable, so a node is closed to all of them.
-        let whole = config.clone_of(unit).filter(|_| !resource.unique).map_or(unit, |(clone, _)| clone);
+        let banned_resource =
+            config.clone_of(primitive).filter(|_| !resource.unique).map_or(primitive, |(clone, _)| clone);
         for count in
             state.fail_counts.iter().filter(|_| threshold > 0 && resource.managed && !state.failure_ignored)
         {
             if count.effective >= threshold
-                && !failure_will_be_cleared(input, cluster, unit, count.node)
-                && reached.insert((whole, count.node))
+                && !failure_will_be_cleared(input, cluster, primitive, count.node)
+                && reached.insert((banned_resource, count.node))
             {
-                ban(whole, banned([count.node]), Source::Threshold { count: count.effective, threshold });
+                ban(
+                    banned_resource,
+                    banned([count.node]),
+                    Source::Threshold { count: count.effective, threshold },
+                );
             }
         }
         if state.active.len() > 1
             && state.migration.is_none()
             && resource.multiple_active == MultipleActive::StopOnly
         {
-            ban(unit, everywhere.clone(), Source::MultipleActive);
+            ban(primitive, everywhere.clone(), Source::MultipleActive);
         }
     }
-    all
+    preferences
 }
 
 /// The fail count is about to be cleared, because the parameters have changed since the failure.
-fn failure_will_be_cleared(input: &Input, cluster: &Cluster, unit: ResourceIdx, node: NodeIdx) -> bool {
+fn failure_will_be_cleared(input: &Input, cluster: &Cluster, primitive: ResourceIdx, node: NodeIdx) -> bool {
     let context = digest::Context::before_placement(input, cluster);
     let mut records =
-        cluster.observed[unit].history(node).into_iter().flat_map(|h| cluster.observed.records(h));
-    records.any(|record| digest::failure_is_obsolete(context, unit, node, record))
+        cluster.observed[primitive].history(node).into_iter().flat_map(|h| cluster.observed.records(h));
+    records.any(|record| digest::failure_is_obsolete(context, primitive, node, record))
 }
 
-/// Pacemaker Explained, "Cluster Options": `shutdown-lock`.
+/// Bans each resource with a `shutdown-lock` from all nodes but the one that it is locked to.
 pub fn locks(cluster: &Cluster) -> impl Iterator<Item = Preference> {
     let config = &cluster.config;
-    config.units().filter_map(|unit| {
-        let lock = cluster.observed[unit].lock?;
+    config.primitives().filter_map(|primitive| {
+        let lock = cluster.observed[primitive].lock?;
         let others = banned(config.node_indices().filter(|&node| node != lock.node));
-        Some(Preference::new(unit, others, Effect::Admit, Source::ShutdownLock))
+        Some(Preference::new(primitive, others, Effect::Admit, Source::ShutdownLock))
     })
 }
 

@@ -5,33 +5,36 @@ use super::{Effect, Preference, Source, banned};
 use crate::Cluster;
 use crate::config::{LossPolicy, ResourceIdx, Role, TicketDependency};
 
+/// Bans the resources that must stop for lack of a ticket from all nodes.
 pub fn bans(cluster: &Cluster) -> Vec<Preference> {
     let config = &cluster.config;
     let everywhere = banned(config.node_indices());
-    let mut all = Vec::new();
+    let mut preferences = Vec::new();
     for dependency in missing(cluster) {
         let revoked = !cluster.observed.tickets.get(&dependency.ticket).is_some_and(|ticket| ticket.granted);
         let needed_to_run = dependency.role != Some(Role::Promoted);
-        let must_stop = |&unit: &ResourceIdx| match dependency.loss_policy {
+        let must_stop = |&primitive: &ResourceIdx| match dependency.loss_policy {
             LossPolicy::Stop => true,
-            LossPolicy::Freeze if revoked && !cluster.observed[unit].active.is_empty() => false,
+            LossPolicy::Freeze if revoked && !cluster.observed[primitive].active.is_empty() => false,
             LossPolicy::Fence | LossPolicy::Freeze | LossPolicy::Demote => needed_to_run,
         };
         let source = Source::Ticket(dependency.ticket.clone());
         let ban = Preference::new(dependency.resource, everywhere.clone(), Effect::Admit, source);
-        let units = config.units_of(dependency.resource).filter(must_stop);
-        all.extend(units.map(|resource| Preference { resource, ..ban.clone() }));
+        let primitives = config.primitives_of(dependency.resource).filter(must_stop);
+        preferences.extend(primitives.map(|resource| Preference { resource, ..ban.clone() }));
     }
-    all
+    preferences
 }
 
 /// The tickets without which no instance of the clone is promoted.
 pub fn vetoes(cluster: &Cluster, clone: ResourceIdx) -> Vec<Source> {
     let top = cluster.config.outermost(clone);
-    let of_role = missing(cluster).filter(|d| d.resource == top && d.role == Some(Role::Promoted));
+    let of_role = missing(cluster)
+        .filter(|dependency| dependency.resource == top && dependency.role == Some(Role::Promoted));
     of_role.map(|dependency| Source::Ticket(dependency.ticket.clone())).collect()
 }
 
+/// The dependencies whose ticket is not granted, or is in standby.
 fn missing(cluster: &Cluster) -> impl Iterator<Item = &TicketDependency> {
     cluster.config.ticket_dependencies.iter().filter(|dependency| {
         !cluster

@@ -15,21 +15,22 @@ pub(crate) fn for_planning(config: &Config, mut observed: Observed, now: i64) ->
         observed.resources.iter_mut().for_each(|state| state.managed = false);
     }
     let Observed { chores, resources, nodes, .. } = &mut observed;
-    chores.retain(|chore| {
-        let is_within_reach =
-            resources[chore.unit.index()].managed && !nodes[chore.node.index()].is_unclean();
-        chore.kind != ChoreKind::ClearFailures || is_within_reach
+    chores.retain(|cleanup| {
+        let can_be_cleared =
+            resources[cleanup.unit.index()].managed && !nodes[cleanup.node.index()].is_unclean();
+        cleanup.kind != ChoreKind::ClearFailures || can_be_cleared
     });
     observed
 }
 
+/// Applies `loss-policy=fence` and `loss-policy=freeze` to the active resources whose ticket is revoked.
 fn lose_tickets(config: &Config, observed: &mut Observed) {
     for dependency in &config.ticket_dependencies {
         if observed.tickets.get(&dependency.ticket).is_some_and(|ticket| ticket.granted) {
             continue;
         }
-        for unit in config.units_of(dependency.resource) {
-            let state = &mut observed.resources[unit.index()];
+        for primitive in config.primitives_of(dependency.resource) {
+            let state = &mut observed.resources[primitive.index()];
             let is_concerned =
                 state.role > Role::Stopped && dependency.role.is_none_or(|role| role == state.role);
             match dependency.loss_policy {
@@ -47,19 +48,25 @@ fn lose_tickets(config: &Config, observed: &mut Observed) {
     }
 }
 
+/// With `shutdown-lock`, locks each resource to the node that is shutting down while the resource is active there.
 fn lock_to_leaving_nodes(config: &Config, observed: &mut Observed, now: i64) {
-    let can_be_locked = |&unit: &_| {
-        let is_alone = config.clone_of(unit).is_none() && config.bundle_of(unit).is_none();
-        is_alone && !config[unit].is_fence_device() && config[unit].connects.is_none()
+    let can_be_locked = |&primitive: &_| {
+        let is_single_instance =
+            config.clone_of(primitive).is_none() && config.bundle_of(primitive).is_none();
+        is_single_instance && !config[primitive].is_fence_device() && config[primitive].connects.is_none()
     };
-    for unit in config.resource_indices().filter(|&rsc| config[rsc].is_unit()) {
-        let state = &observed[unit];
+    for primitive in config.resource_indices().filter(|&rsc| config[rsc].is_primitive()) {
+        let state = &observed[primitive];
         let lock = match (state.lock, state.active.as_slice()) {
-            _ if !can_be_locked(&unit) => None,
+            _ if !can_be_locked(&primitive) => None,
             (Some(lock), []) => Some(lock),
-            // The unit has been started since, so the lock is obsolete.
+            // The primitive has been started since, so the lock is obsolete.
             (Some(lock), _) => {
-                observed.chores.push(Chore { unit, node: lock.node, kind: ChoreKind::ClearHistory });
+                observed.chores.push(Chore {
+                    unit: primitive,
+                    node: lock.node,
+                    kind: ChoreKind::ClearHistory,
+                });
                 None
             }
             (None, &[node]) if observed[node].shutdown && !observed[node].is_unclean() => {
@@ -69,7 +76,7 @@ fn lock_to_leaving_nodes(config: &Config, observed: &mut Observed, now: i64) {
             }
             (None, _) => None,
         };
-        observed.resources[unit.index()].lock = lock;
+        observed.resources[primitive.index()].lock = lock;
         let limit_s = config.settings.shutdown_lock_limit_s;
         observed.recheck_not_after(
             lock.filter(|_| limit_s > 0).map(|lock| lock.since.saturating_add(limit_s + 1)),

@@ -9,7 +9,7 @@ use smol_str::SmolStr;
 
 /// The `fail-count-*` and `last-failure-*` attributes of one node, summed up over operations.
 #[derive(Default)]
-pub(super) struct Counts {
+pub(super) struct FailCounts {
     /// Keyed by the resource id in the attribute's name.
     by_id: FxHashMap<SmolStr, Count>,
     /// Keyed by that id without its instance number.
@@ -22,9 +22,9 @@ struct Count {
     last: Option<i64>,
 }
 
-impl Counts {
-    pub fn read(attributes: &Values) -> Counts {
-        let mut counts = Counts::default();
+impl FailCounts {
+    pub fn read(attributes: &Values) -> FailCounts {
+        let mut counts = FailCounts::default();
         for (name, value) in attributes {
             let (subject, count) = if let Some(subject) = name.strip_prefix("fail-count-") {
                 (
@@ -46,16 +46,16 @@ impl Counts {
         counts
     }
 
-    /// Returns the fail count of one unit. `timeout_s` is 0 if failures do not expire.
-    pub fn of(
+    /// Returns the fail count of one primitive. `timeout_s` is 0 if failures do not expire.
+    pub fn fail_count(
         &self,
         config: &Config,
-        unit: ResourceIdx,
+        primitive: ResourceIdx,
         node: NodeIdx,
         timeout_s: i64,
         now: i64,
     ) -> Option<FailCount> {
-        let resource = &config[unit];
+        let resource = &config[primitive];
         let count =
             if resource.unique { self.by_id.get(&resource.id) } else { self.by_name.get(&resource.name) }?;
         let expired = timeout_s > 0 && count.last.is_some_and(|last| now > last.saturating_add(timeout_s));
@@ -64,41 +64,43 @@ impl Counts {
     }
 }
 
-/// Gives each unit its fail counts. `counts` is indexed by node; `unexpiring` lists where `failure-timeout` does not
-/// apply.
+/// Gives each primitive its fail counts. `counts` is indexed by node; `unexpiring` lists where `failure-timeout` does
+/// not apply.
 pub(super) fn assign_counts(
     config: &Config,
     observed: &mut Observed,
-    counts: &[Counts],
+    counts: &[FailCounts],
     unexpiring: &[(ResourceIdx, NodeIdx)],
     now: i64,
 ) {
     for (node, counts) in config.node_indices().zip(counts).filter(|(_, counts)| !counts.by_id.is_empty()) {
-        let timeout_s = |unit: ResourceIdx| {
+        let timeout_s = |primitive: ResourceIdx| {
             let is_same = |other: ResourceIdx| {
-                other == unit || (!config[unit].unique && config[other].name == config[unit].name)
+                other == primitive
+                    || (!config[primitive].unique && config[other].name == config[primitive].name)
             };
             let never_expires = || unexpiring.iter().any(|&(other, at)| at == node && is_same(other));
-            Some(config[unit].failure_timeout_s)
+            Some(config[primitive].failure_timeout_s)
                 .filter(|&seconds| seconds > 0 && !never_expires())
                 .unwrap_or(0)
         };
-        let count_of = |unit| counts.of(config, unit, node, timeout_s(unit), now);
-        for unit in config.units() {
-            let mut count = count_of(unit);
+        let count_of = |primitive| counts.fail_count(config, primitive, node, timeout_s(primitive), now);
+        for primitive in config.primitives() {
+            let mut count = count_of(primitive);
             if let Some(FailCount { effective: 1.., last_failure: Some(last), .. }) = count
-                && let seconds @ 1.. = timeout_s(unit)
+                && let seconds @ 1.. = timeout_s(primitive)
             {
                 observed.recheck_not_after(Some(last.saturating_add(seconds).max(now + 1)));
             }
             // A failure inside a container counts as one of the container, except in a bundle.
-            let contents = config[unit].contents.iter().filter(|_| config.bundle_of(unit).is_none());
+            let contents =
+                config[primitive].contents.iter().filter(|_| config.bundle_of(primitive).is_none());
             for inner in contents.filter_map(|&inner| count_of(inner)) {
                 let sum =
                     count.get_or_insert(FailCount { node, effective: 0, recorded: 0, last_failure: None });
                 sum.effective = (sum.effective + inner.effective).min(INFINITY);
             }
-            observed.resources[unit.index()].fail_counts.extend(count);
+            observed.resources[primitive.index()].fail_counts.extend(count);
         }
     }
 }
@@ -112,13 +114,13 @@ pub fn without_instance(id: &str) -> &str {
 }
 
 /// The `failure-timeout` that holds for a history. A failure that blocks the resource must be cleared manually.
-pub(super) fn timeout_s(input: &Input, config: &Config, unit: ResourceIdx, records: &[Record]) -> i64 {
-    let resource = &config[unit];
+pub(super) fn timeout_s(input: &Input, config: &Config, primitive: ResourceIdx, records: &[Record]) -> i64 {
+    let resource = &config[primitive];
     let blocks = |record: &Record| {
         let (name, interval_ms) = (record.name(input.doc), record.interval_ms.into());
-        let element = config.operation(unit, name, interval_ms).and_then(|op| op.element);
+        let element = config.operation(primitive, name, interval_ms).and_then(|op| op.element);
         element.is_some_and(|op| input.doc.has_attr(op, "on-fail"))
-            && config.on_fail(input, unit, name, interval_ms) == OnFail::Block
+            && config.on_fail(input, primitive, name, interval_ms) == OnFail::Block
     };
     let mut failures = records.iter().filter(|record| record.result == Verdict::Failed);
     if resource.failure_timeout_s > 0 && failures.any(blocks) { 0 } else { resource.failure_timeout_s }

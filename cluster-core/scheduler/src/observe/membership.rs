@@ -38,10 +38,12 @@ pub(super) fn read(input: &Input, config: &Config, observed: &mut Observed) -> V
                 let deadline = report.joining_deadline(settings);
                 observed.recheck_not_after(deadline.filter(|&at| at > input.now));
                 state.expected_up = report.expected && !state.shutdown;
-                let membership = match () {
-                    () if node.is_quorum_only => Membership::of(report.member == Some(true)),
-                    () if settings.fencing => report.with_fencing(deadline.is_some_and(|at| at <= input.now)),
-                    () => report.without_fencing(),
+                let membership = if node.is_quorum_only {
+                    Membership::online_if(report.member == Some(true))
+                } else if settings.fencing {
+                    report.with_fencing(deadline.is_some_and(|at| at <= input.now))
+                } else {
+                    report.without_fencing()
                 };
                 membership.apply(&mut state);
                 if state.online && !observed.quorate && settings.no_quorum == NoQuorum::Fence {
@@ -88,19 +90,19 @@ fn attributes(
         ("#is_dc", Some(if is_dc { "true" } else { "false" })),
         ("#cluster-name", cluster_name),
     ];
-    let mut all: Values =
+    let mut attributes: Values =
         built_in.into_iter().filter_map(|(name, value)| Some((name.into(), value?.into()))).collect();
     let transient =
         state.filter(|_| !node.is_removed).and_then(|state| doc.child(state, "transient_attributes"));
     for owner in [node.element, transient].into_iter().flatten() {
-        let context = RuleContext { node: Some(&all), ..input.rule_context() };
-        let found = nvpair::resolve(doc, owner, "instance_attributes", &context);
-        all.extend(found);
+        let context = RuleContext { node: Some(&attributes), ..input.rule_context() };
+        let values = nvpair::resolve(doc, owner, "instance_attributes", &context);
+        attributes.extend(values);
     }
-    if let Some(site) = all.get("site-name").cloned().or(cluster_name.map(Into::into)) {
-        all.entry("#site-name".into()).or_insert(site);
+    if let Some(site) = attributes.get("site-name").cloned().or(cluster_name.map(Into::into)) {
+        attributes.entry("#site-name".into()).or_insert(site);
     }
-    all
+    attributes
 }
 
 fn from_attributes(settings: &Settings, node: &Node, attributes: Values) -> NodeState {
@@ -153,6 +155,7 @@ struct Report<'a> {
     terminate: bool,
 }
 
+/// The state of a member that follows from its [`Report`].
 #[derive(Clone, Copy)]
 enum Membership {
     Online,
@@ -161,7 +164,7 @@ enum Membership {
     Unclean { why: &'static str, online: bool },
 }
 
-const LOST: &str = "peer is no longer part of the cluster";
+const LOST_REASON: &str = "peer is no longer part of the cluster";
 
 impl<'a> Report<'a> {
     fn read(input: &Input<'a>, element: Element, state: &NodeState) -> Report<'a> {
@@ -186,19 +189,23 @@ impl<'a> Report<'a> {
     fn with_fencing(&self, is_overdue: bool) -> Membership {
         let member = self.member == Some(true);
         let unclean = |why| Membership::Unclean { why, online: member };
-        let is_wanted = self.expected || self.terminate;
+        let is_expected_or_terminated = self.expected || self.terminate;
         match self {
-            Report { shutdown: true, .. } => Membership::of(self.running),
+            Report { shutdown: true, .. } => Membership::online_if(self.running),
             Report { member: None, .. } => unclean("peer has not been seen by the cluster"),
             Report { join: "banned" | "nack", .. } => unclean("peer failed Pacemaker membership criteria"),
-            _ if !is_wanted && is_overdue => unclean("peer pending timed out on joining the process group"),
-            _ if !is_wanted && (member || self.running) => Membership::Joining { online: member },
-            _ if !is_wanted => Membership::Offline,
+            _ if !is_expected_or_terminated && is_overdue => {
+                unclean("peer pending timed out on joining the process group")
+            }
+            _ if !is_expected_or_terminated && (member || self.running) => {
+                Membership::Joining { online: member }
+            }
+            _ if !is_expected_or_terminated => Membership::Offline,
             Report { expected: false, member: Some(false), running: false, join: "down", .. } => {
                 Membership::Offline
             }
             Report { terminate: true, .. } => unclean("fencing was requested"),
-            Report { member: Some(false), .. } => unclean(LOST),
+            Report { member: Some(false), .. } => unclean(LOST_REASON),
             Report { running: false, .. } => unclean("peer process is no longer available"),
             Report { join: "member", .. } => Membership::Online,
             Report { join: "pending" | "down", .. } => Membership::Joining { online: true },
@@ -209,7 +216,7 @@ impl<'a> Report<'a> {
     fn without_fencing(&self) -> Membership {
         match self {
             Report { member: None | Some(false), .. } => Membership::Offline,
-            Report { running: true, .. } => Membership::of(self.join == "member"),
+            Report { running: true, .. } => Membership::online_if(self.join == "member"),
             Report { expected: true, shutdown: false, .. } => {
                 Membership::Unclean { why: "peer is unexpectedly down", online: false }
             }
@@ -219,7 +226,7 @@ impl<'a> Report<'a> {
 }
 
 impl Membership {
-    fn of(online: bool) -> Membership {
+    fn online_if(online: bool) -> Membership {
         if online { Membership::Online } else { Membership::Offline }
     }
 
@@ -232,7 +239,7 @@ impl Membership {
             Membership::Offline => {}
             Membership::Unclean { why, online } => {
                 state.online = online;
-                state.is_lost = why == LOST;
+                state.is_lost = why == LOST_REASON;
                 state.mark_unclean(why);
             }
         }

@@ -8,17 +8,17 @@ use crate::config::{NodeIdx, Role, Task};
 /// The effects of a recorded migration, apart from the role on the history's own node.
 #[derive(Debug, Default)]
 pub(super) struct MigrationEffects {
-    /// The other node, if the unit may be active there although that node's history does not say so.
+    /// The other node, if the primitive may be active there although that node's history does not say so.
     pub active_on: Option<NodeIdx>,
-    /// A failed migration may have left the unit partly on that node.
+    /// A failed migration may have left the primitive partly on that node.
     pub is_suspect: bool,
     pub half_done: Option<Migration>,
-    /// A node where the unit is not known to be active, but where the migration may have left something.
+    /// A node where the primitive is not known to be active, but where the migration may have left something.
     pub to_stop_on: Option<NodeIdx>,
     pub failed: bool,
 }
 
-/// The other node of a migration and its history of the unit.
+/// The other node of a migration and its history of the primitive.
 struct Peer {
     node: NodeIdx,
     is_online: bool,
@@ -26,7 +26,7 @@ struct Peer {
 }
 
 impl Peer {
-    fn of(subject: Subject, record: &Record) -> Option<Peer> {
+    fn read(subject: Subject, record: &Record) -> Option<Peer> {
         let doc = subject.input.doc;
         let side = if record.task == Task::MigrateTo { "migrate_target" } else { "migrate_source" };
         let node =
@@ -41,14 +41,14 @@ impl Peer {
     /// The newest half of a migration with the subject's node.
     fn half(&self, subject: Subject, task: Task) -> Option<&Record> {
         let side = if task == Task::MigrateTo { "migrate_target" } else { "migrate_source" };
-        let names_us = |record: &Record| {
+        let names_subject = |record: &Record| {
             let name = subject.input.doc.attr(record.element, side);
             name.and_then(|name| subject.config.node(name)) == Some(subject.node)
         };
-        self.records.iter().rev().find(|record| record.task == task && names_us(record))
+        self.records.iter().rev().find(|record| record.task == task && names_subject(record))
     }
 
-    /// Whether the peer has recorded the unit's state since the migration. Its own history then decides.
+    /// Whether the peer has recorded the primitive's state since the migration. Its own history then decides.
     fn has_newer_state(&self, own_half: Option<&Record>, other_half: &Record) -> bool {
         self.records.iter().filter(|record| determines_state(record)).any(|record| match own_half {
             Some(half) => is_later(record, half),
@@ -89,11 +89,11 @@ fn is_superseded(record: &Record, records: &[Record]) -> bool {
     records.iter().any(|other| determines_state(other) && is_later(other, record))
 }
 
-/// Handles a pending `migrate_to`. If its node is lost, it is unknown whether the unit has arrived.
+/// Handles a pending `migrate_to`. If its node is lost, it is unknown whether the primitive has arrived.
 pub(super) fn handle_pending(subject: Subject, record: &Record, migration_effects: &mut MigrationEffects) {
     if subject.nodes[subject.node.index()].is_unclean() {
         migration_effects.to_stop_on =
-            Peer::of(subject, record).filter(|target| target.is_online).map(|target| target.node);
+            Peer::read(subject, record).filter(|target| target.is_online).map(|target| target.node);
     }
 }
 
@@ -104,35 +104,35 @@ pub(super) fn handle_success(
     records: &[Record],
     migration_effects: &mut MigrationEffects,
 ) -> Role {
-    let Some(target) = Peer::of(subject, record) else { return Role::Started };
+    let Some(target) = Peer::read(subject, record) else { return Role::Started };
     let superseded = is_superseded(record, records);
     let arrival = target.half(subject, Task::MigrateFrom);
     let target_has_newer_state = target.has_newer_state(arrival, record);
     if superseded && (arrival.is_some() || target_has_newer_state) {
         return Role::Started;
     }
-    let may_be_there = target.is_online && !target_has_newer_state;
+    let may_be_on_target = target.is_online && !target_has_newer_state;
     match arrival.map(|arrival| arrival.result) {
         Some(Verdict::Done) => {
             migration_effects.to_stop_on = Some(subject.node);
             return Role::Stopped;
         }
         Some(Verdict::Pending) | None if target.is_online && !target.is_known() => {}
-        Some(Verdict::Pending) | None if may_be_there => {
+        Some(Verdict::Pending) | None if may_be_on_target => {
             migration_effects.active_on = Some(target.node);
             if subject.nodes[subject.node.index()].online {
                 migration_effects.half_done = Some(Migration { source: subject.node, target: target.node });
             }
         }
-        _ if may_be_there => migration_effects.active_on = Some(target.node),
+        _ if may_be_on_target => migration_effects.active_on = Some(target.node),
         _ => migration_effects.failed |= !superseded,
     }
     Role::Started
 }
 
-/// Handles a failure of either half, after which the unit may be active on both nodes.
+/// Handles a failure of either half, after which the primitive may be active on both nodes.
 pub(super) fn handle_failure(subject: Subject, record: &Record, migration_effects: &mut MigrationEffects) {
-    let Some(peer) = Peer::of(subject, record) else { return };
+    let Some(peer) = Peer::read(subject, record) else { return };
     let other = if record.task == Task::MigrateTo { Task::MigrateFrom } else { Task::MigrateTo };
     if peer.is_known() && !peer.has_newer_state(peer.half(subject, other), record) {
         migration_effects.active_on = peer.is_online.then_some(peer.node);

@@ -1,8 +1,9 @@
-//! Reads the status section into the state of each node, and of each unit on each node.
+//! Reads the status section into the state of each node, and of each primitive on each node.
 //!
-//! Each history is folded separately into a [`replay::HistoryState`]. These are then assigned to units and summed up.
-//! Members are read first, because their histories show which remote nodes are connected.
+//! Each history is folded separately into a [`replay::HistoryState`]. These are then assigned to primitives and
+//! summed up. Members are read first, because their histories show which remote nodes are connected.
 
+mod builder;
 mod consequences;
 mod failures;
 mod matching;
@@ -12,7 +13,6 @@ mod reachability;
 mod record;
 mod replay;
 mod state;
-mod tally;
 #[cfg(test)]
 mod tests;
 
@@ -23,8 +23,8 @@ pub use state::*;
 
 use crate::Input;
 use crate::config::{Config, NodeIdx, Role};
+use builder::StateBuilder;
 use rhapsody_cib::{boolean, number};
-use tally::Tally;
 
 /// Also returns the configuration, extended by the resources that appear only in the status.
 pub(crate) fn observe(input: &Input, config: Config) -> (Config, Observed) {
@@ -49,38 +49,40 @@ pub(crate) fn observe(input: &Input, config: Config) -> (Config, Observed) {
         })
         .collect();
 
-    let mut tally = Tally::new(input, config, observed);
+    let mut builder = StateBuilder::new(input, config, observed);
     let mut waiting = reported;
     // A guest may be inside a remote node, so reading one node can make another readable.
     loop {
         let before = waiting.len();
-        waiting.retain(|&node| !read_if_reachable(&mut tally, node));
+        waiting.retain(|&node| !read_if_reachable(&mut builder, node));
         if waiting.len() == before {
             break;
         }
     }
     // With fencing, the histories of unreachable remote nodes count too: their resources may still be active.
-    if tally.config.settings.fencing {
-        waiting.into_iter().for_each(|node| tally.read_node(node));
+    if builder.config.settings.fencing {
+        waiting.into_iter().for_each(|node| builder.read_node(node));
     }
-    tally.finish()
+    builder.finish()
 }
 
 /// Reads the histories of a node once its state is settled, if they count at all.
-fn read_if_reachable(tally: &mut Tally, node: NodeIdx) -> bool {
-    if tally.config[node].is_remote() {
-        tally.link_removed();
+fn read_if_reachable(builder: &mut StateBuilder, node: NodeIdx) -> bool {
+    if builder.config[node].is_remote() {
+        builder.link_removed();
     }
-    let (entry, locks) = (&tally.config[node], tally.config.settings.shutdown_lock);
-    let is_started = |unit: Option<_>| unit.is_some_and(|unit| tally.role_so_far(unit) == Role::Started);
+    let (entry, locks) = (&builder.config[node], builder.config.settings.shutdown_lock);
+    let is_started = |primitive: Option<_>| {
+        primitive.is_some_and(|primitive| builder.role_so_far(primitive) == Role::Started)
+    };
     let is_reachable = match entry.container {
         Some(_) => is_started(entry.connection) && is_started(entry.container),
         None if entry.is_remote() => is_started(entry.connection) || (locks && entry.connection.is_some()),
         // The resources of a lost member may still be active until it is fenced.
-        None => tally.observed[node].online || locks || tally.config.settings.fencing,
+        None => builder.observed[node].online || locks || builder.config.settings.fencing,
     };
     if is_reachable {
-        tally.read_node(node);
+        builder.read_node(node);
     }
     is_reachable
 }

@@ -1,21 +1,21 @@
 //! Derives the state of nodes from that of resources: which remote nodes are connected, and which nodes have to be
 //! fenced (Pacemaker Remote, "Configuration Explained").
 
-use super::tally::Tally;
+use super::builder::StateBuilder;
 use super::{ChoreKind, History, Observed};
 use crate::config::{NoQuorum, NodeIdx, NodeKind, ResourceIdx, Role};
 
-impl Tally<'_> {
+impl StateBuilder<'_> {
     /// A node that is offline while a resource is active on it has not left cleanly, regardless of its reported
     /// state.
-    pub fn suspect_node(&mut self, unit: ResourceIdx, node: NodeIdx) {
+    pub fn fence_if_offline(&mut self, primitive: ResourceIdx, node: NodeIdx) {
         let (entry, state) = (&self.config[node], &self.observed[node]);
-        if state.online || state.maintenance || !self.observed[unit].managed {
+        if state.online || state.maintenance || !self.observed[primitive].managed {
             return;
         }
-        let id = self.config[unit].id.clone();
+        let id = self.config[primitive].id.clone();
         if entry.kind == NodeKind::Guest {
-            self.recover(unit);
+            self.recover(primitive);
             self.fence(node, "");
         } else if self.config.settings.fencing && !state.is_unclean() {
             if entry.connection.is_some_and(|connection| !self.observed[connection].failed) {
@@ -37,7 +37,7 @@ impl Tally<'_> {
     /// A guest is fenced by recovering its container.
     pub fn fence(&mut self, node: NodeIdx, why: &str) {
         let entry = &self.config[node];
-        let is_managed = |unit: ResourceIdx| self.observed[unit].managed;
+        let is_managed = |primitive: ResourceIdx| self.observed[primitive].managed;
         match (entry.container, entry.connection) {
             (Some(container), _) => {
                 if is_managed(container) && !self.observed[container].failed {
@@ -67,18 +67,18 @@ impl Tally<'_> {
     pub fn link_removed(&mut self) {
         let removed: Vec<_> =
             self.config.top.iter().rev().copied().take_while(|&rsc| self.config[rsc].is_removed()).collect();
-        for unit in removed {
-            let mut histories = self.observed[unit].histories.iter();
+        for primitive in removed {
+            let mut histories = self.observed[primitive].histories.iter();
             let container = histories.find_map(|history| self.input.doc.attr(history.element, "container"));
-            self.config.link_removed(unit, container);
+            self.config.link_removed(primitive, container);
         }
     }
 
     /// A remote node is online as long as its connection, and its container if it has one, are healthy.
-    pub fn follow_connection(&mut self, node: NodeIdx) {
+    pub fn derive_remote_state(&mut self, node: NodeIdx) {
         let entry = &self.config[node];
-        let Some(connection) = entry.connection.map(|unit| &self.observed[unit]) else { return };
-        let container = entry.container.map(|unit| &self.observed[unit]);
+        let Some(connection) = entry.connection.map(|primitive| &self.observed[primitive]) else { return };
+        let container = entry.container.map(|primitive| &self.observed[primitive]);
         let host =
             container.filter(|container| container.active.len() == 1).map(|container| container.active[0]);
         let host_is_lost =
@@ -86,8 +86,9 @@ impl Tally<'_> {
         let container_failed = container.is_some_and(|container| container.failed);
         let is_stopped = connection.role != Role::Started
             || container.is_some_and(|container| container.role == Role::Stopped);
-        let is_disabled =
-            entry.connection.is_some_and(|unit| self.config[unit].target_role == Some(Role::Stopped));
+        let is_disabled = entry
+            .connection
+            .is_some_and(|primitive| self.config[primitive].target_role == Some(Role::Stopped));
         let is_leaving = is_disabled || connection.role_limit == Some(Role::Stopped);
         let (connection_failed, is_unmanaged) = (connection.failed, !connection.managed);
 
@@ -106,11 +107,11 @@ impl Tally<'_> {
     /// Clearing the failure of a connection lets it start again, which must not happen before the fencing.
     pub fn delay_clearing_until_fenced(&mut self) {
         let Observed { chores, nodes, .. } = &mut self.observed;
-        for chore in chores.iter_mut().filter(|chore| chore.kind == ChoreKind::ClearFailures) {
-            let resource = &self.config[chore.unit];
+        for cleanup in chores.iter_mut().filter(|cleanup| cleanup.kind == ChoreKind::ClearFailures) {
+            let resource = &self.config[cleanup.unit];
             let is_unclean = resource.connects.is_some_and(|node| nodes[node.index()].is_unclean());
             if is_unclean && resource.reconnect_interval_ms > 0 && self.config.settings.fencing {
-                chore.kind = ChoreKind::ClearFailuresAfterFencing;
+                cleanup.kind = ChoreKind::ClearFailuresAfterFencing;
             }
         }
     }

@@ -81,6 +81,7 @@ fn read(doc: &Document, element: Element) -> Option<Record> {
     Some(Record { element, task, interval_ms, call_id, time, result, rc, is_last_failure })
 }
 
+/// Classifies a result by its `op-status`, its exit code, and the exit code that the transition expected.
 fn verdict(is_probe: bool, status: i32, rc: i32, expected: Option<i32>) -> Verdict {
     match (status, rc) {
         (execution::PENDING, _) => Verdict::Pending,

@@ -1,4 +1,4 @@
-//! Folds one history into the state of its unit on its node.
+//! Folds one history into the state of its primitive on its node.
 
 use super::migration::{self, MigrationEffects};
 use super::record::execution;
@@ -6,19 +6,20 @@ use super::{BanCause, ChoreKind, FailCount, NodeState, Pending, Record, Verdict,
 use crate::Input;
 use crate::config::{Config, NodeIdx, OnFail, ResourceIdx, Role, Task};
 
-/// The unit and node of a history. For an anonymous clone, `unit` is any instance, as all are configured alike.
+/// The primitive and node of a history. For an anonymous clone, `primitive` is any instance, as all are configured
+/// alike.
 #[derive(Clone, Copy)]
 pub(super) struct Subject<'a> {
     pub input: &'a Input<'a>,
     pub config: &'a Config,
     pub nodes: &'a [NodeState],
-    pub unit: ResourceIdx,
+    pub primitive: ResourceIdx,
     pub node: NodeIdx,
     /// The id of the `<lrm_resource>`.
     pub id: &'a str,
 }
 
-/// The state of a unit on one node, according to one history.
+/// The state of a primitive on one node, according to one history.
 #[derive(Debug, Default)]
 pub(super) struct HistoryState {
     pub role: Role,
@@ -36,19 +37,23 @@ pub(super) struct HistoryState {
     pub migration_effects: MigrationEffects,
 }
 
-/// Corrects the verdicts that depend on the unit and not only on the entry.
+/// Corrects the verdicts that depend on the primitive and not only on the entry.
 pub(super) fn review(subject: Subject, records: &mut [Record]) {
-    let Subject { input, config, unit, .. } = subject;
+    let Subject { input, config, primitive, .. } = subject;
     for record in records {
         record.result = match record.result {
             // An administrator may stop a resource that the cluster does not manage.
             Verdict::Failed
-                if !config[unit].managed && record.rc == rc::NOT_RUNNING && record.has_exited(input.doc) =>
+                if !config[primitive].managed
+                    && record.rc == rc::NOT_RUNNING
+                    && record.has_exited(input.doc) =>
             {
                 Verdict::Done
             }
             // All replicas have the same image, so no other would do better.
-            Verdict::Unavailable if config[unit].instance.is_some() && config.bundle_of(unit).is_some() => {
+            Verdict::Unavailable
+                if config[primitive].instance.is_some() && config.bundle_of(primitive).is_some() =>
+            {
                 Verdict::Failed
             }
             verdict => verdict,
@@ -63,12 +68,12 @@ pub(super) fn expire(
     timeout_s: i64,
     count: Option<FailCount>,
 ) -> Vec<ChoreKind> {
-    let Subject { input, config, unit, .. } = subject;
-    let mut chores = Vec::new();
+    let Subject { input, config, primitive, .. } = subject;
+    let mut cleanups = Vec::new();
     if timeout_s == 0 || count.is_some_and(|count| count.effective > 0) {
-        return chores;
+        return cleanups;
     }
-    let (resource, here) = (&config[unit], &subject.nodes[subject.node.index()]);
+    let (resource, node_state) = (&config[primitive], &subject.nodes[subject.node.index()]);
     let reconnects = resource.reconnect_interval_ms > 0;
     // A broken connection must not be forgotten before its node has been fenced.
     let awaits_fencing = reconnects
@@ -84,9 +89,9 @@ pub(super) fn expire(
         }
         let is_counted = count.is_some_and(|count| count.recorded > 0);
         if (is_counted || (reconnects && record.is_last_failure))
-            && !chores.contains(&ChoreKind::ClearFailures)
+            && !cleanups.contains(&ChoreKind::ClearFailures)
         {
-            chores.push(ChoreKind::ClearFailures);
+            cleanups.push(ChoreKind::ClearFailures);
         }
         // A missing agent does not reappear over time, so this failure does not expire.
         let is_lasting =
@@ -94,22 +99,27 @@ pub(super) fn expire(
         if matches!(record.result, Verdict::Failed | Verdict::Unavailable) && !is_lasting {
             record.result = Verdict::Expired;
             let restart = ChoreKind::RestartMonitor { interval_ms: record.interval_ms };
-            if record.interval_ms > 0 && here.online && !here.is_unclean() && !chores.contains(&restart) {
-                chores.push(restart);
+            if record.interval_ms > 0
+                && node_state.online
+                && !node_state.is_unclean()
+                && !cleanups.contains(&restart)
+            {
+                cleanups.push(restart);
             }
         }
     }
-    chores
+    cleanups
 }
 
+/// Applies the records of a history in order, and returns the resulting state.
 pub(super) fn replay(subject: Subject, records: &[Record]) -> HistoryState {
     let mut replayed = HistoryState::default();
     for record in records.iter().filter(|record| record.task != Task::Notify) {
         match record.result {
             Verdict::Cancelled | Verdict::Expired => {}
-            Verdict::Pending => replayed.begin(subject, record),
-            Verdict::Done => replayed.succeed(subject, record, records),
-            Verdict::Failed => replayed.fail(subject, record, records),
+            Verdict::Pending => replayed.apply_pending(subject, record),
+            Verdict::Done => replayed.apply_success(subject, record, records),
+            Verdict::Failed => replayed.apply_failure(subject, record, records),
             Verdict::Unavailable => {
                 replayed.role = Role::Stopped;
                 replayed.failure = None;
@@ -117,7 +127,7 @@ pub(super) fn replay(subject: Subject, records: &[Record]) -> HistoryState {
             }
         }
     }
-    if replayed.role == Role::Started && subject.config.is_promotable(subject.unit) {
+    if replayed.role == Role::Started && subject.config.is_promotable(subject.primitive) {
         replayed.role = Role::Unpromoted;
     }
     replayed
@@ -133,7 +143,7 @@ impl HistoryState {
     }
 
     /// A pending operation may take effect at any moment, so it counts as done.
-    fn begin(&mut self, subject: Subject, record: &Record) {
+    fn apply_pending(&mut self, subject: Subject, record: &Record) {
         match record.task {
             Task::Start => self.role = Role::Started,
             Task::Promote => self.role = Role::Promoted,
@@ -149,7 +159,7 @@ impl HistoryState {
         }
     }
 
-    fn succeed(&mut self, subject: Subject, record: &Record, records: &[Record]) {
+    fn apply_success(&mut self, subject: Subject, record: &Record, records: &[Record]) {
         let failed = self.failure.map(|(_, failed)| (failed.task, failed.interval_ms));
         // The role afterwards, and whether an earlier failure is over.
         let (role, recovers) = match (record.task, record.rc) {
@@ -174,7 +184,7 @@ impl HistoryState {
         }
         let is_lasting = match self.on_fail() {
             Some(OnFail::Ban | OnFail::Stop | OnFail::Standby | OnFail::Fence) => true,
-            Some(OnFail::Reconnect) => subject.config[subject.unit].reconnect_interval_ms > 0,
+            Some(OnFail::Reconnect) => subject.config[subject.primitive].reconnect_interval_ms > 0,
             _ => false,
         };
         if recovers && !is_lasting {
@@ -183,9 +193,9 @@ impl HistoryState {
         }
     }
 
-    fn fail(&mut self, subject: Subject, record: &Record, records: &[Record]) {
-        let Subject { input, config, unit, node, .. } = subject;
-        let resource = &config[unit];
+    fn apply_failure(&mut self, subject: Subject, record: &Record, records: &[Record]) {
+        let Subject { input, config, primitive, node, .. } = subject;
+        let resource = &config[primitive];
         let exit = record.has_exited(input.doc).then_some(record.rc);
 
         if matches!(exit, Some(rc::PROMOTED | rc::FAILED_PROMOTED)) {
@@ -193,23 +203,24 @@ impl HistoryState {
         }
         let status = record.execution(input.doc);
         self.disconnected |= status == execution::NOT_CONNECTED;
-        let ban = severity(record, status);
+        let ban = ban_cause(record, status);
         self.stop_failed_hard |= ban.is_some() && record.task == Task::Stop && exit.is_some();
-        let on_fail = match config.on_fail(input, unit, record.name(input.doc), record.interval_ms.into()) {
-            // Without an agent, the failure cannot be ignored.
-            on_fail if status == execution::NOT_INSTALLED => on_fail.max(OnFail::Restart),
-            on_fail => on_fail,
-        };
+        let on_fail =
+            match config.on_fail(input, primitive, record.name(input.doc), record.interval_ms.into()) {
+                // Without an agent, the failure cannot be ignored.
+                on_fail if status == execution::NOT_INSTALLED => on_fail.max(OnFail::Restart),
+                on_fail => on_fail,
+            };
         // Stopping the container stops its contents.
         if on_fail == OnFail::Ignore || (on_fail == OnFail::RestartContainer && record.task == Task::Stop) {
-            self.succeed(subject, &Record { rc: expected_rc(input, record), ..*record }, records);
+            self.apply_success(subject, &Record { rc: expected_rc(input, record), ..*record }, records);
             self.failure_ignored = true;
             if on_fail != OnFail::Ignore {
-                self.respond(on_fail, record);
+                self.record_failure(on_fail, record);
             }
             return;
         }
-        self.respond(on_fail, record);
+        self.record_failure(on_fail, record);
         self.bans.extend(ban.map(|cause| ((cause == BanCause::HardError).then_some(node), cause)));
         self.role = match record.task {
             Task::Promote => Role::Promoted,
@@ -235,14 +246,14 @@ impl HistoryState {
         }
     }
 
-    fn respond(&mut self, on_fail: OnFail, record: &Record) {
+    fn record_failure(&mut self, on_fail: OnFail, record: &Record) {
         let worst = self.on_fail().map_or(on_fail, |earlier| earlier.max(on_fail));
         self.failure = Some((worst, *record));
     }
 }
 
 /// Returns the kind of ban for a failure that a retry would not cure.
-fn severity(record: &Record, status: i32) -> Option<BanCause> {
+fn ban_cause(record: &Record, status: i32) -> Option<BanCause> {
     match (status, record.rc) {
         (execution::DONE | execution::ERROR, rc::NOT_CONFIGURED) | (execution::FATAL_ERROR, _) => {
             Some(BanCause::FatalError)
@@ -263,6 +274,7 @@ fn severity(record: &Record, status: i32) -> Option<BanCause> {
     }
 }
 
+/// The expected exit code, which is the third field of `transition-key`.
 fn expected_rc(input: &Input, record: &Record) -> i32 {
     let key = input.doc.attr(record.element, "transition-key");
     key.and_then(|key| key.split(':').nth(2)?.parse().ok()).unwrap_or(rc::OK)

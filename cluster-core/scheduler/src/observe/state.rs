@@ -7,12 +7,13 @@ use rhapsody_xml::Element;
 use smol_str::SmolStr;
 use std::ops::{Index, Range};
 
+/// The `<status>` section of a CIB, interpreted. It can be indexed by node and by resource.
 #[derive(Debug, Clone, Default)]
 pub struct Observed {
     pub quorate: bool,
     pub dc: Option<NodeIdx>,
     pub nodes: Vec<NodeState>,
-    /// One for each resource. That of a collection sums up its units.
+    /// One for each resource. That of a collection sums up its primitives.
     pub resources: Vec<ResourceState>,
     pub tickets: IndexMap<SmolStr, Ticket>,
     /// The bans that result from failures, except those of the migration threshold.
@@ -26,6 +27,7 @@ pub struct Observed {
     pub issues: Vec<Issue>,
 }
 
+/// The observed state of a node.
 #[derive(Debug, Clone, Default)]
 pub struct NodeState {
     /// Its `<node_state>`.
@@ -38,6 +40,7 @@ pub struct NodeState {
     pub standby_on_fail: bool,
     pub maintenance: bool,
     pub shutdown: bool,
+    /// Its `expected` state is `member`, and it is not shutting down.
     pub expected_up: bool,
     /// Why it has to be fenced, in the words of the transition summary. It may be online all the same.
     pub unclean: Option<String>,
@@ -60,10 +63,11 @@ pub struct NodeState {
     pub health: Option<i32>,
     /// The worst of its health attributes: negative for red, 0 for yellow, positive for green.
     pub worst_health: i32,
-    /// The units that are active here, in the order of the history.
+    /// The primitives that are active here, in the order of the history.
     pub active: Vec<ResourceIdx>,
 }
 
+/// The observed state of a resource, across all nodes.
 #[derive(Debug, Clone, Default)]
 pub struct ResourceState {
     /// The highest role on any node; `Stopped` if it is active nowhere. In a promotable clone never `Started`.
@@ -91,7 +95,7 @@ pub struct ResourceState {
     pub pending: Option<Pending>,
     /// A migration of it went wrong: it must not be migrated again before it is recovered.
     pub migration_failed: bool,
-    /// A live migration whose `migrate_to` has succeeded and whose `migrate_from` has not run. The unit
+    /// A live migration whose `migrate_to` has succeeded and whose `migrate_from` has not run. The primitive
     /// is active on both nodes.
     pub migration: Option<Migration>,
     /// Nodes that need a stop because of a migration, although it does not count as active there: the source
@@ -106,7 +110,7 @@ pub struct ResourceState {
     pub fail_counts: Vec<FailCount>,
 }
 
-/// The operation history of one unit on one node.
+/// The operation history of one primitive on one node.
 #[derive(Debug, Clone)]
 pub struct History {
     pub node: NodeIdx,
@@ -134,6 +138,7 @@ pub struct Record {
     pub is_last_failure: bool,
 }
 
+/// The classification of a recorded operation's result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
     Pending,
@@ -147,6 +152,7 @@ pub enum Verdict {
     Expired,
 }
 
+/// An operation that has begun and has no result yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Pending {
     pub task: Task,
@@ -154,19 +160,21 @@ pub struct Pending {
     pub node: NodeIdx,
 }
 
+/// A live migration that is half done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Migration {
     pub source: NodeIdx,
     pub target: NodeIdx,
 }
 
-/// A shutdown lock: the unit may run on this node only.
+/// A shutdown lock: the primitive may run on this node only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lock {
     pub node: NodeIdx,
     pub since: i64,
 }
 
+/// The fail count of a resource on one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FailCount {
     pub node: NodeIdx,
@@ -180,13 +188,14 @@ pub struct FailCount {
 /// A score of minus infinity that comes from a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ban {
-    /// A unit, or a whole anonymous clone: then it holds for everything below.
+    /// A primitive, or a whole anonymous clone: then it holds for everything below.
     pub resource: ResourceIdx,
     /// `None`: everywhere.
     pub node: Option<NodeIdx>,
     pub cause: BanCause,
 }
 
+/// The kind of failure behind a [`Ban`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BanCause {
     /// The agent cannot work on this node (not installed, bad arguments, no permission).
@@ -197,14 +206,16 @@ pub enum BanCause {
     OnFail(OnFail),
 }
 
-/// A cleanup that the history of a unit on a node requires.
+/// A cleanup that the history of a primitive on a node requires.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Chore {
+    /// The primitive whose history needs the cleanup.
     pub unit: ResourceIdx,
     pub node: NodeIdx,
     pub kind: ChoreKind,
 }
 
+/// The kind of cleanup that a [`Chore`] stands for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ChoreKind {
     /// `clear_failcount`, because the failures have expired.
@@ -217,6 +228,7 @@ pub enum ChoreKind {
     RestartMonitor { interval_ms: u32 },
 }
 
+/// A `<ticket_state>`.
 #[derive(Debug, Clone, Default)]
 pub struct Ticket {
     pub granted: bool,
@@ -248,7 +260,7 @@ impl ResourceState {
         Some(&self.histories[at])
     }
 
-    /// Whether this unit's own state on the node is known. For an anonymous clone, check all instances.
+    /// Whether this primitive's own state on the node is known. For an anonymous clone, check all instances.
     pub fn is_known_on(&self, node: NodeIdx) -> bool {
         self.history(node).is_some_and(|history| history.role != Role::Unknown)
     }

@@ -91,9 +91,13 @@ fn only_failures_expire() {
 
 #[test]
 fn anonymous_instances_are_numbered_as_they_are_found_active() {
-    let found = cluster(&format!("<clone id='c'>{PRIMITIVE}</clone>"), ["a: probe=7", "a:1: start=0"]);
-    assert_eq!([describe(&found, "a:0"), describe(&found, "a:1")], ["Started n2", "Stopped"]);
-    assert_eq!(found.observed[ResourceIdx(1)].history_id.as_deref(), Some("a:1"));
+    let observed_cluster =
+        cluster(&format!("<clone id='c'>{PRIMITIVE}</clone>"), ["a: probe=7", "a:1: start=0"]);
+    assert_eq!(
+        [describe(&observed_cluster, "a:0"), describe(&observed_cluster, "a:1")],
+        ["Started n2", "Stopped"]
+    );
+    assert_eq!(observed_cluster.observed[ResourceIdx(1)].history_id.as_deref(), Some("a:1"));
 }
 
 #[test]
@@ -102,8 +106,8 @@ fn a_resource_found_only_in_the_status_counts_as_removed() {
         "<clone id='c'><meta_attributes><nvpair name='clone-max' value='1'/></meta_attributes>{PRIMITIVE}</clone>"
     );
     for (second, id) in [("a: start=0", "a:1"), ("gone: start=0", "gone")] {
-        let found = cluster(&one, ["a: start=0", second]);
-        assert!(found.config[found.config.resource(id).unwrap()].is_removed());
-        assert_eq!(describe(&found, id), "Started n2");
+        let observed_cluster = cluster(&one, ["a: start=0", second]);
+        assert!(observed_cluster.config[observed_cluster.config.resource(id).unwrap()].is_removed());
+        assert_eq!(describe(&observed_cluster, id), "Started n2");
     }
 }

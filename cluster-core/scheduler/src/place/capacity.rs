@@ -1,4 +1,4 @@
-//! Tracks the capacity of nodes and the utilization of units (Pacemaker Explained, "Utilization and Placement
+//! Tracks the capacity of nodes and the utilization of primitives (Pacemaker Explained, "Utilization and Placement
 //! Strategy").
 
 use super::{Amounts, Placer};
@@ -29,15 +29,16 @@ impl Capacities {
             return Capacities::default();
         }
         let mut names = IndexSet::new();
-        let mut numbered = |amounts: Vec<(SmolStr, i64)>| -> Quantities {
+        let mut intern_names = |amounts: Vec<(SmolStr, i64)>| -> Quantities {
             amounts.into_iter().map(|(name, amount)| (names.insert_full(name).0, amount)).collect()
         };
         let offered = |node| config.capacity(input, node, Some(&cluster.observed[node].attributes));
-        let free = config.node_indices().map(offered).map(&mut numbered).collect();
+        let free = config.node_indices().map(offered).map(&mut intern_names).collect();
         let needed = |rsc: ResourceIdx| {
-            if config[rsc].is_unit() { config.utilization(input, rsc) } else { Vec::new() }
+            if config[rsc].is_primitive() { config.utilization(input, rsc) } else { Vec::new() }
         };
-        let mut needs: Vec<Quantities> = config.resource_indices().map(needed).map(&mut numbered).collect();
+        let mut needs: Vec<Quantities> =
+            config.resource_indices().map(needed).map(&mut intern_names).collect();
         // The utilization of a bundle's primitive is taken from the host of its container.
         for replica in
             config.resources.iter().filter_map(|rsc| rsc.as_bundle()).flat_map(|bundle| &bundle.replicas)
@@ -49,8 +50,9 @@ impl Capacities {
         Capacities { names, free, needs }
     }
 
-    pub fn take(&mut self, unit: ResourceIdx, node: NodeIdx) {
-        let (Some(needs), Some(free)) = (self.needs.get(unit.index()), self.free.get_mut(node.index()))
+    /// Subtracts the primitive's utilization from the node's free capacity.
+    pub fn consume(&mut self, primitive: ResourceIdx, node: NodeIdx) {
+        let (Some(needs), Some(free)) = (self.needs.get(primitive.index()), self.free.get_mut(node.index()))
         else {
             return;
         };
@@ -70,10 +72,10 @@ impl Capacities {
         needs.iter().all(|&(name, needed)| needed <= amount(&self.free[node.index()], name))
     }
 
-    fn total(&self, units: &[ResourceIdx]) -> Quantities {
+    fn total(&self, primitives: &[ResourceIdx]) -> Quantities {
         let mut total = Quantities::new();
-        for &(name, needed) in units.iter().flat_map(|unit| &self.needs[unit.index()]) {
-            match total.iter_mut().find(|(known, _)| *known == name) {
+        for &(name, needed) in primitives.iter().flat_map(|primitive| &self.needs[primitive.index()]) {
+            match total.iter_mut().find(|(index, _)| *index == name) {
                 Some((_, sum)) => *sum = sum.saturating_add(needed),
                 None => total.push((name, needed)),
             }
@@ -85,8 +87,8 @@ impl Capacities {
         self.named(&self.free[node.index()])
     }
 
-    pub fn needed_by(&self, unit: ResourceIdx) -> Amounts {
-        self.named(&self.needs[unit.index()])
+    pub fn needed_by(&self, primitive: ResourceIdx) -> Amounts {
+        self.named(&self.needs[primitive.index()])
     }
 
     fn named(&self, quantities: &Quantities) -> Amounts {
@@ -95,65 +97,66 @@ impl Capacities {
 }
 
 fn amount(quantities: &Quantities, name: usize) -> i64 {
-    quantities.iter().find(|&&(known, _)| known == name).map_or(0, |&(_, amount)| amount)
+    quantities.iter().find(|&&(index, _)| index == name).map_or(0, |&(_, amount)| amount)
 }
 
-/// The nodes on which a unit may run and has room.
+/// The nodes on which a primitive may run and has room.
 pub struct Shortlist {
     pub nodes: Vec<NodeIdx>,
     too_small: Vec<NodeIdx>,
-    /// If no node has room for all that must run with the unit, the one where most of it will fit.
+    /// If no node has room for all that must run with the primitive, the one where most of it will fit.
     roomiest: Option<NodeIdx>,
 }
 
 impl Placer<'_> {
     /// Bans the nodes that are too small, and returns the node to prefer.
-    pub(super) fn keep_to_capacity(
+    pub(super) fn ban_nodes_without_capacity(
         &mut self,
-        unit: ResourceIdx,
+        primitive: ResourceIdx,
         preferred: Option<NodeIdx>,
     ) -> Option<NodeIdx> {
         if self.config.settings.placement == PlacementStrategy::Default {
             return preferred;
         }
-        let Shortlist { too_small, roomiest, .. } = self.shortlist(unit, &self.rows[unit]);
-        self.ban_where(unit, &Source::Utilization, |node| too_small.binary_search(&node).is_ok());
+        let Shortlist { too_small, roomiest, .. } = self.shortlist(primitive, &self.rows[primitive]);
+        self.ban_where(primitive, &Source::Utilization, |node| too_small.binary_search(&node).is_ok());
         preferred.or(roomiest)
     }
 
-    /// If some node has room for all that must run together with the unit, only such nodes remain.
-    /// Otherwise the unit needs room for itself.
-    pub(super) fn shortlist(&self, unit: ResourceIdx, row: &[i32]) -> Shortlist {
+    /// If some node has room for all that must run together with the primitive, only such nodes remain.
+    /// Otherwise the primitive needs room for itself.
+    pub(super) fn shortlist(&self, primitive: ResourceIdx, row: &[i32]) -> Shortlist {
         let is_candidate = |node: &NodeIdx| self.usable[node.index()] && row[node.index()] >= 0;
         let candidates: Vec<NodeIdx> = self.config.node_indices().filter(is_candidate).collect();
         if self.config.settings.placement == PlacementStrategy::Default {
             return Shortlist { nodes: candidates, too_small: Vec::new(), roomiest: None };
         }
-        // With one node left, the colocated units cannot change the outcome.
-        let colocated_units = if candidates.len() > 1 { self.colocated_units(unit) } else { vec![unit] };
-        let mut needs = self.capacities.total(&colocated_units);
+        // With one node left, the colocated primitives cannot change the outcome.
+        let colocated_primitives =
+            if candidates.len() > 1 { self.colocated_primitives(primitive) } else { vec![primitive] };
+        let mut needs = self.capacities.total(&colocated_primitives);
         let mut roomiest = None;
         if !candidates.iter().any(|&node| self.capacities.fits(&needs, node)) {
-            needs = self.capacities.total(&[unit]);
+            needs = self.capacities.total(&[primitive]);
             roomiest = candidates.iter().copied().min_by(|&a, &b| self.capacities.compare(b, a));
         }
         let (nodes, too_small) = candidates.into_iter().partition(|&node| self.capacities.fits(&needs, node));
         Shortlist { nodes, too_small, roomiest }
     }
 
-    /// The unplaced units that mandatory colocations tie to this one, including itself. Only one instance of a clone
-    /// counts, and the search ends there, because the clone's other dependents may use another instance. Colocations
-    /// with a role are ignored, because roles are not decided yet.
-    fn colocated_units(&self, unit: ResourceIdx) -> Vec<ResourceIdx> {
-        let mut colocated_units = Vec::new();
-        let mut seen = FxHashSet::from_iter([unit]);
-        let mut pending = vec![unit];
-        let top = self.config.outermost(unit);
+    /// The unplaced primitives that mandatory colocations tie to this one, including itself. Only one instance of a
+    /// clone counts, and the search ends there, because the clone's other dependents may use another instance.
+    /// Colocations with a role are ignored, because roles are not decided yet.
+    fn colocated_primitives(&self, primitive: ResourceIdx) -> Vec<ResourceIdx> {
+        let mut colocated_primitives = Vec::new();
+        let mut seen = FxHashSet::from_iter([primitive]);
+        let mut pending = vec![primitive];
+        let top = self.config.outermost(primitive);
         while let Some(at) = pending.pop() {
             if self.placed[at.index()].is_some() {
                 continue;
             }
-            colocated_units.push(at);
+            colocated_primitives.push(at);
             let item = self.facts.item(at);
             let binding = |&index| {
                 Some(self.facts.affinity(index))
@@ -166,15 +169,16 @@ impl Placer<'_> {
                     continue;
                 }
                 let Some(copies) = self.facts.copies(other) else {
-                    let units = self.config.units_of(other);
-                    pending.extend(units.filter(|&part| part == other || seen.insert(part)));
+                    let primitives = self.config.primitives_of(other);
+                    pending.extend(primitives.filter(|&member| member == other || seen.insert(member)));
                     continue;
                 };
                 let seat = copies.instances.first().filter(|_| other != top).map(|instance| instance.seat);
-                let units = seat.into_iter().flat_map(|seat| self.config.units_of(seat));
-                colocated_units.extend(units.filter(|part| self.placed[part.index()].is_none()));
+                let primitives = seat.into_iter().flat_map(|seat| self.config.primitives_of(seat));
+                colocated_primitives
+                    .extend(primitives.filter(|member| self.placed[member.index()].is_none()));
             }
         }
-        colocated_units
+        colocated_primitives
     }
 }

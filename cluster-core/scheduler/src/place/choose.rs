@@ -1,4 +1,4 @@
-//! Chooses the node of one unit: the candidate with the lowest [`NodeKey`].
+//! Chooses the node of one primitive: the candidate with the lowest [`NodeKey`].
 //!
 //! `docs/internals/scheduler.md` states the rules, under "Choosing a node".
 
@@ -9,13 +9,13 @@ use crate::lower::Source;
 use smol_str::SmolStr;
 use std::cmp::{Ordering, Reverse};
 
-/// The rank of a node for one unit. The fields are compared in order, and the lowest key wins.
+/// The rank of a node for one primitive. The fields are compared in order, and the lowest key wins.
 struct NodeKey<'a> {
     score: Reverse<i32>,
     claim: Claim,
     /// Stands for the node's free capacity, which has no total order and can only be compared in pairs.
     node: NodeIdx,
-    /// The number of units that are already placed on the node.
+    /// The number of primitives that are already placed on the node.
     load: u32,
     requires_move: bool,
     name: &'a SmolStr,
@@ -48,7 +48,7 @@ impl Criteria {
     }
 }
 
-/// The nodes that win ties for a particular unit.
+/// The nodes that win ties for a particular primitive.
 #[derive(Clone, Copy, Default)]
 struct Bias {
     preferred: Option<NodeIdx>,
@@ -58,53 +58,53 @@ struct Bias {
 }
 
 impl Placer<'_> {
-    /// Places the unit. `preferred` wins against other nodes with the same score.
-    pub(super) fn choose(&mut self, unit: ResourceIdx, preferred: Option<NodeIdx>) {
-        let state = &self.cluster.observed[unit];
-        let ceiling = self.facts.item(unit).ceiling.as_ref();
+    /// Places the primitive. `preferred` wins against other nodes with the same score.
+    pub(super) fn choose(&mut self, primitive: ResourceIdx, preferred: Option<NodeIdx>) {
+        let state = &self.cluster.observed[primitive];
+        let ceiling = self.facts.item(primitive).ceiling.as_ref();
         let stopped_by = ceiling.filter(|(role, _)| *role == Role::Stopped).map(|(_, source)| source);
-        self.add_final_bans(unit, stopped_by);
-        if !self.config[unit].is_removed() {
-            self.report_unit(unit);
+        self.add_final_bans(primitive, stopped_by);
+        if !self.config[primitive].is_removed() {
+            self.report_primitive(primitive);
         }
         let node = match (state.managed, stopped_by) {
-            (false, _) => self.current_node(unit),
+            (false, _) => self.current_node(primitive),
             (true, Some(_)) => None,
             (true, None) => {
                 let preferred = preferred.or(state.migration.map(|migration| migration.target));
-                let preferred = self.keep_to_capacity(unit, preferred);
-                self.best_candidate(unit, preferred)
+                let preferred = self.ban_nodes_without_capacity(primitive, preferred);
+                self.best_candidate(primitive, preferred)
             }
         };
-        self.assign(unit, node);
+        self.assign(primitive, node);
     }
 
     /// Applies the bans that are added after all colocations, and therefore influence no primary.
-    fn add_final_bans(&mut self, unit: ResourceIdx, stopped_by: Option<&Source>) {
+    fn add_final_bans(&mut self, primitive: ResourceIdx, stopped_by: Option<&Source>) {
         if let Some(source @ (Source::TargetRole | Source::OnFail | Source::Shutdown)) = stopped_by {
-            self.revise(unit, |_, draft| draft.ban_everywhere(source));
+            self.edit_scores(primitive, |_, draft| draft.ban_everywhere(source));
         }
         // A guest inside a remote node is reached from the member that connects to that remote node.
-        if self.config[unit].connects.is_some()
-            && let Some(container) = self.config[unit].container
+        if self.config[primitive].connects.is_some()
+            && let Some(container) = self.config[primitive].container
             && let Some(host) = self.node_of(container)
             && let Some(host_connection) = self.config[host].connection
             && let Some(placed) = self.placed[host_connection.index()]
         {
-            self.ban_where(unit, &Source::Container(container), |node| Some(node) != placed.node);
+            self.ban_where(primitive, &Source::Container(container), |node| Some(node) != placed.node);
         }
     }
 
-    fn best_candidate(&self, unit: ResourceIdx, preferred: Option<NodeIdx>) -> Option<NodeIdx> {
-        let (row, current) = (&self.rows[unit], self.current_node(unit));
+    fn best_candidate(&self, primitive: ResourceIdx, preferred: Option<NodeIdx>) -> Option<NodeIdx> {
+        let (row, current) = (&self.rows[primitive], self.current_node(primitive));
         // The instances of a unique clone are spread at any score (conformance case `rebalance-unique-clones`).
-        let is_unique_instance = self.config[unit].instance.is_some() && self.config[unit].unique;
+        let is_unique_instance = self.config[primitive].instance.is_some() && self.config[primitive].unique;
         let sticky = current.filter(|node| row[node.index()] > 0 && !is_unique_instance);
         let is_candidate = |node: NodeIdx| self.usable[node.index()] && row[node.index()] >= 0;
         self.lowest_key(row, Bias { preferred, sticky, current }, is_candidate)
     }
 
-    /// Returns the best of the nodes that have a score and pass the filter, regardless of where a unit is active.
+    /// Returns the best of the nodes that have a score and pass the filter, regardless of where a primitive is active.
     pub(super) fn best_node(&self, row: &[i32], filter: impl Fn(NodeIdx) -> bool) -> Option<NodeIdx> {
         self.lowest_key(row, Bias::default(), |node| row[node.index()] != ABSENT && filter(node))
     }
@@ -143,22 +143,22 @@ impl Placer<'_> {
             .then_with(|| a.name.cmp(b.name))
     }
 
-    fn assign(&mut self, unit: ResourceIdx, node: Option<NodeIdx>) {
-        let state = &self.cluster.observed[unit];
+    fn assign(&mut self, primitive: ResourceIdx, node: Option<NodeIdx>) {
+        let state = &self.cluster.observed[primitive];
         let role = match node {
             None => Role::Stopped,
-            Some(_) if !self.config.is_promotable(unit) => Role::Started,
+            Some(_) if !self.config.is_promotable(primitive) => Role::Started,
             Some(_) if !state.managed => state.role.max(Role::Unpromoted),
             Some(_) => Role::Unpromoted,
         };
-        self.placed[unit.index()] = Some(Placed { node, role, promotion_score: None });
+        self.placed[primitive.index()] = Some(Placed { node, role, promotion_score: None });
         if let Some(node) = node {
-            self.order.push(unit);
+            self.order.push(primitive);
             self.load[node.index()] += 1;
-            self.capacities.take(unit, node);
-            self.report_utilization(unit, node);
+            self.capacities.consume(primitive, node);
+            self.report_utilization(primitive, node);
         }
-        if let Some(remote) = self.config[unit].connects {
+        if let Some(remote) = self.config[primitive].connects {
             // A bundle's node stays usable, so that the reason for stopping its instance is the missing connection.
             let is_bundle_node = self.config[remote].reserved_for.is_some();
             self.usable[remote.index()] =

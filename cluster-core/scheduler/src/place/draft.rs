@@ -1,14 +1,15 @@
-//! A working copy of one unit's scores. Other units see the changes only after a commit.
+//! A working copy of one primitive's scores. Other primitives see the changes only after a commit.
 
 use super::rows::{ABSENT, ban};
 use super::{Adjustment, Placer};
 use crate::config::{INFINITY, NodeIdx, ResourceIdx};
 use crate::lower::Source;
 
+/// The uncommitted scores of one primitive, indexed by node.
 pub struct Draft {
-    pub unit: ResourceIdx,
+    pub primitive: ResourceIdx,
     row: Vec<i32>,
-    /// Recorded only for a watched unit.
+    /// Recorded only for a watched primitive.
     adjustments: Option<Vec<Adjustment>>,
 }
 
@@ -17,7 +18,7 @@ impl Draft {
         &self.row
     }
 
-    /// The only way in which a unit's scores change, so that every change can be explained.
+    /// The only way in which a primitive's scores change, so that every change can be explained.
     pub fn change(&mut self, source: &Source, edit: impl FnOnce(&mut [i32])) {
         let Some(adjustments) = &mut self.adjustments else { return edit(&mut self.row) };
         let before = self.row.clone();
@@ -25,7 +26,7 @@ impl Draft {
         for (node, (&old, &new)) in (0..).map(NodeIdx).zip(before.iter().zip(&self.row)) {
             if old != new {
                 let score = if new.abs() >= INFINITY || old == ABSENT { new } else { new - old };
-                adjustments.push(Adjustment { unit: self.unit, node, score, source: source.clone() });
+                adjustments.push(Adjustment { unit: self.primitive, node, score, source: source.clone() });
             }
         }
     }
@@ -44,17 +45,22 @@ impl Draft {
 }
 
 impl Placer<'_> {
-    pub(super) fn draft(&self, unit: ResourceIdx) -> Draft {
-        Draft { unit, row: self.rows[unit].to_vec(), adjustments: self.report.watches(unit).then(Vec::new) }
+    pub(super) fn draft(&self, primitive: ResourceIdx) -> Draft {
+        Draft {
+            primitive,
+            row: self.rows[primitive].to_vec(),
+            adjustments: self.report.watches(primitive).then(Vec::new),
+        }
     }
 
     pub(super) fn commit(&mut self, draft: Draft) {
-        self.rows[draft.unit].copy_from_slice(&draft.row);
+        self.rows[draft.primitive].copy_from_slice(&draft.row);
         self.report.adjustments.extend(draft.adjustments.into_iter().flatten());
     }
 
-    pub(super) fn revise(&mut self, unit: ResourceIdx, edit: impl FnOnce(&Self, &mut Draft)) {
-        let mut draft = self.draft(unit);
+    /// Edits a draft of the primitive's scores, and commits it.
+    pub(super) fn edit_scores(&mut self, primitive: ResourceIdx, edit: impl FnOnce(&Self, &mut Draft)) {
+        let mut draft = self.draft(primitive);
         edit(self, &mut draft);
         self.commit(draft);
     }
@@ -65,6 +71,6 @@ impl Placer<'_> {
         source: &Source,
         is_banned: impl Fn(NodeIdx) -> bool,
     ) {
-        self.revise(rsc, |_, draft| draft.ban_where(source, is_banned));
+        self.edit_scores(rsc, |_, draft| draft.ban_where(source, is_banned));
     }
 }

@@ -17,8 +17,9 @@ pub struct PrimaryLocation {
 }
 
 impl Placer<'_> {
+    /// Applies one colocation to the scores of its dependent, given where the primary has been placed.
     pub(super) fn follow(&self, draft: &mut Draft, affinity: &Affinity) {
-        let unit = draft.unit;
+        let primitive = draft.primitive;
         let copies = self.facts.copies(affinity.primary);
         let primary_role = self.primary_role(affinity);
         let primary_locations = match copies {
@@ -52,15 +53,15 @@ impl Placer<'_> {
         if affinity.dependent_role.is_some() {
             // The affinity applies to promotion. For placement, an instance only prefers nodes where promotion is
             // possible.
-            let leans = match (copies, primary_role) {
+            let prefers_primary = match (copies, primary_role) {
                 (None, _) => false,
                 (Some(_), Some(_)) => !affinity.binds(),
                 (Some(_), None) => affinity.binds() && !self.is_interleaved(affinity),
             };
-            if leans && self.config.is_promotable(unit) {
+            if prefers_primary && self.config.is_promotable(primitive) {
                 self.apply(draft, affinity, &primary_locations, false);
             }
-            if self.config.is_promotable(unit) || copies.is_none() || self.is_promoted_inside(affinity) {
+            if self.config.is_promotable(primitive) || copies.is_none() || self.is_promoted_inside(affinity) {
                 return;
             }
         }
@@ -71,7 +72,7 @@ impl Placer<'_> {
         self.facts.copies(affinity.dependent).is_some_and(|copies| copies.promotion.is_some())
     }
 
-    /// Unless `enforced`, a change that would leave the unit no node is not made.
+    /// Unless `enforced`, a change that would leave the primitive no node is not made.
     fn apply(
         &self,
         draft: &mut Draft,
@@ -136,7 +137,7 @@ impl Placer<'_> {
         }
         let mut primary_locations = Vec::new();
         for instance in self.rankings.get(&affinity.primary)? {
-            let placed = self.placed[self.head(instance.actor).index()];
+            let placed = self.placed[self.first_member(instance.actor).index()];
             if role.is_some() && Some(placed?.role) != role {
                 continue;
             }
@@ -146,30 +147,30 @@ impl Placer<'_> {
             if affinity.binds() && self.is_blocked(instance) {
                 continue;
             }
-            primary_locations.extend(self.locations_of(self.head(instance.seat), affinity)?);
+            primary_locations.extend(self.locations_of(self.first_member(instance.seat), affinity)?);
         }
         Some(primary_locations)
     }
 
     /// A mandatory colocation with a group needs its last member. Any other needs only the first.
     fn locations_of(&self, rsc: ResourceIdx, affinity: &Affinity) -> Option<Vec<PrimaryLocation>> {
-        let units = match &self.facts.item(rsc).shape {
+        let primitives = match &self.facts.item(rsc).shape {
             Shape::Members(group) if !group.chained && affinity.binds() => return None,
             Shape::Members(group) if !group.chained => &group.members[..],
             Shape::Members(group) if affinity.binds() => std::slice::from_ref(group.members.last()?),
             Shape::Members(group) => group.members.get(..1)?,
             Shape::Unit | Shape::Copies(_) => std::slice::from_ref(&rsc),
         };
-        let location = |&unit: &ResourceIdx| {
-            let node = self.placed[unit.index()]?.node;
-            let score = node.and_then(|node| self.rows.get(self.head(rsc), node));
+        let location = |&primitive: &ResourceIdx| {
+            let node = self.placed[primitive.index()]?.node;
+            let score = node.and_then(|node| self.rows.get(self.first_member(rsc), node));
             Some(PrimaryLocation { node, score: score.unwrap_or(0).max(0) })
         };
-        units.iter().map(location).collect()
+        primitives.iter().map(location).collect()
     }
 
     fn is_blocked(&self, instance: &Instance) -> bool {
-        self.config.units_of(instance.seat).any(|unit| self.cluster.observed[unit].blocked)
+        self.config.primitives_of(instance.seat).any(|primitive| self.cluster.observed[primitive].blocked)
     }
 
     /// The one instance of the primary that an interleaved instance follows: that on its current node,
@@ -178,12 +179,13 @@ impl Placer<'_> {
         let row = draft.row();
         let mut on_node = vec![None; row.len()];
         for instance in copies.instances.iter().rev() {
-            let node = self.placed[self.head(instance.seat).index()]?.node;
+            let node = self.placed[self.first_member(instance.seat).index()]?.node;
             if let Some(node) = node.filter(|_| !self.is_blocked(instance)) {
                 on_node[node.index()] = Some(instance.seat);
             }
         }
-        let partner = match self.current_node(draft.unit).filter(|node| on_node[node.index()].is_some()) {
+        let partner = match self.current_node(draft.primitive).filter(|node| on_node[node.index()].is_some())
+        {
             Some(current) if row[current.index()] >= 0 => Some(current),
             _ => self.best_node(row, |node| on_node[node.index()].is_some() && row[node.index()] != ABSENT),
         };

@@ -11,6 +11,7 @@ use super::rows::add;
 use crate::config::{INFINITY, ResourceIdx};
 use crate::lower::{Affinity, Source};
 
+/// How the votes of relatives are added to the scores of a resource.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum VoteMode {
     /// Each node by itself: a vote that would take it below zero is void there.
@@ -36,16 +37,16 @@ impl VoteMode {
 
 impl<'a> Relatives<'a> {
     /// Adds the votes of all relatives beyond one link.
-    pub fn poll(&mut self, link: &'a Affinity, mode: VoteMode, row: &mut [i32]) {
+    pub fn add_votes(&mut self, link: &'a Affinity, mode: VoteMode, row: &mut [i32]) {
         let placer = self.placer;
         let before = if mode == VoteMode::Rank { row.to_vec() } else { Vec::new() };
-        let mut cells = Vec::new();
+        let mut revised = Vec::new();
         self.walk(link, |relative| {
-            placer.vote(relative, &mut cells);
-            cells.iter_mut().zip(&*row).for_each(|(vote, &score)| *vote = mode.add(score, *vote));
-            let is_valid = mode == VoteMode::PerNode || placer.has_candidate(&cells);
+            placer.vote(relative, &mut revised);
+            revised.iter_mut().zip(&*row).for_each(|(vote, &score)| *vote = mode.add(score, *vote));
+            let is_valid = mode == VoteMode::PerNode || placer.has_candidate(&revised);
             if is_valid {
-                row.copy_from_slice(&cells);
+                row.copy_from_slice(&revised);
             }
             is_valid
         });
@@ -55,20 +56,21 @@ impl<'a> Relatives<'a> {
         }
     }
 
-    pub fn poll_all(mut self, rsc: ResourceIdx, mode: VoteMode, row: &mut [i32]) {
-        self.links(rsc).for_each(|link| self.poll(link, mode, row));
+    pub fn add_all_votes(mut self, rsc: ResourceIdx, mode: VoteMode, row: &mut [i32]) {
+        self.links(rsc).for_each(|link| self.add_votes(link, mode, row));
     }
 }
 
 impl Placer<'_> {
+    /// Adds the preferences of either the mandatory or the optional dependents to the draft.
     pub(super) fn weigh_dependents(&self, draft: &mut Draft, mandatory: bool) {
-        // No vote can move a unit that has one node left.
-        let mut open = draft.row().iter().filter(|&&score| score > -INFINITY);
-        let is_settled = open.next().is_none_or(|&only| only >= 0) && open.next().is_none();
-        let reach = if is_settled { Relatives::near } else { Relatives::all };
-        let mut dependents = reach(self, Side::Dependents);
-        for link in dependents.links(draft.unit).filter(|link| link.is_mandatory() == mandatory) {
-            draft.change(&link.source, |row| dependents.poll(link, VoteMode::Narrow, row));
+        // No vote can move a primitive that has one node left.
+        let mut allowed = draft.row().iter().filter(|&&score| score > -INFINITY);
+        let is_settled = allowed.next().is_none_or(|&only| only >= 0) && allowed.next().is_none();
+        let search = if is_settled { Relatives::near } else { Relatives::all };
+        let mut dependents = search(self, Side::Dependents);
+        for link in dependents.links(draft.primitive).filter(|link| link.is_mandatory() == mandatory) {
+            draft.change(&link.source, |row| dependents.add_votes(link, VoteMode::Narrow, row));
         }
     }
 
@@ -85,6 +87,7 @@ impl Placer<'_> {
         }
     }
 
+    /// Writes the relative's score for each node into `vote`, scaled by the weight of its path.
     fn vote(&self, relative: Relative, vote: &mut Vec<i32>) {
         let Relative { affinity, weight, .. } = relative;
         self.own_scores(relative, vote);
@@ -120,7 +123,7 @@ impl Placer<'_> {
         scores.extend(&self.rows[resource]);
         if let (Source::Colocation(_), Some(parent)) = (&affinity.source, self.config[resource].parent)
             && self.facts.members(parent).is_some_and(|group| group.chained)
-            && self.head(parent) != resource
+            && self.first_member(parent) != resource
         {
             scores
                 .iter_mut()

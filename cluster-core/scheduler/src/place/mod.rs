@@ -1,8 +1,8 @@
-//! Placement: from facts and the observed state to the node and role of each unit.
+//! Placement: from facts and the observed state to the node and role of each primitive.
 //!
-//! [`agenda`] puts the work into an order in which primaries come before their dependents. Each unit then follows its
-//! primaries ([`follow`]), adds the preferences of its dependents ([`influence`]) and takes the best node that is
-//! left ([`choose`]). A decision is final.
+//! [`agenda`] puts the work into an order in which primaries come before their dependents. Each primitive then
+//! follows its primaries ([`follow`]), adds the preferences of its dependents ([`influence`]) and takes the best node
+//! that is left ([`choose`]). A decision is final.
 
 mod agenda;
 mod capacity;
@@ -31,11 +31,12 @@ use report::Report;
 use rows::Rows;
 use rustc_hash::FxHashMap;
 
+/// Chooses the node and role of every primitive.
 pub fn place(input: &Input, cluster: &Cluster, facts: &Facts, options: &Options) -> Placement {
     place_watching(input, cluster, facts, options, &[])
 }
 
-/// Like [`place`], but records [`Placement::adjustments`] for the watched units.
+/// Like [`place`], but records [`Placement::adjustments`] for the watched primitives.
 pub fn place_watching(
     input: &Input,
     cluster: &Cluster,
@@ -58,7 +59,7 @@ pub fn place_watching(
         report: Report::new(options, watched),
     };
     placer.report_capacities("Original");
-    for task in agenda::of_cluster(config, facts, &placer.queue()) {
+    for task in agenda::for_cluster(config, facts, &placer.queue()) {
         placer.perform(task, None);
     }
     placer.report_capacities("Remaining");
@@ -78,14 +79,14 @@ struct Placer<'a> {
     config: &'a Config,
     facts: &'a Facts,
     rows: Rows,
-    /// `None` until the unit is decided.
+    /// `None` until the primitive is decided.
     placed: Vec<Option<Placed>>,
     order: Vec<ResourceIdx>,
     /// The instances of each clone or bundle that is placed, the best first.
     rankings: FxHashMap<ResourceIdx, Vec<Instance>>,
     /// For each node, whether it can run resources.
     usable: Vec<bool>,
-    /// For each node, the number of units placed on it.
+    /// For each node, the number of primitives placed on it.
     load: Vec<u32>,
     capacities: Capacities,
     report: Report<'a>,
@@ -95,9 +96,11 @@ impl Placer<'_> {
     /// `preferred` wins against nodes with the same score.
     fn perform(&mut self, task: Task, preferred: Option<NodeIdx>) {
         match task {
-            Task::Show(collection) => self.report_collection(collection),
-            Task::Score(unit, term) => self.revise(unit, |placer, draft| placer.score(draft, term)),
-            Task::Choose(unit) => self.choose(unit, preferred),
+            Task::Report(collection) => self.report_collection(collection),
+            Task::Score(primitive, term) => {
+                self.edit_scores(primitive, |placer, draft| placer.score(draft, term))
+            }
+            Task::Choose(primitive) => self.choose(primitive, preferred),
             Task::Spread(owner) => self.spread(owner),
             Task::Promote(owner) => self.promote(owner),
         }
@@ -110,17 +113,17 @@ impl Placer<'_> {
         }
     }
 
-    fn node_of(&self, unit: ResourceIdx) -> Option<NodeIdx> {
-        self.placed[unit.index()]?.node
+    fn node_of(&self, primitive: ResourceIdx) -> Option<NodeIdx> {
+        self.placed[primitive.index()]?.node
     }
 
     /// For a group, the node of the first member that has one.
     fn node_of_any(&self, rsc: ResourceIdx) -> Option<NodeIdx> {
-        self.config.units_of(rsc).find_map(|unit| self.node_of(unit))
+        self.config.primitives_of(rsc).find_map(|primitive| self.node_of(primitive))
     }
 
-    /// The unit that stands for a group: the others follow it.
-    fn head(&self, rsc: ResourceIdx) -> ResourceIdx {
+    /// The primitive that stands for a group: the others follow it.
+    fn first_member(&self, rsc: ResourceIdx) -> ResourceIdx {
         self.facts.members(rsc).and_then(|group| group.members.first().copied()).unwrap_or(rsc)
     }
 

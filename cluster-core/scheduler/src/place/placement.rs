@@ -1,4 +1,4 @@
-//! The result of placement: where each unit belongs, and in which role.
+//! The result of placement: where each primitive belongs, and in which role.
 
 use super::ScoreLine;
 use super::rows::Rows;
@@ -6,24 +6,25 @@ use crate::config::{NodeIdx, ResourceIdx, Role};
 use crate::lower::Source;
 use std::ops::Index;
 
-/// The node and role of every unit.
+/// The node and role of every primitive.
 #[derive(Debug, Clone)]
 pub struct Placement {
     /// One for each resource; collections are nowhere.
     pub(super) placed: Vec<Placed>,
     pub(super) rows: Rows,
     pub(super) usable: Vec<bool>,
-    /// The units that got a node, in that order.
+    /// The primitives that got a node, in that order.
     pub order: Vec<ResourceIdx>,
     /// Empty unless the options ask for them.
     pub scores: Vec<ScoreLine>,
-    /// The changes that placement made to the scores of the watched units, beyond their preferences.
+    /// The changes that placement made to the scores of the watched primitives, beyond their preferences.
     pub adjustments: Vec<Adjustment>,
 }
 
+/// The node and role that placement has chosen for one primitive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Placed {
-    /// `None` if the unit is to be stopped. An unmanaged unit has the node on which it is active.
+    /// `None` if the primitive is to be stopped. An unmanaged primitive has the node on which it is active.
     pub node: Option<NodeIdx>,
     /// `Stopped` exactly when there is no node. `Unpromoted` and `Promoted` only in a promotable clone.
     pub role: Role,
@@ -31,8 +32,10 @@ pub struct Placed {
     pub promotion_score: Option<i32>,
 }
 
+/// An amount that placement has added to the score of a primitive on a node, and its reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Adjustment {
+    /// The primitive whose score was changed.
     pub unit: ResourceIdx,
     pub node: NodeIdx,
     pub score: i32,
@@ -58,7 +61,7 @@ impl Placement {
 impl Index<ResourceIdx> for Placement {
     type Output = Placed;
 
-    fn index(&self, unit: ResourceIdx) -> &Placed {
-        &self.placed[unit.index()]
+    fn index(&self, primitive: ResourceIdx) -> &Placed {
+        &self.placed[primitive.index()]
     }
 }

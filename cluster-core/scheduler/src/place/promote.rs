@@ -12,6 +12,7 @@ use std::cmp::Reverse;
 /// An instance without a promotion score is not promoted, unless a constraint makes up for it.
 const NO_SCORE: i32 = -1;
 
+/// A placed instance, with its score for promotion.
 struct Candidate {
     instance: Instance,
     node: Option<NodeIdx>,
@@ -21,11 +22,13 @@ struct Candidate {
 }
 
 impl Placer<'_> {
+    /// Ranks the instances of a clone or bundle, and promotes the best ones within `promoted-max` and
+    /// `promoted-node-max`.
     pub(super) fn promote(&mut self, owner: ResourceIdx) {
         let Some(copies) = self.facts.copies(owner) else { return };
         let Some(promotion) = &copies.promotion else { return };
         let locations: Vec<&Preference> =
-            self.facts.preferences.iter().filter(|p| p.effect == Effect::Promote).collect();
+            self.facts.preferences.iter().filter(|preference| preference.effect == Effect::Promote).collect();
         let Some(ranking) = self.rankings.get(&owner) else { return };
         let mut candidates: Vec<Candidate> =
             ranking.iter().map(|&instance| self.candidate(owner, promotion, &locations, instance)).collect();
@@ -38,7 +41,8 @@ impl Placer<'_> {
             }
         }
         self.weigh_for_promotion(owner, &candidates, &mut row);
-        let is_ranked = |c: &&mut Candidate| c.score >= 0 && !self.stays_promoted(c.instance);
+        let is_ranked =
+            |candidate: &&mut Candidate| candidate.score >= 0 && !self.stays_promoted(candidate.instance);
         for candidate in candidates.iter_mut().filter(is_ranked) {
             let on_node =
                 candidate.node.filter(|_| promotion.vetoes.is_empty()).map(|node| row[node.index()]);
@@ -63,15 +67,15 @@ impl Placer<'_> {
             };
             promoted.extend(chosen);
             self.report_promotion(actor, candidate.node, candidate.score);
-            let may_rise = |unit: ResourceIdx| {
-                (observed[unit].managed || observed[unit].role == Role::Promoted)
-                    && self.facts.item(unit).ceiling.is_none()
+            let may_be_promoted = |primitive: ResourceIdx| {
+                (observed[primitive].managed || observed[primitive].role == Role::Promoted)
+                    && self.facts.item(primitive).ceiling.is_none()
             };
-            let rises = chosen.is_some() && self.config.units_of(actor).all(may_rise);
-            for unit in self.config.units_of(actor) {
-                let Some(placed) = &mut self.placed[unit.index()] else { continue };
+            let is_promoted = chosen.is_some() && self.config.primitives_of(actor).all(may_be_promoted);
+            for primitive in self.config.primitives_of(actor) {
+                let Some(placed) = &mut self.placed[primitive.index()] else { continue };
                 placed.promotion_score = Some(candidate.score);
-                if rises && placed.node.is_some() {
+                if is_promoted && placed.node.is_some() {
                     placed.role = Role::Promoted;
                 }
             }
@@ -79,7 +83,7 @@ impl Placer<'_> {
     }
 
     fn stays_promoted(&self, instance: Instance) -> bool {
-        let state = &self.cluster.observed[self.head(instance.actor)];
+        let state = &self.cluster.observed[self.first_member(instance.actor)];
         !state.managed && state.role == Role::Promoted
     }
 
@@ -99,22 +103,25 @@ impl Placer<'_> {
         let Some(at) = node else { return Candidate { instance, node, host, score: -INFINITY } };
 
         // A group is promoted as a whole or not at all.
-        let is_held_down = |unit| {
-            let ceiling = &self.facts.item(unit).ceiling;
-            self.node_of(unit).is_none() || matches!(ceiling, Some((_, Source::TargetRole | Source::OnFail)))
+        let cannot_be_promoted = |primitive| {
+            let ceiling = &self.facts.item(primitive).ceiling;
+            self.node_of(primitive).is_none()
+                || matches!(ceiling, Some((_, Source::TargetRole | Source::OnFail)))
         };
-        let is_managed = self.cluster.observed[self.head(instance.actor)].managed;
+        let is_managed = self.cluster.observed[self.first_member(instance.actor)].managed;
         let mut score = if self.stays_promoted(instance) {
             INFINITY
-        } else if is_managed && self.config.units_of(instance.actor).any(is_held_down) {
+        } else if is_managed && self.config.primitives_of(instance.actor).any(cannot_be_promoted) {
             -INFINITY
         } else {
             self.promotion_score(promotion, instance, at).unwrap_or(NO_SCORE)
         };
-        for preference in locations.iter().filter(|p| [promotion.clone, instance.actor].contains(&p.resource))
+        for preference in locations
+            .iter()
+            .filter(|preference| [promotion.clone, instance.actor].contains(&preference.resource))
         {
-            let there = preference.scores.iter().filter(|&&(node, _)| node == at);
-            score = there.fold(score, |sum, &(_, score)| add(sum, score));
+            let on_node = preference.scores.iter().filter(|&&(node, _)| node == at);
+            score = on_node.fold(score, |sum, &(_, score)| add(sum, score));
         }
         for affinity in self.facts.item(owner).primaries.iter().map(|&index| self.facts.affinity(index)) {
             score = add(score, self.role_affinity(affinity, host).unwrap_or(0));
@@ -160,21 +167,23 @@ impl Placer<'_> {
 
     /// Adds the votes of resources that are colocated with the promoted role. In a bundle, they vote for the hosts.
     fn weigh_for_promotion(&self, owner: ResourceIdx, candidates: &[Candidate], row: &mut [i32]) {
-        let places = || candidates.iter().filter_map(|c| Some((c.node?.index(), c.host?.index())));
-        let in_containers = places().any(|(node, host)| node != host);
+        let nodes_and_hosts = || {
+            candidates.iter().filter_map(|candidate| Some((candidate.node?.index(), candidate.host?.index())))
+        };
+        let in_containers = nodes_and_hosts().any(|(node, host)| node != host);
         let mut by_host = if in_containers { vec![ABSENT; row.len()] } else { row.to_vec() };
-        places().for_each(|(node, host)| by_host[host] = by_host[host].max(row[node]));
+        nodes_and_hosts().for_each(|(node, host)| by_host[host] = by_host[host].max(row[node]));
         let before = by_host.clone();
 
         let mut dependents = Relatives::all(self, Side::Dependents);
         for link in dependents.links(owner).filter(|link| link.primary_role == Some(Role::Promoted)) {
-            dependents.poll(link, VoteMode::Rank, &mut by_host);
+            dependents.add_votes(link, VoteMode::Rank, &mut by_host);
         }
         if !in_containers {
             row.copy_from_slice(&by_host);
             return;
         }
-        for (node, host) in places().filter(|&(_, host)| before[host] != ABSENT) {
+        for (node, host) in nodes_and_hosts().filter(|&(_, host)| before[host] != ABSENT) {
             row[node] = add(row[node], by_host[host] - before[host]).max(row[node].min(1));
         }
     }

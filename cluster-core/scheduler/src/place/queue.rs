@@ -41,12 +41,12 @@ impl Placer<'_> {
     }
 
     fn queue_key(&self, resource: ResourceIdx, nodes: &[NodeIdx]) -> QueueKey {
-        let head = self.head(resource);
-        let mut row = self.rows[head].to_vec();
-        Relatives::near(self, Side::Primaries).poll_all(head, VoteMode::Narrow, &mut row);
+        let first_member = self.first_member(resource);
+        let mut row = self.rows[first_member].to_vec();
+        Relatives::near(self, Side::Primaries).add_all_votes(first_member, VoteMode::Narrow, &mut row);
         let mut members = Relatives::near(self, Side::Dependents);
-        for link in members.links(head).filter(|link| matches!(link.source, Source::Group(_))) {
-            members.poll(link, VoteMode::Narrow, &mut row);
+        for link in members.links(first_member).filter(|link| matches!(link.source, Source::Group(_))) {
+            members.add_votes(link, VoteMode::Narrow, &mut row);
         }
         let score = |node: NodeIdx| row[node.index()].max(-INFINITY);
         QueueKey {

@@ -12,12 +12,14 @@ const DETOURS_MAX: u32 = 1024;
 /// Without this limit, every link of a long chain would read the rest of it.
 const NEAR_STEPS_MAX: u32 = 64;
 
+/// The direction in which colocations are followed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Side {
     Dependents,
     Primaries,
 }
 
+/// A resource that a chain of colocations leads to.
 #[derive(Clone, Copy)]
 pub struct Relative<'a> {
     /// For a group, its first member.
@@ -38,10 +40,12 @@ pub struct Relatives<'a> {
 }
 
 impl<'a> Relatives<'a> {
+    /// A search without a limit on its steps.
     pub fn all(placer: &'a Placer<'a>, side: Side) -> Self {
         Relatives { placer, side, steps: u32::MAX, detours: DETOURS_MAX }
     }
 
+    /// A search that ends after [`NEAR_STEPS_MAX`] steps.
     pub fn near(placer: &'a Placer<'a>, side: Side) -> Self {
         Relatives { steps: NEAR_STEPS_MAX, ..Relatives::all(placer, side) }
     }
@@ -57,16 +61,17 @@ impl<'a> Relatives<'a> {
     /// Visits the far end of the link, and goes on beyond each relative for which `visit` returns true.
     pub fn walk(&mut self, link: &'a Affinity, mut visit: impl FnMut(Relative<'a>) -> bool) {
         let (mut path, mut on_path, mut seen) = (Vec::new(), FxHashSet::default(), FxHashSet::default());
-        let (mut first, mut pending) = (Some(self.across(link, 1.0, 0)), Vec::new());
+        let (mut first, mut pending) = (Some(self.relative_across(link, 1.0, 0)), Vec::new());
         while let Some(relative) = first.take().or_else(|| pending.pop()) {
             let Relative { resource, affinity, weight, depth } = relative;
             path.drain(depth..).for_each(|left| _ = on_path.remove(&left));
-            let is_in_reach = depth == 0 || self.spend(!seen.insert(resource) || !affinity.binds());
+            let is_in_reach = depth == 0 || self.consume_budget(!seen.insert(resource) || !affinity.binds());
             if !is_in_reach || on_path.contains(&resource) || !visit(relative) {
                 continue;
             }
             let before = pending.len();
-            pending.extend(self.links(resource).rev().map(|link| self.across(link, weight, depth + 1)));
+            pending
+                .extend(self.links(resource).rev().map(|link| self.relative_across(link, weight, depth + 1)));
             if pending.len() > before {
                 path.push(resource);
                 on_path.insert(resource);
@@ -74,13 +79,14 @@ impl<'a> Relatives<'a> {
         }
     }
 
-    fn across(&self, affinity: &'a Affinity, weight: f32, depth: usize) -> Relative<'a> {
+    fn relative_across(&self, affinity: &'a Affinity, weight: f32, depth: usize) -> Relative<'a> {
         let end = if self.side == Side::Dependents { affinity.dependent } else { affinity.primary };
         let weight = weight * (affinity.score as f32 / INFINITY as f32);
-        Relative { resource: self.placer.head(end), affinity, weight, depth }
+        Relative { resource: self.placer.first_member(end), affinity, weight, depth }
     }
 
-    fn spend(&mut self, is_detour: bool) -> bool {
+    /// Counts one step of the search. Returns false if a limit has been reached.
+    fn consume_budget(&mut self, is_detour: bool) -> bool {
         let take = |budget: &mut u32| budget.checked_sub(1).map(|left| *budget = left).is_some();
         take(&mut self.steps) && (!is_detour || take(&mut self.detours))
     }

@@ -1,5 +1,5 @@
 //! The optional output of placement: the lines of `simulate --show-scores` and `--show-utilization`, and the changes
-//! to the scores of watched units.
+//! to the scores of watched primitives.
 
 use super::rows::ABSENT;
 use super::{Adjustment, Placer};
@@ -7,7 +7,8 @@ use crate::Options;
 use crate::config::{Kind, NodeIdx, ResourceIdx};
 use smol_str::SmolStr;
 
-/// The labels are part of `crm_simulate`'s output, which programs read.
+/// The label of utilization lines. Like those of score lines, it is part of `crm_simulate`'s output, which programs
+/// read.
 pub const UTILIZATION_FUNCTION: &str = "pcmk__assign_resource";
 
 fn label(kind: &Kind) -> &'static str {
@@ -19,13 +20,19 @@ fn label(kind: &Kind) -> &'static str {
     }
 }
 
+/// Utilization attributes, each with its amount.
 pub type Amounts = Vec<(SmolStr, i64)>;
 
+/// One line of the output of `--show-scores` or `--show-utilization`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ScoreLine {
+    /// The score of a resource on a node. `function` is the label that Pacemaker prints.
     Allocation { function: &'static str, resource: SmolStr, node: SmolStr, score: i32 },
+    /// The promotion score of an instance.
     Promotion { resource: SmolStr, node: Option<SmolStr>, score: i32 },
+    /// The free capacity of a node. `comment` is `Original` or `Remaining`.
     Capacity { comment: &'static str, node: SmolStr, amounts: Amounts },
+    /// The capacity that a resource takes from its node.
     Utilization { resource: SmolStr, node: SmolStr, amounts: Amounts },
 }
 
@@ -43,22 +50,22 @@ impl<'a> Report<'a> {
         Report { show_scores, show_utilization, watched, lines: Vec::new(), adjustments: Vec::new() }
     }
 
-    pub fn watches(&self, unit: ResourceIdx) -> bool {
-        self.watched.contains(&unit)
+    pub fn watches(&self, primitive: ResourceIdx) -> bool {
+        self.watched.contains(&primitive)
     }
 }
 
 impl Placer<'_> {
-    pub(super) fn report_unit(&mut self, unit: ResourceIdx) {
+    pub(super) fn report_primitive(&mut self, primitive: ResourceIdx) {
         if self.report.show_scores {
-            self.report_row(unit, label(&self.config[unit].kind));
+            self.report_row(primitive, label(&self.config[primitive].kind));
         }
     }
 
     pub(super) fn report_collection(&mut self, collection: ResourceIdx) {
         if self.report.show_scores {
-            for part in self.config.subtree(collection).filter(|&part| !self.config[part].is_removed()) {
-                self.report_row(part, label(&self.config[collection].kind));
+            for rsc in self.config.subtree(collection).filter(|&rsc| !self.config[rsc].is_removed()) {
+                self.report_row(rsc, label(&self.config[collection].kind));
             }
         }
     }
@@ -91,12 +98,12 @@ impl Placer<'_> {
         }
     }
 
-    pub(super) fn report_utilization(&mut self, unit: ResourceIdx, node: NodeIdx) {
+    pub(super) fn report_utilization(&mut self, primitive: ResourceIdx, node: NodeIdx) {
         if self.report.show_utilization {
             self.report.lines.push(ScoreLine::Utilization {
-                resource: self.config[unit].id.clone(),
+                resource: self.config[primitive].id.clone(),
                 node: self.config[node].name.clone(),
-                amounts: self.capacities.needed_by(unit),
+                amounts: self.capacities.needed_by(primitive),
             });
         }
     }

@@ -8,13 +8,14 @@ use std::ops::{Index, IndexMut};
 /// The cell of a node that is no candidate. It is below every score.
 pub const ABSENT: i32 = i32::MIN;
 
+/// The score table. Indexing it by a resource gives that resource's score for each node.
 #[derive(Debug, Clone)]
 pub struct Rows {
     width: usize,
     cells: Vec<i32>,
 }
 
-/// Pacemaker Explained, "Infinity Math". An absent cell stays absent.
+/// Adds a score to a cell, by the rules of Pacemaker Explained, "Infinity Math". An absent cell stays absent.
 pub fn add(cell: i32, score: i32) -> i32 {
     if cell == ABSENT { ABSENT } else { (Score(cell) + Score(score)).0 }
 }

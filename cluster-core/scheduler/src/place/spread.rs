@@ -73,7 +73,7 @@ impl Placer<'_> {
     pub(super) fn spread(&mut self, owner: ResourceIdx) {
         let Some(copies) = self.facts.copies(owner) else { return };
         let mut row = self.rows[owner].to_vec();
-        Relatives::all(self, Side::Dependents).poll_all(owner, VoteMode::Rank, &mut row);
+        Relatives::all(self, Side::Dependents).add_all_votes(owner, VoteMode::Rank, &mut row);
         self.rows[owner].copy_from_slice(&row);
         self.report_collection(owner);
 
@@ -106,7 +106,7 @@ impl Placer<'_> {
     fn rank_instances(&self, owner: ResourceIdx, copies: &Copies) -> Vec<Instance> {
         let mut votes = vec![0; self.config.nodes.len()];
         for side in [Side::Primaries, Side::Dependents] {
-            Relatives::all(self, side).poll_all(owner, VoteMode::PerNode, &mut votes);
+            Relatives::all(self, side).add_all_votes(owner, VoteMode::PerNode, &mut votes);
         }
         let mut instances = copies.instances.clone();
         instances.sort_by_cached_key(|instance| self.instance_key(instance.seat, &votes));
@@ -116,7 +116,7 @@ impl Placer<'_> {
     fn instance_key(&self, instance: ResourceIdx, votes: &[i32]) -> InstanceKey {
         let observed = &self.cluster.observed;
         let node = self.current_node(instance).map(NodeIdx::index);
-        let has_failed = || self.config.units_of(instance).any(|unit| observed[unit].failed);
+        let has_failed = || self.config.primitives_of(instance).any(|primitive| observed[primitive].failed);
         let (health, votes) = match node {
             None => (Health::Inactive, 0),
             Some(node) if !self.usable[node] => (Health::NodeUnusable, 0),
@@ -154,16 +154,16 @@ impl Placer<'_> {
         // Reserving a node can change which votes are void, so the scores are computed again each time.
         while slots.total > 0 {
             let proposal = Proposal { kept_node: Some(current), ..self.score_slots(instance, slots) };
-            let (unit, row) = (proposal.scores.unit, proposal.scores.row());
-            if !self.cluster.observed[unit].managed {
+            let (primitive, row) = (proposal.scores.primitive, proposal.scores.row());
+            if !self.cluster.observed[primitive].managed {
                 return Some(proposal);
             }
-            let mut better = self.shortlist(unit, row).nodes;
+            let mut better = self.shortlist(primitive, row).nodes;
             let can_stay = better.contains(&current);
             better.retain(|node| !can_stay || row[node.index()] > row[current.index()]);
             if better.is_empty() {
                 // A group that cannot stay is stopped, and an idle instance starts in its place.
-                let is_group = unit != instance;
+                let is_group = primitive != instance;
                 return (can_stay || is_group).then_some(proposal);
             }
             slots = proposal.slots;
@@ -174,11 +174,11 @@ impl Placer<'_> {
 
     /// Scores the nodes that have a free slot, including the instance's colocations.
     fn score_slots(&self, instance: ResourceIdx, slots: Slots) -> Proposal {
-        let mut scores = self.draft(self.head(instance));
+        let mut scores = self.draft(self.first_member(instance));
         scores.ban_where(&Source::InstanceLimit, |node| slots.is_full(node));
-        let mut tasks = agenda::of_instance(self.config, self.facts, instance);
+        let mut tasks = agenda::for_instance(self.config, self.facts, instance);
         tasks.retain(|&task| match task {
-            Task::Score(unit, term) if unit == scores.unit => {
+            Task::Score(primitive, term) if primitive == scores.primitive => {
                 self.score(&mut scores, term);
                 false
             }
@@ -189,13 +189,13 @@ impl Placer<'_> {
 
     fn accept(&mut self, proposal: Proposal, quotas: &mut Quotas) {
         let Proposal { instance, slots, scores, tasks, kept_node } = proposal;
-        if scores.unit != instance {
+        if scores.primitive != instance {
             // The score report shows a group with its bans, but before its members' colocations apply. The first
             // member is banned directly, because its draft has already recorded these bans for `explain`.
-            let cells = self.config.node_indices().zip(&mut self.rows[scores.unit]);
+            let cells = self.config.node_indices().zip(&mut self.rows[scores.primitive]);
             cells.filter(|(node, _)| slots.is_full(*node)).for_each(|(_, cell)| *cell = ban(*cell));
-            for part in self.config.subtree(instance) {
-                self.ban_where(part, &Source::InstanceLimit, |node| slots.is_full(node));
+            for member in self.config.subtree(instance) {
+                self.ban_where(member, &Source::InstanceLimit, |node| slots.is_full(node));
             }
             self.report_collection(instance);
         }
@@ -209,14 +209,14 @@ impl Placer<'_> {
         }
     }
 
-    /// Stops an instance that got no slot. Its unmanaged units stay where they are.
+    /// Stops an instance that got no slot. Its unmanaged primitives stay where they are.
     fn leave_out(&mut self, instance: ResourceIdx) {
-        for unit in self.config.units_of(instance) {
-            self.ban_where(unit, &Source::InstanceLimit, |_| true);
-            if self.cluster.observed[unit].managed {
-                self.placed[unit.index()] = Some(Placed::NOWHERE);
+        for primitive in self.config.primitives_of(instance) {
+            self.ban_where(primitive, &Source::InstanceLimit, |_| true);
+            if self.cluster.observed[primitive].managed {
+                self.placed[primitive.index()] = Some(Placed::NOWHERE);
             } else {
-                self.choose(unit, None);
+                self.choose(primitive, None);
             }
         }
     }

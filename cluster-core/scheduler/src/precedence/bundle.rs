@@ -1,7 +1,7 @@
 //! The order among the parts of a bundle (Pacemaker Explained, "Bundles - Containerized Resources").
 
 use super::Fact::{Blocked, Required};
-use super::collection::{bounds, in_phases};
+use super::collection::{begin_and_end, order_phases};
 use super::{Kind, Precedences};
 use crate::config::{Bundle, Replica, ResourceIdx};
 use crate::plan::PlanContext;
@@ -14,20 +14,20 @@ pub(super) fn lower(
     bundle: &Bundle,
     out: &mut Precedences,
 ) {
-    if bounds(steps, rsc, Verb::Promote).is_some() {
-        in_phases(steps, rsc, out);
+    if begin_and_end(steps, rsc, Verb::Promote).is_some() {
+        order_phases(steps, rsc, out);
     }
     let containers = || bundle.replicas.iter().map(|replica| replica.container);
     for verb in Verb::ALL {
-        let Some((begin, end)) = bounds(steps, rsc, verb) else { continue };
-        let parts = || containers().chain(bundle.inner);
-        let begins = || parts().flat_map(|part| steps.begin(part, verb));
-        let ends = || parts().flat_map(|part| steps.end(part, verb));
+        let Some((begin, end)) = begin_and_end(steps, rsc, verb) else { continue };
+        let children = || containers().chain(bundle.inner);
+        let begins = || children().flat_map(|part| steps.begin(part, verb));
+        let ends = || children().flat_map(|part| steps.end(part, verb));
         let is_wanted = |&step: &StepIdx| steps[step].obstacle != Some(Obstacle::Unwanted);
         out.link_all([begin], Kind::Sequence, begins());
         out.link_all(ends(), Kind::Sequence, [end]);
         // A change of an instance that only follows from its container's does not begin the bundle's change again.
-        let is_given_up = |replica: &&Replica| {
+        let is_unplaced_replica = |replica: &&Replica| {
             verb == Verb::Start
                 && ctx.target(replica.container).is_none()
                 && replica.instance.is_some_and(|instance| ctx.is_active(instance))
@@ -35,12 +35,13 @@ pub(super) fn lower(
         let instances = bundle
             .replicas
             .iter()
-            .filter(|replica| !is_given_up(replica))
+            .filter(|replica| !is_unplaced_replica(replica))
             .filter_map(|replica| replica.instance);
-        let own = instances
+        let required_changes = instances
             .flat_map(|instance| steps.begin(instance, verb))
             .filter(|&step| steps[step].need.is_required());
-        let initiators = containers().flat_map(|container| steps.begin(container, verb)).chain(own);
+        let initiators =
+            containers().flat_map(|container| steps.begin(container, verb)).chain(required_changes);
         out.imply_any(initiators.filter(is_wanted).map(Required), Required(begin));
         if verb == Verb::Promote {
             out.imply([Required(begin)], Required(end));
@@ -81,8 +82,8 @@ pub(super) fn lower(
             // Another replica may be found on the node.
             let others = containers().filter(|&other| other != replica.container);
             for change in others.flat_map(|other| steps.stops(other).chain(steps.start(other))) {
-                let there = probes.clone().filter(|&probe| steps[probe].node == steps[change].node);
-                out.link_all(there, Kind::Sequence, [change]);
+                let probes_there = probes.clone().filter(|&probe| steps[probe].node == steps[change].node);
+                out.link_all(probes_there, Kind::Sequence, [change]);
             }
         }
     }

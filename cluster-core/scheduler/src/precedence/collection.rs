@@ -9,7 +9,7 @@ use crate::plan::PlanContext;
 use crate::steps::{Mark, Need, Obstacle, StepIdx, Steps, Task, Verb, When};
 
 /// The changes of the members lie between the milestones, which are passed if any member changes.
-fn enclose(
+fn enclose_members(
     ctx: PlanContext,
     steps: &Steps,
     collection: ResourceIdx,
@@ -17,7 +17,7 @@ fn enclose(
     out: &mut Precedences,
 ) {
     for verb in Verb::ALL {
-        let Some((begin, end)) = bounds(steps, collection, verb) else { continue };
+        let Some((begin, end)) = begin_and_end(steps, collection, verb) else { continue };
         for &member in members {
             out.link_all([begin], Kind::Sequence, steps.begin(member, verb));
             out.link_all(steps.end(member, verb), Kind::Sequence, [end]);
@@ -41,12 +41,17 @@ fn enclose(
     }
 }
 
-pub(super) fn bounds(steps: &Steps, collection: ResourceIdx, verb: Verb) -> Option<(StepIdx, StepIdx)> {
+/// The milestones that begin and end one kind of change of a collection.
+pub(super) fn begin_and_end(
+    steps: &Steps,
+    collection: ResourceIdx,
+    verb: Verb,
+) -> Option<(StepIdx, StepIdx)> {
     steps.milestone(collection, verb, Mark::Begin).zip(steps.milestone(collection, verb, Mark::End))
 }
 
 /// Each change of a collection is over before a later one begins.
-pub(super) fn in_phases(steps: &Steps, collection: ResourceIdx, out: &mut Precedences) {
+pub(super) fn order_phases(steps: &Steps, collection: ResourceIdx, out: &mut Precedences) {
     let at = |verb, mark| steps.milestone(collection, verb, mark);
     for (position, earlier) in Verb::ALL.into_iter().enumerate() {
         for &later in &Verb::ALL[position + 1..] {
@@ -68,16 +73,16 @@ pub(super) fn lower_group(
     out: &mut Precedences,
 ) {
     let members = &ctx.config[rsc].children[..];
-    enclose(ctx, steps, rsc, members, out);
+    enclose_members(ctx, steps, rsc, members, out);
     let (Some((stop, stopped)), Some((start, running))) =
-        (bounds(steps, rsc, Verb::Stop), bounds(steps, rsc, Verb::Start))
+        (begin_and_end(steps, rsc, Verb::Stop), begin_and_end(steps, rsc, Verb::Start))
     else {
         return;
     };
     out.link(stop, Kind::Sequence, stopped);
     out.link(start, Kind::Enables, running);
     out.link(stopped, Kind::Sequence, start);
-    let all = |verb| members.iter().flat_map(move |&member| steps.end(member, verb));
+    let member_ends = |verb| members.iter().flat_map(move |&member| steps.end(member, verb));
     // A group that only stops later members passes its start milestone (conformance case `group11`), unless an order
     // decides that.
     let stays_up =
@@ -91,25 +96,29 @@ pub(super) fn lower_group(
     {
         out.imply_any(dropped.into_iter().map(Required), Required(start));
     }
-    out.imply_any(all(Verb::Start).map(Blocked), Blocked(running));
-    out.imply_any(all(Verb::Stop).map(Blocked), Blocked(stopped));
-    if let Some((promote, promoted)) = bounds(steps, rsc, Verb::Promote) {
+    out.imply_any(member_ends(Verb::Start).map(Blocked), Blocked(running));
+    out.imply_any(member_ends(Verb::Stop).map(Blocked), Blocked(stopped));
+    if let Some((promote, promoted)) = begin_and_end(steps, rsc, Verb::Promote) {
         out.link_all(steps.begin(rsc, Verb::Demote), Kind::Sequence, [promote]);
         // It begins whenever its clone does, also if it is not the instance that is promoted.
-        let units = ctx.config.units_of(ctx.config.outermost(rsc));
-        out.imply(units.flat_map(|unit| steps.end(unit, Verb::Promote)).map(Blocked), Blocked(promote));
-        out.imply_any(all(Verb::Promote).map(Blocked), Blocked(promoted));
+        let primitives = ctx.config.primitives_of(ctx.config.outermost(rsc));
+        out.imply(
+            primitives.flat_map(|primitive| steps.end(primitive, Verb::Promote)).map(Blocked),
+            Blocked(promote),
+        );
+        out.imply_any(member_ends(Verb::Promote).map(Blocked), Blocked(promoted));
     }
     if group.ordered {
-        in_sequence(ctx, steps, members, out);
+        order_members(ctx, steps, members, out);
     }
 }
 
-fn in_sequence(ctx: PlanContext, steps: &Steps, members: &[ResourceIdx], out: &mut Precedences) {
+/// Orders the members of a group: they start and are promoted in sequence, and go down in reverse.
+fn order_members(ctx: PlanContext, steps: &Steps, members: &[ResourceIdx], out: &mut Precedences) {
     let change = |resource, verb| Change { resource, verb };
     let mut last_active = None;
     for (&earlier, &later) in members.iter().zip(members.iter().skip(1)) {
-        order::pair(
+        order::order_pair(
             ctx,
             steps,
             change(earlier, Verb::Start),
@@ -135,16 +144,28 @@ fn in_sequence(ctx: PlanContext, steps: &Steps, members: &[ResourceIdx], out: &m
                 out.after_probes_of(later, steps.start(earlier));
             }
         }
-        for own in steps.stops(later).filter(|&own| steps[own].need == Need::Never) {
-            out.imply([Required(own)], Blocked(own));
+        for stop_of_later in
+            steps.stops(later).filter(|&stop_of_later| steps[stop_of_later].need == Need::Never)
+        {
+            out.imply([Required(stop_of_later)], Blocked(stop_of_later));
         }
-        let Some(below) = last_active.filter(|&below| below == earlier || ctx.is_active(later)) else {
+        let Some(active_predecessor) =
+            last_active.filter(|&active_predecessor| active_predecessor == earlier || ctx.is_active(later))
+        else {
             continue;
         };
-        order::pair(ctx, steps, change(later, Verb::Stop), Strength::Inverse, change(below, Verb::Stop), out);
-        for (own, next) in steps.stops(later).flat_map(|own| steps.stops(below).map(move |next| (own, next)))
-        {
-            out.imply_by_kind(own, Kind::Enables, next);
+        order::order_pair(
+            ctx,
+            steps,
+            change(later, Verb::Stop),
+            Strength::Inverse,
+            change(active_predecessor, Verb::Stop),
+            out,
+        );
+        for (stop_of_later, stop_of_earlier) in steps.stops(later).flat_map(|stop_of_later| {
+            steps.stops(active_predecessor).map(move |stop_of_earlier| (stop_of_later, stop_of_earlier))
+        }) {
+            out.imply_by_kind(stop_of_later, Kind::Enables, stop_of_earlier);
         }
     }
 }
@@ -157,34 +178,40 @@ pub(super) fn lower_clone(
     out: &mut Precedences,
 ) {
     let instances = &ctx.config[rsc].children[..];
-    enclose(ctx, steps, rsc, instances, out);
-    in_phases(steps, rsc, out);
+    enclose_members(ctx, steps, rsc, instances, out);
+    order_phases(steps, rsc, out);
     limits::lower(ctx, steps, rsc, clone, out);
     for verb in Verb::ALL {
-        let Some((begin, end)) = bounds(steps, rsc, verb) else { continue };
+        let Some((begin, end)) = begin_and_end(steps, rsc, verb) else { continue };
         if verb != Verb::Promote {
             out.link(begin, Kind::Sequence, end);
         }
         out.imply([Required(begin)], Required(end));
         // One instance is enough for those that depend on the clone.
         if verb != Verb::Stop {
-            out.imply(instances.iter().flat_map(|&one| steps.begin(one, verb)).map(Blocked), Blocked(begin));
-            out.imply(instances.iter().flat_map(|&one| steps.end(one, verb)).map(Blocked), Blocked(end));
+            out.imply(
+                instances.iter().flat_map(|&instance| steps.begin(instance, verb)).map(Blocked),
+                Blocked(begin),
+            );
+            out.imply(
+                instances.iter().flat_map(|&instance| steps.end(instance, verb)).map(Blocked),
+                Blocked(end),
+            );
         }
         // A group that comes up only in part does not pass its own end.
         for &instance in instances.iter().filter(|_| verb.raises()) {
-            let Some(own) = steps.milestone(instance, verb, Mark::End) else { continue };
-            let members = ctx.config.units_of(instance).flat_map(|unit| steps.end(unit, verb));
-            out.bypasses.extend(members.map(|before| (own, Precedence { before, after: end })));
+            let Some(instance_end) = steps.milestone(instance, verb, Mark::End) else { continue };
+            let members = ctx.config.primitives_of(instance).flat_map(|primitive| steps.end(primitive, verb));
+            out.bypasses.extend(members.map(|before| (instance_end, Precedence { before, after: end })));
         }
-        notifications(steps, rsc, verb, (begin, end), out);
+        order_notifications(steps, rsc, verb, (begin, end), out);
         if clone.ordered {
-            one_by_one(steps, instances, verb, out);
+            order_instances(steps, instances, verb, out);
         }
     }
 }
 
-fn notifications(
+fn order_notifications(
     steps: &Steps,
     clone: ResourceIdx,
     verb: Verb,
@@ -205,7 +232,7 @@ fn notifications(
 }
 
 /// `ordered=true`: up by ascending instance number, down by descending.
-fn one_by_one(steps: &Steps, instances: &[ResourceIdx], verb: Verb, out: &mut Precedences) {
+fn order_instances(steps: &Steps, instances: &[ResourceIdx], verb: Verb, out: &mut Precedences) {
     for (position, &lower) in instances.iter().enumerate() {
         let reach = if matches!(verb, Verb::Start | Verb::Stop) { usize::MAX } else { 1 };
         for &higher in instances[position + 1..].iter().take(reach) {

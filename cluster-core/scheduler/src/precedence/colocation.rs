@@ -31,28 +31,33 @@ fn only_with_primary(ctx: PlanContext, steps: &Steps, affinity: &Affinity, out: 
         return;
     }
     let replicas = config[affinity.primary].as_bundle().map(|bundle| &bundle.replicas);
-    let units: Vec<ResourceIdx> = match replicas {
+    let primitives: Vec<ResourceIdx> = match replicas {
         Some(replicas) => replicas.iter().map(|replica| replica.container).collect(),
-        None => config.units_of(affinity.primary).collect(),
+        None => config.primitives_of(affinity.primary).collect(),
     };
     // If the primary is unplaced, placement has already stopped the dependent, except in a cycle and inside a bundle.
     let in_bundle = config.bundle_of(affinity.dependent).is_some();
-    let is_placed = |unit: ResourceIdx| ctx.observed[unit].managed && ctx.target(unit).is_some();
-    let goes_ahead = affinity.dependent_role.is_none() && config.units_of(affinity.dependent).any(is_placed);
-    if !in_bundle && !goes_ahead && units.iter().all(|&unit| ctx.target(unit).is_none()) {
+    let is_placed =
+        |primitive: ResourceIdx| ctx.observed[primitive].managed && ctx.target(primitive).is_some();
+    let goes_ahead =
+        affinity.dependent_role.is_none() && config.primitives_of(affinity.dependent).any(is_placed);
+    if !in_bundle && !goes_ahead && primitives.iter().all(|&primitive| ctx.target(primitive).is_none()) {
         return;
     }
-    let with = replicas.and(units.first().copied()).unwrap_or(affinity.primary);
+    let with = replicas.and(primitives.first().copied()).unwrap_or(affinity.primary);
     let verb = if affinity.dependent_role == Some(Role::Promoted) { Verb::Promote } else { Verb::Start };
-    // A unit that a lost ticket has frozen counts as unable to start.
-    let is_frozen = |unit: &ResourceIdx| ctx.observed[*unit].frozen;
-    let needed = config[affinity.primary].as_group().map(|_| u32::from(!units.iter().any(is_frozen)));
+    // A primitive that a lost ticket has frozen counts as unable to start.
+    let is_frozen = |primitive: &ResourceIdx| ctx.observed[*primitive].frozen;
+    let needed = config[affinity.primary].as_group().map(|_| u32::from(!primitives.iter().any(is_frozen)));
     for rsc in config.subtree(affinity.dependent) {
         let is_leading = config[rsc].instance.is_none()
             && config[rsc].parent.is_none_or(|group| config[group].children[0] == rsc);
         let prevails = if in_bundle { !config.is_promotable(rsc) } else { is_leading };
         for step in steps.begin(rsc, verb) {
-            let starts = units.iter().filter(|unit| !is_frozen(unit)).filter_map(|&unit| steps.start(unit));
+            let starts = primitives
+                .iter()
+                .filter(|primitive| !is_frozen(primitive))
+                .filter_map(|&primitive| steps.start(primitive));
             out.add(starts.map(Blocked), needed, Blocked(step), Some(Cause::Colocation { with, prevails }));
         }
     }
@@ -61,13 +66,13 @@ fn only_with_primary(ctx: PlanContext, steps: &Steps, affinity: &Affinity, out: 
 /// Orders each of two anti-colocated resources to leave the node, or the role, before the other arrives.
 fn never_together(steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
     let sides = [(affinity.dependent, affinity.dependent_role), (affinity.primary, affinity.primary_role)];
-    for ((leaver, left), (arriver, taken)) in [(sides[0], sides[1]), (sides[1], sides[0])] {
-        let leaving: &[Verb] = match left {
+    for ((leaver, vacated_role), (arriver, acquired_role)) in [(sides[0], sides[1]), (sides[1], sides[0])] {
+        let leaving: &[Verb] = match vacated_role {
             Some(Role::Promoted) => &[Verb::Demote],
             Some(_) => &[Verb::Stop, Verb::Promote],
             None => &[Verb::Stop],
         };
-        let coming: &[Verb] = match taken {
+        let coming: &[Verb] = match acquired_role {
             Some(Role::Promoted) => &[Verb::Promote],
             Some(_) => &[Verb::Start, Verb::Demote],
             None => &[Verb::Start],
@@ -79,16 +84,16 @@ fn never_together(steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
                 ends.filter(|&end| node.is_none() || steps[end].node.is_none() || steps[end].node == node);
             out.link_all(meeting, Kind::Sequence, [after]);
             if leaving.contains(&Verb::Stop) {
-                out.after_probes.push(AfterProbes { unit: leaver, node, after });
+                out.after_probes.push(AfterProbes { primitive: leaver, node, after });
             }
         }
     }
 }
 
-/// A step of a unit, with the site at which it is done.
+/// A step of a primitive, with the site at which it is done.
 #[derive(Clone, Copy)]
 struct Change {
-    unit: ResourceIdx,
+    primitive: ResourceIdx,
     step: StepIdx,
     site: NodeIdx,
 }
@@ -102,14 +107,18 @@ fn changes(
 ) -> Vec<Change> {
     let config = ctx.config;
     // The connection to a bundle's container may be anywhere.
-    let counts = |&unit: &ResourceIdx| config[unit].connects.is_none() || config.bundle_of(unit).is_none();
-    let locate = |unit, step: StepIdx| {
-        let node = steps[step].node?;
-        let node = if config[node].reserved_for.is_some() { host(ctx, unit, verb)? } else { node };
-        Some(Change { unit, step, site: affinity.site(node) })
+    let is_relevant = |&primitive: &ResourceIdx| {
+        config[primitive].connects.is_none() || config.bundle_of(primitive).is_none()
     };
-    let units = config.units_of(rsc).filter(counts);
-    units.flat_map(|unit| steps.begin(unit, verb).filter_map(move |step| locate(unit, step))).collect()
+    let locate = |primitive, step: StepIdx| {
+        let node = steps[step].node?;
+        let node = if config[node].reserved_for.is_some() { host(ctx, primitive, verb)? } else { node };
+        Some(Change { primitive, step, site: affinity.site(node) })
+    };
+    let primitives = config.primitives_of(rsc).filter(is_relevant);
+    primitives
+        .flat_map(|primitive| steps.begin(primitive, verb).filter_map(move |step| locate(primitive, step)))
+        .collect()
 }
 
 /// The starts, or promotes, that bring a resource into the role where it does not have it yet.
@@ -121,12 +130,12 @@ fn arrivals(
     role: Option<Role>,
 ) -> Vec<Change> {
     let verb = if role == Some(Role::Promoted) { Verb::Promote } else { Verb::Start };
-    let mut all = changes(ctx, steps, affinity, rsc, verb);
-    all.retain(|change| {
-        role.is_none_or(|role| ctx.placement[change.unit].role == role)
-            && !holds(ctx, change.unit, verb, steps[change.step].node)
+    let mut arriving = changes(ctx, steps, affinity, rsc, verb);
+    arriving.retain(|change| {
+        role.is_none_or(|role| ctx.placement[change.primitive].role == role)
+            && !holds(ctx, change.primitive, verb, steps[change.step].node)
     });
-    all
+    arriving
 }
 
 /// Nothing follows the promoted role to a node on which the promote is blocked.
@@ -137,9 +146,13 @@ fn only_with_promoted(ctx: PlanContext, steps: &Steps, affinity: &Affinity, out:
     let promotes = arrivals(ctx, steps, affinity, affinity.primary, affinity.primary_role);
     let cause = Cause::Colocation { with: affinity.primary, prevails: false };
     for arrival in arrivals(ctx, steps, affinity, affinity.dependent, affinity.dependent_role) {
-        let there = || promotes.iter().filter(|promote| promote.site == arrival.site);
-        if there().next().is_some() {
-            out.imply_with_cause(cause, there().map(|promote| Blocked(promote.step)), Blocked(arrival.step));
+        let promotes_at_site = || promotes.iter().filter(|promote| promote.site == arrival.site);
+        if promotes_at_site().next().is_some() {
+            out.imply_with_cause(
+                cause,
+                promotes_at_site().map(|promote| Blocked(promote.step)),
+                Blocked(arrival.step),
+            );
         }
     }
 }
@@ -147,15 +160,15 @@ fn only_with_promoted(ctx: PlanContext, steps: &Steps, affinity: &Affinity, out:
 /// Blocks the arrival of one anti-colocated resource if the other cannot leave the site or the role.
 fn block_until_vacated(ctx: PlanContext, steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
     let sides = [(affinity.dependent, affinity.dependent_role), (affinity.primary, affinity.primary_role)];
-    for ((leaver, left), (arriver, taken)) in [(sides[0], sides[1]), (sides[1], sides[0])] {
-        let verb = if left == Some(Role::Promoted) { Verb::Demote } else { Verb::Stop };
+    for ((leaver, vacated_role), (arriver, acquired_role)) in [(sides[0], sides[1]), (sides[1], sides[0])] {
+        let verb = if vacated_role == Some(Role::Promoted) { Verb::Demote } else { Verb::Stop };
         let mut departures = changes(ctx, steps, affinity, leaver, verb);
-        if left == Some(Role::Unpromoted) {
-            departures.retain(|stop| ctx.observed[stop.unit].role == Role::Unpromoted);
+        if vacated_role == Some(Role::Unpromoted) {
+            departures.retain(|stop| ctx.observed[stop.primitive].role == Role::Unpromoted);
             departures.extend(arrivals(ctx, steps, affinity, leaver, Some(Role::Promoted)));
         }
-        for arrival in arrivals(ctx, steps, affinity, arriver, taken) {
-            let migration = steps.find(arrival.unit, Task::MigrateTo);
+        for arrival in arrivals(ctx, steps, affinity, arriver, acquired_role) {
+            let migration = steps.find(arrival.primitive, Task::MigrateTo);
             for departure in departures.iter().filter(|departure| departure.site == arrival.site) {
                 out.imply_by_kind(departure.step, Kind::Enables, arrival.step);
                 // The wait is weak, because two resources that swap nodes cannot both wait.

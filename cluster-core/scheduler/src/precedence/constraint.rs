@@ -9,12 +9,14 @@ use rhapsody_cib::boolean;
 use rhapsody_xml::{Document, Element};
 use smol_str::SmolStr;
 
+/// An action of a resource, as one side of an order constraint names it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Change {
     pub resource: ResourceIdx,
     pub verb: Verb,
 }
 
+/// One pair of an order constraint: `first` happens before `then`.
 #[derive(Debug, Clone, Copy)]
 pub struct Order {
     pub first: Change,
@@ -47,14 +49,16 @@ pub struct Barrier {
     pub strength: Strength,
 }
 
+/// All order constraints, expanded.
 #[derive(Debug, Default)]
 pub struct Orders {
     pub pairs: Vec<Order>,
     pub barriers: Vec<Barrier>,
 }
 
+/// The `kind` and `symmetrical` options of a constraint or set.
 #[derive(Debug, Clone, Copy)]
-struct Terms {
+struct OrderOptions {
     strength: Strength,
     symmetrical: bool,
     serialize: bool,
@@ -66,7 +70,7 @@ struct Set {
     members: Vec<Change>,
     sequential: bool,
     require_all: bool,
-    terms: Terms,
+    options: OrderOptions,
 }
 
 /// A constraint that cannot be used is left out as a whole.
@@ -79,12 +83,12 @@ pub fn read_orders(input: &Input, cluster: &Cluster) -> (Orders, Vec<Issue>) {
             let text = format!("Order '{id}' has the unknown kind '{kind}' and is taken as mandatory");
             issues.push(Issue::error(id, text));
         }
-        let read = if doc.child(constraint, "resource_set").is_some() { of_sets } else { of_pair };
-        let known = orders.pairs.len();
+        let read = if doc.child(constraint, "resource_set").is_some() { read_sets } else { read_pair };
+        let first_new = orders.pairs.len();
         if let Err(problem) = read(input, cluster, constraint, &mut orders) {
             issues.push(references::ignored(id, &problem));
         }
-        if let Some(order) = orders.pairs[known..].iter().find(|order| order.first == order.then) {
+        if let Some(order) = orders.pairs[first_new..].iter().find(|order| order.first == order.then) {
             let (verb, name) = (order.first.verb.name(), &cluster.config[order.first.resource].id);
             issues.push(Issue::warning(id, format!("Order '{id}' puts the {verb} of '{name}' after itself")));
         }
@@ -95,7 +99,7 @@ pub fn read_orders(input: &Input, cluster: &Cluster) -> (Orders, Vec<Issue>) {
 const KINDS: [&str; 3] = ["Mandatory", "Optional", "Serialize"];
 
 /// A set may override the options of its constraint.
-fn terms(doc: &Document, config: &Config, constraint: Element, set: Option<Element>) -> Terms {
+fn options(doc: &Document, config: &Config, constraint: Element, set: Option<Element>) -> OrderOptions {
     let elements = || set.into_iter().chain([constraint]);
     let kind = elements().find_map(|e| {
         let by_score = |score| if config.settings.score(score) == Some(0) { "Optional" } else { "Mandatory" };
@@ -108,7 +112,7 @@ fn terms(doc: &Document, config: &Config, constraint: Element, set: Option<Eleme
         _ if symmetrical => Strength::Mandatory,
         _ => Strength::OneWay,
     };
-    Terms { strength, symmetrical, serialize, source: constraint }
+    OrderOptions { strength, symmetrical, serialize, source: constraint }
 }
 
 fn flag(doc: &Document, e: Element, name: &str) -> Option<bool> {
@@ -121,26 +125,32 @@ fn verb(doc: &Document, e: Element, name: &str, default: Verb) -> Result<Verb, S
     doc.attr(e, name).map_or(Ok(default), parse)
 }
 
-fn of_pair(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut Orders) -> Result<(), String> {
+fn read_pair(
+    input: &Input,
+    cluster: &Cluster,
+    constraint: Element,
+    orders: &mut Orders,
+) -> Result<(), String> {
     let (doc, config) = (input.doc, &cluster.config);
     let side = |name: &str, verb| {
         let id = doc.attr(constraint, name).ok_or_else(|| format!("it has no '{name}'"))?;
         let resources = references::resources(cluster, id).map_err(references::unknown)?;
-        let mut all: Vec<Change> = resources.into_iter().map(|resource| Change { resource, verb }).collect();
+        let mut changes: Vec<Change> =
+            resources.into_iter().map(|resource| Change { resource, verb }).collect();
         if let Some(number) = doc.attr(constraint, &format!("{name}-instance")) {
-            for change in &mut all {
+            for change in &mut changes {
                 let mut instances = config[change.resource].children.iter().copied();
                 let instance =
                     instances.find(|&rsc| config[rsc].instance.is_some_and(|n| number.parse() == Ok(n)));
                 change.resource = instance.ok_or_else(|| format!("'{id}' has no instance '{number}'"))?;
             }
         }
-        Ok::<_, String>(all)
+        Ok::<_, String>(changes)
     };
     let first_verb = verb(doc, constraint, "first-action", Verb::Start)?;
     let (firsts, thens) =
         (side("first", first_verb)?, side("then", verb(doc, constraint, "then-action", first_verb)?)?);
-    let terms = terms(doc, config, constraint, None);
+    let options = options(doc, config, constraint, None);
     for &first in &firsts {
         let any_will_do = flag(doc, constraint, "require-all") == Some(false);
         let needed = config[first.resource].as_clone().map_or(0, |clone| clone.min.max(any_will_do.into()));
@@ -152,15 +162,15 @@ fn of_pair(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut O
                 alternatives: instances.map(|&resource| Change { resource, ..first }).collect(),
                 needed,
                 then: thens.clone(),
-                strength: terms.strength,
+                strength: options.strength,
             });
         }
         for &then in &thens {
             if needed == 0 {
-                orders.forward(config, first, then, terms);
+                orders.add_forward(config, first, then, options);
             }
-            let strength = if needed == 0 { terms.strength } else { Strength::Optional };
-            orders.backward(config, first, then, Terms { strength, ..terms });
+            let strength = if needed == 0 { options.strength } else { Strength::Optional };
+            orders.add_inverse(config, first, then, OrderOptions { strength, ..options });
         }
     }
     Ok(())
@@ -180,11 +190,16 @@ fn read_set(
         members,
         sequential: flag(doc, set, "sequential").unwrap_or(true),
         require_all: flag(doc, set, "require-all").unwrap_or(true),
-        terms: terms(doc, config, constraint, Some(set)),
+        options: options(doc, config, constraint, Some(set)),
     })
 }
 
-fn of_sets(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut Orders) -> Result<(), String> {
+fn read_sets(
+    input: &Input,
+    cluster: &Cluster,
+    constraint: Element,
+    orders: &mut Orders,
+) -> Result<(), String> {
     let (doc, config) = (input.doc, &cluster.config);
     let sets = references::sets(input, cluster, constraint)?
         .into_iter()
@@ -192,14 +207,14 @@ fn of_sets(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut O
     let sets = sets.collect::<Result<Vec<Set>, String>>()?;
     for set in &sets {
         for (at, &first) in set.members.iter().enumerate() {
-            let followers = if set.terms.serialize { usize::MAX } else { set.sequential.into() };
+            let followers = if set.options.serialize { usize::MAX } else { set.sequential.into() };
             for &then in set.members[at + 1..].iter().take(followers) {
-                orders.forward(config, first, then, set.terms);
-                orders.backward(config, first, then, set.terms);
+                orders.add_forward(config, first, then, set.options);
+                orders.add_inverse(config, first, then, set.options);
             }
         }
     }
-    let terms = terms(doc, config, constraint, None);
+    let options = options(doc, config, constraint, None);
     for (earlier, later) in sets.iter().zip(sets.iter().skip(1)) {
         if !earlier.require_all {
             orders.barriers.push(Barrier {
@@ -208,17 +223,17 @@ fn of_sets(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut O
                 alternatives: earlier.members.clone(),
                 needed: 1,
                 then: later.members.clone(),
-                strength: terms.strength,
+                strength: options.strength,
             });
         }
         let ends = earlier.members.iter().rev().take(if earlier.sequential { 1 } else { usize::MAX });
         for &first in ends {
             for &then in later.members.iter().take(if later.sequential { 1 } else { usize::MAX }) {
                 if earlier.require_all {
-                    orders.forward(config, first, then, terms);
+                    orders.add_forward(config, first, then, options);
                 }
-                let strength = if earlier.require_all { terms.strength } else { Strength::Optional };
-                orders.backward(config, first, then, Terms { strength, ..terms });
+                let strength = if earlier.require_all { options.strength } else { Strength::Optional };
+                orders.add_inverse(config, first, then, OrderOptions { strength, ..options });
             }
         }
     }
@@ -226,24 +241,31 @@ fn of_sets(input: &Input, cluster: &Cluster, constraint: Element, orders: &mut O
 }
 
 impl Orders {
-    fn forward(&mut self, config: &Config, first: Change, then: Change, terms: Terms) {
+    fn add_forward(&mut self, config: &Config, first: Change, then: Change, options: OrderOptions) {
         let interleaved = is_interleaved(config, first, then);
-        self.pairs.push(Order { first, then, strength: terms.strength, interleaved, source: terms.source });
+        self.pairs.push(Order {
+            first,
+            then,
+            strength: options.strength,
+            interleaved,
+            source: options.source,
+        });
     }
 
-    fn backward(&mut self, config: &Config, first: Change, then: Change, terms: Terms) {
+    /// For a symmetrical constraint, adds the opposite actions in the opposite sequence.
+    fn add_inverse(&mut self, config: &Config, first: Change, then: Change, options: OrderOptions) {
         let inverse = |change: Change| Change { verb: change.verb.inverse(), ..change };
-        if terms.symmetrical {
+        if options.symmetrical {
             self.pairs.push(Order {
                 first: inverse(then),
                 then: inverse(first),
-                strength: if terms.strength == Strength::Optional {
+                strength: if options.strength == Strength::Optional {
                     Strength::Optional
                 } else {
                     Strength::Inverse
                 },
                 interleaved: is_interleaved(config, first, then),
-                source: terms.source,
+                source: options.source,
             });
         }
     }

@@ -1,4 +1,4 @@
-//! Orders the steps of units after the fencing of a node, as listed in [`AFTER_FENCING`].
+//! Orders the steps of primitives after the fencing of a node, as listed in [`AFTER_FENCING`].
 //!
 //! `docs/internals/scheduler.md` states the rules, under "After fencing".
 
@@ -7,7 +7,7 @@ use crate::config::{NodeIdx, ResourceIdx};
 use crate::plan::PlanContext;
 use crate::steps::{StepIdx, Steps, Task, Verb};
 
-/// If the condition holds for a managed unit and a fenced node, the selected steps depend on the fencing.
+/// If the condition holds for a managed primitive and a fenced node, the selected steps depend on the fencing.
 type Rule = (fn(&Subject) -> bool, Selection, Dependency);
 
 const AFTER_FENCING: [Rule; 6] = {
@@ -26,20 +26,21 @@ const AFTER_FENCING: [Rule; 6] = {
     ]
 };
 
-/// A set of steps, relative to a unit and a fenced node.
+/// A set of steps, relative to a primitive and a fenced node.
 #[derive(Clone, Copy)]
 enum Selection {
-    /// The unit's start, promote and `migrate_to`, on any node.
+    /// The primitive's start, promote and `migrate_to`, on any node.
     Activations,
     Start,
-    /// The milestone at which the unit's clone, or else its group, begins to stop.
+    /// The milestone at which the primitive's clone, or else its group, begins to stop.
     CollectionStop,
-    /// The unit's stop and demote on the fenced node.
+    /// The primitive's stop and demote on the fenced node.
     Deactivations,
-    /// The unit's stops on the nodes where it is active and that are not fenced.
+    /// The primitive's stops on the nodes where it is active and that are not fenced.
     OtherStops,
 }
 
+/// How the selected steps depend on the fencing.
 #[derive(Clone, Copy)]
 enum Dependency {
     Waits(Kind),
@@ -47,22 +48,22 @@ enum Dependency {
     Blocks,
 }
 
-/// A managed unit and a node that is fenced.
+/// A managed primitive and a node that is fenced.
 struct Subject<'a> {
     ctx: PlanContext<'a>,
-    unit: ResourceIdx,
+    primitive: ResourceIdx,
     node: NodeIdx,
     /// See Pacemaker Explained, "Resource Meta-Attributes": `requires`.
     needs_fencing: bool,
-    /// The unit needs a stop on the node, and that stop is complete only once the node is fenced.
+    /// The primitive needs a stop on the node, and that stop is complete only once the node is fenced.
     is_stopped_by_fencing: bool,
 }
 
 pub(super) fn lower(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
     for node in ctx.config.node_indices() {
         let Some(fence) = steps.of_node(node, Task::Fence) else { continue };
-        for unit in ctx.config.units().filter(|&unit| ctx.observed[unit].managed) {
-            let subject = Subject::new(ctx, unit, node);
+        for primitive in ctx.config.primitives().filter(|&primitive| ctx.observed[primitive].managed) {
+            let subject = Subject::new(ctx, primitive, node);
             for &(applies, selection, dependency) in &AFTER_FENCING {
                 if applies(&subject) {
                     subject.select(steps, selection, |step| match dependency {
@@ -76,22 +77,22 @@ pub(super) fn lower(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
 }
 
 impl<'a> Subject<'a> {
-    fn new(ctx: PlanContext<'a>, unit: ResourceIdx, node: NodeIdx) -> Subject<'a> {
-        let state = &ctx.observed[unit];
-        let needs_fencing = ctx.config[unit].needs_fencing();
+    fn new(ctx: PlanContext<'a>, primitive: ResourceIdx, node: NodeIdx) -> Subject<'a> {
+        let state = &ctx.observed[primitive];
+        let needs_fencing = ctx.config[primitive].needs_fencing();
         let needs_stop = state.active.contains(&node) || state.dangling.contains(&node);
         let is_stopped_by_fencing = needs_stop && (needs_fencing || ctx.config[node].container.is_some());
-        Subject { ctx, unit, node, needs_fencing, is_stopped_by_fencing }
+        Subject { ctx, primitive, node, needs_fencing, is_stopped_by_fencing }
     }
 
-    /// Whether the unit has a score for the node and was never probed there.
+    /// Whether the primitive has a score for the node and was never probed there.
     fn may_be_active_unnoticed(&self) -> bool {
-        let Subject { ctx, unit, node, .. } = *self;
-        let is_known = || match ctx.config[unit].parent {
-            Some(parent) if ctx.config[parent].as_clone().is_some() => ctx.is_known_on(unit, node),
-            _ => ctx.observed[unit].is_known_on(node),
+        let Subject { ctx, primitive, node, .. } = *self;
+        let is_known = || match ctx.config[primitive].parent {
+            Some(parent) if ctx.config[parent].as_clone().is_some() => ctx.is_known_on(primitive, node),
+            _ => ctx.observed[primitive].is_known_on(node),
         };
-        !ctx.starts_unconditionally(unit) && ctx.is_candidate(unit, node) && !is_known()
+        !ctx.starts_unconditionally(primitive) && ctx.is_candidate(primitive, node) && !is_known()
     }
 
     fn is_bundle_node(&self) -> bool {
@@ -99,32 +100,32 @@ impl<'a> Subject<'a> {
     }
 
     fn is_first_copy(&self) -> bool {
-        self.ctx.observed[self.unit].active.first() == Some(&self.node)
+        self.ctx.observed[self.primitive].active.first() == Some(&self.node)
     }
 
     /// Calls `visit` for each step of the selection.
     fn select(&self, steps: &Steps, selection: Selection, visit: impl FnMut(StepIdx)) {
-        let Subject { ctx, unit, node, .. } = *self;
-        let doing = |verb| steps.doing(unit, Task::Change(verb));
+        let Subject { ctx, primitive, node, .. } = *self;
+        let doing = |verb| steps.doing(primitive, Task::Change(verb));
         match selection {
             Selection::Activations => {
-                let migration = steps.find(unit, Task::MigrateTo);
+                let migration = steps.find(primitive, Task::MigrateTo);
                 doing(Verb::Start).chain(doing(Verb::Promote)).chain(migration).for_each(visit);
             }
             Selection::Start => doing(Verb::Start).for_each(visit),
             Selection::CollectionStop => {
                 let config = ctx.config;
-                let parent = config[unit].parent.filter(|&parent| config[parent].as_bundle().is_none());
+                let parent = config[primitive].parent.filter(|&parent| config[parent].as_bundle().is_none());
                 let collection =
                     parent.map(|parent| config.clone_of(parent).map_or(parent, |(clone, _)| clone));
                 collection.into_iter().flat_map(|rsc| steps.begin(rsc, Verb::Stop)).for_each(visit);
             }
             Selection::Deactivations => {
-                let all = doing(Verb::Stop).chain(doing(Verb::Demote));
-                all.filter(|&step| steps[step].node == Some(node)).for_each(visit);
+                let deactivations = doing(Verb::Stop).chain(doing(Verb::Demote));
+                deactivations.filter(|&step| steps[step].node == Some(node)).for_each(visit);
             }
             Selection::OtherStops => {
-                let is_active_on = |node: NodeIdx| ctx.observed[unit].active.contains(&node);
+                let is_active_on = |node: NodeIdx| ctx.observed[primitive].active.contains(&node);
                 let executed = doing(Verb::Stop).filter(|&stop| !steps[stop].implied);
                 executed.filter(|&stop| steps[stop].node.is_some_and(is_active_on)).for_each(visit);
             }

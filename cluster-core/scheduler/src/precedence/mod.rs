@@ -12,8 +12,8 @@ mod fencing;
 mod limits;
 mod node;
 mod order;
+mod primitive;
 mod remote;
-mod unit;
 
 pub use constraint::{Orders, read_orders};
 
@@ -30,6 +30,7 @@ pub struct Precedence {
     pub after: StepIdx,
 }
 
+/// The implications that come with a wait.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// Only the order, without an implication.
@@ -44,6 +45,7 @@ pub enum Kind {
     Demands,
 }
 
+/// A property of a step that resolution can derive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fact {
     Required(StepIdx),
@@ -81,15 +83,16 @@ pub struct RestartDependency {
     pub reaches_members: bool,
 }
 
-/// A step waits for the stop of a unit, and so for the probes that may find it active.
+/// A step waits for the stop of a primitive, and so for the probes that may find it active.
 #[derive(Debug, Clone, Copy)]
 pub struct AfterProbes {
-    pub unit: ResourceIdx,
+    pub primitive: ResourceIdx,
     /// Only for the probe on this node.
     pub node: Option<NodeIdx>,
     pub after: StepIdx,
 }
 
+/// All waits and implications among the candidate steps.
 #[derive(Default)]
 pub struct Precedences {
     pub waits: Vec<Precedence>,
@@ -110,10 +113,10 @@ pub fn lower(ctx: PlanContext, steps: &Steps, orders: &Orders) -> Precedences {
     order::lower(ctx, steps, orders, &mut out);
     for rsc in ctx.config.resource_indices() {
         match &ctx.config[rsc].kind {
-            config::Kind::Primitive(_) => unit::lower(ctx, steps, rsc, &mut out),
+            config::Kind::Primitive(_) => primitive::lower(ctx, steps, rsc, &mut out),
             config::Kind::Group(group) => collection::lower_group(ctx, steps, rsc, group, &mut out),
             config::Kind::Clone(clone) => collection::lower_clone(ctx, steps, rsc, clone, &mut out),
-            config::Kind::Bundle(parts) => bundle::lower(ctx, steps, rsc, parts, &mut out),
+            config::Kind::Bundle(options) => bundle::lower(ctx, steps, rsc, options, &mut out),
         }
     }
     colocation::lower(ctx, steps, &mut out);
@@ -128,11 +131,13 @@ impl Precedences {
         &self.premises[implication.premises.start as usize..implication.premises.end as usize]
     }
 
+    /// Makes `after` wait for `before`, and adds the implications of `kind`.
     fn link(&mut self, before: StepIdx, kind: Kind, after: StepIdx) {
         self.waits.push(Precedence { before, after });
         self.imply_by_kind(before, kind, after);
     }
 
+    /// Links each step of `before` with each step of `after`.
     fn link_all(
         &mut self,
         before: impl IntoIterator<Item = StepIdx>,
@@ -173,6 +178,7 @@ impl Precedences {
         self.add(premises, Some(1), conclusion, None);
     }
 
+    /// Adds an implication that applies once `needed` premises hold, or all of them if it is `None`.
     fn add(
         &mut self,
         premises: impl IntoIterator<Item = Fact>,
@@ -187,8 +193,8 @@ impl Precedences {
         self.implications.push(Implication { premises, needed, conclusion, cause });
     }
 
-    fn after_probes_of(&mut self, unit: ResourceIdx, after: impl IntoIterator<Item = StepIdx>) {
-        self.after_probes.extend(after.into_iter().map(|after| AfterProbes { unit, node: None, after }));
+    fn after_probes_of(&mut self, primitive: ResourceIdx, after: impl IntoIterator<Item = StepIdx>) {
+        self.after_probes.extend(after.into_iter().map(|after| AfterProbes { primitive, node: None, after }));
     }
 
     fn add_restart_dependency(&mut self, cause: ResourceIdx, effect: ResourceIdx) {

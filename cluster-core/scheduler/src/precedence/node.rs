@@ -13,7 +13,7 @@ use crate::steps::{Need, StepIdx, Steps, Task, Verb, needs_unfencing};
 type Rule<T, Condition> = (T, T, Kind, Condition);
 
 type NodeCondition = fn(&Departure) -> bool;
-type StepCondition = fn(&UnitStep) -> bool;
+type StepCondition = fn(&PrimitiveStep) -> bool;
 
 /// The rules for each node that is fenced or shut down. The DC goes last, because it runs the transition.
 const OF_DEPARTING_NODE: [Rule<Selection, NodeCondition>; 7] = {
@@ -31,14 +31,14 @@ const OF_DEPARTING_NODE: [Rule<Selection, NodeCondition>; 7] = {
     ]
 };
 
-/// The rules between a step of a unit and a step of the node on which it is done.
+/// The rules between a step of a primitive and a step of the node on which it is done.
 const ON_SAME_NODE: [Rule<Task, StepCondition>; 6] = {
     use Kind::{Enables, Sequence, Triggers};
     use Task::{Change, Probe, Shutdown, Unfence, Vacated};
     use Verb::{Start, Stop};
     [
-        (Unfence, Probe, Sequence, |s| needs_unfencing(s.ctx, s.unit)),
-        (Unfence, Change(Start), Triggers, |s| needs_unfencing(s.ctx, s.unit)),
+        (Unfence, Probe, Sequence, |s| needs_unfencing(s.ctx, s.primitive)),
+        (Unfence, Change(Start), Triggers, |s| needs_unfencing(s.ctx, s.primitive)),
         (Change(Stop), Unfence, Sequence, |s| s.uses_unfenced_device()),
         (Change(Stop), Vacated, Sequence, |s| s.takes_capacity() && s.is_active_on_node()),
         (Vacated, Change(Start), Sequence, |s| s.takes_capacity()),
@@ -84,17 +84,17 @@ fn order_departures(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
 }
 
 fn order_on_same_node(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
-    // Most transitions have no steps of nodes, and then the steps of units need not be visited.
+    // Most transitions have no steps of nodes, and then the steps of primitives need not be visited.
     let occurs = |task| ctx.config.node_indices().any(|node| steps.of_node(node, task).is_some());
     for &(first, then, kind, applies) in &ON_SAME_NODE {
-        let (node_task, unit_task) = if first.is_of_node() { (first, then) } else { (then, first) };
+        let (node_task, primitive_task) = if first.is_of_node() { (first, then) } else { (then, first) };
         if !occurs(node_task) {
             continue;
         }
-        for unit in ctx.config.units() {
-            for step in steps.doing(unit, unit_task) {
+        for primitive in ctx.config.primitives() {
+            for step in steps.doing(primitive, primitive_task) {
                 if let Some(node) = steps[step].node
-                    && applies(&UnitStep { ctx, steps, step, unit, node })
+                    && applies(&PrimitiveStep { ctx, steps, step, primitive, node })
                     && let Some(node_step) = steps.of_node(node, node_task)
                 {
                     let (before, after) =
@@ -106,12 +106,12 @@ fn order_on_same_node(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
     }
 }
 
-/// These waits are weak, because two units that swap nodes cannot both wait. The unit placed last goes ahead.
+/// These waits are weak, because two primitives that swap nodes cannot both wait. The primitive placed last goes ahead.
 fn order_migrations_after_vacating(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
-    let units = ctx.placement.order.iter().rev().copied();
-    for unit in units.filter(|unit| steps.takes_capacity[unit.index()]) {
-        let vacated = ctx.target(unit).and_then(|node| steps.of_node(node, Task::Vacated));
-        let waits = vacated.zip(steps.find(unit, Task::MigrateTo));
+    let primitives = ctx.placement.order.iter().rev().copied();
+    for primitive in primitives.filter(|primitive| steps.takes_capacity[primitive.index()]) {
+        let vacated = ctx.target(primitive).and_then(|node| steps.of_node(node, Task::Vacated));
+        let waits = vacated.zip(steps.find(primitive, Task::MigrateTo));
         out.weak_waits.extend(waits.map(|(before, after)| Precedence { before, after }));
     }
 }
@@ -128,7 +128,9 @@ impl Departure<'_> {
     fn select(&self, selection: Selection) -> Vec<StepIdx> {
         let Departure { ctx, steps, node } = *self;
         let of_dc = |task| steps.of_node(ctx.observed.dc?, task);
-        let stops = |unit: Option<ResourceIdx>| unit.into_iter().flat_map(|unit| steps.stops(unit)).collect();
+        let stops = |primitive: Option<ResourceIdx>| {
+            primitive.into_iter().flat_map(|primitive| steps.stops(primitive)).collect()
+        };
         match selection {
             Selection::Fence => Vec::from_iter(steps.of_node(node, Task::Fence)),
             Selection::Shutdown => Vec::from_iter(steps.of_node(node, Task::Shutdown)),
@@ -188,32 +190,32 @@ impl Departure<'_> {
     }
 }
 
-/// A step of a unit, with the node on which it is done.
-struct UnitStep<'a> {
+/// A step of a primitive, with the node on which it is done.
+struct PrimitiveStep<'a> {
     ctx: PlanContext<'a>,
     steps: &'a Steps,
     step: StepIdx,
-    unit: ResourceIdx,
+    primitive: ResourceIdx,
     node: NodeIdx,
 }
 
-impl UnitStep<'_> {
+impl PrimitiveStep<'_> {
     fn uses_unfenced_device(&self) -> bool {
-        let resource = &self.ctx.config[self.unit];
+        let resource = &self.ctx.config[self.primitive];
         resource.requires == Requires::Unfencing && !resource.is_fence_device()
     }
 
     fn takes_capacity(&self) -> bool {
-        self.steps.takes_capacity[self.unit.index()]
+        self.steps.takes_capacity[self.primitive.index()]
     }
 
     fn is_active_on_node(&self) -> bool {
-        self.ctx.observed[self.unit].active.contains(&self.node)
+        self.ctx.observed[self.primitive].active.contains(&self.node)
     }
 
-    /// An unmanaged unit does not hold up a shutdown, unless it is blocked and not in maintenance.
+    /// An unmanaged primitive does not hold up a shutdown, unless it is blocked and not in maintenance.
     fn is_left_running(&self) -> bool {
-        let state = &self.ctx.observed[self.unit];
+        let state = &self.ctx.observed[self.primitive];
         self.steps[self.step].need == Need::Never && (!state.blocked || state.maintenance)
     }
 }

@@ -13,7 +13,7 @@ pub(super) fn lower(ctx: PlanContext, steps: &Steps, orders: &Orders, out: &mut 
         if order.interleaved {
             interleave(ctx, steps, order, out);
         } else {
-            pair(ctx, steps, order.first, order.strength, order.then, out);
+            order_pair(ctx, steps, order.first, order.strength, order.then, out);
         }
         if order.strength == Strength::Mandatory && order.first.verb == Verb::Start {
             propagate_final_stop(steps, order.first.resource, out);
@@ -21,19 +21,19 @@ pub(super) fn lower(ctx: PlanContext, steps: &Steps, orders: &Orders, out: &mut 
         out.sources.push((order.source, from..out.waits.len()));
     }
     for (number, barrier) in orders.barriers.iter().enumerate() {
-        await_enough(ctx, steps, barrier, steps.barrier(number), out);
+        lower_barrier(ctx, steps, barrier, steps.barrier(number), out);
     }
 }
 
-/// A unit that stops and is not placed counts as needing a start that is blocked, which stops its dependents.
-pub(super) fn propagate_final_stop(steps: &Steps, unit: ResourceIdx, out: &mut Precedences) {
-    if let Some(start) = steps.start(unit).filter(|&start| steps[start].node.is_none()) {
-        out.imply_any(steps.stops(unit).map(Required), Required(start));
+/// A primitive that stops and is not placed counts as needing a start that is blocked, which stops its dependents.
+pub(super) fn propagate_final_stop(steps: &Steps, primitive: ResourceIdx, out: &mut Precedences) {
+    if let Some(start) = steps.start(primitive).filter(|&start| steps[start].node.is_none()) {
+        out.imply_any(steps.stops(primitive).map(Required), Required(start));
     }
 }
 
 /// Applies one order between two whole resources.
-pub(super) fn pair(
+pub(super) fn order_pair(
     ctx: PlanContext,
     steps: &Steps,
     first: Change,
@@ -54,7 +54,7 @@ pub(super) fn pair(
         let waits = if is_weak { &mut out.weak_waits } else { &mut out.waits };
         waits.extend(begins.clone().map(|after| Precedence { before, after }));
     }
-    if first.verb == Verb::Stop && ctx.config[first.resource].is_unit() && !are_partners {
+    if first.verb == Verb::Stop && ctx.config[first.resource].is_primitive() && !are_partners {
         out.after_probes_of(first.resource, begins);
     }
     around_migrations(steps, first, strength, then, out);
@@ -62,40 +62,44 @@ pub(super) fn pair(
         await_pending_starts(ctx, steps, first, then, out);
     }
     if strength != Strength::Optional && !first.verb.raises() {
-        let frozen = ctx.config.units_of(first.resource).filter(|&unit| ctx.observed[unit].blocked);
-        for stop in frozen.flat_map(|unit| steps.end(unit, first.verb)) {
-            inside(ctx, steps, then).for_each(|step| out.imply_by_kind(stop, Kind::Enables, step));
+        let frozen =
+            ctx.config.primitives_of(first.resource).filter(|&primitive| ctx.observed[primitive].blocked);
+        for stop in frozen.flat_map(|primitive| steps.end(primitive, first.verb)) {
+            begins_within(ctx, steps, then).for_each(|step| out.imply_by_kind(stop, Kind::Enables, step));
         }
         // A stop on a lost node blocks nothing: a partition without quorum must stop its resources, unless it
         // freezes.
         let is_frozen = !ctx.observed.quorate && ctx.config.settings.no_quorum == NoQuorum::Freeze;
         let is_possible =
             |&end: &StepIdx| (steps[end].obstacle.is_none() || is_frozen) && steps[end].need != Need::Never;
-        // These milestones are passed although some of the units stay as they are.
-        let hides_units = has_instances(ctx, first.resource)
-            || (first.verb == Verb::Demote && !ctx.config[first.resource].is_unit());
-        let units = ctx.config.units_of(first.resource).filter(|_| hides_units);
-        for end in ends.clone().chain(units.flat_map(|unit| steps.end(unit, first.verb))).filter(is_possible)
+        // These milestones are passed although some of the primitives stay as they are.
+        let hides_primitives = has_instances(ctx, first.resource)
+            || (first.verb == Verb::Demote && !ctx.config[first.resource].is_primitive());
+        let primitives = ctx.config.primitives_of(first.resource).filter(|_| hides_primitives);
+        for end in ends
+            .clone()
+            .chain(primitives.flat_map(|primitive| steps.end(primitive, first.verb)))
+            .filter(is_possible)
         {
-            for step in inside(ctx, steps, then) {
+            for step in begins_within(ctx, steps, then) {
                 out.imply_with_cause(Cause::Step(end), [Required(end), Blocked(end)], Blocked(step));
             }
         }
     }
     match strength {
         Strength::Optional => {}
-        Strength::Inverse => demand(ctx, steps, first, then, out),
+        Strength::Inverse => require_dependent_down(ctx, steps, first, then, out),
         Strength::Mandatory | Strength::OneWay => {
             if first.verb.raises() && ends.clone().next().is_none() {
                 // A resource without that role never reaches it, so `then` is blocked.
-                inside(ctx, steps, then).for_each(|step| out.imply([], Blocked(step)));
+                begins_within(ctx, steps, then).for_each(|step| out.imply([], Blocked(step)));
             }
             for end in ends {
                 if first.verb.raises() || strength == Strength::OneWay {
-                    gate(ctx, steps, end, strength, then, out);
+                    block_if_blocked(ctx, steps, end, strength, then, out);
                 }
                 if strength == Strength::Mandatory {
-                    trigger(ctx, steps, first, end, then, out);
+                    require_if_required(ctx, steps, first, end, then, out);
                 }
             }
         }
@@ -103,13 +107,13 @@ pub(super) fn pair(
 }
 
 /// The steps with which a change begins in a resource and in everything inside of it.
-fn inside(ctx: PlanContext, steps: &Steps, change: Change) -> impl Iterator<Item = StepIdx> {
+fn begins_within(ctx: PlanContext, steps: &Steps, change: Change) -> impl Iterator<Item = StepIdx> {
     ctx.config.subtree(change.resource).flat_map(move |rsc| steps.begin(rsc, change.verb))
 }
 
-/// Like [`inside`], but without group members that follow an active member. They restart with that member anyway, and
-/// report it as their reason.
-fn leading(ctx: PlanContext, steps: &Steps, change: Change) -> impl Iterator<Item = StepIdx> {
+/// Like [`begins_within`], but without group members that follow an active member. They restart with that member
+/// anyway, and report it as their reason.
+fn leading_begins(ctx: PlanContext, steps: &Steps, change: Change) -> impl Iterator<Item = StepIdx> {
     let config = ctx.config;
     let follows = move |rsc: ResourceIdx| {
         let group = config[rsc].parent.map(|parent| &config[parent]);
@@ -117,13 +121,13 @@ fn leading(ctx: PlanContext, steps: &Steps, change: Change) -> impl Iterator<Ite
         // The members of a group are numbered in a row.
         ordered.is_some_and(|group| group.children[0] != rsc && ctx.is_active(ResourceIdx(rsc.0 - 1)))
     };
-    let kept =
+    let is_leading =
         move |&rsc: &ResourceIdx| rsc == change.resource || change.verb != Verb::Start || !follows(rsc);
-    config.subtree(change.resource).filter(kept).flat_map(move |rsc| steps.begin(rsc, change.verb))
+    config.subtree(change.resource).filter(is_leading).flat_map(move |rsc| steps.begin(rsc, change.verb))
 }
 
 /// Blocks all of `then` if `end` is blocked.
-fn gate(
+fn block_if_blocked(
     ctx: PlanContext,
     steps: &Steps,
     end: StepIdx,
@@ -132,16 +136,16 @@ fn gate(
     out: &mut Precedences,
 ) {
     if strength != Strength::OneWay {
-        return leading(ctx, steps, then).for_each(|step| out.imply_by_kind(end, Kind::Enables, step));
+        return leading_begins(ctx, steps, then).for_each(|step| out.imply_by_kind(end, Kind::Enables, step));
     }
-    for step in inside(ctx, steps, then) {
+    for step in begins_within(ctx, steps, then) {
         let is_due = (steps[step].need != Need::Seamless).then_some(Required(step));
         out.imply_with_cause(Cause::Step(end), [Blocked(end)].into_iter().chain(is_due), Blocked(step));
     }
 }
 
 /// If `first` happens, `then` happens again.
-fn trigger(
+fn require_if_required(
     ctx: PlanContext,
     steps: &Steps,
     first: Change,
@@ -167,20 +171,26 @@ fn trigger(
             local.flat_map(|instance| steps.end(instance, first.verb)).map(Required).collect()
         }
     };
-    for step in leading(ctx, steps, then) {
+    for step in leading_begins(ctx, steps, then) {
         out.add(premises.iter().copied(), Some(1), Required(step), Some(Cause::Step(end)));
     }
 }
 
 /// The dependent (`first`) goes down before what it depends on (`then`) does.
-fn demand(ctx: PlanContext, steps: &Steps, first: Change, then: Change, out: &mut Precedences) {
+fn require_dependent_down(
+    ctx: PlanContext,
+    steps: &Steps,
+    first: Change,
+    then: Change,
+    out: &mut Precedences,
+) {
     if first.verb.raises() || !ctx.is_active(first.resource) {
         return;
     }
     // Stopping one instance of a clone demands nothing, because the other instances remain.
     if !has_instances(ctx, then.resource) && !has_instances(ctx, first.resource) {
         for begin in steps.begin(then.resource, then.verb) {
-            inside(ctx, steps, first).for_each(|step| out.imply_by_kind(step, Kind::Demands, begin));
+            begins_within(ctx, steps, first).for_each(|step| out.imply_by_kind(step, Kind::Demands, begin));
         }
     }
 }
@@ -205,11 +215,11 @@ pub(super) fn around_migrations(
                 out.weak_waits.push(Precedence { before, after });
             }
             // The resource that it depends on is down for a while, so it cannot keep running and migrate.
-            if let Some(own) = arrival(then).filter(|_| strength == Strength::Mandatory) {
+            if let Some(dependent_arrival) = arrival(then).filter(|_| strength == Strength::Mandatory) {
                 let is_back = steps.begin(first.resource, first.verb).next().map(Required);
                 for down in steps.begin(first.resource, first.verb.inverse()) {
                     let premises = [Required(down)].into_iter().chain(is_back).chain(arrives.map(Blocked));
-                    out.imply_with_cause(Cause::Step(down), premises, Blocked(own));
+                    out.imply_with_cause(Cause::Step(down), premises, Blocked(dependent_arrival));
                 }
             }
         }
@@ -234,9 +244,11 @@ pub(super) fn around_migrations(
 
 /// A pending start of an earlier transition belongs to no milestone, so dependent steps wait for it directly.
 fn await_pending_starts(ctx: PlanContext, steps: &Steps, first: Change, then: Change, out: &mut Precedences) {
-    let starting = ctx.config.units_of(first.resource).filter(|&unit| ctx.observed[unit].is_starting());
-    for start in starting.filter(|_| first.verb == Verb::Start).filter_map(|unit| steps.start(unit)) {
-        inside(ctx, steps, then).for_each(|step| out.link(start, Kind::Sequence, step));
+    let starting =
+        ctx.config.primitives_of(first.resource).filter(|&primitive| ctx.observed[primitive].is_starting());
+    for start in starting.filter(|_| first.verb == Verb::Start).filter_map(|primitive| steps.start(primitive))
+    {
+        begins_within(ctx, steps, then).for_each(|step| out.link(start, Kind::Sequence, step));
     }
 }
 
@@ -248,11 +260,11 @@ fn has_instances(ctx: PlanContext, rsc: ResourceIdx) -> bool {
 fn instances(ctx: PlanContext, change: Change) -> impl Iterator<Item = ResourceIdx> {
     let resource = &ctx.config[change.resource];
     let replicas = resource.as_bundle().into_iter().flat_map(|bundle| &bundle.replicas);
-    let parts = replicas.filter_map(move |replica| match change.verb {
+    let replica_resources = replicas.filter_map(move |replica| match change.verb {
         Verb::Start | Verb::Stop => Some(replica.container),
         Verb::Promote | Verb::Demote => replica.instance,
     });
-    resource.children.iter().copied().filter(|_| resource.as_clone().is_some()).chain(parts)
+    resource.children.iter().copied().filter(|_| resource.as_clone().is_some()).chain(replica_resources)
 }
 
 /// The node on which an instance makes a change; for the inside of a bundle, that of its container.
@@ -293,18 +305,22 @@ fn interleave(ctx: PlanContext, steps: &Steps, order: &Order, out: &mut Preceden
         match partners[node.index()] {
             Some(resource) => {
                 let first = Change { resource, ..first };
-                pair(ctx, steps, first, strength, then, out);
+                order_pair(ctx, steps, first, strength, then, out);
                 // An unmanaged instance does not go down, so the one below it has to stay.
-                let kept = inside(ctx, steps, first).find(|&step| steps[step].need == Need::Never);
-                if let Some(kept) = kept.filter(|_| strength == Strength::Inverse && first.verb == Verb::Stop)
+                let unmanaged_step =
+                    begins_within(ctx, steps, first).find(|&step| steps[step].need == Need::Never);
+                if let Some(unmanaged_step) =
+                    unmanaged_step.filter(|_| strength == Strength::Inverse && first.verb == Verb::Stop)
                 {
-                    for step in inside(ctx, steps, then) {
-                        out.imply_with_cause(Cause::Step(kept), [Required(step)], Blocked(step));
+                    for step in begins_within(ctx, steps, then) {
+                        out.imply_with_cause(Cause::Step(unmanaged_step), [Required(step)], Blocked(step));
                     }
                 }
             }
             None if is_forward && then.verb.raises() => {
-                for step in ctx.config.units_of(instance).flat_map(|unit| steps.begin(unit, then.verb)) {
+                for step in
+                    ctx.config.primitives_of(instance).flat_map(|primitive| steps.begin(primitive, then.verb))
+                {
                     let is_due = (strength == Strength::OneWay).then_some(Required(step));
                     out.imply_with_cause(Cause::NoPartner, is_due, Blocked(step));
                 }
@@ -314,7 +330,8 @@ fn interleave(ctx: PlanContext, steps: &Steps, order: &Order, out: &mut Preceden
     }
 }
 
-fn await_enough(ctx: PlanContext, steps: &Steps, barrier: &Barrier, step: StepIdx, out: &mut Precedences) {
+/// Makes the dependents of a barrier wait until enough of its alternatives have happened.
+fn lower_barrier(ctx: PlanContext, steps: &Steps, barrier: &Barrier, step: StepIdx, out: &mut Precedences) {
     // For a clone, a set waits only for the beginning of its change (case `hybrid/one-of-clones`).
     let ends = || {
         barrier.alternatives.iter().flat_map(|&Change { resource, verb }| {
@@ -329,7 +346,7 @@ fn await_enough(ctx: PlanContext, steps: &Steps, barrier: &Barrier, step: StepId
     for &then in &barrier.then {
         out.link_all([step], Kind::Sequence, steps.begin(then.resource, then.verb));
         if barrier.strength != Strength::Optional {
-            gate(ctx, steps, step, barrier.strength, then, out);
+            block_if_blocked(ctx, steps, step, barrier.strength, then, out);
         }
         for &first in barrier.alternatives.iter().filter(|_| ctx.input.live) {
             await_pending_starts(ctx, steps, first, then, out);

@@ -13,15 +13,15 @@ pub(super) fn lower(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
         order_around_unprobed_guest(ctx, steps, node, out);
     }
     for (at, step) in steps.iter() {
-        let Some((unit, node)) = step.resource.zip(step.node) else { continue };
+        let Some((primitive, node)) = step.resource.zip(step.node) else { continue };
         let Some(connection) = ctx.config[node].connection else { continue };
         match (step.task, ctx.config[node].container) {
             (Task::ClearFailures | Task::ClearHistory, _) => {}
-            (_, Some(container)) => in_guest(ctx, steps, at, (connection, container), out),
-            (_, None) => on_remote(ctx, steps, at, connection, out),
+            (_, Some(container)) => order_on_guest(ctx, steps, at, (connection, container), out),
+            (_, None) => order_on_remote(ctx, steps, at, connection, out),
         }
         if step.task == Task::Change(Verb::Start) {
-            stop_after_target_connects(ctx, steps, unit, node, connection, out);
+            stop_after_target_connects(ctx, steps, primitive, node, connection, out);
         }
     }
 }
@@ -36,22 +36,26 @@ fn order_around_unprobed_guest(ctx: PlanContext, steps: &Steps, node: NodeIdx, o
     if decisive_steps.clone().next().is_none() {
         return;
     }
-    let is_unknown = |unit| {
-        may_probe(ctx, unit, node) && !ctx.is_known_on(unit, node) && ctx.config.bundle_of(unit).is_none()
+    let is_unknown = |primitive| {
+        may_probe(ctx, primitive, node)
+            && !ctx.is_known_on(primitive, node)
+            && ctx.config.bundle_of(primitive).is_none()
     };
     let is_probed_there = |top| {
-        let mut probes = ctx.config.units_of(top).flat_map(|unit| steps.doing(unit, Task::Probe));
+        let mut probes =
+            ctx.config.primitives_of(top).flat_map(|primitive| steps.doing(primitive, Task::Probe));
         probes.any(|probe| steps[probe].node == Some(node))
     };
     for &top in ctx.config.top.iter().filter(|&&top| top != ctx.config.outermost(container)) {
         let goes_there = ctx.config[top].as_clone().is_none() && ctx.target(top) == Some(node);
-        if !goes_there && ctx.config.units_of(top).any(is_unknown) && !is_probed_there(top) {
+        if !goes_there && ctx.config.primitives_of(top).any(is_unknown) && !is_probed_there(top) {
             out.link_all(decisive_steps.clone(), Kind::Sequence, steps.begin(top, Verb::Start));
         }
     }
 }
 
-fn in_guest(
+/// Orders a step on a guest node relative to the guest's container and connection.
+fn order_on_guest(
     ctx: PlanContext,
     steps: &Steps,
     at: StepIdx,
@@ -67,20 +71,27 @@ fn in_guest(
             out.link_all(steps.start(connection), Kind::Enables, [at]);
         }
         Task::Change(Verb::Stop | Verb::Demote) if step.implied || ctx.observed[container].failed => {}
-        Task::Change(verb) => before_disconnect(steps, at, verb, connection, out),
+        Task::Change(verb) => order_before_disconnect(steps, at, verb, connection, out),
         Task::Monitor(_) => out.link_all(steps.start(connection), Kind::Mandatory, [at]),
         Task::Cancel(_) => out.link_all(steps.start(connection), Kind::Sequence, [at]),
         _ => out.link_all(steps.start(connection), Kind::Enables, [at]),
     }
 }
 
-fn on_remote(ctx: PlanContext, steps: &Steps, at: StepIdx, connection: ResourceIdx, out: &mut Precedences) {
+/// Orders a step on a remote node relative to the node's connection.
+fn order_on_remote(
+    ctx: PlanContext,
+    steps: &Steps,
+    at: StepIdx,
+    connection: ResourceIdx,
+    out: &mut Precedences,
+) {
     let connect = steps.start(connection);
     match (steps[at].task, Reach::of(ctx, connection)) {
         (Task::Change(Verb::Start | Verb::Promote), _) => out.link_all(connect, Kind::Enables, [at]),
         (Task::Change(_), Reach::Never) => {}
         (Task::Change(_), Reach::Later) if !steps[at].implied => out.link_all(connect, Kind::Enables, [at]),
-        (Task::Change(Verb::Stop), _) => before_disconnect(steps, at, Verb::Stop, connection, out),
+        (Task::Change(Verb::Stop), _) => order_before_disconnect(steps, at, Verb::Stop, connection, out),
         (Task::Change(Verb::Demote), _) => {}
         (Task::Monitor(_), _) => out.link_all(connect, Kind::Mandatory, [at]),
         _ if ctx.target(connection).is_none() && ctx.is_active(connection) => {
@@ -90,23 +101,29 @@ fn on_remote(ctx: PlanContext, steps: &Steps, at: StepIdx, connection: ResourceI
     }
 }
 
-fn before_disconnect(steps: &Steps, at: StepIdx, verb: Verb, connection: ResourceIdx, out: &mut Precedences) {
+fn order_before_disconnect(
+    steps: &Steps,
+    at: StepIdx,
+    verb: Verb,
+    connection: ResourceIdx,
+    out: &mut Precedences,
+) {
     out.link_all([at], Kind::Sequence, steps.stops(connection));
-    if let Some(unit) = steps[at].resource.filter(|_| verb == Verb::Stop) {
-        out.after_probes_of(unit, steps.stops(connection));
+    if let Some(primitive) = steps[at].resource.filter(|_| verb == Verb::Stop) {
+        out.after_probes_of(primitive, steps.stops(connection));
     }
 }
 
-/// A unit stays where it is until the node that it moves to is known to be reachable.
+/// A primitive stays where it is until the node that it moves to is known to be reachable.
 fn stop_after_target_connects(
     ctx: PlanContext,
     steps: &Steps,
-    unit: ResourceIdx,
+    primitive: ResourceIdx,
     node: NodeIdx,
     connection: ResourceIdx,
     out: &mut Precedences,
 ) {
-    if !ctx.observed[unit].active.contains(&node) {
-        out.link_all(steps.start(connection), Kind::Sequence, steps.stops(unit));
+    if !ctx.observed[primitive].active.contains(&node) {
+        out.link_all(steps.start(connection), Kind::Sequence, steps.stops(primitive));
     }
 }

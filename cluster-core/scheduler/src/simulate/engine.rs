@@ -55,10 +55,11 @@ impl<'a> Recorder<'a> {
     pub fn new(doc: &'a mut Document, cluster: &Cluster, to_fail: &'a [OpSpec]) -> Recorder<'a> {
         let mut engine = Engine::new(doc, cluster, to_fail);
         // Unlike crm_simulate, a node never numbers an anonymous instance.
-        engine.known.extend(cluster.config.resources.iter().map(|resource| resource.name.clone()));
+        engine.known_ids.extend(cluster.config.resources.iter().map(|resource| resource.name.clone()));
         Recorder(engine)
     }
 
+    /// Records the action's result: success, unless `to_fail` lists it.
     pub fn perform(&mut self, action: &Action) {
         self.0.perform(action);
     }
@@ -73,6 +74,7 @@ impl<'a> Recorder<'a> {
         self.0.history.node_down(node, node_id);
     }
 
+    /// Removes the history entries that `delete` actions have made obsolete.
     pub fn finish(self) {
         let mut history = self.0.history;
         let deleted = history.take_deleted();
@@ -80,8 +82,10 @@ impl<'a> Recorder<'a> {
     }
 }
 
+/// Performs actions by writing their results into a status section.
 struct Engine<'a> {
-    known: FxHashSet<SmolStr>,
+    /// The resource ids under which a history may be recorded without the action's long id.
+    known_ids: FxHashSet<SmolStr>,
     history: History<'a>,
     now: i64,
     to_fail: &'a [OpSpec],
@@ -92,96 +96,103 @@ struct Engine<'a> {
 impl<'a> Engine<'a> {
     fn new(doc: &'a mut Document, cluster: &Cluster, to_fail: &'a [OpSpec]) -> Engine<'a> {
         let now = cluster.now;
-        let mut known: FxHashSet<SmolStr> = cluster.config.resources.iter().map(|r| r.id.clone()).collect();
-        known.extend(cluster.observed.resources.iter().filter_map(|r| r.history_id.clone()));
-        Engine { known, history: History::new(doc, now), now, to_fail, steps: Vec::new(), failed: false }
+        let mut known_ids: FxHashSet<SmolStr> =
+            cluster.config.resources.iter().map(|resource| resource.id.clone()).collect();
+        known_ids.extend(cluster.observed.resources.iter().filter_map(|state| state.history_id.clone()));
+        Engine { known_ids, history: History::new(doc, now), now, to_fail, steps: Vec::new(), failed: false }
     }
 
-    fn perform(&mut self, a: &Action) {
-        let node = a.node.as_deref().unwrap_or("");
-        match a.kind {
+    fn perform(&mut self, action: &Action) {
+        let node = action.node.as_deref().unwrap_or("");
+        match action.kind {
             ActionKind::Pseudo => {
-                self.steps.push(Step::Pseudo { task: a.key.clone(), node: a.node.clone() });
+                self.steps.push(Step::Pseudo { task: action.key.clone(), node: action.node.clone() });
             }
-            ActionKind::Cluster if a.task == "stonith" => {
-                let action = a.meta("stonith_action").unwrap_or("reboot").to_owned();
-                if action != "on" {
-                    self.history.node_down(node, a.node_id.as_deref().unwrap_or(node));
+            ActionKind::Cluster if action.task == "stonith" => {
+                let fence_action = action.meta("stonith_action").unwrap_or("reboot").to_owned();
+                if fence_action != "on" {
+                    self.history.node_down(node, action.node_id.as_deref().unwrap_or(node));
                 }
-                self.steps.push(Step::Fencing { target: node.to_owned(), action });
+                self.steps.push(Step::Fencing { target: node.to_owned(), action: fence_action });
             }
             ActionKind::Cluster => {
-                if let Some(r) = a.resource.as_ref().filter(|_| a.task == "lrm_delete") {
-                    self.history.delete(node, &r.id);
+                if let Some(resource) = action.resource.as_ref().filter(|_| action.task == "lrm_delete") {
+                    self.history.delete(node, &resource.id);
                 }
-                let resource = a.resource.as_ref().map(|r| r.id.clone());
-                self.steps.push(Step::Cluster { task: a.task.clone(), resource, node: node.to_owned() });
+                let resource = action.resource.as_ref().map(|resource| resource.id.clone());
+                self.steps.push(Step::Cluster { task: action.task.clone(), resource, node: node.to_owned() });
             }
-            ActionKind::Resource => self.operate(node, a),
+            ActionKind::Resource => self.perform_resource_action(node, action),
         }
     }
 
-    fn operate(&mut self, node: &str, a: &Action) {
-        let Some(r) = &a.resource else { return };
-        let name = match &r.long_id {
-            Some(long) if !self.known.contains(r.id.as_str()) => long,
-            _ => &r.id,
+    fn perform_resource_action(&mut self, node: &str, action: &Action) {
+        let Some(resource) = &action.resource else { return };
+        let name = match &resource.long_id {
+            Some(long) if !self.known_ids.contains(resource.id.as_str()) => long,
+            _ => &resource.id,
         };
-        let interval_ms = a.interval_ms();
+        let interval_ms = action.interval_ms();
         self.steps.push(Step::Resource {
             resource: name.clone(),
-            task: a.task.clone(),
+            task: action.task.clone(),
             interval_ms,
             node: node.to_owned(),
         });
-        if a.task == "delete" {
-            for id in [Some(&r.id), r.long_id.as_ref()].into_iter().flatten() {
+        if action.task == "delete" {
+            for id in [Some(&resource.id), resource.long_id.as_ref()].into_iter().flatten() {
                 self.history.delete(node, id);
             }
             return;
         }
-        let task = match a.task.as_str() {
+        let task = match action.task.as_str() {
             "reload" | "reload-agent" => "start",
             task => task,
         };
         let entry = match task {
             "notify" => {
-                let kind = a.meta("notify_key_type").unwrap_or("");
-                let what = a.meta("notify_key_operation").unwrap_or("");
-                Some(format!("{name}_{kind}_notify_{what}_0"))
+                let kind = action.meta("notify_key_type").unwrap_or("");
+                let operation = action.meta("notify_key_operation").unwrap_or("");
+                Some(format!("{name}_{kind}_notify_{operation}_0"))
             }
             "migrate_to" | "migrate_from" => Some(format!("{name}_{task}_{interval_ms}")),
             _ => None,
         };
-        let ids = [Some(&r.id), r.long_id.as_ref()];
-        let failure = self.to_fail.iter().find(|f| {
-            f.node == node
-                && f.task == a.task
-                && f.interval_ms == interval_ms
-                && ids.iter().flatten().any(|id| **id == f.resource)
+        let ids = [Some(&resource.id), resource.long_id.as_ref()];
+        let failure = self.to_fail.iter().find(|spec| {
+            spec.node == node
+                && spec.task == action.task
+                && spec.interval_ms == interval_ms
+                && ids.iter().flatten().any(|id| **id == spec.resource)
         });
-        let expected = a.target_rc();
-        let done = Outcome {
+        let expected = action.target_rc();
+        let outcome = Outcome {
             task,
             interval_ms,
-            rc: failure.map_or(expected, |f| f.rc),
+            rc: failure.map_or(expected, |spec| spec.rc),
             expected,
-            action: Some(a.id.0),
+            action: Some(action.id.0),
             entry,
             exit_reason: if failure.is_some() { "User-injected result" } else { "" },
-            digest: Some(digest(a)),
-            more: ["migrate_source", "migrate_target"]
+            digest: Some(digest(action)),
+            extra_attributes: ["migrate_source", "migrate_target"]
                 .into_iter()
-                .filter_map(|k| Some((k, a.meta(k)?.to_owned())))
+                .filter_map(|key| Some((key, action.meta(key)?.to_owned())))
                 .collect(),
         };
-        let node_id = if a.router_node.is_some() { node } else { a.node_id.as_deref().unwrap_or(node) };
-        let name = failure.map_or(name, |f| &f.resource);
-        let agent = Agent { name, class: &r.class, provider: r.provider.as_deref(), agent: &r.agent };
-        self.history.record(node, node_id, &agent, &done);
+        let node_id =
+            if action.router_node.is_some() { node } else { action.node_id.as_deref().unwrap_or(node) };
+        let name = failure.map_or(name, |spec| &spec.resource);
+        let agent = Agent {
+            name,
+            class: &resource.class,
+            provider: resource.provider.as_deref(),
+            agent: &resource.agent,
+        };
+        self.history.record(node, node_id, &agent, &outcome);
         let Some(failure) = failure else { return };
         self.failed = true;
-        self.steps.push(Step::Failed { action: a.id.0, rc: failure.rc });
+        self.steps.push(Step::Failed { action: action.id.0, rc: failure.rc });
         let counted = inject::count_failure(&mut self.history, failure, node_id, self.now);
         self.steps.extend(counted.into_iter().map(Step::Attribute));
     }

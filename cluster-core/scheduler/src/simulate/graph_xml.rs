@@ -8,6 +8,7 @@ use rustc_hash::FxHashMap;
 pub fn write(settings: &Settings, transition: &Transition) -> String {
     let mut doc = Document::new("transition_graph");
     let root = doc.root();
+    // Both `cluster-delay` and `fencing-timeout` default to 60s.
     let as_written = |name| settings.property(name).unwrap_or("60s");
     doc.set_attr(root, "cluster-delay", as_written("cluster-delay"));
     doc.set_attr(root, "fencing-timeout", as_written("fencing-timeout"));
@@ -21,81 +22,86 @@ pub fn write(settings: &Settings, transition: &Transition) -> String {
     if let Some(at) = transition.recheck_at {
         doc.set_attr(root, "recheck-by", &at.to_string());
     }
-    let by_id: FxHashMap<ActionId, &Action> = transition.actions.iter().map(|a| (a.id, a)).collect();
-    for (i, a) in transition.actions.iter().enumerate() {
+    let by_id: FxHashMap<ActionId, &Action> =
+        transition.actions.iter().map(|action| (action.id, action)).collect();
+    for (number, action) in transition.actions.iter().enumerate() {
         let synapse = doc.append(root, "synapse");
-        doc.set_attr(synapse, "id", &i.to_string());
-        if a.priority > 0 {
-            doc.set_attr(synapse, "priority", &a.priority.to_string());
+        doc.set_attr(synapse, "id", &number.to_string());
+        if action.priority > 0 {
+            doc.set_attr(synapse, "priority", &action.priority.to_string());
         }
         let set = doc.append(synapse, "action_set");
-        action(&mut doc, set, a, true);
+        append_action(&mut doc, set, action);
         let inputs = doc.append(synapse, "inputs");
-        for input in a.inputs.iter().filter_map(|id| by_id.get(id)) {
+        for input in action.inputs.iter().filter_map(|id| by_id.get(id)) {
             let trigger = doc.append(inputs, "trigger");
-            action(&mut doc, trigger, input, false);
+            append_reference(&mut doc, trigger, input);
         }
     }
     doc.write(root)
 }
 
-fn action(doc: &mut Document, parent: Element, a: &Action, full: bool) {
-    let name = match a.kind {
+/// Appends an element with only the attributes that identify the action, as a `<trigger>` has it.
+fn append_reference(doc: &mut Document, parent: Element, action: &Action) -> Element {
+    let name = match action.kind {
         ActionKind::Resource => "rsc_op",
         ActionKind::Pseudo => "pseudo_event",
         ActionKind::Cluster => "crm_event",
     };
-    let e = doc.append(parent, name);
-    if a.task == "lrm_delete" {
-        doc.set_attr(e, "mode", "cib");
+    let element = doc.append(parent, name);
+    if action.task == "lrm_delete" {
+        doc.set_attr(element, "mode", "cib");
     }
-    doc.set_attr(e, "id", &a.id.0.to_string());
-    doc.set_attr(e, "operation", &a.task);
-    doc.set_attr(e, "operation_key", &a.key);
-    if let Some(k) = &a.internal_key {
-        doc.set_attr(e, "internal_operation_key", k);
+    doc.set_attr(element, "id", &action.id.0.to_string());
+    doc.set_attr(element, "operation", &action.task);
+    doc.set_attr(element, "operation_key", &action.key);
+    if let Some(key) = &action.internal_key {
+        doc.set_attr(element, "internal_operation_key", key);
     }
-    if let Some(n) = &a.node {
-        doc.set_attr(e, "on_node", n);
-        doc.set_attr(e, "on_node_uuid", a.node_id.as_deref().unwrap_or(n));
+    if let Some(node) = &action.node {
+        doc.set_attr(element, "on_node", node);
+        doc.set_attr(element, "on_node_uuid", action.node_id.as_deref().unwrap_or(node));
     }
-    if let Some(n) = &a.router_node {
-        doc.set_attr(e, "router_node", n);
+    if let Some(node) = &action.router_node {
+        doc.set_attr(element, "router_node", node);
     }
-    if !full {
-        return;
+    element
+}
+
+/// Appends the action with its resource, its parameters and the nodes that it takes down.
+fn append_action(doc: &mut Document, parent: Element, action: &Action) {
+    let element = append_reference(doc, parent, action);
+    if let Some(since) = action.meta("shutdown_lock") {
+        doc.set_attr(element, "shutdown-lock", since);
     }
-    if let Some(since) = a.meta("shutdown_lock") {
-        doc.set_attr(e, "shutdown-lock", since);
-    }
-    if let Some(r) = &a.resource {
-        let p = doc.append(e, "primitive");
-        doc.set_attr(p, "id", &r.id);
-        if let Some(long) = &r.long_id {
-            doc.set_attr(p, "long-id", long);
+    if let Some(resource) = &action.resource {
+        let primitive = doc.append(element, "primitive");
+        doc.set_attr(primitive, "id", &resource.id);
+        if let Some(long) = &resource.long_id {
+            doc.set_attr(primitive, "long-id", long);
         }
-        doc.set_attr(p, "class", &r.class);
-        if let Some(provider) = &r.provider {
-            doc.set_attr(p, "provider", provider);
+        doc.set_attr(primitive, "class", &resource.class);
+        if let Some(provider) = &resource.provider {
+            doc.set_attr(primitive, "provider", provider);
         }
-        doc.set_attr(p, "type", &r.agent);
+        doc.set_attr(primitive, "type", &resource.agent);
     }
-    let attributes = doc.append(e, "attributes");
-    for (k, v) in a.params.iter().filter(|(k, _)| *k != "CRM_meta_shutdown_lock") {
-        if is_name(k) {
-            doc.set_attr(attributes, k, v);
+    let attributes = doc.append(element, "attributes");
+    for (key, value) in action.params.iter().filter(|(key, _)| *key != "CRM_meta_shutdown_lock") {
+        if is_name(key) {
+            doc.set_attr(attributes, key, value);
         } else {
-            // Agents of heartbeat's time number their parameters, and XML has no attribute `1`.
+            // Legacy Heartbeat agents have parameters named `1`, `2` and so on, which are not valid XML names.
             let param = doc.append(attributes, "param");
-            doc.set_attr(param, "name", k);
-            doc.set_attr(param, "value", v);
+            doc.set_attr(param, "name", key);
+            doc.set_attr(param, "value", value);
         }
     }
-    if !a.downed.is_empty() {
-        let downed = doc.append(e, "downed");
-        for n in &a.downed {
+    if !action.downed.is_empty() {
+        let downed = doc.append(element, "downed");
+        for node_id in &action.downed {
             let node = doc.append(downed, "node");
-            doc.set_attr(node, "id", n);
+            doc.set_attr(node, "id", node_id);
         }
     }
 }

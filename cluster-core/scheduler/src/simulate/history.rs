@@ -1,5 +1,6 @@
 //! Writes into a status section: node states, operation histories, fail counts, tickets.
 
+use crate::observe::rc;
 use rhapsody_xml::{Document, Element};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -38,14 +39,14 @@ pub struct Outcome<'a> {
     pub exit_reason: &'a str,
     pub digest: Option<String>,
     /// Additional attributes of the entry.
-    pub more: Vec<(&'static str, String)>,
+    pub extra_attributes: Vec<(&'static str, String)>,
 }
 
 impl Outcome<'_> {
     /// Whether the result is also recorded as the last failure, and counted.
     pub fn is_failure(&self) -> bool {
-        let found_stopped = self.rc == 7 && self.interval_ms == 0 && self.task == "monitor";
-        self.rc != self.expected && self.rc != 0 && !found_stopped
+        let found_stopped = self.rc == rc::NOT_RUNNING && self.interval_ms == 0 && self.task == "monitor";
+        self.rc != self.expected && self.rc != rc::OK && !found_stopped
     }
 }
 
@@ -67,51 +68,54 @@ impl<'a> History<'a> {
 
     fn index(&mut self) {
         let states: Vec<Element> = self.doc.children_named(self.root, "node_state").collect();
-        for s in states {
-            let name = self.doc.attr(s, "uname").or_else(|| self.doc.attr(s, "id")).map(str::to_owned);
+        for state in states {
+            let name =
+                self.doc.attr(state, "uname").or_else(|| self.doc.attr(state, "id")).map(str::to_owned);
             let Some(name) = name else { continue };
-            if let Some(list) = self.doc.child(s, "lrm").and_then(|l| self.doc.child(l, "lrm_resources")) {
-                let all: Vec<Element> = self.doc.children_named(list, "lrm_resource").collect();
-                for e in all {
+            if let Some(resources) =
+                self.doc.child(state, "lrm").and_then(|lrm| self.doc.child(lrm, "lrm_resources"))
+            {
+                let histories: Vec<Element> = self.doc.children_named(resources, "lrm_resource").collect();
+                for e in histories {
                     if let Some(id) = self.doc.attr(e, "id").map(str::to_owned) {
                         self.histories.insert((name.clone(), id), e);
                     }
                 }
             }
-            self.states.insert(name, s);
+            self.states.insert(name, state);
         }
     }
 
     fn state(&mut self, node: &str, id: &str) -> Element {
-        if let Some(s) = self.states.get(node) {
-            return *s;
+        if let Some(state) = self.states.get(node) {
+            return *state;
         }
-        let s = self.doc.append(self.root, "node_state");
-        self.doc.set_attr(s, "id", id);
-        self.doc.set_attr(s, "uname", node);
-        self.states.insert(node.to_owned(), s);
-        s
+        let state = self.doc.append(self.root, "node_state");
+        self.doc.set_attr(state, "id", id);
+        self.doc.set_attr(state, "uname", node);
+        self.states.insert(node.to_owned(), state);
+        state
     }
 
     /// Sets `in_ccm`, `crmd`, `join` and `expected` of a node state.
-    pub fn set_node(&mut self, node: &str, id: &str, words: [&str; 4]) {
-        let s = self.state(node, id);
-        for (k, v) in ["in_ccm", "crmd", "join", "expected"].into_iter().zip(words) {
-            self.doc.set_attr(s, k, v);
+    pub fn set_node(&mut self, node: &str, id: &str, values: [&str; 4]) {
+        let state = self.state(node, id);
+        for (name, value) in ["in_ccm", "crmd", "join", "expected"].into_iter().zip(values) {
+            self.doc.set_attr(state, name, value);
         }
     }
 
     /// Marks the node as offline and clean, and erases its history and transient attributes.
     pub fn node_down(&mut self, node: &str, id: &str) {
         self.set_node(node, id, ["false", "offline", "down", "down"]);
-        let s = self.state(node, id);
+        let state = self.state(node, id);
         for name in ["lrm", "transient_attributes"] {
-            if let Some(e) = self.doc.child(s, name) {
+            if let Some(e) = self.doc.child(state, name) {
                 self.doc.remove(e);
             }
         }
-        self.histories.retain(|(n, _), _| n != node);
-        self.deleted.retain(|(n, _), _| n != node);
+        self.histories.retain(|(owner, _), _| owner != node);
+        self.deleted.retain(|(owner, _), _| owner != node);
     }
 
     /// Marks the history of a resource on a node as deleted.
@@ -145,15 +149,15 @@ impl<'a> History<'a> {
     }
 
     /// Records a result. A failure is also recorded as the last failure.
-    pub fn record(&mut self, node: &str, node_id: &str, agent: &Agent, done: &Outcome) {
+    pub fn record(&mut self, node: &str, node_id: &str, agent: &Agent, outcome: &Outcome) {
         let key = (node.to_owned(), agent.name.to_owned());
         let history = match self.histories.get(&key) {
             Some(e) => *e,
             None => {
-                let s = self.state(node, node_id);
-                let lrm = child(self.doc, s, "lrm");
-                let list = child(self.doc, lrm, "lrm_resources");
-                let e = self.doc.append(list, "lrm_resource");
+                let state = self.state(node, node_id);
+                let lrm = child(self.doc, state, "lrm");
+                let resources = child(self.doc, lrm, "lrm_resources");
+                let e = self.doc.append(resources, "lrm_resource");
                 self.doc.set_attr(e, "id", agent.name);
                 self.name_agent(e, agent);
                 self.histories.insert(key.clone(), e);
@@ -164,42 +168,42 @@ impl<'a> History<'a> {
             // The history starts again, possibly with another agent.
             self.name_agent(history, agent);
         }
-        let all: Vec<Element> = self.doc.children_named(history, "lrm_rsc_op").collect();
-        let newest = all
+        let entries: Vec<Element> = self.doc.children_named(history, "lrm_rsc_op").collect();
+        let last_call_id = entries
             .iter()
-            .filter_map(|e| self.doc.attr(*e, "call-id").and_then(|c| c.parse::<i64>().ok()))
+            .filter_map(|e| self.doc.attr(*e, "call-id").and_then(|text| text.parse::<i64>().ok()))
             .max()
             .unwrap_or(0)
             .max(0);
         let mut ids = Vec::new();
-        if done.is_failure() {
+        if outcome.is_failure() {
             ids.push(format!("{}_last_failure_0", agent.name));
         }
-        match &done.entry {
+        match &outcome.entry {
             Some(id) => ids.push(id.clone()),
             // A recurring operation that failed leaves the record of its success alone.
-            None if done.interval_ms > 0 && done.is_failure() => {}
-            None if done.interval_ms > 0 => {
-                ids.push(format!("{}_{}_{}", agent.name, done.task, done.interval_ms));
+            None if outcome.interval_ms > 0 && outcome.is_failure() => {}
+            None if outcome.interval_ms > 0 => {
+                ids.push(format!("{}_{}_{}", agent.name, outcome.task, outcome.interval_ms));
             }
             None => ids.push(format!("{}_last_0", agent.name)),
         }
         for id in ids {
-            let op = match all.iter().find(|e| self.doc.attr(**e, "id") == Some(id.as_str())) {
+            let op = match entries.iter().find(|e| self.doc.attr(**e, "id") == Some(id.as_str())) {
                 Some(e) => *e,
                 None => self.doc.append(history, "lrm_rsc_op"),
             };
             if let Some(old) = self.deleted.get_mut(&key) {
                 old.remove(&id);
             }
-            self.write(op, id, agent.name, newest + 1, done);
+            self.write(op, id, agent.name, last_call_id + 1, outcome);
         }
     }
 
     fn name_agent(&mut self, history: Element, agent: &Agent) {
         self.doc.set_attr(history, "class", agent.class);
         match agent.provider {
-            Some(p) => self.doc.set_attr(history, "provider", p),
+            Some(provider) => self.doc.set_attr(history, "provider", provider),
             None => {
                 self.doc.remove_attr(history, "provider");
             }
@@ -207,13 +211,14 @@ impl<'a> History<'a> {
         self.doc.set_attr(history, "type", agent.agent);
     }
 
-    fn write(&mut self, op: Element, id: String, name: &str, call: i64, done: &Outcome) {
-        let (rc, expected, interval) = (done.rc, done.expected, done.interval_ms);
-        let action = done.action.map_or(call, i64::from);
+    fn write(&mut self, op: Element, id: String, name: &str, call: i64, outcome: &Outcome) {
+        let (rc, expected, interval) = (outcome.rc, outcome.expected, outcome.interval_ms);
+        let action = outcome.action.map_or(call, i64::from);
+        // Like crm_simulate, write transition number -1 and a placeholder for the DC's UUID.
         let values = [
             ("id", id),
-            ("operation_key", format!("{name}_{}_{interval}", done.task)),
-            ("operation", done.task.to_owned()),
+            ("operation_key", format!("{name}_{}_{interval}", outcome.task)),
+            ("operation", outcome.task.to_owned()),
             ("transition-key", format!("{action}:-1:{expected}:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx")),
             (
                 "transition-magic",
@@ -225,16 +230,16 @@ impl<'a> History<'a> {
             ("interval", interval.to_string()),
             ("last-rc-change", self.now.to_string()),
         ];
-        for (k, v) in &values {
-            self.doc.set_attr(op, k, v);
+        for (name, value) in &values {
+            self.doc.set_attr(op, name, value);
         }
-        if !done.exit_reason.is_empty() {
-            self.doc.set_attr(op, "exit-reason", done.exit_reason);
+        if !outcome.exit_reason.is_empty() {
+            self.doc.set_attr(op, "exit-reason", outcome.exit_reason);
         }
-        for (k, v) in &done.more {
-            self.doc.set_attr(op, k, v);
+        for (name, value) in &outcome.extra_attributes {
+            self.doc.set_attr(op, name, value);
         }
-        if let Some(digest) = &done.digest {
+        if let Some(digest) = &outcome.digest {
             self.doc.set_attr(op, "op-digest", digest);
         }
         for old in ["op-force-restart", "op-restart-digest", "op-secure-params", "op-secure-digest"] {
@@ -255,8 +260,8 @@ impl<'a> History<'a> {
     }
 
     fn attributes(&mut self, node: &str, node_id: &str) -> Element {
-        let s = self.state(node, node_id);
-        let transient = child(self.doc, s, "transient_attributes");
+        let state = self.state(node, node_id);
+        let transient = child(self.doc, state, "transient_attributes");
         if !self.doc.has_attr(transient, "id") {
             self.doc.set_attr(transient, "id", node_id);
         }
@@ -269,12 +274,12 @@ impl<'a> History<'a> {
 
     pub fn set_ticket(&mut self, id: &str, name: &str, value: &str) {
         let tickets = child(self.doc, self.root, "tickets");
-        let known: Vec<Element> = self.doc.children_named(tickets, "ticket_state").collect();
-        let known = known.into_iter().find(|t| self.doc.attr(*t, "id") == Some(id));
-        let ticket = known.unwrap_or_else(|| {
-            let t = self.doc.append(tickets, "ticket_state");
-            self.doc.set_attr(t, "id", id);
-            t
+        let existing: Vec<Element> = self.doc.children_named(tickets, "ticket_state").collect();
+        let existing = existing.into_iter().find(|ticket| self.doc.attr(*ticket, "id") == Some(id));
+        let ticket = existing.unwrap_or_else(|| {
+            let ticket = self.doc.append(tickets, "ticket_state");
+            self.doc.set_attr(ticket, "id", id);
+            ticket
         });
         self.doc.set_attr(ticket, name, value);
     }
@@ -283,7 +288,7 @@ impl<'a> History<'a> {
 /// Returns the child of that name, and creates it if it is missing.
 fn child(doc: &mut Document, parent: Element, name: &str) -> Element {
     match doc.child(parent, name) {
-        Some(c) => c,
+        Some(existing) => existing,
         None => doc.append(parent, name),
     }
 }

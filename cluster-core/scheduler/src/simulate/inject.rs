@@ -6,7 +6,7 @@ use crate::Cluster;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Document;
 
-/// `RESOURCE_TASK_INTERVAL@NODE=RC`
+/// The result of an operation, written as `RESOURCE_TASK_INTERVAL@NODE=RC`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OpSpec {
     /// The original text.
@@ -20,27 +20,27 @@ pub struct OpSpec {
 
 impl OpSpec {
     pub fn parse(text: &str) -> Result<OpSpec, String> {
-        let wrong = |what: &str| {
+        let invalid = |problem: &str| {
             format!(
-                "'{text}' is not an operation: {what}; it is written RESOURCE_TASK_INTERVAL@NODE=RC, \
+                "'{text}' is not an operation: {problem}; it is written RESOURCE_TASK_INTERVAL@NODE=RC, \
                  for example vip_monitor_10000@n1=7"
             )
         };
-        let (head, rc) = text.rsplit_once('=').ok_or_else(|| wrong("'=RC' is missing"))?;
-        let rc = rc.parse().map_err(|_| wrong(&format!("'{rc}' is no exit code")))?;
-        let (key, node) = head.split_once('@').ok_or_else(|| wrong("'@NODE' is missing"))?;
-        let (name, interval) = key.rsplit_once('_').ok_or_else(|| wrong("the interval is missing"))?;
+        let (head, rc) = text.rsplit_once('=').ok_or_else(|| invalid("'=RC' is missing"))?;
+        let rc = rc.parse().map_err(|_| invalid(&format!("'{rc}' is no exit code")))?;
+        let (key, node) = head.split_once('@').ok_or_else(|| invalid("'@NODE' is missing"))?;
+        let (name, interval) = key.rsplit_once('_').ok_or_else(|| invalid("the interval is missing"))?;
         let interval_ms =
-            interval.parse().map_err(|_| wrong(&format!("'{interval}' is no interval in milliseconds")))?;
+            interval.parse().map_err(|_| invalid(&format!("'{interval}' is no interval in milliseconds")))?;
         let task = ["migrate_to", "migrate_from"]
             .into_iter()
-            .find(|t| name.strip_suffix(t).is_some_and(|n| n.ends_with('_')))
+            .find(|task| name.strip_suffix(task).is_some_and(|prefix| prefix.ends_with('_')))
             .or_else(|| name.rsplit_once('_').map(|(_, task)| task))
-            .ok_or_else(|| wrong("the task is missing"))?;
+            .ok_or_else(|| invalid("the task is missing"))?;
         let resource = &name[..name.len() - task.len()];
         let resource = resource.strip_suffix('_').unwrap_or(resource);
         if resource.is_empty() || task.is_empty() || node.is_empty() {
-            return Err(wrong("the resource, the task or the node is missing"));
+            return Err(invalid("the resource, the task or the node is missing"));
         }
         Ok(OpSpec {
             text: text.to_owned(),
@@ -56,11 +56,16 @@ impl OpSpec {
 /// The requested changes, in the order in which they are applied.
 #[derive(Debug, Clone, Default)]
 pub struct Injections {
+    /// The value for `have-quorum`, as a boolean's text.
     pub quorum: Option<String>,
+    /// The value for `have-watchdog`, as a boolean's text.
     pub watchdog: Option<String>,
     pub nodes_up: Vec<String>,
+    /// Nodes that have left cleanly.
     pub nodes_down: Vec<String>,
+    /// Nodes that have dropped out of the membership unexpectedly.
     pub nodes_fail: Vec<String>,
+    /// The tickets to grant. The next three fields list tickets too.
     pub grant: Vec<String>,
     pub revoke: Vec<String>,
     pub standby: Vec<String>,
@@ -86,90 +91,97 @@ impl Injections {
     }
 
     /// Changes the document. An error names the unknown object, and the document must then be discarded.
-    pub fn apply(&self, doc: &mut Document, c: &Cluster, now: i64) -> Result<Vec<Modification>, String> {
-        let mut done = Vec::new();
+    pub fn apply(
+        &self,
+        doc: &mut Document,
+        cluster: &Cluster,
+        now: i64,
+    ) -> Result<Vec<Modification>, String> {
+        let mut modifications = Vec::new();
         let root = doc.root();
         if let Some(value) = &self.quorum {
-            let is = boolean("--quorum", value)?;
-            doc.set_attr(root, "have-quorum", if is { "1" } else { "0" });
-            done.push(Modification::Quorum(value.clone()));
+            let is_set = boolean("--quorum", value)?;
+            doc.set_attr(root, "have-quorum", if is_set { "1" } else { "0" });
+            modifications.push(Modification::Quorum(value.clone()));
         }
         if let Some(value) = &self.watchdog {
-            let is = boolean("--watchdog", value)?;
-            set_property(doc, "have-watchdog", if is { "true" } else { "false" });
-            done.push(Modification::Watchdog(value.clone()));
+            let is_set = boolean("--watchdog", value)?;
+            set_property(doc, "have-watchdog", if is_set { "true" } else { "false" });
+            modifications.push(Modification::Watchdog(value.clone()));
         }
         for name in &self.nodes_up {
-            add_node(doc, c, name);
+            add_node(doc, cluster, name);
         }
         let mut history = History::new(doc, now);
         for name in &self.nodes_up {
-            let id = self.node_id(c, name)?;
+            let id = self.node_id(cluster, name)?;
             history.set_node(name, &id, ["true", "online", "member", "member"]);
-            done.push(Modification::NodeUp(name.clone()));
+            modifications.push(Modification::NodeUp(name.clone()));
         }
         for name in &self.nodes_down {
-            history.node_down(name, &self.node_id(c, name)?);
-            done.push(Modification::NodeDown(name.clone()));
+            history.node_down(name, &self.node_id(cluster, name)?);
+            modifications.push(Modification::NodeDown(name.clone()));
         }
         for name in &self.nodes_fail {
-            history.set_node(name, &self.node_id(c, name)?, ["false", "online", "member", "member"]);
-            done.push(Modification::NodeFail(name.clone()));
+            history.set_node(name, &self.node_id(cluster, name)?, ["false", "online", "member", "member"]);
+            modifications.push(Modification::NodeFail(name.clone()));
         }
-        type Make = fn(String) -> Modification;
-        let tickets: [(&Vec<String>, &str, &str, Make); 4] = [
+        type ToModification = fn(String) -> Modification;
+        let tickets: [(&Vec<String>, &str, &str, ToModification); 4] = [
             (&self.grant, "granted", "true", Modification::Grant),
             (&self.revoke, "granted", "false", Modification::Revoke),
             (&self.standby, "standby", "true", Modification::Standby),
             (&self.activate, "standby", "false", Modification::Activate),
         ];
-        for (list, name, value, modification) in tickets {
-            for ticket in list {
+        for (ticket_ids, name, value, modification) in tickets {
+            for ticket in ticket_ids {
                 history.set_ticket(ticket, name, value);
-                done.push(modification(ticket.clone()));
+                modifications.push(modification(ticket.clone()));
             }
         }
         for spec in &self.operations {
-            done.push(Modification::Operation(spec.text.clone()));
+            modifications.push(Modification::Operation(spec.text.clone()));
             let id = self
-                .node_id(c, &spec.node)
+                .node_id(cluster, &spec.node)
                 .map_err(|problem| format!("cannot inject {}: {problem}", spec.text))?;
-            let counted = operation(&mut history, c, spec, &id, now)?;
-            done.extend(counted.into_iter().map(Modification::Attribute));
+            let counted = operation(&mut history, cluster, spec, &id, now)?;
+            modifications.extend(counted.into_iter().map(Modification::Attribute));
         }
-        Ok(done)
+        Ok(modifications)
     }
 
     /// The id of a node that is configured, or comes up for the first time.
-    fn node_id(&self, c: &Cluster, name: &str) -> Result<String, String> {
-        match c.config.node(name) {
-            Some(n) => Ok(c.config[n].id.to_string()),
+    fn node_id(&self, cluster: &Cluster, name: &str) -> Result<String, String> {
+        match cluster.config.node(name) {
+            Some(n) => Ok(cluster.config[n].id.to_string()),
             None if self.nodes_up.iter().any(|up| up == name) => Ok(name.to_owned()),
             None => Err(format!("there is no node '{name}'")),
         }
     }
 }
 
+/// Records an injected result, and returns the attributes that count it if it is a failure.
 fn operation(
     history: &mut History,
-    c: &Cluster,
+    cluster: &Cluster,
     spec: &OpSpec,
     node_id: &str,
     now: i64,
 ) -> Result<Vec<InjectedAttribute>, String> {
     // An anonymous instance is known by its own name or by the name it has in the history.
     let base = spec.resource.split_once(':').map_or(spec.resource.as_str(), |(base, _)| base);
-    let found = c.config.resource(&spec.resource).or_else(|| c.config.resource_or_instance(base));
-    let Some((rsc, agent)) = found.and_then(|rsc| Some((rsc, c.config[rsc].agent()?))) else {
+    let resource =
+        cluster.config.resource(&spec.resource).or_else(|| cluster.config.resource_or_instance(base));
+    let Some((rsc, agent)) = resource.and_then(|rsc| Some((rsc, cluster.config[rsc].agent()?))) else {
         return Err(format!("cannot inject {}: there is no primitive '{}'", spec.text, spec.resource));
     };
     let agent = Agent {
-        name: if c.config[rsc].unique { &spec.resource } else { base },
+        name: if cluster.config[rsc].unique { &spec.resource } else { base },
         class: &agent.class,
         provider: agent.provider.as_deref(),
         agent: &agent.name,
     };
-    let done = Outcome {
+    let outcome = Outcome {
         task: &spec.task,
         interval_ms: spec.interval_ms,
         rc: spec.rc,
@@ -178,12 +190,12 @@ fn operation(
         entry: None,
         exit_reason: if spec.rc == 0 { "" } else { "Simulated action result" },
         digest: None,
-        more: Vec::new(),
+        extra_attributes: Vec::new(),
     };
-    history.record(&spec.node, node_id, &agent, &done);
+    history.record(&spec.node, node_id, &agent, &outcome);
     // Only a recurring monitor fails by finding nothing running.
     let found_stopped = spec.rc == crate::observe::rc::NOT_RUNNING && spec.interval_ms == 0;
-    if !done.is_failure() || found_stopped {
+    if !outcome.is_failure() || found_stopped {
         return Ok(Vec::new());
     }
     Ok(count_failure(history, &OpSpec { resource: agent.name.to_owned(), ..spec.clone() }, node_id, now))
@@ -206,11 +218,11 @@ pub fn count_failure(
         }
     };
     history.set_attribute(&spec.node, node_id, &count, &next);
-    let when = format!("last-failure-{operation}");
-    history.set_attribute(&spec.node, node_id, &when, &now.to_string());
+    let last_failure = format!("last-failure-{operation}");
+    history.set_attribute(&spec.node, node_id, &last_failure, &now.to_string());
     let attribute =
         |name: String, value: String| InjectedAttribute { name, value, node_id: node_id.to_owned() };
-    vec![attribute(count, "value++".to_owned()), attribute(when, now.to_string())]
+    vec![attribute(count, "value++".to_owned()), attribute(last_failure, now.to_string())]
 }
 
 fn boolean(option: &str, value: &str) -> Result<bool, String> {
@@ -219,8 +231,8 @@ fn boolean(option: &str, value: &str) -> Result<bool, String> {
 }
 
 /// Adds a node to the configuration if it is not there yet.
-fn add_node(doc: &mut Document, c: &Cluster, name: &str) {
-    if c.config.node(name).is_some() {
+fn add_node(doc: &mut Document, cluster: &Cluster, name: &str) {
+    if cluster.config.node(name).is_some() {
         return;
     }
     let root = doc.root();

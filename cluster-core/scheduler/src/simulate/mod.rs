@@ -64,11 +64,11 @@ pub struct Answer {
 /// Runs a simulation. An error means an invalid request, such as a bad date or an unknown node.
 pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Result<Answer, String> {
     let original = doc.attr(doc.root(), "execution-date").and_then(number::integer).filter(|t| *t > 0);
-    let here = time::local_offset_s(request.now);
+    let local_offset_s = time::local_offset_s(request.now);
     let mut given_offset = None;
     let (now, remark) = match (&request.set_datetime, original) {
         (Some(text), _) => {
-            let Some((at, offset)) = time::parse_with_offset(text, request.now, here) else {
+            let Some((at, offset)) = time::parse_with_offset(text, request.now, local_offset_s) else {
                 return Err(format!(
                     "'{text}' is not a date and time as ISO 8601 writes them, for example 2026-01-31T12:00:00Z"
                 ));
@@ -81,45 +81,45 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
         }
         (None, None) => (request.now, None),
     };
-    let read = |doc| {
-        let mut env = Input::new(doc, now);
-        env.sanitized = true;
+    let input_for = |doc| {
+        let mut input = Input::new(doc, now);
+        input.sanitized = true;
         // Rules use the time zone of an explicitly given time.
-        env.utc_offset_s = given_offset.unwrap_or(env.utc_offset_s);
-        env
+        input.utc_offset_s = given_offset.unwrap_or(input.utc_offset_s);
+        input
     };
-    let mut env = read(doc);
-    let mut cluster = Cluster::read(&env);
+    let mut input = input_for(doc);
+    let mut cluster = Cluster::read(&input);
     let changed = match request.injections.is_empty() {
         true => None,
         false => {
             let mut changed = doc.clone();
-            let done = request.injections.apply(&mut changed, &cluster, now)?;
-            Some((changed, done))
+            let modifications = request.injections.apply(&mut changed, &cluster, now)?;
+            Some((changed, modifications))
         }
     };
     if let Some(remark) = &remark {
         out.remark(remark);
     }
     out.status(When::Before, doc, &cluster);
-    let mut input = Cow::Borrowed(doc);
-    if let Some((changed, done)) = changed {
-        out.modifications(&done);
+    let mut scheduled_doc = Cow::Borrowed(doc);
+    if let Some((changed, modifications)) = changed {
+        out.modifications(&modifications);
         if let Some(remark) = &remark {
             out.remark(remark);
         }
-        input = Cow::Owned(changed);
+        scheduled_doc = Cow::Owned(changed);
     }
-    let mut answer = Answer::default();
-    if let Cow::Owned(changed) = &input {
-        env = read(changed);
-        cluster = Cluster::read(&env);
-        answer.input = Some(changed.clone());
+    let mut result = Answer::default();
+    if let Cow::Owned(changed) = &scheduled_doc {
+        input = input_for(changed);
+        cluster = Cluster::read(&input);
+        result.input = Some(changed.clone());
     }
-    let shows = request.show_scores || request.show_utilization;
-    if !(request.simulate || request.plan || shows || request.graph || request.dot) {
-        answer.issues = cluster.issues().cloned().collect();
-        return Ok(answer);
+    let shows_scores = request.show_scores || request.show_utilization;
+    if !(request.simulate || request.plan || shows_scores || request.graph || request.dot) {
+        result.issues = cluster.issues().cloned().collect();
+        return Ok(result);
     }
     let options = crate::Options {
         now,
@@ -128,25 +128,25 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
         ..crate::Options::default()
     };
     let cluster = cluster.for_planning();
-    let facts = lower::placement_facts(&env, &cluster);
-    let placement = place::place(&env, &cluster, &facts, &options);
-    let ctx = PlanContext::new(&env, &cluster, &facts, &placement);
+    let facts = lower::placement_facts(&input, &cluster);
+    let placement = place::place(&input, &cluster, &facts, &options);
+    let ctx = PlanContext::new(&input, &cluster, &facts, &placement);
     let plan = plan::plan(ctx);
-    if shows {
+    if shows_scores {
         out.scores(&placement.scores);
     }
     out.summary(&summary::changes(ctx, &plan));
-    answer.dot = request.dot.then(|| dot::write(ctx, &plan, request.all_actions));
-    answer.issues = cluster.issues().chain(&facts.issues).chain(&plan.issues).cloned().collect();
+    result.dot = request.dot.then(|| dot::write(ctx, &plan, request.all_actions));
+    result.issues = cluster.issues().chain(&facts.issues).chain(&plan.issues).cloned().collect();
     // The actions with all their parameters are most of the work: they are made only on request.
-    answer.graph =
+    result.graph =
         request.graph.then(|| graph_xml::write(&cluster.config.settings, &export::transition(ctx, &plan)));
     if !request.simulate {
-        return Ok(answer);
+        return Ok(result);
     }
-    let mut after = input.clone().into_owned();
+    let mut after = scheduled_doc.clone().into_owned();
     let (steps, deleted) = engine::execute(ctx, &plan, &mut after, &request.to_fail);
-    answer.is_stuck = steps.contains(&Step::Incomplete);
+    result.is_stuck = steps.contains(&Step::Incomplete);
     out.steps(&steps);
     drop((plan, placement, facts, cluster));
     if let Some(remark) = &remark {
@@ -157,8 +157,8 @@ pub fn simulate(doc: &Document, request: &Request, out: &mut dyn Output) -> Resu
     revised.observed.resources.iter_mut().for_each(|state| state.pending = None);
     out.status(When::After, &after, &revised);
     History::new(&mut after, now).drop_deleted(&deleted);
-    answer.document = Some(after);
-    Ok(answer)
+    result.document = Some(after);
+    Ok(result)
 }
 
 /// Parses a CIB and upgrades it from any older schema.

@@ -41,14 +41,17 @@ pub enum Modification {
     NodeUp(String),
     NodeDown(String),
     NodeFail(String),
+    /// A ticket was granted. The next three variants name a ticket too.
     Grant(String),
     Revoke(String),
     Standby(String),
     Activate(String),
+    /// A result was injected; this is the text of its [`OpSpec`](super::OpSpec).
     Operation(String),
     Attribute(InjectedAttribute),
 }
 
+/// A fail count or failure time that the simulation has set on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InjectedAttribute {
     pub name: String,
@@ -78,6 +81,7 @@ pub enum Step {
         interval_ms: u64,
         node: String,
     },
+    /// The action with this id was made to fail with the exit code `rc`.
     Failed {
         action: u32,
         rc: i32,

@@ -4,6 +4,7 @@ use super::may_probe;
 use crate::config::{NoQuorum, NodeIdx, NodeKind, ResourceIdx, Role};
 use crate::plan::PlanContext;
 
+/// The decision to fence a node.
 #[derive(Debug, Clone)]
 pub struct Fencing {
     /// `reboot` or `off`.
@@ -36,18 +37,19 @@ impl Reach {
     }
 }
 
+/// For each node, whether and why it is fenced.
 pub(super) fn decide(ctx: PlanContext) -> Vec<Option<Fencing>> {
     let config = ctx.config;
-    let manages_anything = config.units().any(|unit| ctx.observed[unit].managed);
+    let manages_anything = config.primitives().any(|primitive| ctx.observed[primitive].managed);
     let decide = |node: NodeIdx| {
         if let Some(container) = config[node].container {
-            return of_guest(ctx, node, container);
+            return guest_fencing(ctx, node, container);
         }
         let reason = ctx.observed[node]
             .unclean
             .clone()
             .filter(|_| ctx.is_unclean(node))
-            .or_else(|| unreachable(ctx, node))?;
+            .or_else(|| unreachable_reason(ctx, node))?;
         (manages_anything && may_fence(ctx, node)).then(|| Fencing {
             action: config.settings.fencing_action,
             reason,
@@ -68,7 +70,7 @@ fn may_fence(ctx: PlanContext, node: NodeIdx) -> bool {
 }
 
 /// A guest is fenced by stopping its container, which needs no device unless the host is lost too.
-fn of_guest(ctx: PlanContext, node: NodeIdx, container: ResourceIdx) -> Option<Fencing> {
+fn guest_fencing(ctx: PlanContext, node: NodeIdx, container: ResourceIdx) -> Option<Fencing> {
     let state = &ctx.observed[node];
     let mut hosts = ctx.observed[container].active.iter();
     let can_stop =
@@ -81,25 +83,25 @@ fn of_guest(ctx: PlanContext, node: NodeIdx, container: ResourceIdx) -> Option<F
 }
 
 /// Placement may leave a remote node without a connection, which makes its resources unreachable.
-fn unreachable(ctx: PlanContext, node: NodeIdx) -> Option<String> {
+fn unreachable_reason(ctx: PlanContext, node: NodeIdx) -> Option<String> {
     let connection = ctx.config[node].connection?;
     if Reach::of(ctx, connection) != Reach::Never {
         return None;
     }
-    let (state, own) = (&ctx.observed[node], &ctx.observed[connection]);
-    let is_unknown = |unit| may_probe(ctx, unit, node) && !ctx.is_known_on(unit, node);
-    let what = if state.active.iter().any(|&unit| ctx.observed[unit].managed) {
+    let (state, connection_state) = (&ctx.observed[node], &ctx.observed[connection]);
+    let is_unknown = |primitive| may_probe(ctx, primitive, node) && !ctx.is_known_on(primitive, node);
+    let prefix = if state.active.iter().any(|&primitive| ctx.observed[primitive].managed) {
         "resources are active but"
-    } else if own.failed && state.was_fenced {
+    } else if connection_state.failed && state.was_fenced {
         return None;
-    } else if own.failed && !state.online {
+    } else if connection_state.failed && !state.online {
         "the"
-    } else if state.online && state.discovery && ctx.config.units().any(is_unknown) {
+    } else if state.online && state.discovery && ctx.config.primitives().any(is_unknown) {
         "resources are in unknown state and"
     } else {
         return None;
     };
-    Some(format!("{what} connection is unrecoverable"))
+    Some(format!("{prefix} connection is unrecoverable"))
 }
 
 /// In a split without a majority, the node with the most important resources is fenced last.
@@ -110,28 +112,31 @@ fn priority_delay_s(ctx: PlanContext, node: NodeIdx) -> Option<u64> {
     }
     let members: Vec<NodeIdx> = ctx.config.node_indices().filter(|&at| !ctx.config[at].is_remote()).collect();
     let online = members.iter().filter(|&&member| ctx.observed[member].online).count();
-    let own = priority(ctx, node);
-    let others = || members.iter().map(|&member| priority(ctx, member));
+    let node_priority = priority(ctx, node);
+    let priorities = || members.iter().map(|&member| priority(ctx, member));
     let is_delayed = members.contains(&node)
         && !ctx.observed[node].online
         && online <= members.len() / 2
-        && others().all(|other| other <= own)
-        && others().any(|other| other < own);
+        && priorities().all(|other| other <= node_priority)
+        && priorities().any(|other| other < node_priority);
     Some(if is_delayed { delay_ms / 1000 } else { 0 })
 }
 
+/// The sum of the priorities of the resources on a node and its guests. A promoted instance counts one more.
 fn priority(ctx: PlanContext, node: NodeIdx) -> i64 {
     let hosts = std::iter::once(node).chain(guests_on(ctx, node));
-    let units = hosts.flat_map(|host| &ctx.observed[host].active);
-    let priorities = units.map(|&unit| (ctx.config[unit].priority, ctx.observed[unit].role));
+    let primitives = hosts.flat_map(|host| &ctx.observed[host].active);
+    let priorities =
+        primitives.map(|&primitive| (ctx.config[primitive].priority, ctx.observed[primitive].role));
     priorities
-        .filter(|(own, _)| *own != 0)
-        .map(|(own, role)| i64::from(own) + i64::from(role == Role::Promoted))
+        .filter(|(priority, _)| *priority != 0)
+        .map(|(priority, role)| i64::from(priority) + i64::from(role == Role::Promoted))
         .sum()
 }
 
 /// The guest nodes whose containers are active on a node.
 pub fn guests_on(ctx: PlanContext, host: NodeIdx) -> impl Iterator<Item = NodeIdx> {
-    let contents = ctx.observed[host].active.iter().flat_map(move |&unit| &ctx.config[unit].contents);
+    let contents =
+        ctx.observed[host].active.iter().flat_map(move |&primitive| &ctx.config[primitive].contents);
     contents.filter_map(move |&inside| ctx.config[inside].connects)
 }

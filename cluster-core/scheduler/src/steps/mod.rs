@@ -1,6 +1,6 @@
-//! Lists the steps that each unit, collection and node may need to get from the observed state to the placement.
+//! Lists the steps that each primitive, collection and node may need to get from the observed state to the placement.
 //!
-//! A step is a candidate. A unit that stays where it is has a stop and a start too, both optional:
+//! A step is a candidate. A primitive that stays where it is has a stop and a start too, both optional:
 //! [`crate::resolve`] finds out whether something it depends on makes them necessary.
 
 mod drift;
@@ -23,6 +23,7 @@ use crate::precedence::Orders;
 use smol_str::SmolStr;
 use std::ops::{Index, Range};
 
+/// All candidate steps: those of resources, then those of nodes, then the barriers.
 pub struct Steps {
     all: Vec<Step>,
     by_resource: Vec<Range<u32>>,
@@ -32,7 +33,7 @@ pub struct Steps {
     pub fencings: Vec<Option<Fencing>>,
     /// For each node, why it is unfenced.
     pub unfencings: Vec<Option<Unfencing>>,
-    /// For each resource, whether it is a unit whose utilization counts.
+    /// For each resource, whether it is a primitive whose utilization counts.
     pub takes_capacity: Vec<bool>,
     /// The constraint or set of each [`Task::Barrier`], and whether it counts instances of a clone.
     pub barriers: Vec<(SmolStr, bool)>,
@@ -49,7 +50,7 @@ pub fn derive(ctx: PlanContext, orders: &Orders) -> Steps {
     let mut by_resource = Vec::with_capacity(config.resources.len());
     for rsc in config.resource_indices() {
         let from = all.len() as u32;
-        if config[rsc].is_unit() {
+        if config[rsc].is_primitive() {
             let findings = &findings[rsc.index()];
             all.extend(lifecycle::steps(ctx, rsc, findings, &fencings));
             all.extend(monitors::steps(ctx, rsc, findings, &fencings));
@@ -77,8 +78,8 @@ pub fn derive(ctx: PlanContext, orders: &Orders) -> Steps {
         let state = &ctx.observed[node];
         let fencing = &fencings[node.index()];
         let leaves = state.online && state.shutdown && fencing.is_none() && !config[node].is_remote();
-        let may_be_vacated =
-            offers_capacity[node.index()] || state.active.iter().any(|unit| takes_capacity[unit.index()]);
+        let may_be_vacated = offers_capacity[node.index()]
+            || state.active.iter().any(|primitive| takes_capacity[primitive.index()]);
         let tasks = [
             (Task::Fence, fencing.is_some()),
             (Task::Unfence, unfencings[node.index()].is_some()),
@@ -114,14 +115,14 @@ fn milestones(ctx: PlanContext, rsc: ResourceIdx) -> impl Iterator<Item = Step> 
     })
 }
 
-/// Whether the unit's start must wait until the stops on its node have freed capacity.
+/// Whether the primitive's start must wait until the stops on its node have freed capacity.
 fn takes_capacity(ctx: PlanContext, rsc: ResourceIdx) -> bool {
     let config = ctx.config;
     // The utilization of a bundle's primitive is taken from the host of its container.
     let mut replicas = config.bundle_of(rsc).into_iter().flat_map(|(_, bundle)| &bundle.replicas);
     let inner = replicas.find(|replica| replica.container == rsc).and_then(|replica| replica.instance);
     config.settings.placement != PlacementStrategy::Default
-        && config[rsc].is_unit()
+        && config[rsc].is_primitive()
         && ctx.observed[rsc].managed
         && !(config.bundle_of(rsc).is_some() && config.clone_of(rsc).is_some())
         && !config.utilization(ctx.input, inner.unwrap_or(rsc)).is_empty()
@@ -140,11 +141,12 @@ impl Steps {
         range.clone().map(|at| (StepIdx(at), &self.all[at as usize]))
     }
 
-    /// The steps of a unit, or the milestones of a collection.
+    /// The steps of a primitive, or the milestones of a collection.
     pub fn of(&self, rsc: ResourceIdx) -> impl Iterator<Item = (StepIdx, &Step)> + Clone {
         self.within(&self.by_resource[rsc.index()])
     }
 
+    /// The steps of a resource that have this task.
     pub fn doing(&self, rsc: ResourceIdx, task: Task) -> impl Iterator<Item = StepIdx> + Clone {
         // Probes come last, and in a large cluster they are nearly all there is.
         let candidates =
@@ -156,12 +158,12 @@ impl Steps {
         self.doing(rsc, task).next()
     }
 
-    pub fn start(&self, unit: ResourceIdx) -> Option<StepIdx> {
-        self.find(unit, Task::Change(Verb::Start))
+    pub fn start(&self, primitive: ResourceIdx) -> Option<StepIdx> {
+        self.find(primitive, Task::Change(Verb::Start))
     }
 
-    pub fn stops(&self, unit: ResourceIdx) -> impl Iterator<Item = StepIdx> + Clone {
-        self.doing(unit, Task::Change(Verb::Stop))
+    pub fn stops(&self, primitive: ResourceIdx) -> impl Iterator<Item = StepIdx> + Clone {
+        self.doing(primitive, Task::Change(Verb::Stop))
     }
 
     pub fn milestone(&self, collection: ResourceIdx, verb: Verb, mark: Mark) -> Option<StepIdx> {

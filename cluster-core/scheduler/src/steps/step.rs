@@ -3,9 +3,11 @@
 use crate::config::{NodeIdx, ResourceIdx};
 use rhapsody_xml::Element;
 
+/// A position in [`super::Steps`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StepIdx(pub u32);
 
+/// An action that the transition may need.
 #[derive(Debug, Clone, Copy)]
 pub struct Step {
     pub task: Task,
@@ -27,17 +29,18 @@ pub enum Verb {
     Promote,
 }
 
+/// The operation of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Task {
     Change(Verb),
     Probe,
-    /// A recurring operation, by its position among those of the unit.
+    /// A recurring operation, by its position among those of the primitive.
     Monitor(u32),
     Cancel(Recurring),
     MigrateTo,
     MigrateFrom,
     Reload,
-    /// Delete the unit's history on the node.
+    /// Delete the primitive's history on the node.
     Delete,
     ClearFailures,
     /// Erase the history in the CIB only, as the node may be down.
@@ -58,12 +61,13 @@ pub enum Task {
 /// The recurring operation that is cancelled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Recurring {
-    /// An operation for a role that the unit gives up, identified by its position among the operations.
+    /// An operation for a role that the primitive gives up, identified by its position among the operations.
     Configured(u32),
     /// An operation that was removed or is paused by maintenance, identified by its history entry.
     Recorded { entry: Element, interval_ms: u32 },
 }
 
+/// Whether a notification is sent before or after a change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum When {
     Pre,
@@ -79,6 +83,7 @@ pub enum Mark {
     Notified(When),
 }
 
+/// Whether a step is needed in itself, before any implications are applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Need {
     Required,
@@ -89,20 +94,20 @@ pub enum Need {
     /// In the graph in any case, but no reason to restart what depends on it: a start that is under
     /// way already, or the stop and the start of a live migration.
     Seamless,
-    /// A step of an unmanaged unit. It propagates implications and never runs.
+    /// A step of an unmanaged primitive. It propagates implications and never runs.
     Never,
 }
 
 /// Why a step cannot be done, whatever the others do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Obstacle {
-    /// The unit is not placed, or not in that role.
+    /// The primitive is not placed, or not in that role.
     Unwanted,
     NoQuorum,
     QuorumFreeze,
     /// The node is down or has not joined, and is not fenced.
     Unreachable,
-    /// The unit is left as it is after a failure.
+    /// The primitive is left as it is after a failure.
     Frozen,
 }
 

@@ -6,6 +6,7 @@ use crate::config::{NodeIdx, Requires, ResourceIdx};
 use crate::digest;
 use crate::plan::PlanContext;
 
+/// The decision to unfence a node.
 #[derive(Debug, Clone)]
 pub struct Unfencing {
     /// `None`: the node was unfenced with other devices or parameters than there are now.
@@ -14,9 +15,9 @@ pub struct Unfencing {
     pub digests: [String; 2],
 }
 
-/// Whether the unit may be probed and started only on an unfenced node.
-pub fn needs_unfencing(ctx: PlanContext, unit: ResourceIdx) -> bool {
-    ctx.config[unit].requires == Requires::Unfencing || ctx.config[unit].is_fence_device()
+/// Whether the primitive may be probed and started only on an unfenced node.
+pub fn needs_unfencing(ctx: PlanContext, primitive: ResourceIdx) -> bool {
+    ctx.config[primitive].requires == Requires::Unfencing || ctx.config[primitive].is_fence_device()
 }
 
 pub(super) fn decide(
@@ -26,7 +27,7 @@ pub(super) fn decide(
 ) -> Vec<Option<Unfencing>> {
     let config = ctx.config;
     let mut devices: Vec<ResourceIdx> =
-        config.units().filter(|&unit| config[unit].provides_unfencing()).collect();
+        config.primitives().filter(|&primitive| config[primitive].provides_unfencing()).collect();
     if !config.settings.fencing || !config.unfencing {
         return vec![None; config.nodes.len()];
     }
@@ -47,36 +48,44 @@ pub(super) fn decide(
             is_recorded("#digests-all", all) || is_recorded("#digests-secure", public)
         };
         let reason = match state.attr("#node-unfenced") {
-            None | Some("0") => Some(first_user(ctx, node, probes)?),
-            Some(_) => changed_device(&devices, node, findings),
+            None | Some("0") => Some(first_unfencing_reason(ctx, node, probes)?),
+            Some(_) => device_change_reason(&devices, node, findings),
         };
         let is_outdated = state.attr("#digests-all").is_some() && !entries.iter().all(is_current);
-        let list = |kind: usize| entries.iter().flat_map(|entry| [&entry[kind], ","]).collect();
-        (reason.is_some() || is_outdated).then(|| Unfencing { reason, digests: [list(0), list(1)] })
+        let digest_list = |kind: usize| entries.iter().flat_map(|entry| [&entry[kind], ","]).collect();
+        (reason.is_some() || is_outdated)
+            .then(|| Unfencing { reason, digests: [digest_list(0), digest_list(1)] })
     };
     config.node_indices().map(decide).collect()
 }
 
+/// The device's entries in `#digests-all` and `#digests-secure`, each as `ID:AGENT:DIGEST`.
 fn entries(ctx: PlanContext, device: ResourceIdx, node: NodeIdx) -> [String; 2] {
     let resource = &ctx.config[device];
     let agent = resource.agent().map_or("", |agent| &agent.name);
-    digest::of_unit(ctx, device, node).map(|digest| format!("{}:{agent}:{digest}", resource.id))
+    digest::resource_digests(ctx, device, node).map(|digest| format!("{}:{agent}:{digest}", resource.id))
 }
 
-fn first_user(ctx: PlanContext, node: NodeIdx, probes: &[Vec<NodeIdx>]) -> Option<String> {
+fn first_unfencing_reason(ctx: PlanContext, node: NodeIdx, probes: &[Vec<NodeIdx>]) -> Option<String> {
     let tops = ctx.config.top.iter();
-    let users =
-        || tops.clone().flat_map(|&top| ctx.config.units_of(top)).filter(|&unit| needs_unfencing(ctx, unit));
-    let probed = users().find(|unit| probes[unit.index()].contains(&node)).map(|unit| (unit, "monitor"));
-    let is_started = |&unit: &ResourceIdx| ctx.target(unit) == Some(node) && ctx.observed[unit].managed;
-    let (unit, operation) = probed.or_else(|| Some((users().find(is_started)?, "start")))?;
-    Some(format!("required by {} {operation}", ctx.config[unit].id))
+    let users = || {
+        tops.clone()
+            .flat_map(|&top| ctx.config.primitives_of(top))
+            .filter(|&primitive| needs_unfencing(ctx, primitive))
+    };
+    let probed = users()
+        .find(|primitive| probes[primitive.index()].contains(&node))
+        .map(|primitive| (primitive, "monitor"));
+    let is_started =
+        |&primitive: &ResourceIdx| ctx.target(primitive) == Some(node) && ctx.observed[primitive].managed;
+    let (primitive, operation) = probed.or_else(|| Some((users().find(is_started)?, "start")))?;
+    Some(format!("required by {} {operation}", ctx.config[primitive].id))
 }
 
-fn changed_device(devices: &[ResourceIdx], node: NodeIdx, findings: &[Vec<Finding>]) -> Option<String> {
-    let here =
+fn device_change_reason(devices: &[ResourceIdx], node: NodeIdx, findings: &[Vec<Finding>]) -> Option<String> {
+    let node_findings =
         devices.iter().flat_map(|device| &findings[device.index()]).filter(|finding| finding.node == node);
-    let mut reasons = here.filter_map(|finding| match finding.remedy {
+    let mut reasons = node_findings.filter_map(|finding| match finding.remedy {
         Remedy::Replace => Some("Device definition changed"),
         Remedy::Restart => Some("Device parameters changed"),
         Remedy::Do(Task::Reload) => Some("Device parameters changed (reload)"),

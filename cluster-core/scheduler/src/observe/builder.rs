@@ -1,7 +1,7 @@
-//! Sums up the histories of all nodes: where each unit is active, and what its failures mean for it, for
+//! Sums up the histories of all nodes: where each primitive is active, and what its failures mean for it, for
 //! its container and for its node.
 
-use super::failures::{self, Counts, without_instance};
+use super::failures::{self, FailCounts, without_instance};
 use super::matching::Owner;
 use super::replay::{self, HistoryState, Subject};
 use super::{Ban, BanCause, Chore, ChoreKind, History, Lock, Observed, ResourceState, record};
@@ -11,24 +11,24 @@ use rhapsody_cib::number;
 use rhapsody_xml::Element;
 
 /// Accumulates the observed state while the histories are read.
-pub(super) struct Tally<'a> {
+pub(super) struct StateBuilder<'a> {
     pub input: &'a Input<'a>,
     pub config: Config,
     pub observed: Observed,
     /// Indexed by node.
-    counts: Vec<Counts>,
+    counts: Vec<FailCounts>,
     is_read: Vec<bool>,
-    /// Where `failure-timeout` does not apply, by the first instance of the unit.
+    /// Where `failure-timeout` does not apply, by the first instance of the primitive.
     unexpiring: Vec<(ResourceIdx, NodeIdx)>,
 }
 
-impl<'a> Tally<'a> {
-    pub fn new(input: &'a Input<'a>, config: Config, observed: Observed) -> Tally<'a> {
-        let counts = observed.nodes.iter().map(|node| Counts::read(&node.attributes)).collect();
+impl<'a> StateBuilder<'a> {
+    pub fn new(input: &'a Input<'a>, config: Config, observed: Observed) -> StateBuilder<'a> {
+        let counts = observed.nodes.iter().map(|node| FailCounts::read(&node.attributes)).collect();
         let is_read = vec![false; config.nodes.len()];
-        let mut tally = Tally { input, config, observed, counts, is_read, unexpiring: Vec::new() };
-        tally.add_missing_states();
-        tally
+        let mut builder = StateBuilder { input, config, observed, counts, is_read, unexpiring: Vec::new() };
+        builder.add_missing_states();
+        builder
     }
 
     /// Adds an initial state for each resource that has none yet.
@@ -42,8 +42,8 @@ impl<'a> Tally<'a> {
         }));
     }
 
-    pub fn role_so_far(&self, unit: ResourceIdx) -> Role {
-        self.observed[unit].role
+    pub fn role_so_far(&self, primitive: ResourceIdx) -> Role {
+        self.observed[primitive].role
     }
 
     fn state(&mut self, rsc: ResourceIdx) -> &mut ResourceState {
@@ -53,7 +53,7 @@ impl<'a> Tally<'a> {
     pub fn read_node(&mut self, node: NodeIdx) {
         self.is_read[node.index()] = true;
         if self.config[node].is_remote() {
-            self.follow_connection(node);
+            self.derive_remote_state(node);
         }
         let Some(state) = self.observed[node].element else { return };
         for history in self.input.histories(state) {
@@ -75,63 +75,67 @@ impl<'a> Tally<'a> {
         }
         let Some(owner) = self.owner(node, element, id) else { return };
 
-        let (config, unit) = (&self.config, owner.representative());
-        let subject = Subject { input, config, nodes: &self.observed.nodes, unit, node, id };
+        let (config, primitive) = (&self.config, owner.representative());
+        let subject = Subject { input, config, nodes: &self.observed.nodes, primitive, node, id };
         let records = &mut self.observed.records[first..];
         replay::review(subject, records);
-        let timeout_s = failures::timeout_s(input, config, unit, records);
-        if timeout_s != config[unit].failure_timeout_s {
-            self.unexpiring.push((unit, node));
+        let timeout_s = failures::timeout_s(input, config, primitive, records);
+        if timeout_s != config[primitive].failure_timeout_s {
+            self.unexpiring.push((primitive, node));
         }
-        let count =
-            (timeout_s > 0).then(|| self.counts[node.index()].of(config, unit, node, timeout_s, input.now));
-        let chores = replay::expire(subject, records, timeout_s, count.flatten());
+        let count = (timeout_s > 0)
+            .then(|| self.counts[node.index()].fail_count(config, primitive, node, timeout_s, input.now));
+        let cleanups = replay::expire(subject, records, timeout_s, count.flatten());
         let replayed = replay::replay(subject, records);
 
-        let unit = match owner {
-            Owner::Unit(unit) => unit,
+        let primitive = match owner {
+            Owner::Primitive(primitive) => primitive,
             Owner::Anonymous { clone, first } => self.instance(clone, first, node),
         };
         let records = first as u32..self.observed.records.len() as u32;
         // A number in the name is kept only as long as the node has something active under it.
-        if (replayed.is_active() || without_instance(id) == id) && self.config[unit].id != id {
-            self.state(unit).history_id = Some(id.into());
+        if (replayed.is_active() || without_instance(id) == id) && self.config[primitive].id != id {
+            self.state(primitive).history_id = Some(id.into());
         }
-        self.state(unit).histories.push(History { node, element, role: replayed.role, records });
-        self.observed.chores.extend(chores.into_iter().map(|kind| Chore { unit, node, kind }));
+        self.state(primitive).histories.push(History { node, element, role: replayed.role, records });
+        self.observed.chores.extend(cleanups.into_iter().map(|kind| Chore { unit: primitive, node, kind }));
         if let Some(since) = locked_since {
-            self.lock(unit, Lock { node, since });
+            self.lock(primitive, Lock { node, since });
         }
-        self.apply_history(unit, node, replayed);
+        self.apply_history(primitive, node, replayed);
     }
 
-    fn lock(&mut self, unit: ResourceIdx, lock: Lock) {
+    fn lock(&mut self, primitive: ResourceIdx, lock: Lock) {
         let limit_s = self.config.settings.shutdown_lock_limit_s;
         if limit_s > 0 && self.input.now > lock.since.saturating_add(limit_s) {
-            self.observed.chores.push(Chore { unit, node: lock.node, kind: ChoreKind::ClearHistory });
+            self.observed.chores.push(Chore {
+                unit: primitive,
+                node: lock.node,
+                kind: ChoreKind::ClearHistory,
+            });
         } else {
-            self.state(unit).lock = Some(lock);
+            self.state(primitive).lock = Some(lock);
         }
     }
 
-    fn apply_history(&mut self, unit: ResourceIdx, node: NodeIdx, replayed: HistoryState) {
+    fn apply_history(&mut self, primitive: ResourceIdx, node: NodeIdx, replayed: HistoryState) {
         for &(node, cause) in &replayed.bans {
-            self.ban(unit, node, cause);
+            self.ban(primitive, node, cause);
         }
-        let state = self.state(unit);
+        let state = self.state(primitive);
         state.failure_ignored |= replayed.failure_ignored;
         state.role_limit = state.role_limit.into_iter().chain(replayed.role_limit).min();
         state.pending = state.pending.or(replayed.pending);
         state.migration = replayed.migration_effects.half_done.or(state.migration);
         state.dangling.extend(replayed.migration_effects.to_stop_on);
-        // It is unknown how much of the unit has arrived, even if the source has been stopped since.
+        // It is unknown how much of the primitive has arrived, even if the source has been stopped since.
         state.must_stop |= replayed.migration_effects.is_suspect;
         if replayed.migration_effects.failed {
             (state.failed, state.must_stop, state.migration_failed) = (true, true, true);
         }
         if replayed.stop_failed_hard && !self.can_be_fenced(node) {
-            self.block(unit);
-            self.state(unit).failed |= replayed.is_active();
+            self.block(primitive);
+            self.state(primitive).failed |= replayed.is_active();
         }
         if replayed.disconnected
             && let Some(connection) = self.config[node].connection.filter(|&rsc| self.config[rsc].managed)
@@ -139,25 +143,26 @@ impl<'a> Tally<'a> {
             self.recover(connection);
         }
         if let Some(other) = replayed.migration_effects.active_on {
-            self.activate(unit, other, Role::Started);
+            self.activate(primitive, other, Role::Started);
         }
         if replayed.is_active() {
-            self.suspect_node(unit, node);
+            self.fence_if_offline(primitive, node);
         }
         // Fencing the node resolves all failures on it.
         if let Some(on_fail) = replayed.on_fail().filter(|_| !self.observed[node].is_unclean()) {
-            self.respond(unit, node, on_fail, replayed.is_active());
+            self.apply_on_fail(primitive, node, on_fail, replayed.is_active());
         }
         if replayed.is_active() {
-            self.activate(unit, node, replayed.role);
+            self.activate(primitive, node, replayed.role);
         }
     }
 
     /// A failure of the agent bans the whole anonymous clone, because any other instance would fail too.
-    fn ban(&mut self, unit: ResourceIdx, node: Option<NodeIdx>, cause: BanCause) {
+    fn ban(&mut self, primitive: ResourceIdx, node: Option<NodeIdx>, cause: BanCause) {
         let is_about_agent = !matches!(cause, BanCause::FailedStop | BanCause::OnFail(OnFail::Ban));
-        let clone = self.config.clone_of(unit).map(|(clone, _)| clone);
-        let resource = clone.filter(|_| is_about_agent && !self.config[unit].unique).unwrap_or(unit);
+        let clone = self.config.clone_of(primitive).map(|(clone, _)| clone);
+        let resource =
+            clone.filter(|_| is_about_agent && !self.config[primitive].unique).unwrap_or(primitive);
         self.observed.bans.push(Ban { resource, node, cause });
     }
 
@@ -166,14 +171,16 @@ impl<'a> Tally<'a> {
         (state.blocked, state.managed) = (true, false);
     }
 
-    pub fn recover(&mut self, unit: ResourceIdx) {
-        let state = self.state(unit);
+    /// Marks the resource as failed, so that it is stopped and then started again.
+    pub fn recover(&mut self, primitive: ResourceIdx) {
+        let state = self.state(primitive);
         (state.failed, state.must_stop) = (true, true);
     }
 
-    fn activate(&mut self, unit: ResourceIdx, node: NodeIdx, role: Role) {
+    /// Records that the resource is active on the node, and applies `multiple-active=block`.
+    fn activate(&mut self, primitive: ResourceIdx, node: NodeIdx, role: Role) {
         let in_maintenance = self.observed[node].maintenance;
-        let state = self.state(unit);
+        let state = self.state(primitive);
         state.role = state.role.max(role);
         if state.active.contains(&node) {
             return;
@@ -183,21 +190,21 @@ impl<'a> Tally<'a> {
             (state.managed, state.maintenance) = (false, true);
         }
         let is_multiple = state.active.len() > 1 && state.managed;
-        self.observed.nodes[node.index()].active.push(unit);
-        if is_multiple && self.config[unit].multiple_active == MultipleActive::Block {
-            self.block(unit);
-            let parent = self.config[unit].parent.map(|parent| &self.config[parent]);
-            let whole = parent.filter(|parent| {
+        self.observed.nodes[node.index()].active.push(primitive);
+        if is_multiple && self.config[primitive].multiple_active == MultipleActive::Block {
+            self.block(primitive);
+            let parent = self.config[primitive].parent.map(|parent| &self.config[parent]);
+            let blocked_group = parent.filter(|parent| {
                 parent.as_clone().is_none() && parent.multiple_active == MultipleActive::Block
             });
-            for sibling in whole.map(|parent| parent.children.clone()).unwrap_or_default() {
+            for sibling in blocked_group.map(|parent| parent.children.clone()).unwrap_or_default() {
                 self.block(sibling);
             }
         }
     }
 
-    fn respond(&mut self, unit: ResourceIdx, node: NodeIdx, on_fail: OnFail, is_active: bool) {
-        let state = self.state(unit);
+    fn apply_on_fail(&mut self, primitive: ResourceIdx, node: NodeIdx, on_fail: OnFail, is_active: bool) {
+        let state = self.state(primitive);
         state.on_fail = state.on_fail.max(Some(on_fail));
         if is_active {
             state.failed = true;
@@ -205,22 +212,22 @@ impl<'a> Tally<'a> {
         }
         match on_fail {
             OnFail::Ignore | OnFail::Demote | OnFail::Restart | OnFail::Stop => {}
-            OnFail::Ban => self.ban(unit, Some(node), BanCause::OnFail(on_fail)),
-            OnFail::Block => self.block(unit),
+            OnFail::Ban => self.ban(primitive, Some(node), BanCause::OnFail(on_fail)),
+            OnFail::Block => self.block(primitive),
             OnFail::Standby => {
                 let state = &mut self.observed.nodes[node.index()];
                 (state.standby, state.standby_on_fail) = (true, true);
             }
-            OnFail::Fence => self.fence(node, &format!("{} failed there", self.config[unit].id)),
+            OnFail::Fence => self.fence(node, &format!("{} failed there", self.config[primitive].id)),
             OnFail::RestartContainer => {
-                self.recover(unit);
-                if let Some(container) = self.config[unit].container {
+                self.recover(primitive);
+                if let Some(container) = self.config[primitive].container {
                     self.state(container).must_stop = true;
                 }
             }
             OnFail::Reconnect => {
-                self.recover(unit);
-                if let Some(remote) = self.config[unit].connects
+                self.recover(primitive);
+                if let Some(remote) = self.config[primitive].connects
                     && self.config.settings.fencing
                     && !self.observed[remote].was_fenced
                 {
@@ -234,7 +241,7 @@ impl<'a> Tally<'a> {
         self.link_removed();
         for node in self.config.node_indices() {
             if !self.is_read[node.index()] {
-                self.follow_connection(node);
+                self.derive_remote_state(node);
             }
         }
         for state in &mut self.observed.resources {
@@ -254,7 +261,7 @@ impl<'a> Tally<'a> {
     }
 
     fn sum_up_collections(&mut self) {
-        for rsc in self.config.resource_indices().rev().filter(|&rsc| !self.config[rsc].is_unit()) {
+        for rsc in self.config.resource_indices().rev().filter(|&rsc| !self.config[rsc].is_primitive()) {
             let (mut role, mut active) = (Role::Stopped, Vec::new());
             for child in self.config[rsc].children.iter().map(|&child| &self.observed[child]) {
                 role = role.max(child.role);
