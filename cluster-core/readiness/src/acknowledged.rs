@@ -12,11 +12,15 @@ pub fn property(id: &str) -> String {
 
 /// The reason for each acknowledgement, by id.
 pub fn all(cib: &Cib) -> BTreeMap<String, String> {
-    let entry = |pair| {
-        let id = cib.attr(pair, "name")?.strip_prefix(ACKNOWLEDGED_PREFIX)?;
-        Some((id.to_owned(), cib.attr(pair, "value")?.to_owned()))
+    let acknowledgement = |nvpair| {
+        let id = cib.attr(nvpair, "name")?.strip_prefix(ACKNOWLEDGED_PREFIX)?;
+        Some((id.to_owned(), cib.attr(nvpair, "value")?.to_owned()))
     };
-    cib.crm_config().into_iter().flat_map(|section| cib.descendants(section)).filter_map(entry).collect()
+    cib.crm_config()
+        .into_iter()
+        .flat_map(|section| cib.descendants(section))
+        .filter_map(acknowledgement)
+        .collect()
 }
 
 /// The ids that would acknowledge a loss or finding in this result.

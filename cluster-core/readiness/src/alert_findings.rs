@@ -5,6 +5,7 @@ use rhapsody_api::readiness::Finding;
 use rhapsody_cib::Cib;
 use rhapsody_story::notice::Notice;
 
+/// One warning for each alert and node on which the alert's agent fails.
 pub fn all(cib: &Cib) -> Vec<Finding> {
     let finding = |Notice { id, node, text, .. }| {
         warning(format!("alert-fails@{id}@{node}"), text, "correct that, and run: rhapsody alert test")

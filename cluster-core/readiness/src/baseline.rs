@@ -17,12 +17,14 @@ use rhapsody_scheduler::simulate::Injections;
 use rhapsody_scheduler::{Cluster, unpack};
 use std::collections::BTreeMap;
 
+/// The cluster that all predictions start from, and the models of its quorum, fencing and probes.
 pub struct Baseline<'a> {
     pub site: &'a Site,
     /// The CIB, whose status section matches `state`.
     pub cib: Cib,
     pub state: State,
     pub services: BTreeMap<String, Service>,
+    /// The cluster runs Rhapsody's embedded engine, not Pacemaker.
     pub is_embedded: bool,
     pub votes: Votes,
     pub devices: Devices,
@@ -31,7 +33,9 @@ pub struct Baseline<'a> {
     pub probes: Probes,
     /// Nodes that get no resources because their watchdog is not armed.
     pub held_back: Names,
+    /// The reason for each acknowledged loss or finding, by id.
     pub acknowledged: BTreeMap<String, String>,
+    /// One line for each thing that the check could not examine.
     pub unchecked: Vec<String>,
 }
 
@@ -52,15 +56,19 @@ impl<'a> Baseline<'a> {
         let state = State::new(cluster);
         let (cluster, members) = (&state.cluster, state.members());
         let is_embedded = !cluster.config.settings.remote_nodes;
-        let waits = cluster.config.settings.fencing && sbd::watchdog_wait_ms(&cib, site.now).is_some();
-        let (devices, watchdogs) = (Devices::new(&cib, cluster), Watchdogs::new(site, cluster, waits));
+        let has_watchdog_timeout =
+            cluster.config.settings.fencing && sbd::watchdog_wait_ms(&cib, site.now).is_some();
+        let (devices, watchdogs) =
+            (Devices::new(&cib, cluster), Watchdogs::new(site, cluster, has_watchdog_timeout));
         unchecked.extend(unqueried_devices(&cib, cluster, site));
         if is_embedded && cluster.config.settings.fencing && members.len() > 1 {
             unchecked.extend(without_power_check(&cib, &members, site.now));
         }
         let is_held_back = |node: &&String| watchdogs.is_unarmed(node) && devices.waits_for(node);
-        let holds_back = is_embedded && waits && members.iter().any(|node| watchdogs.is_diskless(node));
-        let held_back: Names = members.iter().filter(|_| holds_back).filter(is_held_back).cloned().collect();
+        let requires_watchdog =
+            is_embedded && has_watchdog_timeout && members.iter().any(|node| watchdogs.is_diskless(node));
+        let held_back: Names =
+            members.iter().filter(|_| requires_watchdog).filter(is_held_back).cloned().collect();
         held_back.iter().for_each(|node| set_attribute(&mut cib, node, "standby", "on"));
         let mut base = Baseline {
             site,
@@ -90,6 +98,7 @@ impl<'a> Baseline<'a> {
     }
 }
 
+/// An `unchecked` line for each fence device that the probes could not query.
 fn unqueried_devices(cib: &Cib, cluster: &Cluster, site: &Site) -> Vec<String> {
     let nodes = || site.evidence.iter().flat_map(|evidence| evidence.nodes.values());
     let line = |id: &str| {
@@ -114,13 +123,17 @@ fn unqueried_devices(cib: &Cib, cluster: &Cluster, site: &Site) -> Vec<String> {
 fn monitoring_node<'a>(cluster: &'a Cluster, device: &str) -> Option<&'a str> {
     let Cluster { config, observed, .. } = cluster;
     let state = Some(&observed[config.resource_or_instance(device)?]).filter(|state| !state.failed)?;
-    let mut histories = state.histories.iter().filter(|it| state.active.contains(&it.node));
+    let mut histories = state.histories.iter().filter(|history| state.active.contains(&history.node));
     let history = histories.find(|history| {
-        observed.records(history).iter().any(|it| it.result == Verdict::Done && it.interval_ms > 0)
+        observed
+            .records(history)
+            .iter()
+            .any(|record| record.result == Verdict::Done && record.interval_ms > 0)
     })?;
     Some(config[history.node].name.as_str())
 }
 
+/// The `unchecked` line for the members whose power state no fence device reports.
 fn without_power_check(cib: &Cib, members: &Names, now: i64) -> Option<String> {
     let is_covered = |node: &&String| power::covers(cib, &devices::devices(cib, node, now), node, now);
     let nodes: Vec<&str> = members.iter().filter(|node| !is_covered(node)).map(String::as_str).collect();
@@ -155,13 +168,15 @@ fn missing_inputs(site: &Site) -> Vec<String> {
 /// further results are recorded without one, as on a real node. Returns whether anything changed.
 fn drop_instance_numbers(cib: &mut Cib, cluster: &Cluster) -> bool {
     let (config, mut has_changed) = (&cluster.config, false);
-    for unit in config.units().filter(|&unit| !config[unit].unique) {
-        let name = config[unit].name.as_str();
-        for history in &cluster.observed[unit].histories {
-            let is_plain = |element| cib.attr(element, "id") == Some(name);
-            let is_taken =
-                || cib.parent(history.element).is_some_and(|list| cib.children(list).any(is_plain));
-            if !is_plain(history.element) && !is_taken() {
+    for primitive in config.units().filter(|&primitive| !config[primitive].unique) {
+        let name = config[primitive].name.as_str();
+        for history in &cluster.observed[primitive].histories {
+            let has_unnumbered_id = |element| cib.attr(element, "id") == Some(name);
+            let is_id_in_use = || {
+                cib.parent(history.element)
+                    .is_some_and(|resources| cib.children(resources).any(has_unnumbered_id))
+            };
+            if !has_unnumbered_id(history.element) && !is_id_in_use() {
                 cib.set_attr(history.element, "id", name);
                 has_changed = true;
             }
@@ -170,6 +185,7 @@ fn drop_instance_numbers(cib: &mut Cib, cluster: &Cluster) -> bool {
     has_changed
 }
 
+/// Replaces the status by one in which all nodes are online and quorate.
 fn start_all_nodes(cib: &mut Cib, cluster: &Cluster, site: &Site) {
     let configured =
         cluster.config.nodes.iter().filter(|node| !node.is_remote()).map(|node| node.name.to_string());

@@ -25,6 +25,7 @@ fn cause(resource: &str, node: Option<&str>, code: &str, text: String, fix: Opti
     }
 }
 
+/// The cause for a service whose failure no monitor would detect.
 pub fn unmonitored(id: &str, is_promoted: bool) -> LossCause {
     let (role, options) = if is_promoted {
         (" for the promoted role", "interval=9s role=Promoted")
@@ -35,6 +36,7 @@ pub fn unmonitored(id: &str, is_promoted: bool) -> LossCause {
     cause(id, None, "monitor", text, Some(format!("rhapsody resource op add {id} monitor {options}")))
 }
 
+/// Explains the `lost` services. The result is empty if the loss of quorum already explains all of them.
 pub fn loss_causes(
     base: &Baseline,
     cib: &Cib,
@@ -50,22 +52,29 @@ pub fn loss_causes(
     }
     let (cluster, input) = (&state.cluster, Input::new(cib, base.site.now));
     let facts = lower::placement_facts(&input, cluster);
-    let units = lost.iter().take(EXPLAINED_MAX).flat_map(|id| services::units(&cluster.config, id));
-    let units: Vec<ResourceIdx> = units.collect();
-    let all = explain_units(&input, cluster, &facts, &units);
+    let primitives = lost.iter().take(EXPLAINED_MAX).flat_map(|id| services::primitives(&cluster.config, id));
+    let primitives: Vec<ResourceIdx> = primitives.collect();
+    let explanations = explain_units(&input, cluster, &facts, &primitives);
     let mut causes = Vec::new();
     for id in lost.iter().take(EXPLAINED_MAX) {
         let loss = Loss { base, cib, input: &input, cluster, facts: &facts, state, broken, id };
-        let own = units
+        let instances = primitives
             .iter()
-            .zip(&all)
-            .filter(|(unit, _)| services::name(&cluster.config, **unit) == Some(id.as_str()));
-        let mut found = loss.causes(&own.map(|(unit, reasons)| (*unit, reasons)).collect::<Vec<_>>());
-        if found.is_empty() && state.causes.is_empty() {
+            .zip(&explanations)
+            .filter(|(primitive, _)| services::name(&cluster.config, **primitive) == Some(id.as_str()));
+        let mut service_causes =
+            loss.causes(&instances.map(|(primitive, reasons)| (*primitive, reasons)).collect::<Vec<_>>());
+        if service_causes.is_empty() && state.causes.is_empty() {
             let fix = format!("rhapsody resource why {id}");
-            found.push(cause(id, None, "placement", "no other node can take it".to_owned(), Some(fix)));
+            service_causes.push(cause(
+                id,
+                None,
+                "placement",
+                "no other node can take it".to_owned(),
+                Some(fix),
+            ));
         }
-        for cause in found {
+        for cause in service_causes {
             if !causes.contains(&cause) {
                 causes.push(cause);
             }
@@ -74,6 +83,7 @@ pub fn loss_causes(
     causes
 }
 
+/// One lost service, with the settled cluster in which it is down.
 struct Loss<'a> {
     base: &'a Baseline<'a>,
     cib: &'a Cib,
@@ -99,29 +109,36 @@ impl Loss<'_> {
     fn causes(&self, instances: &[(ResourceIdx, &Reasons)]) -> Vec<LossCause> {
         let Cluster { config, observed, .. } = self.cluster;
         let is_up = |node: &NodeIdx| !self.state.down.contains(config[*node].name.as_str());
-        let was_here = |unit: ResourceIdx| {
-            observed[unit].active.iter().any(|node| !is_up(node)) || observed[unit].failed
+        let was_hit = |primitive: ResourceIdx| {
+            observed[primitive].active.iter().any(|node| !is_up(node)) || observed[primitive].failed
         };
-        let Some(&(unit, reasons)) = instances.iter().find(|(unit, _)| was_here(*unit)).or(instances.first())
+        // Explain the instance that the failure has hit, or else the first one.
+        let Some(&(primitive, reasons)) =
+            instances.iter().find(|(primitive, _)| was_hit(*primitive)).or(instances.first())
         else {
             return Vec::new();
         };
-        if let Some(cause) = self.not_recovered(unit) {
+        if let Some(cause) = self.not_recovered(primitive) {
             return vec![cause];
         }
-        let works = |unit: ResourceIdx, node: &NodeIdx| {
-            is_up(node) && !observed[unit].failed && observed[unit].role != Role::Promoted
+        let is_healthy_replica = |primitive: ResourceIdx, node: &NodeIdx| {
+            is_up(node) && !observed[primitive].failed && observed[primitive].role != Role::Promoted
         };
+        // The surviving unpromoted instances, each with its node.
         let replicas: Vec<(ResourceIdx, NodeIdx, &Reasons)> = instances
             .iter()
-            .filter(|(unit, _)| config.is_promotable(*unit))
-            .filter_map(|&(unit, it)| {
-                Some((unit, *observed[unit].active.iter().find(|node| works(unit, node))?, it))
+            .filter(|(primitive, _)| config.is_promotable(*primitive))
+            .filter_map(|&(primitive, reasons)| {
+                Some((
+                    primitive,
+                    *observed[primitive].active.iter().find(|node| is_healthy_replica(primitive, node))?,
+                    reasons,
+                ))
             })
             .collect();
         let mut causes: Vec<LossCause> = replicas
             .iter()
-            .flat_map(|&(unit, node, reasons)| self.not_promoted(unit, node, reasons))
+            .flat_map(|&(primitive, node, reasons)| self.not_promoted(primitive, node, reasons))
             .collect();
         if replicas.is_empty() && reasons.assigned.is_some() {
             causes.extend(self.blocked(reasons));
@@ -131,19 +148,19 @@ impl Loss<'_> {
             for (node, node_reasons) in
                 others.filter(|(node, _)| replicas.iter().all(|(_, at, _)| at != node))
             {
-                causes.extend(self.excluded(unit, node, node_reasons));
+                causes.extend(self.excluded(primitive, node, node_reasons));
             }
         }
         causes
     }
 
     /// The cause if the cluster does not try to recover the resource at all.
-    fn not_recovered(&self, unit: ResourceIdx) -> Option<LossCause> {
+    fn not_recovered(&self, primitive: ResourceIdx) -> Option<LossCause> {
         let Cluster { config, observed, .. } = self.cluster;
-        let (id, resource, state) = (self.id, &config[unit], &observed[unit]);
-        let top = &config[config.outermost(unit)].name;
+        let (id, resource, state) = (self.id, &config[primitive], &observed[primitive]);
+        let top = &config[config.outermost(primitive)].name;
         let in_maintenance = state.active.iter().find(|&&node| observed[node].maintenance);
-        let on_fail = |policy: &str| {
+        let on_fail_cause = |policy: &str| {
             let fix = format!("change on-fail of its monitor, which 'rhapsody resource config {id}' shows");
             ("on-fail", format!("on-fail={policy} keeps it from being recovered"), fix)
         };
@@ -169,11 +186,11 @@ impl Loss<'_> {
             let text = "fencing is enabled and there is no fence device, so nothing is recovered";
             ("fencing", text.to_owned(), "rhapsody stonith create ID AGENT".to_owned())
         } else if state.failure_ignored && self.broken.resources.iter().any(|(broken, _)| broken == id) {
-            on_fail("ignore")
+            on_fail_cause("ignore")
         } else if state.on_fail == Some(OnFail::Block) {
-            on_fail("block")
+            on_fail_cause("block")
         } else if state.role_limit == Some(Role::Stopped) {
-            on_fail("stop")
+            on_fail_cause("stop")
         } else if state.frozen {
             let text = "it is frozen, because a ticket that it needs is not granted";
             ("ticket", text.to_owned(), "rhapsody booth ticket grant TICKET".to_owned())
@@ -216,7 +233,8 @@ impl Loss<'_> {
         self.state.failed_starts.iter().any(|(failed, at)| failed == id && at == node)
     }
 
-    fn not_promoted(&self, unit: ResourceIdx, node: NodeIdx, reasons: &Reasons) -> Vec<LossCause> {
+    /// The causes that keep the replica on `node` from being promoted.
+    fn not_promoted(&self, primitive: ResourceIdx, node: NodeIdx, reasons: &Reasons) -> Vec<LossCause> {
         let Cluster { config, observed, .. } = self.cluster;
         let (id, name) = (self.id, config[node].name.as_str());
         if reasons.next_role == Role::Promoted {
@@ -229,7 +247,7 @@ impl Loss<'_> {
         let mut causes = Vec::new();
         let score = observed[node]
             .attr(&format!("master-{id}"))
-            .or(observed[node].attr(&format!("master-{}", config[unit].id)));
+            .or(observed[node].attr(&format!("master-{}", config[primitive].id)));
         if score.and_then(Score::read).is_none_or(|score| score.0 < 0) {
             let text = format!(
                 "it cannot be promoted: its promotion score (master-{id}) is {}",
@@ -238,8 +256,10 @@ impl Loss<'_> {
             let fix = format!("the agent sets that score; check the replication to {name}");
             causes.push(self.cause(Some(name), "promotion-score", text, Some(fix)));
         }
-        let lineage: Vec<ResourceIdx> = config.lineage(unit).collect();
-        for preference in self.facts.preferences.iter().filter(|it| it.effect == Effect::Promote) {
+        let lineage: Vec<ResourceIdx> = config.lineage(primitive).collect();
+        for preference in
+            self.facts.preferences.iter().filter(|preference| preference.effect == Effect::Promote)
+        {
             let is_against = preference.scores.iter().any(|&(at, score)| at == node && score < 0);
             if let Source::Location { id, .. } = &preference.source
                 && is_against
@@ -257,15 +277,16 @@ impl Loss<'_> {
         if causes.is_empty() {
             let text =
                 "it cannot be promoted there, because of a colocation or a ticket of the promoted role";
-            let fix = format!("rhapsody constraint ref {}", config[config.outermost(unit)].name);
+            let fix = format!("rhapsody constraint ref {}", config[config.outermost(primitive)].name);
             causes.push(self.cause(Some(name), "promotion", text, Some(fix)));
         }
         causes
     }
 
     /// The causes that keep the resource off a node.
-    fn excluded(&self, unit: ResourceIdx, node: NodeIdx, reasons: &NodeReasons) -> Vec<LossCause> {
+    fn excluded(&self, primitive: ResourceIdx, node: NodeIdx, reasons: &NodeReasons) -> Vec<LossCause> {
         let (state, name) = (&self.cluster.observed[node], reasons.node.as_str());
+        // Each entry has a condition, and the code, text and fixing command that apply if it holds.
         let unavailable = [
             (!state.online, "offline", "it is offline", "cluster start"),
             (self.base.held_back.contains(name), "watchdog", "its watchdog is not armed", "cluster start"),
@@ -281,7 +302,7 @@ impl Loss<'_> {
             })
             .collect();
         if reasons.score.is_none() {
-            let top = &self.cluster.config[self.cluster.config.outermost(unit)].name;
+            let top = &self.cluster.config[self.cluster.config.outermost(primitive)].name;
             let text = "no location constraint allows it there (symmetric-cluster=false)";
             let fix = format!("rhapsody constraint location {top} prefers {}=0", quote(name));
             causes.push(self.cause(Some(name), "location", text, Some(fix)));
@@ -312,6 +333,7 @@ impl Loss<'_> {
         causes
     }
 
+    /// The code, text and fix for a start that has failed on the node.
     fn failed_start(&self, id: &str, node: &str) -> (&'static str, String, Option<String>) {
         match self.base.obstacle(id, node) {
             Some(obstacle) => ("probe", obstacle.text.clone(), Some(obstacle.fix.clone())),
@@ -319,6 +341,7 @@ impl Loss<'_> {
         }
     }
 
+    /// The code, text and fix for one negative contribution to the score of `id` on the node.
     fn describe(&self, id: &str, node: NodeIdx, part: &Part) -> (&'static str, String, Option<String>) {
         let name = self.cluster.config[node].name.as_str();
         let code = part.cause.kind();
@@ -326,16 +349,17 @@ impl Loss<'_> {
             Cause::Location(constraint) => self.location(constraint, id, node),
             Cause::History | Cause::Failures { .. } => {
                 let failed = part.failure.as_ref();
-                let (id, at) = failed.map_or((id, name), |it| (it.resource.as_str(), it.node.as_str()));
+                let (id, at) =
+                    failed.map_or((id, name), |failure| (failure.resource.as_str(), failure.node.as_str()));
                 if self.has_failed_to_start(id, at) || self.broken.has_resource(id, at) {
                     let (code, text, fix) = self.failed_start(id, at);
                     return (code, if at == name { text } else { format!("{}: {text}", part.text) }, fix);
                 }
                 let detail = match failed {
-                    Some(it) if it.rc == rhapsody_scheduler::observe::rc::NOT_INSTALLED => {
+                    Some(failure) if failure.rc == rhapsody_scheduler::observe::rc::NOT_INSTALLED => {
                         ": its agent or a program that it needs is not installed".to_owned()
                     }
-                    Some(it) if !it.exit_reason.is_empty() => format!(": {}", it.exit_reason),
+                    Some(failure) if !failure.exit_reason.is_empty() => format!(": {}", failure.exit_reason),
                     _ => String::new(),
                 };
                 let count = if matches!(part.cause, Cause::Failures { count: INFINITY.., .. }) {
@@ -372,8 +396,8 @@ impl Loss<'_> {
     /// rules.
     fn location(&self, constraint: &str, resource: &str, node: NodeIdx) -> (String, String) {
         let (cib, name) = (self.cib, &self.cluster.config[node].name);
-        let mut all = cib.constraints().into_iter().flat_map(|section| cib.children(section));
-        let element = all.find(|e| cib.attr(*e, "id") == Some(constraint));
+        let mut constraints = cib.constraints().into_iter().flat_map(|section| cib.children(section));
+        let element = constraints.find(|e| cib.attr(*e, "id") == Some(constraint));
         let attributes =
             element.into_iter().flat_map(|e| cib.descendants(e)).filter_map(|e| cib.attr(e, "attribute"));
         let value = |attribute: &str| match self.cluster.observed[node].attr(attribute) {
@@ -400,23 +424,25 @@ impl Loss<'_> {
     /// Describes the capacity that the resource and its group need, and how much the node has free.
     fn capacity_shortage(&self, id: &str, node: NodeIdx) -> String {
         let Cluster { config, observed, .. } = self.cluster;
-        let sum = |units: &[ResourceIdx], name: &str| -> i64 {
-            let amounts = units.iter().flat_map(|&unit| config.utilization(self.input, unit));
+        let total_utilization = |primitives: &[ResourceIdx], name: &str| -> i64 {
+            let amounts = primitives.iter().flat_map(|&primitive| config.utilization(self.input, primitive));
             amounts.filter(|(key, _)| key == name).fold(0, |sum, (_, amount)| sum.saturating_add(amount))
         };
-        let Some(unit) = config.resource_or_instance(id) else { return Cause::Utilization.to_string() };
-        let group = config[unit].parent.filter(|&parent| config[parent].as_group().is_some());
-        let units: Vec<ResourceIdx> = config.units_of(group.unwrap_or(unit)).collect();
+        let Some(primitive) = config.resource_or_instance(id) else { return Cause::Utilization.to_string() };
+        let group = config[primitive].parent.filter(|&parent| config[parent].as_group().is_some());
+        let primitives: Vec<ResourceIdx> = config.units_of(group.unwrap_or(primitive)).collect();
         let capacity = config.capacity(self.input, node, Some(&observed[node].attributes));
-        let names: services::Names = units
+        let names: services::Names = primitives
             .iter()
-            .flat_map(|&unit| config.utilization(self.input, unit))
+            .flat_map(|&primitive| config.utilization(self.input, primitive))
             .map(|(name, _)| name.to_string())
             .collect();
         let shortage = |name: &String| {
             let offered = capacity.iter().find(|(key, _)| key == name).map_or(0, |(_, amount)| *amount);
-            let (needed, free) =
-                (sum(&units, name), offered.saturating_sub(sum(&observed[node].active, name)));
+            let (needed, free) = (
+                total_utilization(&primitives, name),
+                offered.saturating_sub(total_utilization(&observed[node].active, name)),
+            );
             (needed > free).then(|| format!("{name}={needed} is needed, and {free} is free"))
         };
         let shortages: Vec<String> = names.iter().filter_map(shortage).collect();

@@ -9,21 +9,22 @@ use rhapsody_scheduler::config::NodeKind;
 /// The node attribute that lists the links on which some other node is unreachable.
 pub const LINKS_DOWN: &str = "#links-down";
 
+/// The failure of one component of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fault {
+    /// The node loses power.
     Node(String),
+    /// The cluster is stopped cleanly on the node.
     Stop(String),
-    Resource {
-        id: String,
-        node: String,
-    },
+    /// The primitive `id` fails on `node`, and cannot start there again.
+    Resource { id: String, node: String },
     /// A link fails on one node, or on all nodes if `node` is `None`.
-    Link {
-        number: u8,
-        node: Option<String>,
-    },
+    Link { number: u8, node: Option<String> },
+    /// The witness on this host is unreachable.
     Witness(String),
+    /// The sbd disk with this path is unreadable.
     Disk(String),
+    /// The fence device with this id fails.
     Device(String),
 }
 
@@ -77,6 +78,7 @@ pub fn working_links(base: &Baseline, node: &str) -> Vec<u8> {
     base.site.links.iter().copied().filter(|link| !down.contains(link)).collect()
 }
 
+/// One fault for each online node, link, sbd disk and fence device, and for the witness.
 pub fn infrastructure_faults(base: &Baseline) -> Vec<Fault> {
     let (cluster, members) = (&base.state.cluster, base.state.members());
     let nodes = cluster.config.nodes.iter().zip(&cluster.observed.nodes);
@@ -108,42 +110,47 @@ pub fn resource_faults(base: &Baseline) -> Vec<Fault> {
     base.services.iter().filter_map(fault).collect()
 }
 
-pub fn named(base: &Baseline, word: &str) -> Result<Fault, String> {
-    let known = ["node", "stop", "resource", "link", "disk", "device"];
-    let (kind, name) = word.split_once(':').filter(|(kind, _)| known.contains(kind)).unwrap_or(("", word));
+/// Parses an argument of `--fail`: `KIND:NAME`, or a bare name that is tried against each kind in turn.
+pub fn parse(base: &Baseline, word: &str) -> Result<Fault, String> {
+    let kinds = ["node", "stop", "resource", "link", "disk", "device"];
+    let (kind, name) = word.split_once(':').filter(|(kind, _)| kinds.contains(kind)).unwrap_or(("", word));
     let config = &base.state.cluster.config;
     let node = |name: &str| config.node(name).map(|node| config[node].name.to_string());
     let link = || {
-        let (at, number) = name.split_once('/').map_or((None, name), |(at, number)| (Some(at), number));
+        let (node_name, number) =
+            name.split_once('/').map_or((None, name), |(node_name, number)| (Some(node_name), number));
         let number = number.parse().ok().filter(|number| base.site.links.contains(number))?;
-        Some(Fault::Link { number, node: if let Some(at) = at { Some(node(at)?) } else { None } })
+        Some(Fault::Link {
+            number,
+            node: if let Some(node_name) = node_name { Some(node(node_name)?) } else { None },
+        })
     };
     let resource = || {
         let ids: Names = config
             .units_of(config.resource_or_instance(name)?)
-            .map(|it| config[it].name.to_string())
+            .map(|primitive| config[primitive].name.to_string())
             .collect();
         resource_faults(base).into_iter().find(|fault| ids.contains(&fault.name()))
     };
-    let other = |kind| {
+    let find_infrastructure = |kind| {
         infrastructure_faults(base).into_iter().find(|fault| fault.kind() == kind && fault.name() == name)
     };
     let witness = || {
         let witness = base.votes.witness().filter(|witness| name == "witness" || name == witness.host);
         witness.map(|witness| Fault::Witness(witness.host.clone()))
     };
-    let found = match kind {
+    let fault = match kind {
         "node" => node(name).map(Fault::Node),
         "stop" => node(name).map(Fault::Stop),
         "resource" => resource(),
         "link" => link(),
-        "disk" => other(FailureKind::Disk),
-        "device" => other(FailureKind::FenceDevice),
+        "disk" => find_infrastructure(FailureKind::Disk),
+        "device" => find_infrastructure(FailureKind::FenceDevice),
         _ => (node(name).map(Fault::Node).or_else(resource).or_else(witness).or_else(link))
-            .or_else(|| other(FailureKind::FenceDevice))
-            .or_else(|| other(FailureKind::Disk)),
+            .or_else(|| find_infrastructure(FailureKind::FenceDevice))
+            .or_else(|| find_infrastructure(FailureKind::Disk)),
     };
-    found.ok_or_else(|| {
+    fault.ok_or_else(|| {
         format!(
             "'{}' is not a node, a running resource, an enabled fence device, an sbd disk, a link or the witness",
             word.escape_debug()

@@ -18,6 +18,7 @@ pub struct Devices {
     by_node: BTreeMap<String, Vec<Device>>,
     /// Pairs of a device and a node that it is banned from.
     banned: Vec<(String, String)>,
+    /// The ids of all devices, including disabled ones.
     configured: Vec<String>,
     pub action: FenceAction,
 }
@@ -40,10 +41,10 @@ impl Devices {
             devices::elements(cib).filter_map(|e| cib.attr(e, "id").map(str::to_owned)).collect();
         let names = || config.nodes.iter().filter(|node| !node.is_remote()).map(|node| node.name.to_string());
         // The following searches run once per node, so they use a copy that has only the fencing configuration.
-        let small = fencing_subset(cib, &configured);
-        let by_node = names().map(|node| (node.clone(), devices::devices(&small, &node, now))).collect();
+        let subset = fencing_subset(cib, &configured);
+        let by_node = names().map(|node| (node.clone(), devices::devices(&subset, &node, now))).collect();
         let pairs = configured.iter().flat_map(|id| names().map(move |node| (id.clone(), node)));
-        let banned = pairs.filter(|(id, node)| bans::is_banned(&small, id, node, now)).collect();
+        let banned = pairs.filter(|(id, node)| bans::is_banned(&subset, id, node, now)).collect();
         Devices { by_node, banned, configured, action: FenceAction::read(config.settings.fencing_action) }
     }
 
@@ -52,7 +53,7 @@ impl Devices {
         self.by_node.values().next().map_or(&[], Vec::as_slice)
     }
 
-    fn on(&self, node: &str, id: &str) -> Option<&Device> {
+    fn device_on(&self, node: &str, id: &str) -> Option<&Device> {
         self.by_node.get(node)?.iter().find(|device| device.id == id)
     }
 
@@ -60,7 +61,7 @@ impl Devices {
     /// counts if any of its variants covers the target.
     pub fn levels(&self, cib: &Cib, target: &str) -> Vec<Vec<String>> {
         let widest = |device: &Device| {
-            let mut variants = self.by_node.keys().filter_map(|node| self.on(node, &device.id));
+            let mut variants = self.by_node.keys().filter_map(|node| self.device_on(node, &device.id));
             variants.find(|variant| !variant.excludes(target)).unwrap_or(device).clone()
         };
         let devices: Vec<Device> = self.enabled().iter().map(widest).collect();
@@ -76,29 +77,32 @@ impl Devices {
 
 /// A copy without the status, and without the resources and constraints that have nothing to do with these devices.
 fn fencing_subset(cib: &Cib, devices: &[String]) -> Cib {
-    let mut small = Cib::empty();
-    let configuration = small.configuration_mut();
-    small.clear(configuration);
+    let mut subset = Cib::empty();
+    let configuration = subset.configuration_mut();
+    subset.clear(configuration);
     let is_about_devices = |e| {
         cib.descendants(e).chain([e]).any(|e| {
             cib.name(e) == "template"
                 || cib.attr(e, "id").is_some_and(|id| devices.iter().any(|device| device == id))
         })
     };
-    let has_references =
-        cib.resources().into_iter().flat_map(|all| cib.descendants(all)).any(|e| cib.has_attr(e, "id-ref"));
-    for section in cib.configuration().into_iter().flat_map(|all| cib.children(all)) {
-        let copy = small.append(configuration, cib.name(section));
+    let has_references = cib
+        .resources()
+        .into_iter()
+        .flat_map(|parent| cib.descendants(parent))
+        .any(|e| cib.has_attr(e, "id-ref"));
+    for section in cib.configuration().into_iter().flat_map(|parent| cib.children(parent)) {
+        let copy = subset.append(configuration, cib.name(section));
         let is_needed = |e: &Element| match cib.name(section) {
             "resources" => has_references || is_about_devices(*e),
             "constraints" => cib.name(*e) == "rsc_location",
             _ => true,
         };
         for child in cib.children(section).filter(is_needed) {
-            small.copy_before(copy, None, cib, child);
+            subset.copy_before(copy, None, cib, child);
         }
     }
-    small
+    subset
 }
 
 /// Another node for which an agent would get the same address and port. `devices_of` gives a node's devices.
@@ -108,7 +112,7 @@ pub fn same_machine<'a>(
     nodes: &'a [String],
     devices_of: impl Fn(&str) -> Vec<Device>,
 ) -> Option<&'a String> {
-    let input = |device: &Device, node: &str| {
+    let agent_input = |device: &Device, node: &str| {
         let mut params = device.call("status", Some(node), &Agent::default());
         params.remove("nodename");
         // Without a port, the agent selects the machine by `nodename`.
@@ -116,9 +120,10 @@ pub fn same_machine<'a>(
         (has_port && device.check(node, &Agent::default()) == Check::Yes)
             .then(|| (device.agent.clone(), params))
     };
-    let own = input(device, node)?;
-    let is_same =
-        |other: &&String| devices_of(other).iter().any(|device| input(device, other).as_ref() == Some(&own));
+    let node_input = agent_input(device, node)?;
+    let is_same = |other: &&String| {
+        devices_of(other).iter().any(|device| agent_input(device, other).as_ref() == Some(&node_input))
+    };
     nodes.iter().filter(|other| *other != node).find(is_same)
 }
 
@@ -132,21 +137,21 @@ pub struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
-    /// The time until the first level that works has succeeded.
+    /// The milliseconds until the first working fencing level has succeeded, or the causes if none works.
     pub fn run(&self) -> Result<u64, Vec<LossCause>> {
         let (devices, target) = (&self.base.devices, self.target);
         let mut problems = Vec::new();
         for level in devices.levels(&self.base.cib, target).iter().filter(|level| !level.is_empty()) {
-            match level.iter().map(|id| self.by_device(id)).sum::<Result<u64, Problem>>() {
+            match level.iter().map(|id| self.time_by_device(id)).sum::<Result<u64, Problem>>() {
                 Ok(ms) => return Ok(ms),
                 Err(problem) => problems.push(problem),
             }
         }
         if problems.is_empty() {
-            problems.extend(devices.configured.iter().filter_map(|id| self.by_device(id).err()));
+            problems.extend(devices.configured.iter().filter_map(|id| self.time_by_device(id).err()));
         }
         if problems.is_empty() && self.base.watchdogs.is_diskless(target) {
-            problems.extend(self.by_watchdog().err());
+            problems.extend(self.time_by_watchdog().err());
         }
         if problems.is_empty() {
             let text = "there is no fence device and no watchdog".to_owned();
@@ -166,15 +171,16 @@ impl Attempt<'_> {
         Err(problems.into_iter().map(cause).collect())
     }
 
-    pub fn by_device(&self, id: &str) -> Result<u64, Problem> {
+    /// The milliseconds that the device `id` needs to fence the target, or the reason why it cannot.
+    pub fn time_by_device(&self, id: &str) -> Result<u64, Problem> {
         let (devices, target) = (&self.base.devices, self.target);
         if self.broken.devices.contains(id) {
             return problem(format!("the fence device {id} has failed"), "rhapsody stonith level add");
         }
-        let variants = self.members.iter().filter_map(|node| Some((node, devices.on(node, id)?)));
+        let variants = self.members.iter().filter_map(|node| Some((node, devices.device_on(node, id)?)));
         let variants: Vec<(&String, &Device)> = variants.collect();
         let Some(device) = devices.enabled().iter().find(|device| device.id == id) else {
-            return match devices.configured.iter().any(|known| known == id) {
+            return match devices.configured.iter().any(|configured| configured == id) {
                 true => problem(
                     format!("the fence device {id} is disabled"),
                     format!("rhapsody stonith enable {id}"),
@@ -199,12 +205,12 @@ impl Attempt<'_> {
             );
         }
         if device.agent == sbd::WATCHDOG_AGENT {
-            return self.by_watchdog();
+            return self.time_by_watchdog();
         }
         let is_allowed = |node: &str| !devices.banned.iter().any(|(device, at)| device == id && at == node);
         let delegates: Vec<&String> = variants
             .iter()
-            .filter(|(node, it)| is_allowed(node) && !it.excludes(target))
+            .filter(|(node, variant)| is_allowed(node) && !variant.excludes(target))
             .map(|(node, _)| *node)
             .collect();
         if delegates.is_empty() {
@@ -213,10 +219,11 @@ impl Attempt<'_> {
                 format!("remove a ban that 'rhapsody constraint ref {id}' lists"),
             );
         }
-        let own_ms =
+        let configured_delays_ms =
             ["delay", "power_wait"].iter().filter_map(|name| duration::parse_ms(device.param(name)?));
-        let (pill_ms, answer_ms) = (self.by_pill(device)?, self.by_probe_results(id, &delegates)?);
-        let (agent_ms, action) = (own_ms.fold(answer_ms, u64::saturating_add), devices.action.as_str());
+        let (pill_ms, probed_ms) = (self.time_by_pill(device)?, self.time_by_probe_results(id, &delegates)?);
+        let (agent_ms, action) =
+            (configured_delays_ms.fold(probed_ms, u64::saturating_add), devices.action.as_str());
         let timeout_ms =
             device.timeout_ms(action, self.base.state.cluster.config.settings.fencing_timeout_ms);
         if timeout_ms > 0 && agent_ms > timeout_ms {
@@ -229,24 +236,25 @@ impl Attempt<'_> {
         Ok(device.longest_delay_ms(target).saturating_add(agent_ms.max(pill_ms)))
     }
 
-    /// Judges a device by the probe results. It fails if a delegate found a problem, no delegate found it working,
-    /// and all delegates responded.
-    fn by_probe_results(&self, id: &str, delegates: &[&String]) -> Result<u64, Problem> {
+    /// The time that a device needs according to the probes. The device counts as failing if a delegate found a
+    /// problem, no delegate found it working, and all delegates responded.
+    fn time_by_probe_results(&self, id: &str, delegates: &[&String]) -> Result<u64, Problem> {
         let base = self.base;
-        let is_relevant = |answer: &&DeviceEvidence| {
-            answer.device == id && answer.target == self.target && delegates.contains(&&answer.from)
+        let is_relevant = |result: &&DeviceEvidence| {
+            result.device == id && result.target == self.target && delegates.contains(&&result.from)
         };
         let evidence = base.site.evidence.iter().filter(|_| base.probes.current.contains(id));
-        let answers: Vec<&DeviceEvidence> = evidence.flat_map(|it| &it.devices).filter(is_relevant).collect();
-        if let Some(answer) = answers.iter().find(|answer| answer.problem.is_none()) {
-            return Ok(answer.fencing_ms);
+        let results: Vec<&DeviceEvidence> =
+            evidence.flat_map(|evidence| &evidence.devices).filter(is_relevant).collect();
+        if let Some(result) = results.iter().find(|result| result.problem.is_none()) {
+            return Ok(result.fencing_ms);
         }
-        match answers.first().and_then(|answer| answer.problem.as_ref()) {
+        match results.first().and_then(|result| result.problem.as_ref()) {
             Some(why) if !delegates.iter().any(|node| base.site.is_silent(node)) => problem(
                 format!("the fence device {id} fails: {why}"),
                 format!("rhapsody stonith test {}", quote(self.target)),
             ),
-            _ => Ok(base.durations.of(id, "start")),
+            _ => Ok(base.durations.longest_ms(id, "start")),
         }
     }
 
@@ -254,13 +262,14 @@ impl Attempt<'_> {
         problem("its watchdog is not armed".to_owned(), "rhapsody stonith sbd enable")
     }
 
-    fn by_watchdog(&self) -> Result<u64, Problem> {
+    /// The milliseconds until the target's watchdog is known to have reset it, or the reason why it would not.
+    fn time_by_watchdog(&self) -> Result<u64, Problem> {
         let base = self.base;
         let Some(configured_ms) = sbd::watchdog_wait_ms(&base.cib, base.site.now) else {
             let fix = "rhapsody property set stonith-watchdog-timeout=-1";
             return problem("stonith-watchdog-timeout is not set".to_owned(), fix);
         };
-        let Some(watchdog) = base.watchdogs.of(self.target) else {
+        let Some(watchdog) = base.watchdogs.get(self.target) else {
             return if base.watchdogs.is_unarmed(self.target) { self.unarmed() } else { Ok(configured_ms) };
         };
         let timeout_s = watchdog.armed.timeout_s;
@@ -277,32 +286,34 @@ impl Attempt<'_> {
             let text = "a watchdog does not fence with two_node or no-quorum-policy=ignore".to_owned();
             return problem(text, "rhapsody quorum device add model net host=HOST algorithm=ffsplit");
         }
-        let lease_ms = base.votes.witness().map_or(0, |it| it.lease_ms.max(base.votes.corosync().token_ms));
+        let lease_ms =
+            base.votes.witness().map_or(0, |witness| witness.lease_ms.max(base.votes.corosync().token_ms));
         Ok(configured_ms.max(timing::wait_ms(timeout_s) + lease_ms))
     }
 
     /// The wait for an sbd poison pill to take effect; 0 for other devices.
-    fn by_pill(&self, device: &Device) -> Result<u64, Problem> {
+    fn time_by_pill(&self, device: &Device) -> Result<u64, Problem> {
         let parameters = device.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let Some(sbd::Device { disks, .. }) = sbd::Device::new(&device.id, &device.agent, parameters) else {
             return Ok(0);
         };
-        let Some(watchdog) = self.base.watchdogs.of(self.target) else {
+        let Some(watchdog) = self.base.watchdogs.get(self.target) else {
             return if self.base.watchdogs.is_unarmed(self.target) { self.unarmed() } else { Ok(0) };
         };
         let (armed, failed) = (&watchdog.armed, &self.broken.disks);
-        let written = if disks.is_empty() { armed.disks } else { disks.len() };
-        let usable = |node: &str| {
-            let watchdog = self.base.watchdogs.of(node)?;
+        let disk_count = if disks.is_empty() { armed.disks } else { disks.len() };
+        let usable_disks = |node: &str| {
+            let watchdog = self.base.watchdogs.get(node)?;
             let is_usable = |disk: &&String| watchdog.disks.contains(disk) && !failed.contains(*disk);
             Some(if disks.is_empty() {
-                watchdog.readable(failed)
+                watchdog.readable_disks(failed)
             } else {
                 disks.iter().filter(is_usable).count()
             })
         };
-        let can_write =
-            |node: &String| usable(node).is_none_or(|count| count >= rhapsody_watchdog::majority(written));
+        let can_write = |node: &String| {
+            usable_disks(node).is_none_or(|count| count >= rhapsody_watchdog::majority(disk_count))
+        };
         if armed.is_diskless() || !self.members.iter().any(can_write) {
             let text = format!("too few sbd disks of the fence device {} can be used", device.id);
             return problem(text, "rhapsody stonith sbd status --full");
@@ -314,10 +325,10 @@ impl Attempt<'_> {
             // The suggested map must keep the entries of the other nodes.
             let entries = device.param("pcmk_host_map").unwrap_or_default().split([';', ' ', '\t']);
             let is_other = |entry: &&str| {
-                entry.split([':', '=']).next().is_some_and(|it| !["", self.target].contains(&it))
+                entry.split([':', '=']).next().is_some_and(|host| !["", self.target].contains(&host))
             };
-            let own = format!("{}:{}", self.target, armed.slot);
-            let map = entries.filter(is_other).chain([own.as_str()]).collect::<Vec<_>>().join(";");
+            let target_entry = format!("{}:{}", self.target, armed.slot);
+            let map = entries.filter(is_other).chain([target_entry.as_str()]).collect::<Vec<_>>().join(";");
             return problem(
                 format!("it reads the sbd slot '{}', and {} writes to '{slot}'", armed.slot, device.id),
                 format!("rhapsody stonith update {} pcmk_host_map={}", device.id, quote(&map)),

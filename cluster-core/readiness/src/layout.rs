@@ -8,6 +8,7 @@ use rhapsody_scheduler::config::ResourceIdx;
 use rhapsody_scheduler::{Cluster, Input};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The current location of the services, and the paths and addresses that move with them.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Layout {
@@ -17,6 +18,7 @@ pub struct Layout {
     promoted: BTreeMap<String, BTreeSet<String>>,
     /// The mount points and symbolic links that resources create.
     pub moving_paths: Vec<String>,
+    /// The IP addresses that resources create.
     pub moving_addresses: Vec<String>,
     /// The services that start after a mount.
     pub after_mount: BTreeSet<String>,
@@ -25,6 +27,7 @@ pub struct Layout {
 }
 
 impl Layout {
+    /// Reads the layout from a CIB with its status. `now` is in seconds since 1970.
     pub fn new(cib: &Cib, now: i64) -> Layout {
         let cib = cib.upgraded();
         let input = Input::new(&cib, now);
@@ -38,21 +41,23 @@ impl Layout {
             }
         }
         let relations = Relations::new(&cib, config);
-        for unit in config.units().filter(|&unit| config[unit].instance.unwrap_or(0) == 0) {
-            let Some(agent) = config[unit].agent() else { continue };
-            let parameters = config.parameters(&input, unit, None);
+        for primitive in config.units().filter(|&primitive| config[primitive].instance.unwrap_or(0) == 0) {
+            let Some(agent) = config[primitive].agent() else { continue };
+            let parameters = config.parameters(&input, primitive, None);
             let parameter = |name: &str| parameters.get(name).map(|value| value.to_string());
             layout.moving_paths.extend(moving_path(agent, &parameters));
             layout
                 .moving_addresses
                 .extend(parameter("ip").or(parameter("ipv6addr")).filter(|_| is_address(agent)));
-            for earlier in
-                relations.predecessors(unit).into_iter().filter_map(|it: ResourceIdx| config[it].agent())
+            for earlier in relations
+                .predecessors(primitive)
+                .into_iter()
+                .filter_map(|predecessor: ResourceIdx| config[predecessor].agent())
             {
                 if is_mount(earlier) {
-                    layout.after_mount.insert(config[unit].name.to_string());
+                    layout.after_mount.insert(config[primitive].name.to_string());
                 } else if may_provide_files(earlier) && earlier.name != "symlink" {
-                    layout.after_unknown.insert(config[unit].name.to_string());
+                    layout.after_unknown.insert(config[primitive].name.to_string());
                 }
             }
         }
@@ -60,7 +65,7 @@ impl Layout {
     }
 
     pub fn runs_on(&self, service: &str, node: &str) -> bool {
-        self.active.get(service).is_some_and(|nodes| nodes.iter().any(|it| it == node))
+        self.active.get(service).is_some_and(|nodes| nodes.iter().any(|active| active == node))
     }
 
     /// Whether an unpromoted instance runs on the node, while another one is promoted.

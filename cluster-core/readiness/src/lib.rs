@@ -11,14 +11,13 @@ pub mod acknowledged;
 mod alert_findings;
 mod baseline;
 mod causes;
-mod complaints;
+mod components;
 mod durations;
 mod fault;
 mod fencing;
 mod findings;
 mod layout;
 mod outlook;
-mod parts;
 mod prediction;
 mod probes;
 pub mod proofs;
@@ -29,10 +28,10 @@ mod services;
 mod settle;
 mod site;
 pub mod text;
+mod validation;
 mod verdict;
 mod watchdogs;
 
-pub use complaints::paths_in;
 pub use fencing::same_machine;
 pub use findings::{FILE_DIFFERS_FIX, warning};
 pub use layout::Layout;
@@ -41,6 +40,7 @@ pub use probes::{Candidate, candidates, definitions};
 pub use rhapsody_api::readiness::*;
 pub use service_findings::stopped_replica;
 pub use site::Site;
+pub use validation::paths_in;
 pub use verdict::{Verdict, assumptions, unknowns};
 
 use baseline::Baseline;
@@ -55,8 +55,8 @@ pub enum Scope {
     All,
 }
 
-/// Each resource failure costs several runs of the scheduler. The work of one is estimated as units times nodes, and
-/// resource failures are skipped if their total exceeds this limit.
+/// Each resource failure costs several runs of the scheduler. The work of one is estimated as primitives times nodes,
+/// and resource failures are skipped if their total exceeds this limit.
 const RESOURCE_WORK_MAX: usize = 400_000;
 
 /// Predicts every single failure.
@@ -68,38 +68,39 @@ fn check_baseline(base: &Baseline, scope: Scope) -> Readiness {
     let mut predictor = prediction::Predictor::new(base);
     let faults = fault::infrastructure_faults(base).into_iter();
     let mut failures: Vec<_> = faults.map(|fault| predictor.predict(&[fault])).collect();
-    let mut left_out = 0;
+    let mut skipped = 0;
     if scope == Scope::All {
         let faults = fault::resource_faults(base);
         let predicted = predict_resources(base, &faults);
-        left_out = faults.len() - predicted.len();
+        skipped = faults.len() - predicted.len();
         failures.extend(predicted);
     }
     let mut readiness = report(base, failures);
-    if left_out > 0 {
+    if skipped > 0 {
         readiness
             .unchecked
-            .push(format!("the failure of each of {left_out} resources; ask about one with --fail"));
+            .push(format!("the failure of each of {skipped} resources; ask about one with --fail"));
     }
     readiness
 }
 
 /// Predicts as many resource failures as [`RESOURCE_WORK_MAX`] allows.
 fn predict_resources(base: &Baseline, faults: &[fault::Fault]) -> Vec<PredictedFailure> {
-    let (config, parts) = (&base.state.cluster.config, parts::Parts::new(base));
-    let (units, nodes) = (config.units().count(), config.nodes.len());
-    let work =
-        |fault: &fault::Fault| parts.as_ref().map_or(units, |parts| parts.units(&fault.name())) * nodes;
+    let (config, components) = (&base.state.cluster.config, components::Components::new(base));
+    let (primitives, nodes) = (config.units().count(), config.nodes.len());
+    let work = |fault: &fault::Fault| {
+        components.as_ref().map_or(primitives, |components| components.primitive_count(&fault.name())) * nodes
+    };
     let Some(mut work_left) = RESOURCE_WORK_MAX.checked_sub(faults.iter().map(work).sum()) else {
         return Vec::new();
     };
     let mut predictor = prediction::Predictor::new(base);
     let predict = |fault: &fault::Fault| {
-        if let Some(parts) = &parts {
-            if let Some(failure) = predictor.predict_within(parts.cib(&fault.name()), fault) {
+        if let Some(components) = &components {
+            if let Some(failure) = predictor.predict_in_component(components.cib(&fault.name()), fault) {
                 return Some(failure);
             }
-            work_left = work_left.checked_sub(units * nodes)?;
+            work_left = work_left.checked_sub(primitives * nodes)?;
         }
         Some(predictor.predict(std::slice::from_ref(fault)))
     };
@@ -112,7 +113,7 @@ pub fn check_combination(cib: &Cib, site: &Site, names: &[String]) -> Result<Rea
     let base = Baseline::new(cib, site);
     let mut faults = Vec::new();
     for name in names {
-        let fault = fault::named(&base, name)?;
+        let fault = fault::parse(&base, name)?;
         if !faults.contains(&fault) {
             faults.push(fault);
         }
@@ -132,8 +133,8 @@ pub fn regressions(before: &Cib, after: &Cib, site: &Site) -> Vec<String> {
         return sentences;
     }
     let unchanged = Baseline::new(before, site);
-    let known = failed_starts(&unchanged);
-    sentences.retain(|sentence| !known.contains(sentence));
+    let already_failing = failed_starts(&unchanged);
+    sentences.retain(|sentence| !already_failing.contains(sentence));
     sentences.extend(text::new_losses(&check_baseline(&unchanged, Scope::Infrastructure), &after));
     sentences
 }
@@ -141,8 +142,10 @@ pub fn regressions(before: &Cib, after: &Cib, site: &Site) -> Vec<String> {
 fn failed_starts(base: &Baseline) -> Vec<String> {
     let mut sentences = Vec::new();
     for (id, node) in &base.state.failed_starts {
-        sentences
-            .extend(base.obstacle(id, node).map(|it| format!("{id} fails to start on {node}: {}", it.text)));
+        sentences.extend(
+            base.obstacle(id, node)
+                .map(|obstacle| format!("{id} fails to start on {node}: {}", obstacle.text)),
+        );
     }
     sentences.dedup();
     sentences

@@ -4,6 +4,7 @@ use crate::baseline::Baseline;
 use crate::{Finding, Recovery, Site};
 use rhapsody_cib::Cib;
 
+/// The state that a cluster would reach with a given configuration.
 #[non_exhaustive]
 pub struct Outlook {
     /// The CIB with the status after the cluster has settled.
@@ -14,6 +15,7 @@ pub struct Outlook {
     pub failed_starts: Vec<String>,
 }
 
+/// Simulates the cluster until it has settled, starting from the status in `cib`.
 pub fn outlook(cib: &Cib, site: &Site) -> Outlook {
     let base = Baseline::new(cib, site);
     Outlook { failed_starts: crate::failed_starts(&base), recoveries: base.state.recoveries, cib: base.cib }

@@ -2,9 +2,9 @@
 
 use crate::baseline::{self, Baseline};
 use crate::causes;
+use crate::components;
 use crate::fault::{self, Fault};
 use crate::fencing::Attempt;
-use crate::parts;
 use crate::services::{self, Names, Service};
 use crate::settle::{self, Broken, State};
 use rhapsody_api::readiness::{FailureKind, LossCause, PredictedFailure};
@@ -18,39 +18,40 @@ use std::collections::BTreeMap;
 pub struct Predictor<'a> {
     base: &'a Baseline<'a>,
     /// Caches the predictions that involve lost nodes, because a lost link often has the same effect as a lost node.
-    known: Vec<(Broken, PredictedFailure)>,
+    cache: Vec<(Broken, PredictedFailure)>,
 }
 
 impl<'a> Predictor<'a> {
     pub fn new(base: &'a Baseline<'a>) -> Predictor<'a> {
-        Predictor { base, known: Vec::new() }
+        Predictor { base, cache: Vec::new() }
     }
 
     pub fn predict(&mut self, faults: &[Fault]) -> PredictedFailure {
         let base = self.base;
-        let (broken, split_note) = self.broken(faults);
-        let mut failure = match self.known.iter().find(|(known, _)| *known == broken) {
+        let (broken, split_note) = self.failed_components(faults);
+        let mut failure = match self.cache.iter().find(|(cached, _)| *cached == broken) {
             Some((_, failure)) => failure.clone(),
             None => consequences(base, base.cib.clone(), &base.state.cluster, &base.services, &broken).0,
         };
         if !broken.nodes.is_empty() {
-            self.known.push((broken.clone(), failure.clone()));
+            self.cache.push((broken.clone(), failure.clone()));
         }
         failure.notes.extend(split_note);
         self.labelled(failure, faults, &broken)
     }
 
-    /// Predicts a fault on a part of the configuration. Returns `None` if it takes a node out of service, and so
-    /// affects the other parts.
-    pub fn predict_within(&self, cib: Cib, fault: &Fault) -> Option<PredictedFailure> {
+    /// Predicts a fault on one component of the configuration. Returns `None` if it takes a node out of service, and so
+    /// affects the other components.
+    pub fn predict_in_component(&self, cib: Cib, fault: &Fault) -> Option<PredictedFailure> {
         let (base, faults) = (self.base, std::slice::from_ref(fault));
-        let ((broken, _), cluster) = (self.broken(faults), unpack(&cib, base.site.now));
-        let names = parts::service_names(&cluster.config).into_iter();
+        let ((broken, _), cluster) = (self.failed_components(faults), unpack(&cib, base.site.now));
+        let names = components::service_names(&cluster.config).into_iter();
         let services = names.filter_map(|id| Some((id.clone(), base.services.get(&id)?.clone()))).collect();
-        let (failure, takes_node) = consequences(base, cib, &cluster, &services, &broken);
-        (!takes_node).then(|| self.labelled(failure, faults, &broken))
+        let (failure, disables_node) = consequences(base, cib, &cluster, &services, &broken);
+        (!disables_node).then(|| self.labelled(failure, faults, &broken))
     }
 
+    /// Fills in the kind, name and title of a prediction, and the acknowledgements of its losses.
     fn labelled(&self, mut failure: PredictedFailure, faults: &[Fault], broken: &Broken) -> PredictedFailure {
         let base = self.base;
         failure.kind = if let [fault] = faults { fault.kind() } else { FailureKind::Combination };
@@ -68,7 +69,7 @@ impl<'a> Predictor<'a> {
 
     /// Converts faults to a set of failed components. If link failures split the cluster, it also returns a note
     /// about the losing side.
-    fn broken(&self, faults: &[Fault]) -> (Broken, Option<String>) {
+    fn failed_components(&self, faults: &[Fault]) -> (Broken, Option<String>) {
         let (base, mut broken) = (self.base, Broken::default());
         for fault in faults {
             match fault.clone() {
@@ -127,22 +128,23 @@ fn consequences(
     let state = settle::run(base, &mut cib, &broken, noticed_ms);
     let after = state.services(&broken);
     for (id, before) in services {
-        let now = after.get(id).cloned().unwrap_or_default();
-        if now.is_lost_since(before) {
+        let remaining = after.get(id).cloned().unwrap_or_default();
+        if remaining.is_lost_since(before) {
             failure.lost.push(id.clone());
         }
-        if now.nodes != before.nodes {
-            failure.placement.insert(id.clone(), now.nodes.into_iter().collect());
+        if remaining.nodes != before.nodes {
+            failure.placement.insert(id.clone(), remaining.nodes.into_iter().collect());
         }
     }
     for mut recovery in state.recoveries.iter().cloned() {
         let Some(before) = base.services.get(&recovery.resource) else { continue };
-        let stays = after.get(&recovery.resource).is_some_and(|now| now.nodes.contains(&recovery.node));
+        let stays =
+            after.get(&recovery.resource).is_some_and(|remaining| remaining.nodes.contains(&recovery.node));
         if recovery.action == "start" && before.nodes.contains(&recovery.node) {
             recovery.action = "restart".to_owned();
         }
         if stays && !failure.lost.contains(&recovery.resource) {
-            failure.unknown.extend(unknown(base, &state, &recovery.resource, &recovery.node));
+            failure.unknown.extend(assumption(base, &state, &recovery.resource, &recovery.node));
             failure.recoveries.push(recovery);
         }
     }
@@ -150,7 +152,8 @@ fn consequences(
         failure.notes.extend(crate::proofs::notes(base, &failure.recoveries));
     }
     for (id, node) in state.failed_starts.iter().filter(|(id, _)| !failure.lost.contains(id)) {
-        let note = base.obstacle(id, node).map(|it| format!("{id} first fails on {node}: {}", it.text));
+        let note =
+            base.obstacle(id, node).map(|obstacle| format!("{id} first fails on {node}: {}", obstacle.text));
         failure.notes.extend(note.filter(|note| !failure.notes.contains(note)));
     }
     if failure.lost.is_empty() {
@@ -160,24 +163,27 @@ fn consequences(
         let explained: Vec<String> = failure
             .lost
             .iter()
-            .filter(|id| !unnoticed.iter().any(|it| it.resource.as_ref() == Some(*id)))
+            .filter(|id| !unnoticed.iter().any(|cause| cause.resource.as_ref() == Some(*id)))
             .cloned()
             .collect();
         failure.causes.extend(unnoticed);
         failure.causes.extend(causes::loss_causes(base, &cib, &state, &broken, &explained));
     }
     failure.quorate = state.is_quorate;
-    let takes_node =
-        !state.down.is_empty() || state.cluster.observed.nodes.iter().any(|it| it.standby_on_fail);
+    let disables_node =
+        !state.down.is_empty() || state.cluster.observed.nodes.iter().any(|node| node.standby_on_fail);
     failure.down = state.down.into_iter().collect();
-    (failure, takes_node)
+    (failure, disables_node)
 }
 
-fn unknown(base: &Baseline, state: &State, id: &str, node: &str) -> Option<String> {
+/// The unverified assumption, if any, on which the recovery of `id` on `node` rests.
+fn assumption(base: &Baseline, state: &State, id: &str, node: &str) -> Option<String> {
     let key = (id.to_owned(), node.to_owned());
     let is_active = base.services.get(id).is_some_and(|service| service.nodes.contains(node));
-    let is_promoted =
-        state.recoveries.iter().any(|it| it.resource == id && it.node == node && it.action == "promote");
+    let is_promoted = state
+        .recoveries
+        .iter()
+        .any(|recovery| recovery.resource == id && recovery.node == node && recovery.action == "promote");
     if base.acknowledged.contains_key(id) || crate::proofs::find(base, id, node).is_some() {
         None
     } else if is_promoted && state.assumed_scores.contains(&key) {
@@ -224,37 +230,42 @@ fn inject(base: &Baseline, cluster: &Cluster, cib: &mut Cib, broken: &mut Broken
     for node in &broken.stopping {
         baseline::set_attribute(cib, node, "shutdown", &base.site.now.max(1).to_string());
     }
-    let mut failed_units: Vec<(ResourceIdx, String)> = Vec::new();
+    let mut failed_primitives: Vec<(ResourceIdx, String)> = Vec::new();
     for (id, node) in &broken.resources {
-        let is_there =
-            |unit: &ResourceIdx| cluster.observed[*unit].active.iter().any(|&at| config[at].name == node);
-        failed_units.extend(services::units(config, id).find(is_there).map(|unit| (unit, node.clone())));
+        let is_active_there = |primitive: &ResourceIdx| {
+            cluster.observed[*primitive].active.iter().any(|&at| config[at].name == node)
+        };
+        failed_primitives.extend(
+            services::primitives(config, id).find(is_active_there).map(|primitive| (primitive, node.clone())),
+        );
     }
     for node in &broken.nodes {
         if members.contains(node) {
             let watchdog =
-                base.watchdogs.of(node).filter(|_| base.is_embedded).map(|watchdog| &watchdog.armed);
+                base.watchdogs.get(node).filter(|_| base.is_embedded).map(|watchdog| &watchdog.armed);
             noticed_ms = base.votes.detection_ms(watchdog).max(noticed_ms);
         } else if let Some(connection) = config.node(node).and_then(|node| config[node].connection) {
             let hosts = cluster.observed[connection].active.iter();
-            failed_units.extend(hosts.map(|&host| (connection, config[host].name.to_string())));
+            failed_primitives.extend(hosts.map(|&host| (connection, config[host].name.to_string())));
             broken
                 .resources
                 .extend(members.iter().map(|host| (config[connection].name.to_string(), host.clone())));
         }
     }
-    for (unit, node) in failed_units {
-        let (resource, is_promoted) = (&config[unit], cluster.observed[unit].role == Role::Promoted);
+    for (primitive, node) in failed_primitives {
+        let (resource, is_promoted) =
+            (&config[primitive], cluster.observed[primitive].role == Role::Promoted);
         let monitors =
             resource.operations.iter().filter(|op| op.enabled && op.name == "monitor" && op.interval_ms > 0);
-        let fits =
+        let matches_role =
             |role: Option<Role>| (role == Some(Role::Promoted)) == is_promoted && role != Some(Role::Stopped);
-        let Some(interval_ms) = monitors.filter(|op| fits(op.role)).map(|op| op.interval_ms).min() else {
+        let Some(interval_ms) = monitors.filter(|op| matches_role(op.role)).map(|op| op.interval_ms).min()
+        else {
             unnoticed.push(causes::unmonitored(&resource.name, is_promoted));
             continue;
         };
         noticed_ms = noticed_ms.max(interval_ms);
-        let rc = if is_promoted { rc::FAILED_PROMOTED } else { 1 };
+        let rc = if is_promoted { rc::FAILED_PROMOTED } else { settle::GENERIC_ERROR };
         let (text, task) = (String::new(), "monitor".to_owned());
         operations.push(OpSpec { text, resource: resource.id.to_string(), task, interval_ms, node, rc });
     }

@@ -2,9 +2,9 @@
 //! else explains it.
 
 use crate::Site;
-use crate::complaints::{Explains, explains};
 use crate::relations::Relations;
 use crate::services::{self, Names, Service};
+use crate::validation::{Explains, explains};
 use rhapsody_api::readiness::ResourceProblem;
 use rhapsody_cib::digest::md5_hex;
 use rhapsody_cib::{Cib, Element, Role, Values};
@@ -27,10 +27,12 @@ pub struct Obstacle {
     pub fails_to_stop: bool,
 }
 
+/// The results of the probes that still apply to the current configuration.
 #[derive(Default)]
 pub struct Probes {
     /// Keyed by primitive and node.
     pub obstacles: BTreeMap<(String, String), Obstacle>,
+    /// Why a probe was inconclusive, by primitive and node.
     pub unknown: BTreeMap<(String, String), String>,
     /// The resources and devices whose definitions have not changed since the probes.
     pub current: Names,
@@ -60,8 +62,8 @@ pub fn definitions(cib: &Cib) -> BTreeMap<String, String> {
         }
         Some((cib.attr(primitive, "id")?.to_owned(), md5_hex(text.as_bytes())))
     };
-    let all = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
-    all.filter(|e| cib.name(*e) == "primitive").filter_map(digest).collect()
+    let elements = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
+    elements.filter(|e| cib.name(*e) == "primitive").filter_map(digest).collect()
 }
 
 /// A primitive to probe, with the parameters that its agent would get on one node.
@@ -69,8 +71,9 @@ pub struct Candidate {
     pub id: String,
     pub agent: Agent,
     pub parameters: Vec<(String, String)>,
+    /// The meta-attributes that the agent would get, without their `CRM_meta_` prefix.
     pub meta: Vec<(String, String)>,
-    /// It is meant to run on one node at a time.
+    /// The primitive is not cloned, so it is meant to run on one node at a time.
     pub is_single: bool,
 }
 
@@ -90,22 +93,22 @@ pub fn candidates(cib: &Cib, node: &str, now: i64) -> Vec<Candidate> {
             banned.insert(config.outermost(preference.resource));
         }
     }
-    let is_wanted = |&unit: &ResourceIdx| {
-        let top = config.outermost(unit);
-        services::name(config, unit).is_some()
-            && config.bundle_of(unit).is_none()
-            && config[unit].instance.unwrap_or(0) == 0
-            && config[unit].target_role != Some(Role::Stopped)
-            && facts.may_probe(unit, node)
+    let is_probed = |&primitive: &ResourceIdx| {
+        let top = config.outermost(primitive);
+        services::name(config, primitive).is_some()
+            && config.bundle_of(primitive).is_none()
+            && config[primitive].instance.unwrap_or(0) == 0
+            && config[primitive].target_role != Some(Role::Stopped)
+            && facts.may_probe(primitive, node)
             && admitted.contains(&top)
             && !banned.contains(&top)
     };
-    let pairs =
+    let to_pairs =
         |values: &Values| values.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
-    let candidate = |unit: ResourceIdx| {
-        let mut meta: Vec<(String, String)> = pairs(&config[unit].meta);
+    let candidate = |primitive: ResourceIdx| {
+        let mut meta: Vec<(String, String)> = to_pairs(&config[primitive].meta);
         meta.push(("on_node".to_owned(), config[node].name.to_string()));
-        if let Some((_, clone)) = config.clone_of(unit) {
+        if let Some((_, clone)) = config.clone_of(primitive) {
             let mut counts = vec![("clone", 0), ("clone-max", clone.max), ("clone-node-max", clone.node_max)];
             if clone.promotable {
                 counts.extend(["promoted-max", "master-max"].map(|name| (name, clone.promoted_max)));
@@ -114,38 +117,42 @@ pub fn candidates(cib: &Cib, node: &str, now: i64) -> Vec<Candidate> {
                 );
             }
             meta.extend(counts.into_iter().map(|(name, count)| (name.to_owned(), count.to_string())));
-            meta.push(("globally-unique".to_owned(), config[unit].unique.to_string()));
+            meta.push(("globally-unique".to_owned(), config[primitive].unique.to_string()));
         }
         Some(Candidate {
-            id: config[unit].name.to_string(),
-            agent: config[unit].agent()?.clone(),
-            parameters: pairs(&config.parameters(&input, unit, Some(&cluster.observed[node].attributes))),
+            id: config[primitive].name.to_string(),
+            agent: config[primitive].agent()?.clone(),
+            parameters: to_pairs(&config.parameters(
+                &input,
+                primitive,
+                Some(&cluster.observed[node].attributes),
+            )),
             meta,
-            is_single: config.clone_of(unit).is_none(),
+            is_single: config.clone_of(primitive).is_none(),
         })
     };
-    config.units().filter(is_wanted).filter_map(candidate).collect()
+    config.units().filter(is_probed).filter_map(candidate).collect()
 }
 
 impl Probes {
     pub fn new(cib: &Cib, cluster: &Cluster, site: &Site) -> Probes {
         let Some(evidence) = &site.evidence else { return Probes::default() };
         let mut probes = Probes::default();
-        for (id, now) in definitions(cib) {
-            let is_current = evidence.definitions.get(&id) == Some(&now);
+        for (id, digest) in definitions(cib) {
+            let is_current = evidence.definitions.get(&id) == Some(&digest);
             if is_current { &mut probes.current } else { &mut probes.changed }.insert(id);
         }
         let running = services::running(cluster, |_, _| true);
         let (input, relations) = (Input::new(cib, cluster.now), Relations::new(cib, &cluster.config));
         let interpreter =
             Interpreter { input: &input, relations: &relations, cluster, site, running: &running };
-        for (node, found) in &evidence.nodes {
-            for (id, problem) in found.resources.iter().filter(|(id, _)| probes.current.contains(*id)) {
+        for (node, probed) in &evidence.nodes {
+            for (id, problem) in probed.resources.iter().filter(|(id, _)| probes.current.contains(*id)) {
                 let key = (id.clone(), node.clone());
-                match interpreter.judge(id, node, problem) {
-                    Judgement::Fails(obstacle) => drop(probes.obstacles.insert(key, obstacle)),
-                    Judgement::ProvesNothing(_) if site.alike.contains(&key) => {}
-                    Judgement::ProvesNothing(why) | Judgement::MayFail(why) => {
+                match interpreter.interpret(id, node, problem) {
+                    Interpretation::Fails(obstacle) => drop(probes.obstacles.insert(key, obstacle)),
+                    Interpretation::ProvesNothing(_) if site.alike.contains(&key) => {}
+                    Interpretation::ProvesNothing(why) | Interpretation::MayFail(why) => {
                         drop(probes.unknown.insert(key, why))
                     }
                 }
@@ -163,7 +170,8 @@ impl Probes {
     }
 }
 
-enum Judgement {
+/// The meaning of a problem that a probe has reported for a resource on a node.
+enum Interpretation {
     Fails(Obstacle),
     /// Only a real start can show whether it works.
     MayFail(String),
@@ -180,59 +188,60 @@ struct Interpreter<'a> {
 }
 
 impl Interpreter<'_> {
-    fn judge(&self, id: &str, node: &str, problem: &ResourceProblem) -> Judgement {
-        let (rc, complaint) = match problem {
-            ResourceProblem::Unknown { text } => return Judgement::ProvesNothing(text.clone()),
+    fn interpret(&self, id: &str, node: &str, problem: &ResourceProblem) -> Interpretation {
+        let (rc, error) = match problem {
+            ResourceProblem::Unknown { text } => return Interpretation::ProvesNothing(text.clone()),
             ResourceProblem::Missing { text, fix } => {
                 let (fails_to_stop, text, fix) = (text.starts_with(MISSING_AGENT), text.clone(), fix.clone());
-                return Judgement::Fails(Obstacle { rc: rc::NOT_INSTALLED, text, fix, fails_to_stop });
+                return Interpretation::Fails(Obstacle { rc: rc::NOT_INSTALLED, text, fix, fails_to_stop });
             }
             ResourceProblem::Invalid { rc, text } => (*rc, text),
         };
-        let text = format!("its agent's validation fails: {complaint}");
-        let has_same_complaint = |host: &&String| {
-            matches!(self.site.probed(host).and_then(|it| it.resources.get(id)),
-                Some(ResourceProblem::Invalid { text, .. }) if normalized(text, host) == normalized(complaint, node))
+        let text = format!("its agent's validation fails: {error}");
+        let has_same_error = |host: &&String| {
+            matches!(self.site.probed(host).and_then(|probed| probed.resources.get(id)),
+                Some(ResourceProblem::Invalid { text, .. }) if normalized(text, host) == normalized(error, node))
         };
-        if let Some(host) =
-            self.running.get(id).and_then(|service| service.nodes.iter().find(has_same_complaint))
+        if let Some(host) = self.running.get(id).and_then(|service| service.nodes.iter().find(has_same_error))
         {
-            return Judgement::ProvesNothing(format!("{text}, as it does on {host}, where it runs"));
+            return Interpretation::ProvesNothing(format!("{text}, as it does on {host}, where it runs"));
         }
-        match self.provider(id, node, complaint) {
-            Some((Explains::Yes, provider)) => {
-                Judgement::ProvesNothing(format!("{text}; it needs {provider}, which is not active there"))
-            }
+        match self.provider(id, node, error) {
+            Some((Explains::Yes, provider)) => Interpretation::ProvesNothing(format!(
+                "{text}; it needs {provider}, which is not active there"
+            )),
             Some((Explains::Perhaps, provider)) => {
-                Judgement::MayFail(format!("{text}; it may need {provider}, which is not active there"))
+                Interpretation::MayFail(format!("{text}; it may need {provider}, which is not active there"))
             }
             Some((Explains::No, _)) | None => {
                 let fix = format!("correct that on {node}; 'rhapsody cluster check' validates it again");
-                Judgement::Fails(Obstacle { rc, text, fix, fails_to_stop: false })
+                Interpretation::Fails(Obstacle { rc, text, fix, fails_to_stop: false })
             }
         }
     }
 
-    /// The resource that best explains the complaint, among those that start before this one and do not run on the
-    /// node.
-    fn provider(&self, id: &str, node: &str, complaint: &str) -> Option<(Explains, &str)> {
+    /// The resource that best explains the validation error, among those that start before this one and do not run on
+    /// the node.
+    fn provider(&self, id: &str, node: &str, error: &str) -> Option<(Explains, &str)> {
         let config = &self.cluster.config;
-        let own = config.resource_or_instance(id)?;
-        let judge = |unit: ResourceIdx| {
-            let name = config[unit].name.as_str();
-            let is_there = self.running.get(name).is_some_and(|it| match config.is_promotable(unit) {
-                true => it.promoted.contains(node),
-                false => it.nodes.contains(node),
-            });
-            let (agent, parameters) = (config[unit].agent()?, config.parameters(self.input, unit, None));
-            let answer = explains(agent, &parameters, config[own].agent()?, complaint);
-            (!is_there).then_some((answer, name))
+        let failed = config.resource_or_instance(id)?;
+        let rate = |primitive: ResourceIdx| {
+            let name = config[primitive].name.as_str();
+            let is_active_there =
+                self.running.get(name).is_some_and(|service| match config.is_promotable(primitive) {
+                    true => service.promoted.contains(node),
+                    false => service.nodes.contains(node),
+                });
+            let (agent, parameters) =
+                (config[primitive].agent()?, config.parameters(self.input, primitive, None));
+            let certainty = explains(agent, &parameters, config[failed].agent()?, error);
+            (!is_active_there).then_some((certainty, name))
         };
-        self.relations.predecessors(own).into_iter().filter_map(judge).max()
+        self.relations.predecessors(failed).into_iter().filter_map(rate).max()
     }
 }
 
-/// A complaint without the node's name, times and process ids.
-fn normalized(complaint: &str, node: &str) -> String {
-    complaint.replace(node, "").replace(|c: char| c.is_ascii_digit(), "")
+/// A validation error without the node's name, times and process ids.
+fn normalized(error: &str, node: &str) -> String {
+    error.replace(node, "").replace(|c: char| c.is_ascii_digit(), "")
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 /// The prefix of a proof's attribute, which the id of a primitive follows.
 pub const ATTRIBUTE_PREFIX: &str = "rhapsody-proved-";
 
+/// The value of a proof's attribute: the time in seconds since 1970, and the fingerprint for which it holds.
 pub fn value(at: i64, fingerprint: &str) -> String {
     format!("{at} {fingerprint}")
 }
@@ -19,11 +20,11 @@ pub fn key(resource: &str, node: &str) -> String {
 /// The time of the proof, if there is one and it still holds.
 pub(crate) fn find(base: &Baseline, resource: &str, node: &str) -> Option<i64> {
     let cluster = &base.state.cluster;
-    let present = base.site.evidence.as_ref()?.definitions.get(&key(resource, node))?;
+    let current_fingerprint = base.site.evidence.as_ref()?.definitions.get(&key(resource, node))?;
     let proof =
         cluster.observed[cluster.config.node(node)?].attr(&format!("{ATTRIBUTE_PREFIX}{resource}"))?;
     let (at, fingerprint) = proof.split_once(' ')?;
-    at.parse().ok().filter(|_| fingerprint == present && base.probes.current.contains(resource))
+    at.parse().ok().filter(|_| fingerprint == current_fingerprint && base.probes.current.contains(resource))
 }
 
 /// One note for each node and day, which lists the resources that were proved.

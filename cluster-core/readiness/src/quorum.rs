@@ -10,6 +10,7 @@ use rhapsody_scheduler::Cluster;
 use rhapsody_witness::{Settings, TieBreaker};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The quorum configuration, and the state that the quorum rules keep between memberships.
 pub struct Votes {
     config: Config,
     memory: Memory,
@@ -20,11 +21,12 @@ pub struct Votes {
 
 impl Votes {
     pub fn new(site: &Site, cluster: &Cluster, members: &Names) -> Votes {
+        // Only `corosync` matters for counting votes.
         let config = Config {
             id: 0,
             cluster_name: String::new(),
             incarnation: 0,
-            corosync: site.corosync.clone().unwrap_or_else(|| assumed(cluster)),
+            corosync: site.corosync.clone().unwrap_or_else(|| assumed_corosync_conf(cluster)),
             version: String::new(),
             have_watchdog: false,
             speaks: format::SPEAKS,
@@ -47,12 +49,12 @@ impl Votes {
             met: ids.clone(),
             ..votes.memory
         };
-        let counted = votes.judge(members, false);
+        let counted = votes.count(members, false);
         // Corosync does not expect the votes of a device that is not registered.
-        let is_usual = |expected: &u32| {
+        let is_configured = |expected: &u32| {
             [counted.expected, counted.expected.saturating_sub(counted.device)].contains(expected)
         };
-        match site.expected_votes.filter(|expected| !is_usual(expected)) {
+        match site.expected_votes.filter(|expected| !is_configured(expected)) {
             Some(_) if votes.options().last_man_standing => votes.memory.standing = ids,
             Some(expected) => votes.memory.ordered = expected,
             None => {}
@@ -82,8 +84,8 @@ impl Votes {
         peers.filter(is_named).map(|peer| peer.id).collect()
     }
 
-    /// Every node of a partition must reach the witness for its vote to count.
-    pub fn judge(&self, members: &Names, has_witness: bool) -> Verdict {
+    /// Counts the votes of a partition. Every node in it must reach the witness for the witness's vote to count.
+    pub fn count(&self, members: &Names, has_witness: bool) -> Verdict {
         let is_cast = has_witness && !members.iter().any(|name| self.witness_problems.contains_key(name));
         let vote = if is_cast { DeviceVote::Cast } else { DeviceVote::Withheld };
         judge_with(&self.config, &self.memory, &self.ids(members), vote)
@@ -91,7 +93,7 @@ impl Votes {
 
     /// Whether `side` keeps quorum in a split, and `other` does not.
     pub fn wins_split(&self, side: &Names, other: &Names, has_witness: bool) -> bool {
-        let is_quorate = |names, has_witness| self.judge(names, has_witness).quorate;
+        let is_quorate = |names, has_witness| self.count(names, has_witness).quorate;
         if !is_quorate(side, has_witness) || is_quorate(other, false) {
             return false;
         }
@@ -129,7 +131,7 @@ impl Votes {
                 self.quorum_fix(members, failed),
             )];
         }
-        let Verdict { total, expected, quorum, .. } = self.judge(members, has_witness);
+        let Verdict { total, expected, quorum, .. } = self.count(members, has_witness);
         let text = format!("quorum is lost: {total} of {expected} votes remain, and {quorum} are needed");
         let mut causes = vec![cause("quorum", None, text, self.quorum_fix(members, failed))];
         for (node, problem) in self.witness_problems.iter().filter(|(node, _)| members.contains(*node)) {
@@ -140,8 +142,8 @@ impl Votes {
     }
 
     fn quorum_fix(&self, members: &Names, failed: &Names) -> Option<String> {
-        let known = self.ids(&(members | failed));
-        let absent = self.corosync().nodes.iter().filter(|peer| !known.contains(&peer.id));
+        let accounted_for = self.ids(&(members | failed));
+        let absent = self.corosync().nodes.iter().filter(|peer| !accounted_for.contains(&peer.id));
         let absent: Vec<&str> = absent.map(|peer| peer.name.as_str()).collect();
         if !absent.is_empty() {
             Some(format!("rhapsody cluster start {}", absent.join(" ")))
@@ -156,7 +158,8 @@ impl Votes {
     }
 }
 
-fn assumed(cluster: &Cluster) -> CorosyncConf {
+/// The settings to use without a corosync.conf: one vote for each node, as after `cluster setup`.
+fn assumed_corosync_conf(cluster: &Cluster) -> CorosyncConf {
     let members = cluster.config.nodes.iter().filter(|node| !node.is_remote());
     let nodes: Vec<Peer> =
         (1..).zip(members).map(|(id, node)| Peer { id, name: node.name.to_string(), votes: 1 }).collect();

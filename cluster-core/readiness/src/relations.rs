@@ -38,15 +38,19 @@ pub fn moving_path(agent: &Agent, parameters: &Values) -> Option<String> {
         "Filesystem" => parameter("directory"),
         "symlink" => parameter("link"),
         name => {
-            name.strip_suffix(".mount").map(|it| format!("/{}", it.replace('-', "/").replace("\\x2d", "-")))
+            // The name of a systemd mount unit is its escaped path.
+            name.strip_suffix(".mount")
+                .map(|escaped| format!("/{}", escaped.replace('-', "/").replace("\\x2d", "-")))
         }
     }
 }
 
+/// Whether later resources may depend on files, devices or interfaces that this agent creates.
 pub fn may_provide_files(agent: &Agent) -> bool {
     !is_address(agent) && !PROVIDE_NOTHING.contains(&agent.name.as_str())
 }
 
+/// The start order that the constraints imply.
 pub struct Relations<'a> {
     config: &'a Config,
     /// For each id, the ids that orders and colocations put directly before it.
@@ -79,25 +83,27 @@ impl<'a> Relations<'a> {
         Relations { config, earlier }
     }
 
-    /// The units that groups, orders and colocations put before `unit`, directly or indirectly.
-    pub fn predecessors(&self, unit: ResourceIdx) -> Vec<ResourceIdx> {
+    /// The primitives that groups, orders and colocations put before `primitive`, directly or indirectly.
+    pub fn predecessors(&self, primitive: ResourceIdx) -> Vec<ResourceIdx> {
         let config = self.config;
-        let mut found = vec![unit];
+        let mut reached = vec![primitive];
         let mut next = 0;
-        while let Some(&unit) = found.get(next) {
-            let group = config[unit].parent.filter(|&parent| config[parent].as_group().is_some());
+        while let Some(&primitive) = reached.get(next) {
+            let group = config[primitive].parent.filter(|&parent| config[parent].as_group().is_some());
             let members = group.into_iter().flat_map(|group| config[group].children.iter().copied());
-            let named = config.lineage(unit).filter_map(|rsc| self.earlier.get(config[rsc].name.as_str()));
+            let named =
+                config.lineage(primitive).filter_map(|rsc| self.earlier.get(config[rsc].name.as_str()));
             let named = named.flatten().filter_map(|first| config.resource_or_instance(first));
-            for earlier in
-                members.take_while(|&member| member != unit).chain(named.flat_map(|rsc| config.units_of(rsc)))
+            for earlier in members
+                .take_while(|&member| member != primitive)
+                .chain(named.flat_map(|rsc| config.units_of(rsc)))
             {
-                if !found.contains(&earlier) {
-                    found.push(earlier);
+                if !reached.contains(&earlier) {
+                    reached.push(earlier);
                 }
             }
             next += 1;
         }
-        found.split_off(1)
+        reached.split_off(1)
     }
 }

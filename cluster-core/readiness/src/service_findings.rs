@@ -1,8 +1,8 @@
 //! Findings about the services as they run now.
 
 use crate::baseline::Baseline;
+use crate::components::Groups;
 use crate::findings::{error, warning};
-use crate::parts::Groups;
 use crate::relations::{Relations, is_address};
 use crate::services;
 use crate::text::quote;
@@ -14,26 +14,28 @@ use rhapsody_scheduler::{Cluster, Input};
 use std::collections::BTreeSet;
 
 pub fn all(base: &Baseline) -> Vec<Finding> {
-    [down(base), complaints(base), loose_addresses(base)].concat()
+    [down_services(base), monitor_warnings(base), untied_addresses(base)].concat()
 }
 
 /// Reports services that are already down. No predicted failure loses them, but the cluster is still not ready.
-fn down(base: &Baseline) -> Vec<Finding> {
+fn down_services(base: &Baseline) -> Vec<Finding> {
     let Cluster { config, observed, .. } = &base.state.cluster;
     if !base.state.is_quorate || config.settings.stop_all {
         return Vec::new();
     }
     let relations = Relations::new(&base.cib, config);
-    let waits_for_ticket = |unit| {
+    let waits_for_ticket = |primitive| {
         config.ticket_dependencies.iter().any(|dependency| {
             !observed.tickets.get(&dependency.ticket).is_some_and(|ticket| ticket.granted && !ticket.standby)
-                && config.lineage(unit).any(|rsc| rsc == dependency.resource)
+                && config.lineage(primitive).any(|rsc| rsc == dependency.resource)
         })
     };
-    let finding = |unit: ResourceIdx| {
-        let (id, role) = (services::name(config, unit)?, config[unit].target_role);
+    let finding = |primitive: ResourceIdx| {
+        let (id, role) = (services::name(config, primitive)?, config[primitive].target_role);
         let wants_promotion = role != Some(Role::Unpromoted)
-            && config.clone_of(unit).is_some_and(|(_, clone)| clone.promotable && clone.promoted_max > 0);
+            && config
+                .clone_of(primitive)
+                .is_some_and(|(_, clone)| clone.promotable && clone.promoted_max > 0);
         let (code, text) = match base.services.get(id) {
             None => ("not-running", "does not run now"),
             Some(service) if wants_promotion && service.promoted.is_empty() => {
@@ -42,13 +44,13 @@ fn down(base: &Baseline) -> Vec<Finding> {
             Some(_) => return None,
         };
         // At a site without the ticket, a service and its dependents are meant to be down.
-        let is_wanted = observed[unit].managed
+        let should_run = observed[primitive].managed
             && role != Some(Role::Stopped)
             // A health check is down when its service is, which may be intended.
-            && config[unit].container.is_none()
-            && !waits_for_ticket(unit)
-            && !relations.predecessors(unit).into_iter().any(waits_for_ticket);
-        is_wanted.then(|| {
+            && config[primitive].container.is_none()
+            && !waits_for_ticket(primitive)
+            && !relations.predecessors(primitive).into_iter().any(waits_for_ticket);
+        should_run.then(|| {
             error(format!("{code}@{id}"), format!("{id} {text}"), format!("rhapsody resource why {id}"))
         })
     };
@@ -65,25 +67,29 @@ pub fn stopped_replica(id: &str, node: &str, state: &str) -> Finding {
 }
 
 /// Reports problems that agents signal for an instance whose monitor succeeds.
-fn complaints(base: &Baseline) -> Vec<Finding> {
+fn monitor_warnings(base: &Baseline) -> Vec<Finding> {
     let Cluster { config, observed, .. } = &base.state.cluster;
-    let mut found = Vec::new();
-    for unit in config.units().filter(|&unit| !observed[unit].failed) {
-        let Some(id) = services::name(config, unit) else { continue };
-        for &at in &observed[unit].active {
-            let (node, readable) = (config[at].name.as_str(), is_readable(base, unit, at));
+    let mut findings = Vec::new();
+    for primitive in config.units().filter(|&primitive| !observed[primitive].failed) {
+        let Some(id) = services::name(config, primitive) else { continue };
+        for &at in &observed[primitive].active {
+            let (node, readable) = (config[at].name.as_str(), is_readable(base, primitive, at));
             if readable == Some(false) {
-                found.push(stopped_replica(id, node, "has stopped or lags"));
+                findings.push(stopped_replica(id, node, "has stopped or lags"));
             }
             // The attribute takes precedence over a recorded exit reason, which is older and has the same
             // information.
-            let histories = observed[unit].histories.iter().filter(|it| it.node == at && readable.is_none());
+            let histories = observed[primitive]
+                .histories
+                .iter()
+                .filter(|history| history.node == at && readable.is_none());
             let mut monitors = histories
                 .flat_map(|history| observed.records(history))
                 .filter(|record| record.result == Verdict::Done && record.interval_ms > 0);
-            let reason =
-                monitors.find_map(|it| base.cib.attr(it.element, "exit-reason").filter(|it| !it.is_empty()));
-            found.extend(reason.map(|reason| {
+            let reason = monitors.find_map(|record| {
+                base.cib.attr(record.element, "exit-reason").filter(|text| !text.is_empty())
+            });
+            findings.extend(reason.map(|reason| {
                 warning(
                     format!("monitor-complains@{id}@{node}"),
                     format!(
@@ -95,46 +101,49 @@ fn complaints(base: &Baseline) -> Vec<Finding> {
             }));
         }
     }
-    found
+    findings
 }
 
 /// The MySQL agents keep a node attribute that says whether a replica follows its primary.
-fn is_readable(base: &Baseline, unit: ResourceIdx, node: NodeIdx) -> Option<bool> {
+fn is_readable(base: &Baseline, primitive: ResourceIdx, node: NodeIdx) -> Option<bool> {
     let Cluster { config, observed, now } = &base.state.cluster;
-    config[unit].agent().filter(|agent| ["mysql", "mariadb"].contains(&agent.name.as_str()))?;
-    base.services.get(config[unit].name.as_str()).filter(|service| !service.promoted.is_empty())?;
-    let parameters = config.parameters(&Input::new(&base.cib, *now), unit, None);
+    config[primitive].agent().filter(|agent| ["mysql", "mariadb"].contains(&agent.name.as_str()))?;
+    base.services.get(config[primitive].name.as_str()).filter(|service| !service.promoted.is_empty())?;
+    let parameters = config.parameters(&Input::new(&base.cib, *now), primitive, None);
     // Only a deep monitor checks the replication. Without one, a healthy replica stays marked as not readable.
     let cib = &base.cib;
     let is_deep = |e| cib.attr(e, "name") == Some("OCF_CHECK_LEVEL") && cib.attr(e, "value") != Some("0");
-    if !cib.descendants(config[unit].element?).any(is_deep) {
+    if !cib.descendants(config[primitive].element?).any(is_deep) {
         return None;
     }
     let name = parameters.get("reader_attribute").map_or("readable", |name| name.as_str());
-    Some(observed[node].attr(name)? != "0" || observed[unit].role == Role::Promoted)
+    Some(observed[node].attr(name)? != "0" || observed[primitive].role == Role::Promoted)
 }
 
 /// Reports an address without constraints that runs on the same node as a promoted instance without an address.
-fn loose_addresses(base: &Baseline) -> Vec<Finding> {
+fn untied_addresses(base: &Baseline) -> Vec<Finding> {
     let (cib, config) = (&base.cib, &base.state.cluster.config);
     let groups = Groups::new(cib, config);
-    let group = |unit: ResourceIdx| groups.of(config, &config[unit].name);
-    let service = |unit: ResourceIdx| base.services.get(config[unit].name.as_str());
+    let group = |primitive: ResourceIdx| groups.group_of(config, &config[primitive].name);
+    let service = |primitive: ResourceIdx| base.services.get(config[primitive].name.as_str());
     let (addresses, others): (Vec<_>, Vec<_>) =
-        config.units().partition(|&unit| config[unit].agent().is_some_and(is_address));
-    let with_address: BTreeSet<_> = addresses.iter().map(|&unit| group(unit)).collect();
+        config.units().partition(|&primitive| config[primitive].agent().is_some_and(is_address));
+    let with_address: BTreeSet<_> = addresses.iter().map(|&primitive| group(primitive)).collect();
     // A rule can follow an attribute that the agent of the primary sets.
     let constraints = cib.constraints().into_iter().flat_map(|section| cib.children(section));
     let with_rule = constraints
-        .filter(|e| cib.descendants(*e).any(|e| cib.attr(e, "attribute").is_some_and(|it| it != "#uname")))
-        .map(|e| groups.of(config, cib.attr(e, "rsc")?));
-    let tied: BTreeSet<_> = others.iter().map(|&unit| group(unit)).chain(with_rule).collect();
+        .filter(|e| {
+            cib.descendants(*e).any(|e| cib.attr(e, "attribute").is_some_and(|name| name != "#uname"))
+        })
+        .map(|e| groups.group_of(config, cib.attr(e, "rsc")?));
+    let tied: BTreeSet<_> = others.iter().map(|&primitive| group(primitive)).chain(with_rule).collect();
     let finding = |address: ResourceIdx| {
         let node = service(address)?.nodes.first()?;
-        let primary = others.iter().copied().find(|&unit| {
-            service(unit).is_some_and(|it| it.promoted.contains(node)) && !with_address.contains(&group(unit))
+        let primary = others.iter().copied().find(|&primitive| {
+            service(primitive).is_some_and(|running| running.promoted.contains(node))
+                && !with_address.contains(&group(primitive))
         })?;
-        let top = |unit| &config[config.outermost(unit)].name;
+        let top = |primitive| &config[config.outermost(primitive)].name;
         let (id, name) = (&config[address].name, &config[primary].name);
         Some(warning(
             format!("address-not-tied@{id}"),
@@ -142,6 +151,7 @@ fn loose_addresses(base: &Baseline) -> Vec<Finding> {
             format!("rhapsody constraint colocation add {} with Promoted {}", top(address), top(primary)),
         ))
     };
-    let is_loose = |unit: &ResourceIdx| config.clone_of(*unit).is_none() && !tied.contains(&group(*unit));
+    let is_loose =
+        |primitive: &ResourceIdx| config.clone_of(*primitive).is_none() && !tied.contains(&group(*primitive));
     addresses.iter().copied().filter(is_loose).filter_map(finding).collect()
 }

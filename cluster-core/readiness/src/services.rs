@@ -22,42 +22,42 @@ impl Service {
     }
 }
 
-/// The id under which a unit counts as a service. Fence devices, connections and the implicit resources of bundles
+/// The id under which a primitive counts as a service. Fence devices, connections and the implicit resources of bundles
 /// are not services.
-pub fn name(config: &Config, unit: ResourceIdx) -> Option<&str> {
-    let resource = &config[unit];
+pub fn name(config: &Config, primitive: ResourceIdx) -> Option<&str> {
+    let resource = &config[primitive];
     if resource.is_fence_device() || resource.connects.is_some() || resource.is_removed() {
         return None;
     }
-    match config.bundle_of(unit) {
-        Some((top, bundle)) if bundle.replicas.iter().any(|replica| replica.container == unit) => {
+    match config.bundle_of(primitive) {
+        Some((top, bundle)) if bundle.replicas.iter().any(|replica| replica.container == primitive) => {
             Some(config[top].name.as_str())
         }
         _ => (resource.origin == Origin::Configured).then_some(resource.name.as_str()),
     }
 }
 
-pub fn units<'a>(config: &'a Config, service: &'a str) -> impl Iterator<Item = ResourceIdx> + 'a {
-    config.units().filter(move |&unit| name(config, unit) == Some(service))
+pub fn primitives<'a>(config: &'a Config, service: &'a str) -> impl Iterator<Item = ResourceIdx> + 'a {
+    config.units().filter(move |&primitive| name(config, primitive) == Some(service))
 }
 
 /// The running services. `works` decides whether a service that is recorded as active on a node really works there.
 pub fn running(cluster: &Cluster, works: impl Fn(&str, &str) -> bool) -> BTreeMap<String, Service> {
     let Cluster { config, observed, .. } = cluster;
-    let mut all: BTreeMap<String, Service> = BTreeMap::new();
-    for unit in config.units().filter(|&unit| !observed[unit].failed) {
-        let Some(service) = name(config, unit) else { continue };
-        for &at in &observed[unit].active {
+    let mut services: BTreeMap<String, Service> = BTreeMap::new();
+    for primitive in config.units().filter(|&primitive| !observed[primitive].failed) {
+        let Some(service) = name(config, primitive) else { continue };
+        for &at in &observed[primitive].active {
             let node = &config[at];
             let is_up = observed[at].online && !(node.is_remote() && observed[at].is_unclean());
             if is_up && works(service, &node.name) {
-                let entry = all.entry(service.to_owned()).or_default();
+                let entry = services.entry(service.to_owned()).or_default();
                 entry.nodes.insert(node.name.to_string());
-                if observed[unit].role == Role::Promoted {
+                if observed[primitive].role == Role::Promoted {
                     entry.promoted.insert(node.name.to_string());
                 }
             }
         }
     }
-    all
+    services
 }

@@ -16,12 +16,13 @@ use std::collections::BTreeMap;
 /// The number of rounds is limited to this plus two for each node, because a start may fail on every node.
 const EXTRA_ROUNDS: usize = 8;
 /// The OCF exit code for a generic error.
-const GENERIC_ERROR: i32 = 1;
+pub const GENERIC_ERROR: i32 = 1;
 
 /// The components that have failed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Broken {
     pub nodes: Names,
+    /// The nodes on which the cluster is stopped cleanly.
     pub stopping: Names,
     /// Primitives, each with the node where it does not work.
     pub resources: Vec<(String, String)>,
@@ -104,12 +105,13 @@ pub fn run(base: &Baseline, cib: &mut Cib, broken: &Broken, noticed_ms: u64) -> 
         assumed_scores: Vec::new(),
     };
     let options = Options { now: base.site.now, ..Options::default() };
-    let mut counted = (!broken.witness && broken.disks.is_empty()).then(|| base.state.members());
+    // The members for which quorum was last decided. A failed witness or disk forces a new count.
+    let mut counted_members = (!broken.witness && broken.disks.is_empty()).then(|| base.state.members());
     let mut rounds_left = 2 * base.state.cluster.config.nodes.len() + EXTRA_ROUNDS;
     loop {
-        if counted.as_ref() != Some(&run.members) {
+        if counted_members.as_ref() != Some(&run.members) {
             run.count_votes(cib);
-            counted = Some(run.members.clone());
+            counted_members = Some(run.members.clone());
         }
         let outcome = schedule_document(cib, &options);
         rounds_left -= 1;
@@ -131,6 +133,7 @@ pub fn run(base: &Baseline, cib: &mut Cib, broken: &Broken, noticed_ms: u64) -> 
     }
 }
 
+/// A simulation in progress. Most fields become those of the final [`State`].
 struct Run<'a> {
     base: &'a Baseline<'a>,
     broken: &'a Broken,
@@ -145,7 +148,7 @@ struct Run<'a> {
 }
 
 /// An action that is executed, with its end time.
-struct Timed<'a> {
+struct TimedAction<'a> {
     action: &'a Action,
     end_ms: u64,
     /// The exit code, if it fails.
@@ -166,18 +169,22 @@ impl Run<'_> {
         let (base, has_witness) = (self.base, !self.broken.witness);
         loop {
             let was_quorate = self.is_quorate;
-            self.is_quorate = base.votes.judge(&self.members, has_witness).quorate;
+            self.is_quorate = base.votes.count(&self.members, has_witness).quorate;
             if was_quorate && !self.is_quorate {
                 let gone = &self.down | &self.broken.stopping;
                 self.add_causes(base.votes.causes(&self.members, &gone, has_witness));
             }
             // A clean stop that ends quorum stops all resources first, and disarms the watchdogs.
-            let is_fed = self.is_quorate || (base.is_embedded && self.down.is_subset(&self.broken.stopping));
-            let is_fed = is_fed && (self.is_quorate || !self.broken.witness);
+            let keeps_feeding =
+                self.is_quorate || (base.is_embedded && self.down.is_subset(&self.broken.stopping));
+            let keeps_feeding = keeps_feeding && (self.is_quorate || !self.broken.witness);
             let is_confirmed =
                 self.is_quorate && !(base.votes.options().is_two_node() && self.members.len() < 2);
             let reset = |node: &String| {
-                Some((node.clone(), base.watchdogs.reset(node, is_fed, is_confirmed, &self.broken.disks)?))
+                Some((
+                    node.clone(),
+                    base.watchdogs.reset_reason(node, keeps_feeding, is_confirmed, &self.broken.disks)?,
+                ))
             };
             let resets: Vec<_> = self.members.iter().filter_map(reset).collect();
             if resets.is_empty() {
@@ -212,7 +219,7 @@ impl Run<'_> {
         if !timed.iter().any(|timed| changes_state(timed.action)) {
             return false;
         }
-        let to_fail: Vec<OpSpec> = timed.iter().filter_map(spec_of_failure).collect();
+        let to_fail: Vec<OpSpec> = timed.iter().filter_map(failure_spec).collect();
         let mut recorder = Recorder::new(cib, cluster, &to_fail);
         for timed in &timed {
             recorder.perform(timed.action);
@@ -224,12 +231,12 @@ impl Run<'_> {
     }
 
     /// The actions that are executed, in dependency order. Actions that depend on a failed one are omitted.
-    fn timetable<'t>(&mut self, transition: &'t Transition) -> Vec<Timed<'t>> {
+    fn timetable<'t>(&mut self, transition: &'t Transition) -> Vec<TimedAction<'t>> {
         let actions = &transition.actions;
         let index: BTreeMap<_, usize> =
             actions.iter().enumerate().map(|(at, action)| (action.id, at)).collect();
         let mut followers = vec![Vec::new(); actions.len()];
-        let mut waits: Vec<usize> = actions.iter().map(|action| action.inputs.len()).collect();
+        let mut open_inputs: Vec<usize> = actions.iter().map(|action| action.inputs.len()).collect();
         for (at, action) in actions.iter().enumerate() {
             action
                 .inputs
@@ -238,18 +245,18 @@ impl Run<'_> {
                 .for_each(|&input| followers[input].push(at));
         }
         let mut begin_ms = vec![self.clock_ms; actions.len()];
-        let mut ready: Vec<usize> = (0..actions.len()).filter(|&at| waits[at] == 0).collect();
+        let mut ready: Vec<usize> = (0..actions.len()).filter(|&at| open_inputs[at] == 0).collect();
         let (mut timed, mut next) = (Vec::new(), 0);
         while let Some(&at) = ready.get(next) {
             next += 1;
             let action = &actions[at];
             let Some(duration_ms) = self.duration_ms(action) else { continue };
             let (end_ms, failure) = (begin_ms[at].saturating_add(duration_ms), self.failure(action));
-            timed.push(Timed { action, end_ms, failure });
+            timed.push(TimedAction { action, end_ms, failure });
             for &follower in followers[at].iter().filter(|_| failure.is_none()) {
                 begin_ms[follower] = begin_ms[follower].max(end_ms);
-                waits[follower] -= 1;
-                if waits[follower] == 0 {
+                open_inputs[follower] -= 1;
+                if open_inputs[follower] == 0 {
                     ready.push(follower);
                 }
             }
@@ -276,12 +283,13 @@ impl Run<'_> {
         match &action.resource {
             Some(_) if action.kind == ActionKind::Resource && self.down.contains(node) => None,
             Some(resource) if action.kind == ActionKind::Resource && action.interval_ms() == 0 => {
-                Some(self.base.durations.of(&resource.id, &action.task))
+                Some(self.base.durations.longest_ms(&resource.id, &action.task))
             }
             _ => Some(0),
         }
     }
 
+    /// The exit code with which the action fails, if it does.
     fn failure(&self, action: &Action) -> Option<i32> {
         if action.kind == ActionKind::Resource && action.task == "stop" {
             let id = without_instance(&action.resource.as_ref()?.id);
@@ -301,7 +309,7 @@ impl Run<'_> {
         &mut self,
         recorder: &mut Recorder,
         cluster: &Cluster,
-        timed: &Timed,
+        timed: &TimedAction,
         start_failure_is_fatal: bool,
     ) {
         let (action, config) = (timed.action, &cluster.config);
@@ -317,11 +325,11 @@ impl Run<'_> {
         let Some(resource) = action.resource.as_ref().filter(|_| action.kind == ActionKind::Resource) else {
             return;
         };
-        let Some(unit) = config.resource_or_instance(resource.long_id.as_ref().unwrap_or(&resource.id))
+        let Some(primitive) = config.resource_or_instance(resource.long_id.as_ref().unwrap_or(&resource.id))
         else {
             return;
         };
-        let id = config[unit].name.to_string();
+        let id = config[primitive].name.to_string();
         if timed.failure.is_some() && action.task == "stop" {
             let Some(obstacle) = self.base.obstacle(&id, node) else { return };
             let outcome = if config.settings.fencing { "the node is fenced" } else { "it is blocked" };
@@ -336,7 +344,7 @@ impl Run<'_> {
         if timed.failure.is_some() {
             // Every further attempt would fail in the same way, so the fail count goes straight to the threshold.
             let threshold =
-                Some(config[unit].migration_threshold).filter(|count| (1..INFINITY).contains(count));
+                Some(config[primitive].migration_threshold).filter(|count| (1..INFINITY).contains(count));
             if let Some(count) =
                 if start_failure_is_fatal && action.task == "start" { Some(INFINITY) } else { threshold }
             {
@@ -346,6 +354,7 @@ impl Run<'_> {
             self.failed_starts.push((id, node.to_owned()));
             return;
         }
+        // `ocf:pacemaker:attribute` sets a node attribute that rules may depend on. The defaults are the agent's.
         if (resource.provider.as_deref(), resource.agent.as_str()) == (Some("pacemaker"), "attribute") {
             let parameter = |name: &str, default: String| action.params.get(name).cloned().unwrap_or(default);
             let name = parameter("name", format!("opa-{}", resource.id));
@@ -359,8 +368,11 @@ impl Run<'_> {
                 _ => {}
             }
         }
+        // A real agent sets its promotion score after the start. Assume a score that allows promotion.
         let score = format!("master-{}", resource.id);
-        if action.task == "start" && config.is_promotable(unit) && cluster.observed[at].attr(&score).is_none()
+        if action.task == "start"
+            && config.is_promotable(primitive)
+            && cluster.observed[at].attr(&score).is_none()
         {
             recorder.set_attribute(node, node_id, &score, "1");
             self.assumed_scores.push((id.clone(), node.to_owned()));
@@ -370,7 +382,7 @@ impl Run<'_> {
             "promote" => "promote",
             _ => return,
         };
-        if let Some(service) = services::name(config, unit) {
+        if let Some(service) = services::name(config, primitive) {
             let (resource, node) = (service.to_owned(), node.to_owned());
             self.recoveries.retain(|earlier| (&earlier.resource, &earlier.node) != (&resource, &node));
             self.recoveries.push(Recovery {
@@ -397,7 +409,7 @@ fn changes_state(action: &Action) -> bool {
     action.kind != ActionKind::Pseudo && (is_change || is_fencing(action))
 }
 
-fn spec_of_failure(timed: &Timed) -> Option<OpSpec> {
+fn failure_spec(timed: &TimedAction) -> Option<OpSpec> {
     let (action, rc) = (timed.action, timed.failure?);
     Some(OpSpec {
         text: String::new(),

@@ -5,6 +5,7 @@ use rhapsody_conf::{Conf, Severity};
 use rhapsody_node::config::{CorosyncConf, TieBreaker};
 use rhapsody_node::{Peer, QuorumConfig};
 
+/// The inputs of a check that are not in the CIB.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Site {
@@ -12,11 +13,13 @@ pub struct Site {
     pub now: i64,
     /// With `None`, each node of the CIB has one vote, as after `cluster setup`.
     pub corosync: Option<CorosyncConf>,
+    /// The `consensus` timeout of corosync.conf.
     pub consensus_ms: u64,
     /// The numbers of the links.
     pub links: Vec<u8>,
     /// The running cluster's expected votes, which `last_man_standing` or an administrator may have changed.
     pub expected_votes: Option<u32>,
+    /// The results of the probes; `None` if the nodes were not probed.
     pub evidence: Option<Evidence>,
     /// Pairs of a service and a spare node that has everything the running service uses.
     pub alike: std::collections::BTreeSet<(String, String)>,
@@ -25,10 +28,13 @@ pub struct Site {
 }
 
 impl Site {
+    /// A site without probe results. `conf` is the cluster's corosync.conf, if it is available.
     pub fn new(now: i64, conf: Option<&Conf>) -> Site {
         let problems = conf.into_iter().flat_map(Conf::check);
-        let conf_errors =
-            problems.filter(|it| it.severity == Severity::Error).map(|it| it.to_string()).collect();
+        let conf_errors = problems
+            .filter(|problem| problem.severity == Severity::Error)
+            .map(|problem| problem.to_string())
+            .collect();
         let Some(conf) = conf.filter(|conf| !conf.settings().nodes.is_empty()) else {
             return Site { now, conf_errors, ..Site::default() };
         };
@@ -46,6 +52,7 @@ impl Site {
         self.evidence.as_ref()?.nodes.get(node)
     }
 
+    /// Whether the probes ran, but have no result from this node.
     pub(crate) fn is_silent(&self, node: &str) -> bool {
         self.evidence.as_ref().is_some_and(|evidence| !evidence.nodes.contains_key(node))
     }

@@ -5,9 +5,12 @@ use rhapsody_api::readiness::{FailureKind, Finding, LossCause, PredictedFailure,
 
 /// A list names about this many items, and counts the rest.
 const NAMED_MAX: usize = 5;
+/// A sentence about a new loss gives at most this many causes.
+const CAUSES_MAX: usize = 3;
 /// A longer title gets a line of its own.
 const TITLE_WIDTH_MAX: usize = 28;
 
+/// Joins names with commas, and shortens a long list to "a, b, c and 4 more".
 pub(crate) fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
     match names.len().checked_sub(NAMED_MAX) {
@@ -31,12 +34,13 @@ fn stay_down(ids: &[&String]) -> String {
     format!("{} {} down", list(ids), if ids.len() == 1 { "stays" } else { "stay" })
 }
 
+/// The text of a cause, prefixed with its node if it has one.
 pub fn cause(cause: &LossCause) -> String {
     cause.node.as_ref().map_or_else(|| cause.text.clone(), |node| format!("{node}: {}", cause.text))
 }
 
 /// Formats a recovery time, which includes the detection of the failure.
-fn about(ms: u64) -> String {
+fn approximate_time(ms: u64) -> String {
     match ms {
         0..1000 => "in under a second".to_owned(),
         _ => format!("in about {} s", ms.saturating_add(500) / 1000),
@@ -44,9 +48,9 @@ fn about(ms: u64) -> String {
 }
 
 /// One line for each combination of action and node.
-fn recoveries(all: &[Recovery]) -> Vec<String> {
+fn recoveries(recoveries: &[Recovery]) -> Vec<String> {
     let mut groups: Vec<(&Recovery, Vec<&str>, u64)> = Vec::new();
-    for recovery in all {
+    for recovery in recoveries {
         match groups
             .iter_mut()
             .find(|(first, ..)| (&first.node, &first.action) == (&recovery.node, &recovery.action))
@@ -65,7 +69,7 @@ fn recoveries(all: &[Recovery]) -> Vec<String> {
             (action, 1) => format!("{action}s"),
             (action, _) => action.to_owned(),
         };
-        format!("{} {verb} on {}, {}", list(ids), first.node, about(ms))
+        format!("{} {verb} on {}, {}", list(ids), first.node, approximate_time(ms))
     };
     groups.into_iter().map(line).collect()
 }
@@ -75,10 +79,10 @@ pub fn outcome(failure: &PredictedFailure) -> Vec<String> {
     let mut lines = Vec::new();
     let explain = |lines: &mut Vec<String>, resource: Option<&String>| {
         let mut causes = failure.causes.iter().filter(|cause| cause.resource.as_ref() == resource).peekable();
-        while let Some(it) = causes.next() {
-            lines.push(cause(it));
-            if causes.peek().is_none_or(|next| next.fix != it.fix) {
-                lines.extend(it.fix.iter().map(|fix| format!("fix: {fix}")));
+        while let Some(current) = causes.next() {
+            lines.push(cause(current));
+            if causes.peek().is_none_or(|next| next.fix != current.fix) {
+                lines.extend(current.fix.iter().map(|fix| format!("fix: {fix}")));
             }
         }
     };
@@ -138,10 +142,10 @@ fn finding(finding: &Finding) -> Vec<String> {
 /// The output of `cluster check`: the failures of nodes, and other failures only if they lose a service or have a note.
 pub fn report(readiness: &Readiness) -> Vec<String> {
     let is_notable = |failure: &&PredictedFailure| {
-        let is_plain = failure.lost.is_empty() && failure.notes.is_empty();
+        let is_harmless = failure.lost.is_empty() && failure.notes.is_empty();
         failure.kind == FailureKind::Node
             || readiness.failures.len() == 1
-            || !(is_plain || same_as(readiness, failure).is_some())
+            || !(is_harmless || same_as(readiness, failure).is_some())
     };
     report_of(readiness, &readiness.failures.iter().filter(is_notable).collect::<Vec<_>>())
 }
@@ -182,20 +186,24 @@ fn report_of(readiness: &Readiness, failures: &[&PredictedFailure]) -> Vec<Strin
         count => lines.push(format!("{count} more failures lose nothing else; --full shows them.")),
     }
     let findings = readiness.findings.iter().flat_map(finding).chain(assumed(readiness));
-    let rest: Vec<String> =
+    let remarks: Vec<String> =
         findings.chain(readiness.unchecked.iter().map(|what| format!("Not checked: {what}"))).collect();
-    for part in [rest, vec![verdict(readiness)]].into_iter().filter(|part| !part.is_empty()) {
+    for section in [remarks, vec![verdict(readiness)]].into_iter().filter(|section| !section.is_empty()) {
         lines.extend((!lines.is_empty()).then(String::new));
-        lines.extend(part);
+        lines.extend(section);
     }
     lines
 }
 
 /// The failures that lose a service, except link failures that have the same outcome as a node's failure.
 pub fn fatal(readiness: &Readiness) -> impl Iterator<Item = &PredictedFailure> {
-    readiness.failures.iter().filter(|it| !unacknowledged(it).is_empty() && same_as(readiness, it).is_none())
+    readiness
+        .failures
+        .iter()
+        .filter(|failure| !unacknowledged(failure).is_empty() && same_as(readiness, failure).is_none())
 }
 
+/// The last line of a report, which begins with "Ready", "Not proven" or "Not ready".
 pub fn verdict(readiness: &Readiness) -> String {
     let mut errors =
         readiness.findings.iter().filter(|finding| finding.error && finding.acknowledged.is_none());
@@ -230,8 +238,10 @@ pub fn new_losses(before: &Readiness, after: &Readiness) -> Vec<String> {
         let old = before.failures.iter().find(|old| (old.kind, &old.name) == (failure.kind, &failure.name));
         let mut lost = unacknowledged(failure);
         lost.retain(|id| !old.is_some_and(|old| old.lost.contains(id)));
-        let is_about_them = |it: &&LossCause| it.resource.as_ref().is_none_or(|id| lost.contains(&id));
-        let mut why: Vec<String> = failure.causes.iter().filter(is_about_them).take(3).map(cause).collect();
+        let concerns_new_loss =
+            |candidate: &&LossCause| candidate.resource.as_ref().is_none_or(|id| lost.contains(&id));
+        let mut why: Vec<String> =
+            failure.causes.iter().filter(concerns_new_loss).take(CAUSES_MAX).map(cause).collect();
         why.dedup();
         let why = if why.is_empty() { String::new() } else { format!(" ({})", why.join("; ")) };
         (!lost.is_empty()).then(|| format!("{}, {}{why}", failure.title, stay_down(&lost)))

@@ -8,12 +8,15 @@ pub(crate) const POWER_CHECK: &str = "the power of ";
 /// The prefix of the `unchecked` line about a fence device for which Pacemaker's own monitor replaces a query.
 pub(crate) const MONITORED_DEVICE: &str = "the plugs of ";
 
+/// The overall result of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Verdict {
+    /// No unacknowledged loss or error is found, and nothing is unknown.
     Ready,
     /// No loss is predicted, but the prediction assumes something.
     NotProven,
+    /// Some failure loses a service, or a finding is an error, and that is not acknowledged.
     NotReady,
 }
 
@@ -38,8 +41,8 @@ impl Verdict {
 
 /// The predictions' assumptions about services, without duplicates.
 pub fn assumptions(readiness: &Readiness) -> Vec<&String> {
-    let all = readiness.failures.iter().flat_map(|failure| &failure.unknown);
-    all.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
+    let assumptions = readiness.failures.iter().flat_map(|failure| &failure.unknown);
+    assumptions.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
 }
 
 /// The assumptions and unchecked items that keep a ready cluster from being proven.

@@ -8,21 +8,24 @@ use rhapsody_scheduler::Cluster;
 use rhapsody_watchdog::{ATTRIBUTE, Announcement, LOST_DISKS_ATTRIBUTE, sysconfig, timing};
 use std::collections::BTreeMap;
 
+/// The armed watchdog of one node.
 #[derive(Clone)]
 pub struct Watchdog {
     pub armed: Announcement,
     /// The paths of the disks that the node can read.
     pub disks: Vec<String>,
+    /// The node resets itself without its disks even while it has quorum.
     needs_disks: bool,
 }
 
 impl Watchdog {
-    pub fn readable(&self, failed: &Names) -> usize {
+    /// The number of disks that the node can still read when those in `failed` are gone.
+    pub fn readable_disks(&self, failed: &Names) -> usize {
         self.disks.iter().filter(|disk| !failed.contains(*disk)).count().min(self.armed.disks)
     }
 
     pub fn has_lost_disks(&self, failed: &Names) -> bool {
-        2 * self.readable(failed) < self.armed.disks
+        2 * self.readable_disks(failed) < self.armed.disks
     }
 }
 
@@ -33,8 +36,8 @@ pub struct Watchdogs {
 }
 
 impl Watchdogs {
-    /// `waits` is whether `stonith-watchdog-timeout` is set.
-    pub fn new(site: &Site, cluster: &Cluster, waits: bool) -> Watchdogs {
+    /// `has_watchdog_timeout` is whether `stonith-watchdog-timeout` is set.
+    pub fn new(site: &Site, cluster: &Cluster, has_watchdog_timeout: bool) -> Watchdogs {
         let (mut by_node, mut unarmed) = (BTreeMap::new(), Names::new());
         for (node, state) in cluster.config.nodes.iter().zip(&cluster.observed.nodes) {
             let name = node.name.to_string();
@@ -53,7 +56,7 @@ impl Watchdogs {
                 || (state.attr("#program").is_some() && state.attr(sbd::DISKS_ATTRIBUTE).is_none())
             {
                 unarmed.insert(name);
-            } else if waits && !node.is_remote() {
+            } else if has_watchdog_timeout && !node.is_remote() {
                 // Assume a default watchdog: Pacemaker accepts this property only on nodes that run sbd.
                 let armed =
                     Announcement { timeout_s: timing::TIMEOUT_DEFAULT_S, disks: 0, slot: name.clone() };
@@ -63,7 +66,7 @@ impl Watchdogs {
         Watchdogs { by_node, unarmed }
     }
 
-    pub fn of(&self, node: &str) -> Option<&Watchdog> {
+    pub fn get(&self, node: &str) -> Option<&Watchdog> {
         self.by_node.get(node)
     }
 
@@ -72,25 +75,29 @@ impl Watchdogs {
     }
 
     pub fn is_diskless(&self, node: &str) -> bool {
-        self.of(node).is_some_and(|watchdog| watchdog.armed.is_diskless())
+        self.get(node).is_some_and(|watchdog| watchdog.armed.is_diskless())
     }
 
     /// The sbd disks, each under the first of its paths.
     pub fn disks(&self) -> Names {
-        let first = self.by_node.values().max_by_key(|watchdog| watchdog.readable(&Names::new()));
-        first.iter().flat_map(|watchdog| watchdog.disks.iter().take(watchdog.armed.disks).cloned()).collect()
+        let best_connected =
+            self.by_node.values().max_by_key(|watchdog| watchdog.readable_disks(&Names::new()));
+        best_connected
+            .iter()
+            .flat_map(|watchdog| watchdog.disks.iter().take(watchdog.armed.disks).cloned())
+            .collect()
     }
 
     /// The reason why the node resets itself, if it does. `is_confirmed` means that it has quorum and, with
     /// `two_node`, also its peer.
-    pub fn reset(
+    pub fn reset_reason(
         &self,
         node: &str,
         is_quorate: bool,
         is_confirmed: bool,
         failed: &Names,
     ) -> Option<&'static str> {
-        let watchdog = self.of(node)?;
+        let watchdog = self.get(node)?;
         if watchdog.armed.is_diskless() {
             return (!is_quorate).then_some("its watchdog resets it without quorum");
         }
@@ -101,12 +108,12 @@ impl Watchdogs {
     /// The watchdog state of each member; empty if no node has a watchdog.
     pub fn states(&self, members: &Names) -> Vec<WatchdogState> {
         let state = |node: &String| {
-            let watchdog = self.of(node);
+            let watchdog = self.get(node);
             WatchdogState {
                 node: node.clone(),
                 timeout_s: watchdog.map(|watchdog| watchdog.armed.timeout_s),
                 disks: watchdog.map_or(0, |watchdog| watchdog.armed.disks),
-                readable_disks: watchdog.map_or(0, |watchdog| watchdog.readable(&Names::new())),
+                readable_disks: watchdog.map_or(0, |watchdog| watchdog.readable_disks(&Names::new())),
             }
         };
         members.iter().filter(|_| !self.by_node.is_empty()).map(state).collect()
