@@ -3,7 +3,7 @@
 //!
 //! - `first` generates the plans without topics, like the oldest entries of `named.txt`.
 //! - `witness`, `watchdogs`, `consensus` and `slowness` skip the seeds whose plan lacks that feature.
-//! - `act=WORDS` runs only the seeds that have an act with these words in its name.
+//! - `act=WORDS` runs only the seeds that have an injection with these words in its name.
 
 use rhapsody_sim::{Plan, run, tally::Tally};
 
@@ -12,7 +12,7 @@ fn main() {
     let first = args.first().copied().unwrap_or(1);
     let count = args.get(1).copied().unwrap_or(1);
     let old = std::env::args().any(|a| a == "first");
-    let plan = if old { Plan::first } else { Plan::new };
+    let plan = if old { Plan::basic } else { Plan::new };
     let mut tally = Tally::default();
     let mut failed = 0;
     let begun = std::time::Instant::now();
@@ -20,11 +20,13 @@ fn main() {
     let only_watchdogs = std::env::args().any(|a| a == "watchdogs");
     let only_consensus = std::env::args().any(|a| a == "consensus");
     let only_slowness = std::env::args().any(|a| a == "slowness");
-    let act = std::env::args().find_map(|a| Some(a.strip_prefix("act=")?.to_owned()));
+    let injection = std::env::args().find_map(|a| Some(a.strip_prefix("act=")?.to_owned()));
     let is_wanted = |plan: Plan| {
-        act.as_ref().is_none_or(|words| plan.acts.iter().any(|act| act.name.contains(words)))
+        injection
+            .as_ref()
+            .is_none_or(|words| plan.injections.iter().any(|injection| injection.name.contains(words)))
             && (!only_consensus || plan.consensus_ms > 0)
-            && (!only_slowness || plan.acts.iter().any(|act| act.name == "L4"))
+            && (!only_slowness || plan.injections.iter().any(|injection| injection.name == "L4"))
             && (!only_witness || plan.quorum.device.is_some())
             && (!only_watchdogs || plan.watchdogs.is_some())
     };

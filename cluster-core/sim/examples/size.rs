@@ -25,7 +25,7 @@ fn main() {
 
 /// Returns the simulated milliseconds and the bytes sent, first for the new view and then for the recovery.
 fn measure(nodes: usize, resources: usize, stickiness: usize) -> [(u64, u64); 2] {
-    let mut plan = Plan { nodes, fencing: true, policy: "stop", token_ms: 1000, ..Plan::first(1) };
+    let mut plan = Plan { nodes, fencing: true, policy: "stop", token_ms: 1000, ..Plan::basic(1) };
     plan.resources = (1..=resources).map(|number| format!("r{number}")).collect();
     plan.properties.push(("stonith-action", "off".to_owned()));
     plan.encodes_heartbeats = true;

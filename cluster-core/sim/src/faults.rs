@@ -1,4 +1,4 @@
-//! Starts and ends the basic faults, which are those of `Plan::first`.
+//! Starts and ends the basic faults, which are those of `Plan::basic`.
 
 use crate::checks::Checks;
 use crate::plan::PlannedFault;
@@ -8,22 +8,22 @@ use rhapsody_node::Peer;
 
 /// Starts the plan's fault with this index.
 pub fn begin(world: &mut World, index: usize) {
-    if world.end_of_faults {
+    if world.faults_have_ended {
         return;
     }
     let planned = world.plan.faults[index].clone();
     let (m, other) = (planned.machine, planned.other);
     let nodes = world.plan.nodes;
-    world.log_line(m, || format!("---- {:?} for {} ms", planned.fault, planned.lasts));
-    world.checks.fault_at(world.now, planned.lasts);
-    let network = matches!(
+    world.log_line(m, || format!("---- {:?} for {} ms", planned.fault, planned.duration_ms));
+    world.checks.record_fault(world.now, planned.duration_ms);
+    let affects_network = matches!(
         planned.fault,
         Fault::Delay | Fault::Loss | Fault::Duplicate | Fault::OneWayCut | Fault::LinkCut | Fault::Partition
     );
-    let until = world.now + planned.lasts;
+    let until = world.now + planned.duration_ms;
     match planned.fault {
         Fault::PowerCutAll => (0..nodes).for_each(|i| world.checks.mark_disturbed(Some(i), until + 8000)),
-        _ => world.checks.mark_disturbed((!network).then_some(m), until + 2000),
+        _ => world.checks.mark_disturbed((!affects_network).then_some(m), until + 2000),
     }
     match planned.fault {
         Fault::Delay | Fault::Loss | Fault::Duplicate | Fault::Reorder => disturb_network(world, &planned),
@@ -34,40 +34,40 @@ pub fn begin(world: &mut World, index: usize) {
             }
             disturb_network(world, &planned);
         }
-        Fault::Pause => world.pause(m, planned.lasts, false),
-        Fault::ProcessPause => world.pause(m, planned.lasts, true),
+        Fault::Pause => world.pause_machine(m, planned.duration_ms),
+        Fault::ProcessPause => world.pause_process(m, planned.duration_ms),
         Fault::NodeCrash | Fault::ExecutorCrash => {
             if world.machines[m].is_up() {
                 world.tally.count(planned.fault);
-                let back = planned.lasts.min(800).min(world.plan.token_ms / 3);
-                world.checks.process_crashed(m, world.now, back, world.plan.token_ms);
-                world.kill_process(m, planned.fault == Fault::ExecutorCrash);
+                let restart_ms = planned.duration_ms.min(800).min(world.plan.token_ms / 3);
+                world.checks.process_crashed(m, world.now, restart_ms, world.plan.token_ms);
+                world.kill(m, planned.fault == Fault::ExecutorCrash);
                 let boot = world.machines[m].boot;
-                let back = if planned.lasts > 2000 { planned.lasts } else { back };
-                world.after(back, Event::StartProcess { m, boot });
+                let restart_ms = if planned.duration_ms > 2000 { planned.duration_ms } else { restart_ms };
+                world.after(restart_ms, Event::StartProcess { m, boot });
             }
         }
         Fault::MachineCrash => {
             if world.machines[m].powered {
                 world.tally.count(Fault::MachineCrash);
                 world.power_off(m, "crash");
-                world.after(planned.lasts + 500, Event::Boot { m });
+                world.after(planned.duration_ms + 500, Event::Boot { m });
             }
         }
         Fault::PowerCutAll => {
             world.tally.count(Fault::PowerCutAll);
             for i in 0..nodes {
                 world.power_off(i, "power cut");
-                let back = world.rng.between(500, 6000);
-                world.after(back, Event::Boot { m: i });
+                let restart_ms = world.rng.between(500, 6000);
+                world.after(restart_ms, Event::Boot { m: i });
             }
         }
-        Fault::DiskSlow => world.machines[m].disk.slow_until = world.now + planned.lasts + 3000,
+        Fault::DiskSlow => world.machines[m].disk.slow_until = world.now + planned.duration_ms + 3000,
         Fault::DiskRefused => {
             // Disks often fill up on all nodes together.
-            let all = world.rng.percent(50);
-            let until = world.now + planned.lasts + 3000;
-            for i in (0..nodes).filter(|i| all || *i == m) {
+            let hits_all = world.rng.percent(50);
+            let until = world.now + planned.duration_ms + 3000;
+            for i in (0..nodes).filter(|i| hits_all || *i == m) {
                 world.machines[i].disk.refuses_until = until;
             }
         }
@@ -77,8 +77,8 @@ pub fn begin(world: &mut World, index: usize) {
         }
         Fault::ClockJump => {
             world.tally.count(Fault::ClockJump);
-            let hours = if world.rng.percent(50) { 3_600_000 } else { -3_600_000 };
-            world.machines[m].wall_skew += hours;
+            let jump_ms = if world.rng.percent(50) { 3_600_000 } else { -3_600_000 };
+            world.machines[m].wall_skew += jump_ms;
         }
         Fault::OrderlyLeave => {
             if world.machines[m].is_up() {
@@ -99,7 +99,7 @@ pub fn begin(world: &mut World, index: usize) {
         Fault::FenceLied => world.fence_mode = FenceMode::Lies,
         Fault::Restart | Fault::DiskForgot | Fault::TwoNodeSplit | Fault::TwoNodeMerge => {}
     }
-    world.after(planned.lasts, Event::FaultEnd(index));
+    world.after(planned.duration_ms, Event::FaultEnd(index));
 }
 
 /// Applies a fault's effect on the network, if it has one.
@@ -154,8 +154,8 @@ fn reconfigure(world: &mut World, m: usize, other: usize) {
         corosync.token_ms = if corosync.token_ms == 300 { 1000 } else { 300 };
     } else {
         // Change only one vote, so that the old and the new majority always share a node.
-        let of = |peer: &&mut Peer| peer.id as usize == other + 1;
-        let Some(peer) = corosync.nodes.iter_mut().find(of) else { return };
+        let is_changed = |peer: &&mut Peer| peer.id as usize == other + 1;
+        let Some(peer) = corosync.nodes.iter_mut().find(is_changed) else { return };
         peer.votes = if peer.votes == 1 { 2 } else { 1 };
     }
     world.plan.token_ms = corosync.token_ms;
@@ -190,7 +190,7 @@ pub fn end(world: &mut World, index: usize) {
             world.log_line(m, || format!("---- {:?} is over", planned.fault));
             // Healing has cleared all network faults, so reapply those that are still active.
             for other in world.plan.faults.clone() {
-                if !world.end_of_faults && (other.at..other.at + other.lasts).contains(&world.now) {
+                if !world.faults_have_ended && (other.at..other.at + other.duration_ms).contains(&world.now) {
                     disturb_network(world, &other);
                 }
             }
@@ -204,6 +204,7 @@ pub fn end(world: &mut World, index: usize) {
     }
 }
 
+/// Starts the node process on a machine that has power but no process.
 pub fn start_again(world: &mut World, m: usize) {
     if world.machines[m].powered && world.machines[m].process.is_none() {
         world.machines[m].enabled = true;
@@ -214,7 +215,7 @@ pub fn start_again(world: &mut World, m: usize) {
 
 /// Ends all faults, and repairs and starts all machines.
 pub fn end_all(world: &mut World) {
-    world.end_of_faults = true;
+    world.faults_have_ended = true;
     world.network.heal();
     world.slow_schedules = false;
     world.fence_mode = FenceMode::Works;
@@ -233,12 +234,12 @@ pub fn end_all(world: &mut World) {
 }
 
 /// Crashes a process at the end of a run. No other fault is active, so any stop or start is caused by the crash (S8).
-pub fn last_crash(world: &mut World) {
+pub fn final_crash(world: &mut World) {
     let m = world.rng.below(world.plan.nodes as u64) as usize;
     let executor_too = world.rng.percent(30);
     world.log_line(m, || "---- the last crash".to_owned());
-    Checks::last_crash(world, m);
-    world.kill_process(m, executor_too);
-    let (back, boot) = (world.rng.between(10, 100), world.machines[m].boot);
-    world.after(back, Event::StartProcess { m, boot });
+    Checks::final_crash(world, m);
+    world.kill(m, executor_too);
+    let (restart_ms, boot) = (world.rng.between(10, 100), world.machines[m].boot);
+    world.after(restart_ms, Event::StartProcess { m, boot });
 }

@@ -10,9 +10,10 @@ pub struct Log {
 const LINES_MAX: usize = 200_000;
 
 impl Log {
-    pub fn line(&mut self, now: u64, who: &str, what: impl FnOnce() -> String) {
+    /// Appends a line. `source` is usually a node's name, and `text` is called only if the line is kept.
+    pub fn line(&mut self, now: u64, source: &str, text: impl FnOnce() -> String) {
         if self.keep && self.lines.len() < LINES_MAX {
-            self.lines.push(format!("{:>7}.{:03} {who:<6} {}", now / 1000, now % 1000, what()));
+            self.lines.push(format!("{:>7}.{:03} {source:<6} {}", now / 1000, now % 1000, text()));
         }
     }
 

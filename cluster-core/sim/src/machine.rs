@@ -8,6 +8,7 @@ use rhapsody_node::replica::snapshot::CibSnapshot;
 use rhapsody_node::{Document, Executed, Node, NodeId, Operation, OperationId, Tended};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// One simulated machine. Times are milliseconds of the run.
 pub struct Machine {
     pub id: NodeId,
     pub name: String,
@@ -28,13 +29,14 @@ pub struct Machine {
     pub busy_until: Option<u64>,
     /// Until this time, its heartbeats keep the content that they had when the process started.
     pub advertises_from: u64,
+    /// The error of its wall clock, in milliseconds.
     pub wall_skew: i64,
     pub process: Option<Process>,
     /// The node process dies after this many effects of the next operation result.
     pub dies_after: Option<usize>,
     /// The resource states of the last process when it died. If it died within a step, those from before the step are
     /// included.
-    pub tended: Vec<BTreeMap<String, Tended>>,
+    pub states_at_crash: Vec<BTreeMap<String, Tended>>,
     /// Identifies the current node process. It increases at each start and exit, and events for an earlier process
     /// are ignored.
     pub process_id: u64,
@@ -49,8 +51,10 @@ pub struct Machine {
     /// The corosync.conf on its disk.
     pub corosync: CorosyncConf,
     // The executor's state, which survives a crash of the node process.
+    /// The values that the node has stored in the executor.
     pub remembered: BTreeMap<String, Vec<u8>>,
     pub running: BTreeMap<OperationId, Running>,
+    /// The results that the node process has not received yet.
     pub unreported: Vec<Executed>,
     pub purposes: BTreeMap<OperationId, Purpose>,
     /// The executor reports nothing until it is replaced.
@@ -68,11 +72,12 @@ pub struct Machine {
     /// The `value` parameter with which each resource was started.
     pub values: BTreeMap<String, String>,
     /// When a heartbeat or data of each peer last arrived at a process that could read it.
-    pub heard: BTreeMap<usize, u64>,
+    pub last_received: BTreeMap<usize, u64>,
     /// Events that wait for the end of a pause.
     pub deferred: Vec<crate::world::Event>,
 }
 
+/// A running node process.
 pub struct Process {
     pub driver: Driver,
     pub links: PeerLinks,
@@ -83,7 +88,7 @@ pub struct Process {
     /// The node's next deadline, by its own clock.
     pub deadline: u64,
     /// The CIB and its key at the last check.
-    pub known: Option<((u64, u64, u64, u64), CibSnapshot)>,
+    pub checked_cib: Option<((u64, u64, u64, u64), CibSnapshot)>,
 }
 
 impl Process {
@@ -92,14 +97,17 @@ impl Process {
     }
 }
 
+/// An operation whose agent is running.
 pub struct Running {
     pub operation: Operation,
     pub begun: u64,
     /// The executor that started it has died, so its result will be lost.
-    pub unseen: bool,
+    pub is_orphaned: bool,
+    /// The exit code that a fault has decided in advance, if any.
     pub rc: Option<i32>,
 }
 
+/// A machine's stored configuration, and the faults of its disk.
 #[derive(Default)]
 pub struct Disk {
     pub stored: Option<Document>,
@@ -166,6 +174,7 @@ impl Disk {
         self.lost = true;
     }
 
+    /// Whether the stored configuration contains the change with this marker.
     pub fn has(&self, marker: &str) -> bool {
         self.stored.as_ref().is_some_and(|document| document.xml.contains(&format!("name=\"{marker}\"")))
     }
@@ -189,7 +198,7 @@ impl Machine {
             wall_skew: 0,
             process: None,
             dies_after: None,
-            tended: Vec::new(),
+            states_at_crash: Vec::new(),
             process_id: 0,
             incarnation: 0,
             enabled: true,
@@ -208,7 +217,7 @@ impl Machine {
             stopped: BTreeSet::new(),
             sends_guest: false,
             values: BTreeMap::new(),
-            heard: BTreeMap::new(),
+            last_received: BTreeMap::new(),
             deferred: Vec::new(),
         }
     }
@@ -218,6 +227,12 @@ impl Machine {
         self.speaks = Versions(SPEAKS.0, SPEAKS.1 + 1);
     }
 
+    /// The end of the latest pause of the machine or of its node process.
+    pub fn resumes_at(&self) -> u64 {
+        self.paused_until.max(self.process_paused_until)
+    }
+
+    /// Whether the machine has power and its node process runs.
     pub fn is_up(&self) -> bool {
         self.powered && self.process.is_some()
     }

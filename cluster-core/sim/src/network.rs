@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 /// Heartbeats fit into this MTU, but the longest datagrams do not.
 const SMALL_MTU: usize = 1100;
 
+/// The faults of one direction between two machines.
 #[derive(Debug, Clone, Default)]
 pub struct Link {
     /// All packets are dropped.
@@ -37,6 +38,7 @@ impl Uplink {
 
     /// Returns the milliseconds until the packet has been sent; `None` if it is dropped.
     pub fn enqueue(&mut self, now: u64, bytes: usize) -> Option<u64> {
+        // Bytes times 8000, divided by kbit/s, are microseconds.
         let sent_us =
             self.free_at_us.max(now * 1000) + (bytes as u64 + Self::HEADER_BYTES) * 8000 / self.kbit_per_s;
         let wait_ms = Some(sent_us / 1000 - now).filter(|ms| *ms <= self.queue_ms)?;
@@ -45,8 +47,10 @@ impl Uplink {
     }
 }
 
+/// The state of all links.
 #[derive(Debug, Default)]
 pub struct Network {
+    /// The bandwidth limits, by sending machine.
     pub uplinks: BTreeMap<usize, Uplink>,
     links: BTreeMap<(usize, usize), Link>,
     /// The additional delay of the second network, if there is one. The faults in [`Link`] apply to both networks.
@@ -70,6 +74,7 @@ impl Network {
         self.links.values().any(|link| link.cut)
     }
 
+    /// Ends the faults of all [`Link`]s.
     pub fn heal(&mut self) {
         self.links.clear();
     }

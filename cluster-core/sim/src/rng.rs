@@ -1,5 +1,6 @@
 //! The simulation's only source of randomness, a splitmix64 generator.
 
+/// A deterministic generator. Its sequence must never change, because seeds identify runs.
 #[derive(Debug, Clone)]
 pub struct Rng(u64);
 
@@ -8,6 +9,7 @@ impl Rng {
         Rng(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ 0xD1B5_4A32_D192_ED03)
     }
 
+    /// The next 64 random bits.
     pub fn roll(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
         let mut z = self.0;
@@ -21,10 +23,12 @@ impl Rng {
         if n == 0 { 0 } else { self.roll() % n }
     }
 
+    /// A number from `low` to `high`, both included.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         low + self.below(high.saturating_sub(low) + 1)
     }
 
+    /// True with a probability of `p` percent.
     pub fn percent(&mut self, p: u64) -> bool {
         self.below(100) < p
     }

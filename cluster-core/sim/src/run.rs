@@ -5,14 +5,17 @@ use crate::plan::{LAST_MS, Plan};
 use crate::tally::Tally;
 use crate::world::{Event, World};
 
+/// The outcome and statistics of a run.
 #[derive(Debug)]
 pub struct Report {
     pub tally: Tally,
+    /// The number of planned faults and injections.
     pub faults: usize,
     pub failure: Option<Failure>,
     /// Simulated time.
     pub lasted_ms: u64,
     pub events: u64,
+    /// The number of changes that were acknowledged to clients.
     pub acknowledged: usize,
     /// The number of periodic checks, 200 ms apart, at which a process crash was the only fault, so that S8 was
     /// checked.
@@ -21,6 +24,7 @@ pub struct Report {
     pub log: Vec<String>,
 }
 
+/// The invariants that a run has violated.
 #[derive(Debug)]
 pub struct Failure {
     pub violations: Vec<String>,
@@ -29,19 +33,21 @@ pub struct Failure {
 /// The cluster must have settled within this time after the last fault. It is not a multiple of 20 s, because changes
 /// are made at those times, and the failure would then report such a change instead of the real reason.
 const SETTLE_MS: u64 = 125_000;
+/// A run with more events is taken to be in a livelock.
+const EVENTS_MAX: u64 = 20_000_000;
 /// The cluster must stay settled for this long.
-const CALM_MS: u64 = 1_000;
+const STAYS_SETTLED_MS: u64 = 1_000;
 /// The time that the checks need to notice the effects of the last fault.
 const NOTICED_MS: u64 = 200;
 
 /// Executes a plan. With `log`, the report includes the readable log, which is slower.
 pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
     let mut world = World::new(seed, plan, log);
-    let head = format!(
+    let header = format!(
         "seed {seed}: {} nodes, fencing {}, policy {}, token {}, {:?}",
         world.plan.nodes, world.plan.fencing, world.plan.policy, world.plan.token_ms, world.plan.quorum
     );
-    world.log.line(0, "world", || head);
+    world.log.line(0, "world", || header);
     for (m, at) in world.plan.power_on.clone().into_iter().enumerate() {
         world.at(at, Event::Boot { m });
     }
@@ -49,9 +55,9 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         let at = world.plan.faults[index].at;
         world.at(at, Event::Fault(index));
     }
-    for index in 0..world.plan.acts.len() {
-        let at = world.plan.acts[index].at;
-        world.at(at, Event::Act(index));
+    for index in 0..world.plan.injections.len() {
+        let at = world.plan.injections[index].at;
+        world.at(at, Event::Injection(index));
     }
     for at in world.plan.clients.clone() {
         let m = world.rng.below(world.plan.nodes as u64) as usize;
@@ -64,37 +70,33 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         world.at(LAST_MS + after, Event::FinalCleanup);
     }
     let mut events = 0;
-    loop {
-        if !world.step() {
-            break;
-        }
+    while world.step() {
         events += 1;
         if !world.checks.violations.is_empty() {
             break;
         }
         if world.now > LAST_MS + NOTICED_MS
-            && world.checks.calm_for(world.now) >= CALM_MS
+            && world.checks.settled_for(world.now) >= STAYS_SETTLED_MS
             && world.waiting_clients == 0
-            && world.now > world.checks.fence_acts_at
+            && world.now > world.checks.fencing_ends_at
             && Checks::settled(&world).is_ok()
         {
             if !std::mem::take(&mut world.plan.ends_with_a_crash) {
                 Checks::changes_survive(&mut world);
                 break;
             }
-            crate::faults::last_crash(&mut world);
+            crate::faults::final_crash(&mut world);
         }
         if world.now > LAST_MS + SETTLE_MS {
-            let why =
-                Checks::settled(&world).err().unwrap_or_else(|| "it was calm only for a moment".to_owned());
+            let why = Checks::settled(&world).err().unwrap_or_else(|| "it did not stay settled".to_owned());
             world
                 .checks
                 .violations
                 .push(format!("L1: not settled {} s after the last fault: {why}", SETTLE_MS / 1000));
             break;
         }
-        if events > 20_000_000 {
-            world.checks.violations.push("the world does not come to rest".to_owned());
+        if events > EVENTS_MAX {
+            world.checks.violations.push(format!("the run has not ended after {EVENTS_MAX} events"));
             break;
         }
     }
@@ -104,7 +106,7 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
     let violations = std::mem::take(&mut world.checks.violations);
     let failure = (!violations.is_empty()).then_some(Failure { violations });
     Report {
-        faults: world.plan.faults.len() + world.plan.acts.len(),
+        faults: world.plan.faults.len() + world.plan.injections.len(),
         lasted_ms: world.now,
         acknowledged: world.checks.acknowledged.len(),
         undisturbed: world.checks.undisturbed,

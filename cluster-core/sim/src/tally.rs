@@ -1,8 +1,9 @@
-//! Counts how often each kind of fault and each act has happened.
+//! Counts how often each kind of fault and each injection has happened.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
+/// The kinds of basic faults, and their consequences that are counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
     Delay,
@@ -12,15 +13,21 @@ pub enum Fault {
     OneWayCut,
     Partition,
     LinkCut,
+    /// The whole machine is paused.
     Pause,
     ProcessPause,
+    /// The node process is killed.
     NodeCrash,
+    /// The node process and the executor are killed.
     ExecutorCrash,
     MachineCrash,
     PowerCutAll,
+    /// A machine boots again.
     Restart,
+    /// A power cut loses a write that was not yet synced.
     DiskForgot,
     DiskSlow,
+    /// The disk is full.
     DiskRefused,
     SlowSchedule,
     AgentFailed,
@@ -29,10 +36,12 @@ pub enum Fault {
     FenceSlow,
     FenceFailed,
     FenceHung,
+    /// A fence device reports success without acting.
     FenceLied,
     ClockJump,
     TwoNodeSplit,
     TwoNodeMerge,
+    /// The cluster is stopped cleanly on a node.
     OrderlyLeave,
     /// A new corosync.conf is copied to most machines, and one of them is asked to reload it.
     Reconfigured,
@@ -71,11 +80,12 @@ pub const ALL: [Fault; 30] = [
     Fault::Reconfigured,
 ];
 
+/// The counts of one run, or the sum of several.
 #[derive(Debug, Clone, Default)]
 pub struct Tally {
     faults: BTreeMap<Fault, u64>,
-    /// The counts of the topics' acts, by name.
-    acts: BTreeMap<&'static str, u64>,
+    /// The counts of the topics' injections, by name.
+    injections: BTreeMap<&'static str, u64>,
 }
 
 impl Tally {
@@ -83,28 +93,30 @@ impl Tally {
         *self.faults.entry(fault).or_insert(0) += 1;
     }
 
-    pub fn act(&mut self, name: &'static str) {
-        *self.acts.entry(name).or_insert(0) += 1;
+    pub fn count_injection(&mut self, name: &'static str) {
+        *self.injections.entry(name).or_insert(0) += 1;
     }
 
     pub fn add(&mut self, other: &Tally) {
         for (fault, n) in &other.faults {
             *self.faults.entry(*fault).or_insert(0) += n;
         }
-        for (name, n) in &other.acts {
-            *self.acts.entry(name).or_insert(0) += n;
+        for (name, n) in &other.injections {
+            *self.injections.entry(name).or_insert(0) += n;
         }
     }
 
+    /// How often the fault has happened.
     pub fn of(&self, fault: Fault) -> u64 {
         self.faults.get(&fault).copied().unwrap_or(0)
     }
 
-    /// The faults and acts that never happened.
+    /// The faults and injections that never happened.
     pub fn missing(&self) -> Vec<String> {
         let faults = ALL.into_iter().filter(|fault| self.of(*fault) == 0).map(|fault| format!("{fault:?}"));
-        let acts = crate::topics::names().filter(|name| !self.acts.contains_key(name)).map(str::to_owned);
-        faults.chain(acts).collect()
+        let injections =
+            crate::topics::names().filter(|name| !self.injections.contains_key(name)).map(str::to_owned);
+        faults.chain(injections).collect()
     }
 }
 
@@ -113,7 +125,7 @@ impl fmt::Display for Tally {
         for fault in ALL {
             writeln!(f, "{:>9}  {fault:?}", self.of(fault))?;
         }
-        for (name, n) in &self.acts {
+        for (name, n) in &self.injections {
             writeln!(f, "{n:>9}  {name}")?;
         }
         Ok(())

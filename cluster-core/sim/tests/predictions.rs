@@ -56,7 +56,7 @@ fn generate(seed: u64, rng: &mut Rng) -> Plan {
         faults: Vec::new(),
         clients: Vec::new(),
         power_on: vec![0; nodes],
-        ..Plan::first(seed)
+        ..Plan::basic(seed)
     };
     fencing(rng, &mut plan);
     let mut resources = vec!["r1", "r2", "r3"];

@@ -18,7 +18,7 @@ fn quiet(seed: u64, nodes: usize) -> Plan {
         quorum: QuorumConfig { two_node: nodes == 2, ..QuorumConfig::default() },
         faults: Vec::new(),
         power_on: vec![0; nodes],
-        ..Plan::first(2 * seed)
+        ..Plan::basic(2 * seed)
     }
 }
 
@@ -31,7 +31,7 @@ fn assert_passed_without_fencing(seed: u64, report: &Report) {
 
 /// Checks at time `at` that all three nodes are in a view that uses protocol `version`.
 fn expect_version(plan: &mut Plan, at: u64, version: u16) {
-    plan.act(at, "look", move |world| {
+    plan.inject(at, "look", move |world| {
         for m in 0..world.plan.nodes {
             let belief = world.machines[m].process.as_ref().map(|process| process.node().belief());
             let in_use = belief.and_then(|belief| belief.view).map(|view| (view.members.len(), view.version));
@@ -49,7 +49,7 @@ fn a_cluster_is_upgraded_one_node_after_the_other() {
         for m in 0..3 {
             let at = 3_000 + 8_800 * m as u64;
             expect_version(&mut plan, at, SPEAKS.1);
-            plan.act(at + 10, "upgrade", move |world| {
+            plan.inject(at + 10, "upgrade", move |world| {
                 world.machines[m].upgrade();
                 world.request(m, Request::Detach);
             });
@@ -83,7 +83,7 @@ fn replace_program(world: &mut World, m: usize, departure: Departure) {
             world.request(m, Request::Detach);
         }
         Departure::Killed => {
-            world.kill_process(m, false);
+            world.kill_process(m);
             let boot = world.machines[m].boot;
             world.after(50, Event::StartProcess { m, boot });
         }
@@ -101,18 +101,18 @@ fn replace_program(world: &mut World, m: usize, departure: Departure) {
 fn refuse(seed: u64, nodes: usize, departure: Departure, other: Versions) {
     let mut plan = quiet(seed, nodes);
     let m = seed as usize % nodes;
-    plan.act(8_000, "replace", move |world| {
+    plan.inject(8_000, "replace", move |world| {
         world.machines[m].speaks = other;
         replace_program(world, m, departure);
     });
     // Start the node again, in case it shut down cleanly.
-    plan.act(12_000, "start", move |world| {
+    plan.inject(12_000, "start", move |world| {
         let machine = &mut world.machines[m];
         machine.enabled = true;
         let boot = machine.boot;
         world.after(0, Event::StartProcess { m, boot });
     });
-    plan.act(28_000, "look", move |world| {
+    plan.inject(28_000, "look", move |world| {
         let view = |m: usize| world.machines[m].process.as_ref().and_then(|p| p.node().belief().view);
         let members: Vec<usize> = (0..nodes).map(|m| view(m).map_or(0, |view| view.members.len())).collect();
         let mut expected = vec![nodes - 1; nodes];
@@ -149,11 +149,11 @@ fn incompatible_node_is_refused_and_not_fenced() {
 #[test]
 fn a_lost_node_that_returns_with_version_0_is_fenced() {
     let mut plan = quiet(1, 2);
-    plan.act(8_000, "replace", |world| {
+    plan.inject(8_000, "replace", |world| {
         world.machines[1].speaks = Versions(0, 0);
         replace_program(world, 1, Departure::Killed);
     });
-    plan.act(28_000, "restore", |world| {
+    plan.inject(28_000, "restore", |world| {
         world.machines[1].speaks = SPEAKS;
         replace_program(world, 1, Departure::Killed);
     });

@@ -14,17 +14,22 @@ impl Checks {
         }
         let belief = process.node().belief();
         // If several partitions may have quorum, as with `two_node`, a version has one digest only within a view.
-        let alone = world.checks.two_node || world.checks.ignore || world.checks.votes_overridden;
-        let alone = alone || world.checks.reusable_versions.contains(&belief.config);
-        let alone = alone || !world.checks.unrecorded.is_empty();
+        let is_per_view =
+            world.checks.two_node || world.checks.ignores_quorum || world.checks.votes_overridden;
+        let is_per_view = is_per_view || world.checks.reusable_versions.contains(&belief.config);
+        let is_per_view = is_per_view || !world.checks.unrecorded.is_empty();
         // A witness knows only acknowledged versions, so a partition with other members may reuse a later version.
-        let alone = alone
+        let is_per_view = is_per_view
             || (world.plan.quorum.device.is_some() && belief.config > world.checks.highest_acknowledged);
-        let view = belief.view.as_ref().filter(|_| alone).map(|view| view.id).unwrap_or_default();
-        let known =
+        let view = belief.view.as_ref().filter(|_| is_per_view).map(|view| view.id).unwrap_or_default();
+        let digest =
             world.checks.digests.entry((view, belief.config)).or_insert_with(|| belief.digest.clone());
-        if *known != belief.digest {
-            let text = format!("S3: n{} holds another {:?} than a quorate node held", m + 1, belief.config);
+        if *digest != belief.digest {
+            let text = format!(
+                "S3: n{} has a different digest for version {:?} than a quorate node had",
+                m + 1,
+                belief.config
+            );
             world.checks.digests.insert((view, belief.config), belief.digest);
             Self::fail(world, text);
         }
@@ -33,22 +38,23 @@ impl Checks {
     /// Checks that the CIB's key changes whenever its content does, because callers cache results by that key.
     pub(super) fn key_reflects_changes(world: &mut World, m: usize) {
         let Some(process) = &mut world.machines[m].process else { return };
-        let now = (process.node().cib_key(), process.node().picture());
-        let known = process.known.take();
+        let current = (process.node().cib_key(), process.node().picture());
+        let previous = process.checked_cib.take();
         let is_stale = |(key, snapshot): (_, CibSnapshot)| {
-            key == now.0
-                && !snapshot.is_like(&now.1)
+            key == current.0
+                && !snapshot.is_like(&current.1)
                 && snapshot.write().to_xml() != process.node().cib().to_xml()
         };
-        let is_stale = known.is_some_and(is_stale);
-        process.known = Some(now);
+        let is_stale = previous.is_some_and(is_stale);
+        process.checked_cib = Some(current);
         if is_stale {
             Self::fail(world, format!("the CIB of n{} has changed and its key has not", m + 1));
         }
     }
 
+    /// Records that node `m` has acknowledged the change with this marker to its client.
     pub fn acknowledge(world: &mut World, m: usize, marker: String) {
-        if world.plan.witness_forgets {
+        if world.plan.witness_is_stateless {
             let disks: Vec<usize> =
                 (0..world.plan.nodes).filter(|m| world.machines[*m].disk.has(&marker)).collect();
             if !Self::is_majority(world, m, &disks) {
@@ -73,8 +79,9 @@ impl Checks {
             let checks = &mut world.checks;
             checks.acknowledged.retain(|marker| !is_only_copy(marker));
             let others = world.machines.iter().enumerate().filter(|(other, _)| *other != m);
-            let versions =
-                others.filter_map(|(_, it)| it.disk.stored.as_ref()).map(|it| (it.admin_epoch, it.epoch));
+            let versions = others
+                .filter_map(|(_, machine)| machine.disk.stored.as_ref())
+                .map(|stored| (stored.admin_epoch, stored.epoch));
             checks.highest_acknowledged = checks.highest_acknowledged.min(versions.max().unwrap_or_default());
             checks.forget_versions_above((0, 0));
         }
@@ -84,11 +91,11 @@ impl Checks {
     /// that was cut off with the change at that moment may still bring it back in a merge.
     pub fn refused(world: &mut World, m: usize, marker: &str) {
         world.checks.refused.insert(marker.to_owned());
-        let there = world.machines[m]
+        let is_in_force = world.machines[m]
             .process
             .as_ref()
             .is_some_and(|p| p.node().configuration().to_xml().contains(&format!("name=\"{marker}\"")));
-        if there {
+        if is_in_force {
             Self::fail(world, format!("S3: {marker} was refused and is in force"));
         }
     }
@@ -108,16 +115,20 @@ impl Checks {
     /// changes.
     fn fences_in_time(world: &World) -> bool {
         use crate::tally::Fault::{FenceFailed, FenceHung, FenceSlow};
-        let wrong = [FenceFailed, FenceHung, FenceSlow].iter().any(|f| world.tally.of(*f) > 0);
+        let had_fence_fault =
+            [FenceFailed, FenceHung, FenceSlow].iter().any(|fault| world.tally.of(*fault) > 0);
         let devices = &world.plan.rack.devices;
-        let sound =
-            devices.iter().all(|d| d.only_from.is_none() && d.late_ms == 0 && !d.disabled && !d.broken);
+        let devices_work = devices.iter().all(|device| {
+            device.only_from.is_none() && device.late_ms == 0 && !device.disabled && !device.broken
+        });
         let was_upgraded =
             world.machines.iter().any(|machine| machine.speaks != rhapsody_node::format::SPEAKS);
         // A node that starts without having seen its peer depends on fencing it at once.
-        let waits = world.checks.waits && !world.checks.ignore;
+        let waits_for_all = world.checks.wait_for_all && !world.checks.ignores_quorum;
         let is_fenced_two_node = world.plan.fencing && world.plan.nodes == 2;
-        is_fenced_two_node && !world.checks.had_false_fencing && (waits || (!was_upgraded && sound && !wrong))
+        is_fenced_two_node
+            && !world.checks.had_false_fencing
+            && (waits_for_all || (!was_upgraded && devices_work && !had_fence_fault))
     }
 
     /// Checks, after the cluster has settled, that all acknowledged changes are present and no refused one has
@@ -126,7 +137,8 @@ impl Checks {
         let Some(process) = &world.machines[0].process else { return };
         let text = process.node().configuration().to_xml();
         // Both halves of a two-node cluster may have accepted changes, unless one of them was fenced in time.
-        let halves = (world.checks.two_node || world.checks.ignore) && !Self::fences_in_time(world)
+        let may_have_diverged = (world.checks.two_node || world.checks.ignores_quorum)
+            && !Self::fences_in_time(world)
             || world.checks.votes_overridden;
         let missing: Vec<String> = world
             .checks
@@ -134,8 +146,9 @@ impl Checks {
             .iter()
             .filter(|marker| {
                 let name = format!("name=\"{marker}\"");
-                let kept = || world.lost_documents.iter().any(|k| k.contains(&name));
-                !(text.contains(&name) || (halves || world.checks.unrecorded.contains(*marker)) && kept())
+                let is_in_losing_cib = || world.lost_documents.iter().any(|xml| xml.contains(&name));
+                !(text.contains(&name)
+                    || (may_have_diverged || world.checks.unrecorded.contains(*marker)) && is_in_losing_cib())
             })
             .cloned()
             .collect();

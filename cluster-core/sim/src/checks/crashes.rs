@@ -12,19 +12,20 @@ impl Checks {
     /// Called directly after a node process has started.
     pub fn state_survives_crash(world: &mut World, m: usize) {
         let machine = &mut world.machines[m];
-        let before = std::mem::take(&mut machine.tended);
+        let before = std::mem::take(&mut machine.states_at_crash);
         // A node that is declared fenced ignores a failed stop in order to retry it. Its next process does so again.
-        let is_judged = !before.is_empty() && !world.checks.falsely_fenced.contains_key(&m);
-        let Some(process) = machine.process.as_ref().filter(|_| is_judged) else { return };
-        let (now, nothing) = (process.node().tended(), Tended::default());
-        let ids: BTreeSet<&String> = before.iter().chain([&now]).flat_map(|all| all.keys()).collect();
+        let is_checked = !before.is_empty() && !world.checks.falsely_fenced.contains_key(&m);
+        let Some(process) = machine.process.as_ref().filter(|_| is_checked) else { return };
+        let (after, absent) = (process.node().tended(), Tended::default());
+        let ids: BTreeSet<&String> = before.iter().chain([&after]).flat_map(|states| states.keys()).collect();
         for id in ids {
-            let is = now.get(id).unwrap_or(&nothing);
-            let was: Vec<&Tended> = before.iter().map(|all| all.get(id).unwrap_or(&nothing)).collect();
-            if !is.is_busy && was.iter().all(|was| !was.is_busy && *was != is) {
+            let current = after.get(id).unwrap_or(&absent);
+            let previous: Vec<&Tended> =
+                before.iter().map(|states| states.get(id).unwrap_or(&absent)).collect();
+            if !current.is_busy && previous.iter().all(|previous| !previous.is_busy && *previous != current) {
                 Self::fail(
                     world,
-                    format!("S8: a crash on n{} has changed {id} from {was:?} to {is:?}", m + 1),
+                    format!("S8: a crash on n{} has changed {id} from {previous:?} to {current:?}", m + 1),
                 );
             }
         }

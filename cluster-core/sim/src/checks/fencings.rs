@@ -6,10 +6,10 @@ use rhapsody_protocol::{Event, EventData};
 
 impl Checks {
     /// Called for each event on machine `m`.
-    pub fn fences_once(world: &mut World, m: usize, event: &Event) {
-        let known = &mut world.checks.known_fenced[m];
+    pub fn fenced_only_once(world: &mut World, m: usize, event: &Event) {
+        let known_fenced = &mut world.checks.known_fenced[m];
         match event.data() {
-            EventData::Fenced { node } => _ = known.insert(node),
+            EventData::Fenced { node } => _ = known_fenced.insert(node),
             // A node that joins, or was absent unnoticed, may know of a later incarnation.
             EventData::ViewInstalled { members, before, anew, .. } => {
                 let before = before.unwrap_or_default();
@@ -17,13 +17,13 @@ impl Checks {
                     || members == before
                     || anew.is_some_and(|restarted| !restarted.is_empty())
                 {
-                    known.clear();
+                    known_fenced.clear();
                 }
             }
             EventData::FenceStarted { node, action, reason, .. }
                 if action != "on"
                     && reason.as_deref() != Some("it was asked for")
-                    && known.contains(&node) =>
+                    && known_fenced.contains(&node) =>
             {
                 Self::fail(world, format!("n{} knows that {node} is fenced: {}", m + 1, event.text));
             }

@@ -18,7 +18,7 @@ impl Checks {
     /// L2: the scheduler finds no action in the CIB of an idle DC.
     pub fn idle_dc_has_no_work(world: &mut World, m: usize) {
         let machine = &world.machines[m];
-        let is_awake = world.now >= machine.paused_until.max(machine.process_paused_until);
+        let is_awake = world.now >= machine.resumes_at();
         let idle = machine.process.as_ref().is_some_and(|process| {
             let belief = process.node().belief();
             is_awake && belief.idle && belief.quorate
@@ -34,16 +34,19 @@ impl Checks {
             return;
         }
         let Some(process) = &world.machines[m].process else { return };
-        let work = work(world, m);
+        let pending_actions = pending_actions(world, m);
         let is_excused = |cib: &Cib| needs_two_transitions(cib) || runs_twice(world, cib);
-        if !work.is_empty() && !is_excused(&process.node().cib()) {
-            Self::fail(world, format!("L2: n{} rests, and there is to do: {}", m + 1, work.join(", ")));
+        if !pending_actions.is_empty() && !is_excused(&process.node().cib()) {
+            Self::fail(
+                world,
+                format!("L2: n{} is idle, but these actions are due: {}", m + 1, pending_actions.join(", ")),
+            );
         }
     }
 }
 
 /// The actions that the scheduler would compute for this machine's current CIB.
-pub(super) fn work(world: &World, m: usize) -> Vec<String> {
+pub(super) fn pending_actions(world: &World, m: usize) -> Vec<String> {
     let Some(process) = &world.machines[m].process else { return Vec::new() };
     let options = rhapsody_scheduler::Options {
         now: i64::try_from(world.clock(m).wall_ms / 1000).unwrap_or(i64::MAX),
@@ -53,7 +56,7 @@ pub(super) fn work(world: &World, m: usize) -> Vec<String> {
     // Actions on detached nodes are ignored, because those nodes are not sent any.
     let members = process.node().belief().view.map(|view| view.members).unwrap_or_default();
     let is_member = |name: &str| members.keys().any(|id| world.machines[*id as usize - 1].name == name);
-    let work = transition.actions.iter().filter(|action| {
+    let pending_actions = transition.actions.iter().filter(|action| {
         // Every transition cancels a monitor that has failed in maintenance. Every transition also notifies agents of
         // a blocked stop or start, as in crm_simulate.
         action.kind != ActionKind::Pseudo
@@ -61,24 +64,24 @@ pub(super) fn work(world: &World, m: usize) -> Vec<String> {
             && (action.task == "stonith" || action.node.as_deref().is_some_and(is_member))
     });
 
-    work.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect()
+    pending_actions.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect()
 }
 
 /// Whether a resource runs twice after a split without fencing. While one copy is in maintenance or its node is
 /// detached, every transition restarts the resources that are ordered after it. That continues even if that machine
 /// is off, because the DC cannot know.
 fn runs_twice(world: &World, cib: &Cib) -> bool {
-    let known = |id: &String| {
+    let recorded = |id: &String| {
         let last = format!("{id}_last_0");
         let ops = cib.descendants(cib.root()).filter(|e| cib.attr(*e, "id") == Some(&last));
         ops.filter(|op| cib.attr(*op, "operation") != Some("stop") && cib.attr(*op, "rc-code") == Some("0"))
             .count()
     };
-    let real = |id: &String| world.machines.iter().filter(|machine| machine.active.contains(id)).count();
-    let copies = |id: &String| real(id).max(known(id));
-    let mut all = world.machines.iter().flat_map(|machine| &machine.active);
-    world.plan.acts.iter().any(|act| matches!(act.name, "maintenance" | "detach"))
-        && all.any(|id| !is_clone(id) && copies(id) > 1)
+    let actual = |id: &String| world.machines.iter().filter(|machine| machine.active.contains(id)).count();
+    let copies = |id: &String| actual(id).max(recorded(id));
+    let mut active = world.machines.iter().flat_map(|machine| &machine.active);
+    world.plan.injections.iter().any(|injection| matches!(injection.name, "maintenance" | "detach"))
+        && active.any(|id| !is_clone(id) && copies(id) > 1)
 }
 
 /// Whether the scheduler is expected to find more work after its own transition. There are two such cases.

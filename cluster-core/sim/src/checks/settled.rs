@@ -29,9 +29,9 @@ impl Checks {
             if let Some(rsc) = machine.half_started.intersection(&machine.active).next() {
                 return Err(format!("the start of {rsc} on n{} has timed out", m + 1));
             }
-            let untold = process.node().untold();
-            if !untold.is_empty() {
-                return Err(format!("n{} has told nobody: {untold:?}", m + 1));
+            let unsent = process.node().untold();
+            if !unsent.is_empty() {
+                return Err(format!("n{} has unsent status: {unsent:?}", m + 1));
             }
             let cib = process.node().configuration();
             let mut listed = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes));
@@ -44,18 +44,18 @@ impl Checks {
             first.get_or_insert(belief);
         }
         for rsc in &world.plan.resources {
-            let on: Vec<&str> = world
+            let hosts: Vec<&str> = world
                 .machines
                 .iter()
-                .filter(|m| m.powered && m.active.contains(rsc))
-                .map(|m| m.name.as_str())
+                .filter(|machine| machine.powered && machine.active.contains(rsc))
+                .map(|machine| machine.name.as_str())
                 .collect();
-            if on.len() != 1 {
-                return Err(format!("{rsc} is active on {on:?}"));
+            if hosts.len() != 1 {
+                return Err(format!("{rsc} is active on {hosts:?}"));
             }
         }
-        Self::migrated(world)?;
-        Self::arranged(world)?;
-        Self::as_configured(world)
+        Self::guest_is_active_once(world)?;
+        Self::collections_are_active(world)?;
+        Self::runs_as_configured(world)
     }
 }

@@ -12,8 +12,7 @@ use rhapsody_node::Operation;
 use rhapsody_protocol::Request;
 use std::fmt::Write as _;
 
-pub const TOPIC: Topic =
-    Topic { acts: &["resources in groups and clones"], draw, repair: |_: &mut World| {} };
+pub const TOPIC: Topic = Topic { injections: &["resources in groups and clones"], draw, repair: |_| {} };
 
 const GROUP: [&str; 3] = ["g1", "g2", "g3"];
 /// A clone with one instance on each node.
@@ -50,7 +49,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         "<rsc_colocation id=\"k5\" rsc=\"r2\" with-rsc=\"g\" score=\"-20\"/>".to_owned(),
     ];
     plan.constraints.extend(constraints.iter().filter(|_| rng.percent(30)).map(String::as_str));
-    plan.act(1, "resources in groups and clones", |_| {});
+    plan.inject(1, "resources in groups and clones", |_| {});
 }
 
 /// Adds the group and the clones, without constraints.
@@ -72,7 +71,7 @@ pub fn add(plan: &mut Plan) {
         text
     });
     let _ = write!(
-        plan.more_resources,
+        plan.extra_resources,
         "<group id=\"g\">{members}</group>{}{}",
         clone(CLONE, "", ""),
         clone(PROMOTABLE, &(meta("promotable") + &meta("notify")), &roles)
@@ -104,16 +103,16 @@ pub fn stays_unpromoted(world: &World, operation: &Operation) -> bool {
 // The following functions model the agent.
 
 /// Called directly before the agent runs. It checks the order of operations (S10).
-pub fn executes(world: &mut World, m: usize, operation: &Operation) {
+pub fn before_operation(world: &mut World, m: usize, operation: &Operation) {
     let (rsc, task) = (operation.resource.id.as_str(), operation.task.as_str());
     if let Some(at) = GROUP.iter().position(|id| *id == rsc) {
         let active = &world.machines[m].active;
-        let wrong = match task {
+        let out_of_order = match task {
             "start" => GROUP[..at].iter().find(|id| !active.contains(**id)),
             "stop" if active.contains(rsc) => GROUP[at + 1..].iter().find(|id| active.contains(**id)),
             _ => None,
         };
-        if let Some(other) = wrong {
+        if let Some(other) = out_of_order {
             let text = format!("S10: {task} {rsc} on n{} out of the order of its group: {other}", m + 1);
             Checks::fail(world, text);
         }
@@ -141,20 +140,22 @@ pub fn executes(world: &mut World, m: usize, operation: &Operation) {
 }
 
 /// Called after the agent has succeeded. Returns an exit code that replaces 0, if any.
-pub fn succeeds(machine: &mut Machine, operation: &Operation) -> Option<i32> {
+pub fn apply_success(machine: &mut Machine, operation: &Operation) -> Option<i32> {
     if operation.resource.id != PROMOTABLE {
         return None;
     }
     match operation.task.as_str() {
         "demote" | "stop" => drop(machine.active.remove(PROMOTED)),
-        "monitor" if machine.active.contains(PROMOTED) => return Some(8),
+        "monitor" if machine.active.contains(PROMOTED) => {
+            return Some(rhapsody_scheduler::observe::rc::PROMOTED);
+        }
         _ => {}
     }
     None
 }
 
 /// After its start, the agent sets its promotion score.
-pub fn after(world: &mut World, m: usize, operation: &Operation) {
+pub fn after_success(world: &mut World, m: usize, operation: &Operation) {
     if operation.resource.id == PROMOTABLE && operation.task == "start" {
         set_score(world, m);
     }
@@ -176,25 +177,25 @@ fn set_score(world: &mut World, m: usize) {
 
 impl Checks {
     /// Checks that the group is on one machine, the clones are on all, and one instance is promoted.
-    pub fn arranged(world: &World) -> Result<(), String> {
-        if !world.plan.more_resources.contains(CLONE) {
+    pub fn collections_are_active(world: &World) -> Result<(), String> {
+        if !world.plan.extra_resources.contains(CLONE) {
             return Ok(());
         }
-        let on = |id: &str| -> Vec<&str> {
-            let with = world.machines.iter().filter(|m| m.active.contains(id));
-            with.map(|m| m.name.as_str()).collect()
+        let hosts_of = |id: &str| -> Vec<&str> {
+            let hosts = world.machines.iter().filter(|machine| machine.active.contains(id));
+            hosts.map(|machine| machine.name.as_str()).collect()
         };
-        let group = on(GROUP[0]);
-        for (id, right) in [
+        let group = hosts_of(GROUP[0]);
+        for (id, is_correct) in [
             (GROUP[0], group.len() == 1),
-            (GROUP[1], on(GROUP[1]) == group),
-            (GROUP[2], on(GROUP[2]) == group),
-            (CLONE, on(CLONE).len() == world.plan.nodes),
-            (PROMOTABLE, on(PROMOTABLE).len() == world.plan.nodes),
-            (PROMOTED, on(PROMOTED).len() == 1),
+            (GROUP[1], hosts_of(GROUP[1]) == group),
+            (GROUP[2], hosts_of(GROUP[2]) == group),
+            (CLONE, hosts_of(CLONE).len() == world.plan.nodes),
+            (PROMOTABLE, hosts_of(PROMOTABLE).len() == world.plan.nodes),
+            (PROMOTED, hosts_of(PROMOTED).len() == 1),
         ] {
-            if !right {
-                return Err(format!("{id} is active on {:?}", on(id)));
+            if !is_correct {
+                return Err(format!("{id} is active on {:?}", hosts_of(id)));
             }
         }
         Ok(())

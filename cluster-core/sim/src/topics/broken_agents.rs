@@ -6,17 +6,17 @@ use crate::rng::Rng;
 use crate::world::World;
 use crate::world::defects::{Broken, Defect, crash};
 
-pub const TOPIC: Topic = Topic { acts: &["an action is broken", "a service crashes"], draw, repair };
+pub const TOPIC: Topic = Topic { injections: &["an action is broken", "a service crashes"], draw, repair };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if plan.faults.is_empty() || !rng.percent(25) {
         return;
     }
     let mut actions = vec!["probe", "start", "monitor", "stop"];
-    if plan.more_resources.contains("promotable") {
+    if plan.extra_resources.contains("promotable") {
         actions.extend(["notify", "notify", "notify", "promote", "promote", "demote"]);
     }
-    if plan.more_resources.contains("allow-migrate") {
+    if plan.extra_resources.contains("allow-migrate") {
         actions.extend(["migrate_to", "migrate_from"].repeat(2));
     }
     if plan.reloads {
@@ -33,10 +33,10 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
             at + rng.between(2000, 12_000)
         };
         let broken = Broken { action, machine: rng.percent(70).then_some(m), defect, until };
-        plan.act(at, "an action is broken", move |world| world.broken_agents.push(broken));
+        plan.inject(at, "an action is broken", move |world| world.broken_agents.push(broken));
         if rng.percent(50) {
             let resource = rng.pick(&plan.resources).clone();
-            plan.act(at + rng.below(2000), "a service crashes", move |world| crash(world, &resource));
+            plan.inject(at + rng.below(2000), "a service crashes", move |world| crash(world, &resource));
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::plan::Plan;
 use crate::rng::Rng;
 use rhapsody_protocol::Request;
 
-pub const TOPIC: Topic = Topic { acts: &["cleanup", "refresh"], draw, repair: |_| {} };
+pub const TOPIC: Topic = Topic { injections: &["cleanup", "refresh"], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if plan.faults.is_empty() || !rng.percent(20) {
@@ -13,7 +13,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     }
     for _ in 0..rng.between(1, 4) {
         let at = rng.pick(&plan.faults).at + rng.below(2500) - 300;
-        let asked = rng.below(plan.nodes as u64) as usize;
+        let requester = rng.below(plan.nodes as u64) as usize;
         let resource = rng.pick(&[None, None, Some("r1"), Some("g2"), Some("database")]).map(str::to_owned);
         let node = rng.percent(30).then(|| format!("n{}", 1 + rng.below(plan.nodes as u64)));
         let (name, request) = match rng.percent(40) {
@@ -23,6 +23,6 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
             ),
             false => ("refresh", Request::Refresh { resource, node, strict: false }),
         };
-        plan.act(at, name, move |world| _ = world.request(asked, request.clone()));
+        plan.inject(at, name, move |world| _ = world.request(requester, request.clone()));
     }
 }

@@ -6,18 +6,18 @@ use crate::rng::Rng;
 use crate::world::{Rack, World};
 use rhapsody_protocol::{FenceAction, Request};
 
-pub const TOPIC: Topic = Topic { acts: &["switch on by hand", "confirm by mistake"], draw, repair };
+pub const TOPIC: Topic = Topic { injections: &["switch on by hand", "confirm by mistake"], draw, repair };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if !plan.fencing || !rng.percent(40) {
         return;
     }
     let nodes = plan.nodes as u64;
-    let (of, asked) = (rng.below(nodes) as usize, rng.below(nodes) as usize);
+    let (target, requester) = (rng.below(nodes) as usize, rng.below(nodes) as usize);
     let late = rng.between(300, 6000);
     plan.rack = match rng.below(5) {
         0 | 1 => Rack::two_switches(),
-        2 => Rack::one(|device| device.only_from = Some(of)),
+        2 => Rack::one(|device| device.only_from = Some(target)),
         3 => Rack::one(|device| device.late_ms = late),
         _ => Rack::one(|device| device.unfences = true),
     };
@@ -26,41 +26,42 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     }
     if rng.percent(20) {
         let at = rng.between(FIRST_MS, LAST_MS - 8000);
-        plan.act(at, "confirm by mistake", move |world| confirm_by_mistake(world, asked, of));
+        plan.inject(at, "confirm by mistake", move |world| confirm_by_mistake(world, requester, target));
     }
     if rng.percent(40) {
         let at = rng.between(FIRST_MS, LAST_MS - 6000);
-        plan.act(at, "switch on by hand", move |world| {
+        plan.inject(at, "switch on by hand", move |world| {
             // The cluster cannot prevent an administrator on the other side of a split from undoing a switch's
             // action.
             if world.network.has_cuts() && world.plan.rack.devices.len() > 1 {
                 return;
             }
-            let node = format!("n{}", of + 1);
-            world.request(asked, Request::Fence { node, action: FenceAction::On });
+            let node = format!("n{}", target + 1);
+            world.request(requester, Request::Fence { node, action: FenceAction::On });
         });
     }
 }
 
 /// A machine is cut off, and an administrator wrongly confirms that it is off.
-fn confirm_by_mistake(world: &mut World, asked: usize, of: usize) {
-    if asked == of {
+fn confirm_by_mistake(world: &mut World, requester: usize, target: usize) {
+    if requester == target {
         return;
     }
-    for other in (0..world.plan.nodes).filter(|other| *other != of) {
-        world.network.link(of, other).cut = true;
-        world.network.link(other, of).cut = true;
+    for other in (0..world.plan.nodes).filter(|other| *other != target) {
+        world.network.link(target, other).cut = true;
+        world.network.link(other, target).cut = true;
     }
     let now = world.now;
     world.checks.mark_disturbed(None, now + 7000);
     world.later(5000, |world| world.network.heal());
     world.later(1300, move |world| {
-        let view = world.machines[asked].process.as_ref().and_then(|p| p.node().belief().view);
-        if view.is_some_and(|view| !view.members.contains_key(&(of as u32 + 1))) && world.machines[of].powered
+        let view = world.machines[requester].process.as_ref().and_then(|p| p.node().belief().view);
+        if view.is_some_and(|view| !view.members.contains_key(&(target as u32 + 1)))
+            && world.machines[target].powered
         {
             let now = world.now;
-            world.checks.mark_falsely_fenced(of, now);
-            world.request(asked, Request::ConfirmFenced { node: format!("n{}", of + 1) });
+            world.checks.mark_falsely_fenced(target, now);
+            world.request(requester, Request::ConfirmFenced { node: format!("n{}", target + 1) });
         }
     });
 }

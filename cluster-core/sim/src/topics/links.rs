@@ -6,21 +6,22 @@ use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::World;
 
-pub const TOPIC: Topic = Topic { acts: &["a second link", "the first link fails"], draw, repair: |_| {} };
+pub const TOPIC: Topic =
+    Topic { injections: &["a second link", "the first link fails"], draw, repair: |_| {} };
 
 /// A path passes heartbeats and loses bulk data.
 pub const SMALL_MTU: Topic = Topic {
-    acts: &["long datagrams are lost"],
+    injections: &["long datagrams are lost"],
     draw: |plan, rng| {
         if plan.faults.is_empty() || !rng.percent(4) {
             return;
         }
-        let (m, lasts) = (rng.below(plan.nodes as u64) as usize, *rng.pick(&[3000, 9000, 12_000]));
-        plan.act(rng.between(FIRST_MS, LAST_MS - lasts), "long datagrams are lost", move |world| {
+        let (m, duration_ms) = (rng.below(plan.nodes as u64) as usize, *rng.pick(&[3000, 9000, 12_000]));
+        plan.inject(rng.between(FIRST_MS, LAST_MS - duration_ms), "long datagrams are lost", move |world| {
             world.network.small_mtu = Some(m);
-            world.checks.mark_disturbed(None, world.now + lasts);
-            world.checks.fault_at(world.now, lasts);
-            world.later(lasts, |world| world.network.small_mtu = None);
+            world.checks.mark_disturbed(None, world.now + duration_ms);
+            world.checks.record_fault(world.now, duration_ms);
+            world.later(duration_ms, |world| world.network.small_mtu = None);
         });
     },
     repair: |_| {},
@@ -31,17 +32,17 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     if plan.faults.is_empty() || !rng.percent(12) {
         return;
     }
-    let (m, slower) = (rng.below(plan.nodes as u64) as usize, rng.below(20));
-    plan.act(1, "a second link", move |world| world.network.second_ms = Some(slower));
+    let (m, extra_delay_ms) = (rng.below(plan.nodes as u64) as usize, rng.below(20));
+    plan.inject(1, "a second link", move |world| world.network.second_ms = Some(extra_delay_ms));
     // Often fail the link just after another fault, when there is much traffic.
     let near = rng.pick(&plan.faults).at + rng.below(1200);
     let at = if rng.percent(50) { near } else { rng.between(FIRST_MS, LAST_MS) };
-    let lasts = *rng.pick(&[500, 1500, 6000]);
-    plan.act(at, "the first link fails", move |world| unplug(world, m, lasts));
+    let duration_ms = *rng.pick(&[500, 1500, 6000]);
+    plan.inject(at, "the first link fails", move |world| unplug(world, m, duration_ms));
 }
 
 /// Pulls the cable between a machine and the first network for a time.
-pub fn unplug(world: &mut World, m: usize, lasts: u64) {
+pub fn unplug(world: &mut World, m: usize, duration_ms: u64) {
     world.network.unplugged = Some(m);
-    world.later(lasts, |world| world.network.unplugged = None);
+    world.later(duration_ms, |world| world.network.unplugged = None);
 }

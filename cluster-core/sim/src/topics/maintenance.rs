@@ -7,7 +7,7 @@ use crate::rng::Rng;
 use crate::world::{Event, World};
 
 pub const TOPIC: Topic =
-    Topic { acts: &["maintenance", "power cut in maintenance", "end of maintenance"], draw, repair };
+    Topic { injections: &["maintenance", "power cut in maintenance", "end of maintenance"], draw, repair };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     // A plan without basic faults is a scripted scenario, which must not be disturbed.
@@ -15,20 +15,20 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         return;
     }
     let nodes = plan.nodes as u64;
-    let (of, asked) = (rng.below(nodes) as usize, rng.below(nodes) as usize);
+    let (target, requester) = (rng.below(nodes) as usize, rng.below(nodes) as usize);
     let at = rng.between(FIRST_MS, LAST_MS - 16_000);
-    plan.act(at, "maintenance", move |world| {
-        world.change(asked, |cib| set(cib, of, "maintenance", true));
+    plan.inject(at, "maintenance", move |world| {
+        world.change(requester, |cib| set(cib, target, "maintenance", true));
     });
     if rng.percent(50) {
-        plan.act(at + rng.between(200, 4000), "power cut in maintenance", move |world| {
-            world.power_off(of, "power cut in maintenance");
-            world.checks.mark_disturbed(Some(of), world.now + 9000);
-            world.after(9000, Event::Boot { m: of });
+        plan.inject(at + rng.between(200, 4000), "power cut in maintenance", move |world| {
+            world.power_off(target, "power cut in maintenance");
+            world.checks.mark_disturbed(Some(target), world.now + 9000);
+            world.after(9000, Event::Boot { m: target });
         });
     }
-    plan.act(at + rng.between(4000, 15_000), "end of maintenance", move |world| {
-        world.change(asked, |cib| set(cib, of, "maintenance", false));
+    plan.inject(at + rng.between(4000, 15_000), "end of maintenance", move |world| {
+        world.change(requester, |cib| set(cib, target, "maintenance", false));
     });
 }
 

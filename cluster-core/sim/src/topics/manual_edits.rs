@@ -10,7 +10,7 @@ use crate::world::World;
 use rhapsody_protocol::Request;
 use rhapsody_witness::Algorithm;
 
-pub const TOPIC: Topic = Topic { acts: &["a file edited on one node"], draw, repair };
+pub const TOPIC: Topic = Topic { injections: &["a file edited on one node"], draw, repair };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if plan.faults.is_empty() || !rng.percent(5) {
@@ -23,7 +23,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     let other = (edited + 1 + rng.below(nodes as u64 - 1) as usize) % nodes;
     let raises_version = rng.percent(40);
     let token = plan.token_ms;
-    plan.act(rng.between(7000, 9000), "a file edited on one node", move |world| {
+    plan.inject(rng.between(7000, 9000), "a file edited on one node", move |world| {
         world.request(edited, Request::Stop);
         world.later(4000, move |world| {
             let id = world.machines[other].id;
@@ -55,29 +55,36 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 /// With `lms`, the edited node can get quorum alone while the others are down. Its file then counts, and the operator
 /// has to add the missing node again.
 fn repair(world: &mut World) {
-    let is_lms =
-        world.plan.quorum.device.as_ref().is_some_and(|it| it.algorithm == Algorithm::LastManStanding);
-    let was_edited = world.plan.acts.iter().any(|act| TOPIC.acts.contains(&act.name));
-    if is_lms && was_edited && world.machines.iter().any(|it| nodes::has_left(world, it.id).is_some()) {
-        let all = world.plan.corosync().nodes;
-        nodes::publish(world, |corosync| corosync.nodes = all);
+    let is_lms = world
+        .plan
+        .quorum
+        .device
+        .as_ref()
+        .is_some_and(|device| device.algorithm == Algorithm::LastManStanding);
+    let was_edited = world.plan.injections.iter().any(|injection| TOPIC.injections.contains(&injection.name));
+    if is_lms
+        && was_edited
+        && world.machines.iter().any(|machine| nodes::quorate_without(world, machine.id).is_some())
+    {
+        let all_nodes = world.plan.corosync().nodes;
+        nodes::publish(world, |corosync| corosync.nodes = all_nodes);
     }
 }
 
 /// Checks that a running node keeps its quorum when the edited node starts, except while a new view is being formed.
-fn must_keep_quorum(world: &mut World, m: usize, once_more: bool) {
+fn must_keep_quorum(world: &mut World, m: usize, may_retry: bool) {
     // Skip the check if another topic has taken a machine down.
-    let calm = world.now.saturating_sub(2 * world.plan.token_ms);
-    let is_gone = |machine: &Machine| !machine.is_up() || machine.paused_until > calm || machine.boot > 1;
-    let is_cut_off = world.plan.acts.iter().any(|act| {
-        matches!(act.name, "confirm by mistake" | "detach" | "two leave one after the other")
-            && act.at < world.now
+    let recent = world.now.saturating_sub(2 * world.plan.token_ms);
+    let is_gone = |machine: &Machine| !machine.is_up() || machine.paused_until > recent || machine.boot > 1;
+    let is_cut_off = world.plan.injections.iter().any(|injection| {
+        matches!(injection.name, "confirm by mistake" | "detach" | "two leave one after the other")
+            && injection.at < world.now
     });
-    if is_cut_off || (world.plan.acts.len() > 1 && world.machines.iter().any(is_gone)) {
+    if is_cut_off || (world.plan.injections.len() > 1 && world.machines.iter().any(is_gone)) {
         return;
     }
     let has_quorum = world.machines[m].process.as_ref().is_none_or(|p| p.node().is_quorate());
-    if !has_quorum && once_more {
+    if !has_quorum && may_retry {
         world.later(world.plan.token_ms, move |world| must_keep_quorum(world, m, false));
     } else if !has_quorum {
         Checks::fail(world, format!("n{} has lost its quorum to a file of another node", m + 1));

@@ -10,7 +10,8 @@ use crate::world::{Event, World};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_node::Operation;
 
-pub const TOPIC: Topic = Topic { acts: &["migrate", "the source of a migration dies"], draw, repair: |_| {} };
+pub const TOPIC: Topic =
+    Topic { injections: &["migrate", "the source of a migration dies"], draw, repair: |_| {} };
 
 const GUEST: &str = "guest";
 
@@ -25,16 +26,16 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         // Often migrate just before a fault.
         let near = rng.pick(&plan.faults).at.saturating_sub(rng.below(600));
         let at = if rng.percent(50) { near } else { rng.between(FIRST_MS, LAST_MS) };
-        plan.act(at, "migrate", move |world| drop(world.change(to, |cib| prefer(cib, to))));
+        plan.inject(at, "migrate", move |world| drop(world.change(to, |cib| prefer(cib, to))));
     }
-    if let Some(last) = plan.acts.last().map(|act| act.at).filter(|_| rng.percent(25)) {
-        plan.act(last + rng.between(30, 300), "the source of a migration dies", source_dies);
+    if let Some(last) = plan.injections.last().map(|injection| injection.at).filter(|_| rng.percent(25)) {
+        plan.inject(last + rng.between(30, 300), "the source of a migration dies", source_dies);
     }
 }
 
 /// Adds the virtual machine, which starts on n1.
 pub fn add_guest(plan: &mut Plan) {
-    plan.more_resources += &format!(
+    plan.extra_resources += &format!(
         "<primitive id=\"{GUEST}\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\">\
          <meta_attributes id=\"{GUEST}-a\"><nvpair id=\"{GUEST}-am\" name=\"allow-migrate\" value=\"true\"/></meta_attributes>\
          <operations><op id=\"{GUEST}-m\" name=\"monitor\" interval=\"10s\" timeout=\"5s\"/>\
@@ -52,10 +53,11 @@ fn source_dies(world: &mut World) {
     }
 }
 
+/// Moves the guest's location constraint to machine `m`.
 pub fn prefer(cib: &mut Cib, m: usize) {
-    let all = cib.constraints().into_iter().flat_map(|all| cib.children(all));
-    let found = all.into_iter().find(|e| cib.attr(*e, "rsc") == Some(GUEST));
-    if let Some(location) = found {
+    let constraints = cib.constraints().into_iter().flat_map(|constraints| cib.children(constraints));
+    let constraint = constraints.into_iter().find(|e| cib.attr(*e, "rsc") == Some(GUEST));
+    if let Some(location) = constraint {
         cib.set_attr(location, "node", &format!("n{}", m + 1));
     }
 }
@@ -70,6 +72,7 @@ pub fn change_parameter(cib: &mut Cib, parameter: &str) {
     }
 }
 
+/// Sets the guest's `is-managed`.
 pub fn manage(cib: &mut Cib, value: &str) {
     let meta = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some("guest-a"));
     meta.into_iter().for_each(|meta| nvpair::set(cib, meta, "is-managed", value));
@@ -83,9 +86,9 @@ fn target(world: &World, operation: &Operation) -> Option<usize> {
 }
 
 /// Starts a `migrate_to`, and returns its duration.
-pub fn begins(world: &mut World, m: usize, operation: &Operation) -> u64 {
-    let can = |to: &usize| world.machines[m].active.contains(GUEST) && !world.network.is_cut(m, *to);
-    let to = target(world, operation).filter(can);
+pub fn begin_migration(world: &mut World, m: usize, operation: &Operation) -> u64 {
+    let is_possible = |to: &usize| world.machines[m].active.contains(GUEST) && !world.network.is_cut(m, *to);
+    let to = target(world, operation).filter(is_possible);
     world.machines[m].sends_guest = to.is_some();
     if let Some(to) = to {
         world.machines[to].active.insert(GUEST.to_owned());
@@ -97,7 +100,7 @@ pub fn begins(world: &mut World, m: usize, operation: &Operation) -> u64 {
 }
 
 /// The exit code, if the operation is `migrate_to` or `migrate_from`.
-pub fn ends(world: &mut World, m: usize, operation: &Operation) -> Option<i32> {
+pub fn end_migration(world: &mut World, m: usize, operation: &Operation) -> Option<i32> {
     if !operation.task.starts_with("migrate_") {
         return None;
     }
@@ -113,8 +116,8 @@ pub fn ends(world: &mut World, m: usize, operation: &Operation) -> Option<i32> {
         world.machines[to].stopped.remove(GUEST);
     }
     let arrived = target(world, operation).is_some_and(|to| world.machines[to].active.contains(GUEST));
-    if !arrived || (!world.end_of_faults && world.rng.percent(15)) {
-        world.checks.fault_at(world.now, 0);
+    if !arrived || (!world.faults_have_ended && world.rng.percent(15)) {
+        world.checks.record_fault(world.now, 0);
         return Some(1);
     }
     if operation.task == "migrate_to" {
@@ -125,11 +128,17 @@ pub fn ends(world: &mut World, m: usize, operation: &Operation) -> Option<i32> {
 
 impl Checks {
     /// Checks that the guest is active on exactly one machine, so that no part of a migration is left over.
-    pub fn migrated(world: &World) -> Result<(), String> {
-        let on = || world.machines.iter().filter(|m| m.active.contains(GUEST)).map(|m| m.name.as_str());
-        if on().count() == 1 || !world.plan.constraints.contains(GUEST) {
+    pub fn guest_is_active_once(world: &World) -> Result<(), String> {
+        let hosts = || {
+            world
+                .machines
+                .iter()
+                .filter(|machine| machine.active.contains(GUEST))
+                .map(|machine| machine.name.as_str())
+        };
+        if hosts().count() == 1 || !world.plan.constraints.contains(GUEST) {
             return Ok(());
         }
-        Err(format!("{GUEST} is active on {:?}", on().collect::<Vec<_>>()))
+        Err(format!("{GUEST} is active on {:?}", hosts().collect::<Vec<_>>()))
     }
 }

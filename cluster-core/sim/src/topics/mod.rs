@@ -1,8 +1,8 @@
 //! Topics add further faults and administrators' actions to a run. Each has its own file, and an entry in [`ALL`].
 //!
-//! A topic adds acts to a plan with [`Plan::act`]. An act is a closure that gets the [`World`], and may schedule
-//! further steps with [`World::later`]. Each topic has its own random generator, so it does not change the draws of
-//! the others. A topic is active in only some runs, so that there are also runs with few faults.
+//! A topic adds injections to a plan with [`Plan::inject`]. An injection is a closure that gets the [`World`], and
+//! may schedule further steps with [`World::later`]. Each topic has its own random generator, so it does not change
+//! the draws of the others. A topic is active in only some runs, so that there are also runs with few faults.
 
 pub mod arrangements;
 mod broken_agents;
@@ -40,10 +40,11 @@ use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::world::World;
 
+/// A family of related injections.
 pub struct Topic {
-    /// The names of its acts. Each must happen at least once in a thousand runs.
-    pub acts: &'static [&'static str],
-    /// Adds the topic's acts and settings to a plan.
+    /// The names of its injections. Each must happen at least once in a thousand runs.
+    pub injections: &'static [&'static str],
+    /// Adds the topic's injections and settings to a plan.
     pub draw: fn(&mut Plan, &mut Rng),
     /// Called when the faults end. Afterwards, every resource must be able to run.
     pub repair: fn(&mut World),
@@ -89,31 +90,34 @@ const ALL: &[(&str, Topic)] = &[
 /// Applies the first `topics` topics to a plan.
 pub fn draw(plan: &mut Plan, seed: u64, topics: usize) {
     for (name, topic) in ALL.iter().take(topics) {
-        let own = name.bytes().fold(seed, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(byte)));
-        (topic.draw)(plan, &mut Rng::new(own));
+        let topic_seed =
+            name.bytes().fold(seed, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(byte)));
+        (topic.draw)(plan, &mut Rng::new(topic_seed));
     }
 }
 
+/// Undoes the lasting effects of all topics.
 pub fn repair(world: &mut World) {
     for (_, topic) in ALL {
         (topic.repair)(world);
     }
 }
 
+/// The names of all topics' injections.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    ALL.iter().flat_map(|(_, topic)| topic.acts).copied()
+    ALL.iter().flat_map(|(_, topic)| topic.injections).copied()
 }
 
-/// Runs the plan's act with this index.
+/// Runs the plan's injection with this index.
 pub fn begin(world: &mut World, index: usize) {
-    if world.end_of_faults {
+    if world.faults_have_ended {
         return;
     }
-    let act = world.plan.acts[index].clone();
+    let injection = world.plan.injections[index].clone();
     let now = world.now;
-    world.log.line(now, "----", || act.name.to_owned());
-    world.tally.act(act.name);
-    // Record the act as a fault, so that its effects are not blamed on a process crash near it.
-    world.checks.fault_at(now, 3000);
-    (act.does)(world);
+    world.log.line(now, "----", || injection.name.to_owned());
+    world.tally.count_injection(injection.name);
+    // Record the injection as a fault, so that its effects are not blamed on a process crash near it.
+    world.checks.record_fault(now, 3000);
+    (injection.effect)(world);
 }

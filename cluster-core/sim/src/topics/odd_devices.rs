@@ -4,9 +4,9 @@ use super::Topic;
 use crate::plan::Plan;
 use crate::rng::Rng;
 
-const ACTS: [&str; 2] = ["a device takes one login", "a device's status switches off"];
+const INJECTIONS: [&str; 2] = ["a device takes one login", "a device's status switches off"];
 
-pub const TOPIC: Topic = Topic { acts: &ACTS, draw, repair: |_| {} };
+pub const TOPIC: Topic = Topic { injections: &INJECTIONS, draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     let is_wanted = plan.fencing && !plan.faults.is_empty() && rng.percent(12);
@@ -15,6 +15,6 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     if !device.one_login {
         device.options.push(("pcmk_status_action", "off"));
     }
-    let name = ACTS[usize::from(!device.one_login)];
-    plan.act(1, name, |_| {});
+    let name = INJECTIONS[usize::from(!device.one_login)];
+    plan.inject(1, name, |_| {});
 }

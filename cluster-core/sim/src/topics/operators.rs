@@ -7,20 +7,20 @@ use crate::world::World;
 use rhapsody_cib::{Cib, nvpair};
 use std::sync::Arc;
 
-pub const TOPIC: Topic = Topic { acts: &["standby", "unstandby"], draw, repair };
+pub const TOPIC: Topic = Topic { injections: &["standby", "unstandby"], draw, repair };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if !rng.percent(25) {
         return;
     }
     let nodes = plan.nodes as u64;
-    let (of, asked) = (rng.below(nodes) as usize, rng.below(nodes) as usize);
+    let (target, requester) = (rng.below(nodes) as usize, rng.below(nodes) as usize);
     let at = rng.between(FIRST_MS, LAST_MS - 6000);
-    plan.act(at, "standby", move |world| {
-        world.change(asked, |cib| standby(cib, of, true));
+    plan.inject(at, "standby", move |world| {
+        world.change(requester, |cib| standby(cib, target, true));
     });
-    plan.act(at + rng.between(50, 6000), "unstandby", move |world| {
-        world.change(asked, |cib| standby(cib, of, false));
+    plan.inject(at + rng.between(50, 6000), "unstandby", move |world| {
+        world.change(requester, |cib| standby(cib, target, false));
     });
 }
 
@@ -29,7 +29,7 @@ pub(super) fn standby(cib: &mut Cib, m: usize, on: bool) {
 }
 
 /// Sets a node attribute to `on` or `off`.
-pub fn set(cib: &mut Cib, m: usize, what: &str, on: bool) {
+pub fn set(cib: &mut Cib, m: usize, attribute: &str, on: bool) {
     let name = format!("n{}", m + 1);
     let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
     let Some(node) = nodes.into_iter().find(|node| cib.attr(*node, "uname") == Some(&name)) else { return };
@@ -39,7 +39,7 @@ pub fn set(cib: &mut Cib, m: usize, what: &str, on: bool) {
         cib.set_attr(set, "id", &format!("{name}-attributes"));
         set
     });
-    nvpair::set(cib, set, what, if on { "on" } else { "off" });
+    nvpair::set(cib, set, attribute, if on { "on" } else { "off" });
 }
 
 fn repair(world: &mut World) {
@@ -47,27 +47,27 @@ fn repair(world: &mut World) {
 }
 
 /// Turns an attribute off on all nodes that have it. It waits until some node process is running.
-pub(super) fn clear(world: &mut World, what: &'static str) {
+pub(super) fn clear(world: &mut World, attribute: &'static str) {
     if world.machines.iter().all(|machine| machine.process.is_none()) {
-        world.later(1000, move |world| clear(world, what));
+        world.later(1000, move |world| clear(world, attribute));
         return;
     }
     // A pending change may still set the attribute.
-    let mut is_left = !world.pending_changes.is_empty();
+    let mut may_be_set = !world.pending_changes.is_empty();
     for m in 0..world.plan.nodes {
-        let id = format!("id=\"n{}-attributes-{what}\"", m + 1);
-        let known = |m: &crate::machine::Machine| {
-            m.process.as_ref().is_some_and(|p| p.node().configuration().to_xml().contains(&id))
-                || m.disk.stored.as_ref().is_some_and(|stored| stored.xml.contains(&id))
+        let id = format!("id=\"n{}-attributes-{attribute}\"", m + 1);
+        let has_attribute = |machine: &crate::machine::Machine| {
+            machine.process.as_ref().is_some_and(|p| p.node().configuration().to_xml().contains(&id))
+                || machine.disk.stored.as_ref().is_some_and(|stored| stored.xml.contains(&id))
         };
-        if world.machines.iter().any(known) {
-            world.change_until_acknowledged(Arc::new(move |cib| set(cib, m, what, false)));
-            is_left = true;
+        if world.machines.iter().any(has_attribute) {
+            world.change_until_acknowledged(Arc::new(move |cib| set(cib, m, attribute, false)));
+            may_be_set = true;
         }
     }
     // Without fencing, a change that one half of a split two-node cluster has acknowledged may be lost, so check
     // again.
-    if is_left {
-        world.later(20_000, move |world| clear(world, what));
+    if may_be_set {
+        world.later(20_000, move |world| clear(world, attribute));
     }
 }

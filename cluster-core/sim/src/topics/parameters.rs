@@ -8,10 +8,10 @@ use rhapsody_cib::nvpair;
 use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic =
-    Topic { acts: &["a new parameter", "another one is to be promoted"], draw, repair: |_| {} };
+    Topic { injections: &["a new parameter", "another one is to be promoted"], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    if plan.faults.is_empty() || !plan.more_resources.contains("<group") || !rng.percent(40) {
+    if plan.faults.is_empty() || !plan.extra_resources.contains("<group") || !rng.percent(40) {
         return;
     }
     plan.reloads = true;
@@ -22,12 +22,16 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
             *rng.pick(&["database", "database", "g2", "everywhere"]),
             *rng.pick(&["colour", "colour", "state"]),
         );
-        let (m, lasts) = (rng.below(plan.nodes as u64) as usize, *rng.pick(&[10, 300, 2500]));
-        plan.act(at, "a new parameter", move |world| {
-            world.slow_agents.extend([("reload-agent", lasts), ("reload-agent", lasts), ("demote", lasts)]);
+        let (m, duration_ms) = (rng.below(plan.nodes as u64) as usize, *rng.pick(&[10, 300, 2500]));
+        plan.inject(at, "a new parameter", move |world| {
+            world.slow_agents.extend([
+                ("reload-agent", duration_ms),
+                ("reload-agent", duration_ms),
+                ("demote", duration_ms),
+            ]);
             set(world, m, id, name);
         });
-        plan.act(at + rng.below(2000), "another one is to be promoted", move |world| {
+        plan.inject(at + rng.below(2000), "another one is to be promoted", move |world| {
             let (name, value) = ("master-database".to_owned(), Some((100 * number).to_string()));
             world.request(m, Request::SetAttribute { node: None, name, value, dampen_ms: None });
         });
@@ -38,10 +42,10 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
 pub fn set(world: &mut World, m: usize, resource: &str, name: &str) {
     let value = world.now.to_string();
     world.change(m, |cib| {
-        let Some(found) = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(resource)) else {
+        let Some(element) = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(resource)) else {
             return;
         };
-        let block = nvpair::block_mut(cib, found, "instance_attributes");
+        let block = nvpair::block_mut(cib, element, "instance_attributes");
         nvpair::set(cib, block, name, &value);
     });
 }

@@ -5,7 +5,7 @@ use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::World;
 
-pub const TOPIC: Topic = Topic { acts: &["dies in mid-sentence"], draw, repair: |_: &mut World| {} };
+pub const TOPIC: Topic = Topic { injections: &["dies in mid-sentence"], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     // A plan without basic faults is a scripted scenario, which must not be disturbed.
@@ -14,7 +14,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     }
     for _ in 0..rng.between(1, 3) {
         let (m, effects) = (rng.below(plan.nodes as u64) as usize, rng.below(8) as usize);
-        plan.act(rng.between(FIRST_MS, LAST_MS - 4000), "dies in mid-sentence", move |world| {
+        plan.inject(rng.between(FIRST_MS, LAST_MS - 4000), "dies in mid-sentence", move |world| {
             world.machines[m].dies_after = Some(effects);
             world.checks.mark_disturbed(Some(m), world.now + 5000);
         });

@@ -5,11 +5,11 @@ use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::world::{Device, Rack};
 
-pub const TOPIC: Topic = Topic { acts: &["several fence devices"], draw, repair: |_| {} };
+pub const TOPIC: Topic = Topic { injections: &["several fence devices"], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     // Skip the scripted scenarios, and runs in which an administrator could undo the action of two switches.
-    let has_manual_power_on = plan.acts.iter().any(|act| act.name == "switch on by hand");
+    let has_manual_power_on = plan.injections.iter().any(|injection| injection.name == "switch on by hand");
     if !plan.fencing || plan.faults.is_empty() || has_manual_power_on || !rng.percent(25) {
         return;
     }
@@ -39,5 +39,5 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         plan.properties.push(("priority-fencing-delay", "2s".to_owned()));
         plan.add_resource("precious", ("priority", "10"), "n2");
     }
-    plan.act(1, "several fence devices", |_| {});
+    plan.inject(1, "several fence devices", |_| {});
 }

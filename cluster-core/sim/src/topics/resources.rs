@@ -12,9 +12,9 @@ use rhapsody_node::Operation;
 use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic = Topic {
-    acts: &["resource update", "resource refresh", "resource delete", "resource create"],
+    injections: &["resource update", "resource refresh", "resource delete", "resource create"],
     draw,
-    repair,
+    repair: |_| {},
 };
 
 const NAME: &str = "address";
@@ -23,29 +23,29 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     if !rng.percent(40) {
         return;
     }
-    plan.more_resources.push_str(&primitive("v0"));
+    plan.extra_resources.push_str(&primitive("v0"));
     let nodes = plan.nodes as u64;
     let mut at = rng.between(FIRST_MS, LAST_MS / 2);
     for number in 1..=rng.between(2, 6) {
         let m = rng.below(nodes) as usize;
         let value = format!("v{number}");
         match rng.below(5) {
-            0 | 1 => plan.act(at, "resource update", move |world| {
-                world.change(m, |cib| set(cib, &value));
+            0 | 1 => plan.inject(at, "resource update", move |world| {
+                world.change(m, |cib| set_value(cib, &value));
             }),
-            2 => plan.act(at, "resource refresh", move |world| {
+            2 => plan.inject(at, "resource refresh", move |world| {
                 world.request(
                     m,
                     Request::Refresh { resource: Some(NAME.to_owned()), node: None, strict: false },
                 );
             }),
             _ => {
-                plan.act(at, "resource delete", move |world| {
+                plan.inject(at, "resource delete", move |world| {
                     world.change(m, delete);
                 });
                 if rng.percent(60) {
                     at += rng.between(20, 3000);
-                    plan.act(at, "resource create", move |world| {
+                    plan.inject(at, "resource create", move |world| {
                         world.change(m, |cib| create(cib, &value));
                     });
                 }
@@ -65,30 +65,28 @@ fn primitive(value: &str) -> String {
 }
 
 fn find(cib: &Cib) -> Option<rhapsody_cib::Element> {
-    cib.resources().and_then(|all| cib.children(all).find(|e| cib.attr(*e, "id") == Some(NAME)))
+    cib.resources().and_then(|resources| cib.children(resources).find(|e| cib.attr(*e, "id") == Some(NAME)))
 }
 
-fn set(cib: &mut Cib, value: &str) {
-    let found = find(cib).and_then(|e| cib.child(e, "instance_attributes"));
-    if let Some(attributes) = found {
+fn set_value(cib: &mut Cib, value: &str) {
+    let block = find(cib).and_then(|e| cib.child(e, "instance_attributes"));
+    if let Some(attributes) = block {
         nvpair::set(cib, attributes, "value", value);
     }
 }
 
 fn delete(cib: &mut Cib) {
-    if let Some(found) = find(cib) {
-        cib.remove(found);
+    if let Some(resource) = find(cib) {
+        cib.remove(resource);
     }
 }
 
 fn create(cib: &mut Cib, value: &str) {
-    let Ok(made) = rhapsody_cib::Document::parse(&primitive(value)) else { return };
-    if let (None, Some(all)) = (find(cib), cib.resources()) {
-        cib.copy_from(all, usize::MAX, &made, made.root());
+    let Ok(parsed) = rhapsody_cib::Document::parse(&primitive(value)) else { return };
+    if let (None, Some(resources)) = (find(cib), cib.resources()) {
+        cib.copy_from(resources, usize::MAX, &parsed, parsed.root());
     }
 }
-
-fn repair(_: &mut World) {}
 
 // The following functions model the agent.
 
@@ -97,7 +95,7 @@ fn value_of(operation: &Operation) -> Option<&String> {
 }
 
 /// Called directly before a start makes the resource active.
-pub fn starts(machine: &mut Machine, operation: &Operation) {
+pub fn record_start(machine: &mut Machine, operation: &Operation) {
     let rsc = &operation.resource.id;
     if !machine.active.contains(rsc) {
         machine.values.insert(rsc.clone(), value_of(operation).cloned().unwrap_or_default());
@@ -112,38 +110,40 @@ pub fn matches_start(machine: &Machine, operation: &Operation) -> bool {
 
 impl Checks {
     /// Checks, directly before a stop, that it has the parameters of the start (S9).
-    pub fn stops(world: &mut World, m: usize, operation: &Operation) {
+    pub fn before_stop(world: &mut World, m: usize, operation: &Operation) {
         let machine = &world.machines[m];
         let rsc = &operation.resource.id;
         if machine.active.contains(rsc) && !matches_start(machine, operation) {
-            let (with, now) = (machine.values.get(rsc).cloned(), value_of(operation).cloned());
-            let text =
-                format!("S9: {rsc} was started with {with:?} on n{} and is stopped with {now:?}", m + 1);
+            let (start_value, stop_value) = (machine.values.get(rsc).cloned(), value_of(operation).cloned());
+            let text = format!(
+                "S9: {rsc} was started with {start_value:?} on n{} and is stopped with {stop_value:?}",
+                m + 1
+            );
             Checks::fail(world, text);
         }
     }
 
     /// Checks that the resource runs once with its configured value, or has left no trace if it was deleted.
-    pub fn as_configured(world: &World) -> Result<(), String> {
+    pub fn runs_as_configured(world: &World) -> Result<(), String> {
         let Some(process) = &world.machines[0].process else { return Ok(()) };
         let cib = process.node().configuration();
-        let wanted = find(cib).map(|e| {
-            let set = cib.child(e, "instance_attributes");
-            set.and_then(|set| nvpair::get(cib, set, "value")).unwrap_or_default().to_owned()
+        let configured = find(cib).map(|e| {
+            let block = cib.child(e, "instance_attributes");
+            block.and_then(|block| nvpair::get(cib, block, "value")).unwrap_or_default().to_owned()
         });
         let running: Vec<(&str, &String)> = world
             .machines
             .iter()
-            .filter(|m| m.powered && m.active.contains(NAME))
-            .filter_map(|m| Some((m.name.as_str(), m.values.get(NAME)?)))
+            .filter(|machine| machine.powered && machine.active.contains(NAME))
+            .filter_map(|machine| Some((machine.name.as_str(), machine.values.get(NAME)?)))
             .collect();
         // A node without a watchdog stays in standby, where the scheduler keeps the history of deleted resources.
         let has_unarmed_node =
-            world.plan.watchdogs.as_ref().is_some_and(|all| all.timeouts_s.contains(&None));
-        match (&wanted, &running[..]) {
-            (Some(value), [(_, one)]) if *one == value => Ok(()),
+            world.plan.watchdogs.as_ref().is_some_and(|watchdogs| watchdogs.timeouts_s.contains(&None));
+        match (&configured, &running[..]) {
+            (Some(value), [(_, active)]) if *active == value => Ok(()),
             (None, []) if has_unarmed_node || !process.node().has_history_of(NAME) => Ok(()),
-            _ => Err(format!("{NAME} is to have {wanted:?} and has {running:?}")),
+            _ => Err(format!("{NAME} is configured with {configured:?}, but runs with {running:?}")),
         }
     }
 }

@@ -5,13 +5,14 @@ use super::arrangements::{AFTER_ANOTHER, AFTER_PROMOTION};
 use crate::plan::Plan;
 use crate::rng::Rng;
 
-pub const TOPIC: Topic = Topic { acts: &["slow agents"], draw, repair: |world| world.slow_agents.clear() };
+pub const TOPIC: Topic =
+    Topic { injections: &["slow agents"], draw, repair: |world| world.slow_agents.clear() };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if plan.faults.is_empty() || !rng.percent(25) {
         return;
     }
-    if plan.more_resources.contains("<group") {
+    if plan.extra_resources.contains("<group") {
         plan.constraints.extend([AFTER_PROMOTION, AFTER_ANOTHER].into_iter().filter(|_| rng.percent(50)));
     }
     for _ in 0..rng.between(1, 3) {
@@ -20,7 +21,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         let mut slow = tasks.map(|task| (task, rng.between(1200, 4500))).to_vec();
         slow.retain(|_| rng.percent(50));
         let at = rng.pick(&plan.faults).at;
-        plan.act(at, "slow agents", move |world| world.slow_agents.extend(&slow));
+        plan.inject(at, "slow agents", move |world| world.slow_agents.extend(&slow));
         plan.clients.push(at + rng.between(200, 3000));
     }
 }

@@ -4,7 +4,7 @@ use super::Topic;
 use crate::plan::Plan;
 use crate::rng::Rng;
 
-pub const TOPIC: Topic = Topic { acts: &["the devices get slow"], draw, repair: |_| {} };
+pub const TOPIC: Topic = Topic { injections: &["the devices get slow"], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     // In a two-node cluster, such devices would fence both nodes.
@@ -17,7 +17,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         return;
     }
     let slow_ms = rng.between(800, 4000);
-    plan.act(1, "the devices get slow", move |world| {
+    plan.inject(1, "the devices get slow", move |world| {
         world.plan.rack.devices.iter_mut().for_each(|device| device.slow_ms = slow_ms);
     });
 }

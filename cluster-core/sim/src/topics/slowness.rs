@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 /// Gives some runs with faults a `consensus` timeout.
 pub const CONSENSUS: Topic = Topic {
-    acts: &[],
+    injections: &[],
     draw: |plan, rng| {
         if !plan.faults.is_empty() && rng.percent(30) {
             plan.consensus_ms = plan.token_ms * 6 / 5;
@@ -26,7 +26,7 @@ pub const CONSENSUS: Topic = Topic {
 };
 
 pub const TOPIC: Topic = Topic {
-    acts: &["narrow links", "a slow processor", "disks stall", "a tolerated pause"],
+    injections: &["narrow links", "a slow processor", "disks stall", "a tolerated pause"],
     draw: |plan, rng| {
         if rng.percent(3) {
             *plan = Plan { bug: plan.bug, ..random(rng) };
@@ -50,10 +50,10 @@ pub fn healthy(nodes: usize) -> Plan {
         faults: Vec::new(),
         clients: Vec::new(),
         power_on: vec![0; nodes],
-        ..Plan::first(2)
+        ..Plan::basic(2)
     };
-    plan.act(100, "L4", all_keep_power);
-    plan.act(LAST_MS - 100, "L4", |world| {
+    plan.inject(100, "L4", all_keep_power);
+    plan.inject(LAST_MS - 100, "L4", |world| {
         let beliefs =
             world.machines.iter().filter_map(|machine| Some(machine.process.as_ref()?.node().belief()));
         let joined =
@@ -81,7 +81,7 @@ pub fn change(plan: &mut Plan, at: u64, m: usize, bytes: usize) {
         let text: String = (0..bytes).map(|_| char::from(b'a' + rng.below(26) as u8)).collect();
         nvpair::set(cib, set, &format!("bulk-{at}"), &text);
     });
-    plan.act(at, "a change that must succeed", move |world| {
+    plan.inject(at, "a change that must succeed", move |world| {
         let marker = world.change(m, &*edit).unwrap_or_default();
         world.later(LAST_MS - 100 - at, move |world| {
             if !world.checks.acknowledged.contains(&marker) {
@@ -94,13 +94,14 @@ pub fn change(plan: &mut Plan, at: u64, m: usize, bytes: usize) {
 /// Stops the last node, makes a change of `bytes` that it misses, and starts it again at time `at`.
 pub fn rejoin(plan: &mut Plan, at: u64, bytes: usize) {
     let last = plan.nodes - 1;
-    plan.act(3000, "a node stops", move |world| _ = world.request(last, Request::Stop));
+    plan.inject(3000, "a node stops", move |world| _ = world.request(last, Request::Stop));
     change(plan, 5000, 0, bytes);
-    plan.act(at, "a node starts", move |world| crate::faults::start_again(world, last));
+    plan.inject(at, "a node starts", move |world| crate::faults::start_again(world, last));
 }
 
+/// Limits the bandwidth of every machine from the time `at`.
 pub fn narrow(plan: &mut Plan, at: u64, kbit_per_s: u64, queue_ms: u64) {
-    plan.act(at, "narrow links", move |world| {
+    plan.inject(at, "narrow links", move |world| {
         world.network.uplinks =
             (0..world.plan.nodes).map(|m| (m, Uplink::new(kbit_per_s, queue_ms))).collect();
     });
@@ -108,13 +109,14 @@ pub fn narrow(plan: &mut Plan, at: u64, kbit_per_s: u64, queue_ms: u64) {
 
 /// Stalls the disks of `machines`, which is a bit mask.
 pub fn stall_disks(plan: &mut Plan, at: u64, machines: u64, ms: u64) {
-    plan.act(at, "disks stall", move |world| {
+    plan.inject(at, "disks stall", move |world| {
         for m in (0..world.plan.nodes).filter(|m| machines >> m & 1 == 1) {
             world.machines[m].disk.stalled_until = at + ms;
         }
     });
 }
 
+/// A plan without faults, with a random selection of the kinds of slowness.
 pub fn random(rng: &mut Rng) -> Plan {
     let nodes = *rng.pick(&[2, 3, 3, 5]);
     let mut plan = healthy(nodes as usize);
@@ -129,7 +131,7 @@ pub fn random(rng: &mut Rng) -> Plan {
     }
     if rng.percent(50) {
         let (m, step_ms) = (rng.below(nodes) as usize, rng.between(1, 10));
-        plan.act(6000, "a slow processor", move |world| world.machines[m].step_ms = step_ms);
+        plan.inject(6000, "a slow processor", move |world| world.machines[m].step_ms = step_ms);
     }
     if rng.percent(50) {
         stall_disks(&mut plan, rng.between(6000, 10_000), rng.below(1 << nodes), rng.between(1000, 12_000));
@@ -137,7 +139,7 @@ pub fn random(rng: &mut Rng) -> Plan {
     if rng.percent(50) {
         // The queue of a narrow link adds to the silence.
         let (m, ms) = (rng.below(nodes) as usize, rng.between(500, if is_narrow { 1500 } else { 2100 }));
-        plan.act(rng.between(7000, 14_000), "a tolerated pause", move |world| world.pause(m, ms, false));
+        plan.inject(rng.between(7000, 14_000), "a tolerated pause", move |world| world.pause_machine(m, ms));
     }
     plan
 }

@@ -6,7 +6,7 @@ use crate::rng::Rng;
 use crate::world::World;
 use rhapsody_protocol::Request;
 
-pub const TOPIC: Topic = Topic { acts: &["detach"], draw, repair: |_: &mut World| {} };
+pub const TOPIC: Topic = Topic { injections: &["detach"], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     // A plan without basic faults is a scripted scenario, which must not be disturbed.
@@ -14,7 +14,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         return;
     }
     let m = rng.below(plan.nodes as u64) as usize;
-    plan.act(rng.between(FIRST_MS, LAST_MS - 8000), "detach", move |world| {
+    plan.inject(rng.between(FIRST_MS, LAST_MS - 8000), "detach", move |world| {
         if world.machines[m].is_up() {
             world.machines[m].upgrade();
             world.request(m, Request::Detach);

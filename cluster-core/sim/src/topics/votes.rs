@@ -6,16 +6,17 @@ use crate::rng::Rng;
 use crate::world::Event;
 use rhapsody_node::config::TieBreaker;
 
-pub const TOPIC: Topic = Topic { acts: &["votes that shrink", "a crash tears a file"], draw, repair: |_| {} };
+pub const TOPIC: Topic =
+    Topic { injections: &["votes that shrink", "a crash tears a file"], draw, repair: |_| {} };
 
 /// Turns `wait_for_all` off, because `last_man_standing` must be safe without it too.
 pub const NO_WAIT_FOR_ALL: Topic =
-    Topic { acts: &["no wait for all"], draw: draw_no_wait_for_all, repair: |_| {} };
+    Topic { injections: &["no wait for all"], draw: draw_no_wait_for_all, repair: |_| {} };
 
 fn draw_no_wait_for_all(plan: &mut Plan, rng: &mut Rng) {
     if plan.quorum.last_man_standing && rng.percent(50) {
         plan.quorum.wait_for_all = None;
-        plan.act(1, "no wait for all", |_| {});
+        plan.inject(1, "no wait for all", |_| {});
     }
 }
 
@@ -30,15 +31,15 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         quorum.auto_tie_breaker = rng.percent(60);
         quorum.auto_tie_breaker_node =
             rng.pick(&[TieBreaker::Lowest, TieBreaker::Highest, TieBreaker::List(vec![2, 3, 1])]).clone();
-        plan.act(1, "votes that shrink", |_| {});
+        plan.inject(1, "votes that shrink", |_| {});
     } else if rng.percent(10) {
         let m = rng.below(plan.nodes as u64) as usize;
-        let (at, off) = (rng.pick(&plan.clients) + rng.below(300), rng.between(300, 4000));
-        plan.act(at, "a crash tears a file", move |world| {
+        let (at, downtime_ms) = (rng.pick(&plan.clients) + rng.below(300), rng.between(300, 4000));
+        plan.inject(at, "a crash tears a file", move |world| {
             world.power_off(m, "crash");
             crate::checks::Checks::before_damage(world, m);
             world.machines[m].disk.damage();
-            world.after(off, Event::Boot { m });
+            world.after(downtime_ms, Event::Boot { m });
         });
     }
 }

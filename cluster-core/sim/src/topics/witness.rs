@@ -7,6 +7,9 @@ use crate::world::witness::device;
 use crate::world::{Event, World};
 use rhapsody_witness::{Algorithm, Heuristics, TieBreaker};
 
+const SPLIT: &str = "the sides of a split fail in turn";
+const DISK_FULL: &str = "the disk of the witness is full";
+/// `draw_fault` identifies the first six by their position.
 const FAULTS: [&str; 8] = [
     "the witness restarts",
     "a node cannot reach the witness",
@@ -14,16 +17,20 @@ const FAULTS: [&str; 8] = [
     "the disk of the witness is slow",
     "the witness sends garbage",
     "heuristics fail",
-    "the sides of a split fail in turn",
-    "the disk of the witness is full",
+    SPLIT,
+    DISK_FULL,
 ];
 
-pub const TOPIC: Topic = Topic { acts: &FAULTS, draw, repair };
+pub const TOPIC: Topic = Topic { injections: &FAULTS, draw, repair };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    let has_rules = plan.quorum.last_man_standing || plan.quorum.auto_tie_breaker || plan.policy == "ignore";
-    let is_edited = plan.acts.iter().any(|act| super::manual_edits::TOPIC.acts.contains(&act.name));
-    if (plan.faults.is_empty() && !is_edited) || has_rules || !rng.percent(20) {
+    let has_other_options =
+        plan.quorum.last_man_standing || plan.quorum.auto_tie_breaker || plan.policy == "ignore";
+    let is_edited = plan
+        .injections
+        .iter()
+        .any(|injection| super::manual_edits::TOPIC.injections.contains(&injection.name));
+    if (plan.faults.is_empty() && !is_edited) || has_other_options || !rng.percent(20) {
         return;
     }
     if plan.nodes == 3 && !is_edited && rng.percent(50) {
@@ -39,7 +46,7 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
         Heuristics { commands: Vec::new(), sync_timeout_ms: 180, timeout_ms: 500, interval_ms: Some(2000) };
     device.heuristics = rng.percent(30).then_some(heuristics);
     (plan.quorum.two_node, plan.quorum.device) = (false, Some(device));
-    plan.witness_forgets = rng.percent(30);
+    plan.witness_is_stateless = rng.percent(30);
     // The topic of manual edits checks that the edit alone does no harm, so add no faults.
     if is_edited {
         return;
@@ -55,14 +62,14 @@ fn draw(plan: &mut Plan, rng: &mut Rng) {
     if rng.percent(30) {
         let at = rng.between(FIRST_MS, 15_000);
         let until = rng.between(at, LAST_MS);
-        plan.act(at, FAULTS[7], move |world| world.witness.disk_full_until = until);
+        plan.inject(at, DISK_FULL, move |world| world.witness.disk_full_until = until);
     }
 }
 
 fn draw_fault(plan: &mut Plan, rng: &mut Rng, at: u64) {
-    let (m, lasts) = (rng.below(plan.nodes as u64) as usize, *rng.pick(&[50, 400, 1300, 2500, 6000]));
+    let (m, duration_ms) = (rng.below(plan.nodes as u64) as usize, *rng.pick(&[50, 400, 1300, 2500, 6000]));
     let (kind, size) = (rng.below(6) as usize, rng.between(1, 900));
-    plan.act(at, FAULTS[kind], move |world| {
+    plan.inject(at, FAULTS[kind], move |world| {
         match kind {
             0 => world.stop_witness(size % 2 == 0),
             1 => _ = world.witness.cut.insert(m),
@@ -76,20 +83,21 @@ fn draw_fault(plan: &mut Plan, rng: &mut Rng, at: u64) {
             }
             _ => _ = world.witness.unhealthy.insert(m),
         }
-        world.later(lasts, repair);
+        world.later(duration_ms, repair);
     });
 }
 
 /// The side with the vote gets a change, and fails around the time of its commit. Then the other side gets a change.
 fn draw_split(plan: &mut Plan, rng: &mut Rng) {
     let (at, first) = (rng.between(FIRST_MS, 12_000), rng.below(plan.nodes as u64) as usize);
-    let part: Vec<usize> = (0..plan.nodes / 2).map(|i| (first + i) % plan.nodes).collect();
-    plan.act(at, FAULTS[6], move |world| world.split(&part));
+    let partition: Vec<usize> = (0..plan.nodes / 2).map(|i| (first + i) % plan.nodes).collect();
+    plan.inject(at, SPLIT, move |world| world.split(&partition));
     for round in 1..=3 {
         let (changes, crashes, after_ms) = (rng.percent(70), rng.percent(50), rng.below(50));
-        plan.act(at + round * 5500 - 2500, FAULTS[6], move |world| {
-            let is_quorate =
-                |m: &usize| world.machines[*m].process.as_ref().is_some_and(|it| it.node().is_quorate());
+        plan.inject(at + round * 5500 - 2500, SPLIT, move |world| {
+            let is_quorate = |m: &usize| {
+                world.machines[*m].process.as_ref().is_some_and(|process| process.node().is_quorate())
+            };
             let side: Vec<usize> = (0..world.plan.nodes).filter(is_quorate).collect();
             if let Some(m) = side.first().filter(|_| changes) {
                 world.change(*m, |_| {});

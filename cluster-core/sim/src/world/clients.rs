@@ -23,7 +23,7 @@ impl World {
     pub(super) fn client(&mut self, m: usize, tries: u32) {
         if self.machines[m].process.is_some() {
             self.change(m, |_| {});
-        } else if tries > 0 && !self.end_of_faults {
+        } else if tries > 0 && !self.faults_have_ended {
             let m = self.rng.below(self.plan.nodes as u64) as usize;
             self.after(700, Event::Client { m, tries: tries - 1 });
         }
@@ -33,7 +33,8 @@ impl World {
     /// whether it survives. Returns the marker's name.
     pub fn change(&mut self, m: usize, edit: impl Fn(&mut Cib)) -> Option<String> {
         // Before its first quorum a node accepts changes alone, which is what `change_alone` is for.
-        let process = self.machines[m].process.as_ref().filter(|it| !it.node().awaits_first_quorum())?;
+        let process =
+            self.machines[m].process.as_ref().filter(|process| !process.node().awaits_first_quorum())?;
         let old = process.node().configuration().clone();
         let (admin_epoch, epoch) = process.node().belief().config;
         let marker = format!("change-{}", self.next_request);
@@ -51,7 +52,8 @@ impl World {
 
     /// Adds a resource on a node that knows of no quorum. No quorum has acknowledged it, so it may be lost.
     pub fn change_alone(&mut self, m: usize) {
-        let process = self.machines[m].process.as_ref().filter(|it| it.node().awaits_first_quorum());
+        let process =
+            self.machines[m].process.as_ref().filter(|process| process.node().awaits_first_quorum());
         let Some(node) = process.map(|process| process.node()) else { return };
         let (mut new, (admin_epoch, epoch)) = (node.configuration().clone(), node.belief().config);
         let resources = new.resources_mut();
@@ -68,19 +70,20 @@ impl World {
     /// Retries a change until it is acknowledged. The edit must be idempotent, because a response may be lost.
     pub fn change_until_acknowledged(&mut self, edit: Edit) {
         let quorate = |m: &usize| self.machines[*m].process.as_ref().is_some_and(|p| p.node().is_quorate());
-        let asked = (0..self.plan.nodes).find(quorate).and_then(|m| self.change(m, &*edit));
+        let submitted = (0..self.plan.nodes).find(quorate).and_then(|m| self.change(m, &*edit));
         self.waiting_clients += 1;
         self.later(2000, move |world| {
             world.waiting_clients -= 1;
-            if !asked.is_some_and(|marker| world.checks.acknowledged.contains(&marker)) {
+            if !submitted.is_some_and(|marker| world.checks.acknowledged.contains(&marker)) {
                 world.change_until_acknowledged(edit);
             }
         });
     }
 
+    /// Handles the response of node `m` to the request `id`.
     pub(super) fn reply(&mut self, m: usize, id: u64, response: Response) {
         let Some(marker) = self.pending_changes.remove(&(m, id)) else {
-            return self.log_line(m, || format!("is answered: {response:?}"));
+            return self.log_line(m, || format!("response: {response:?}"));
         };
         match response {
             Response::Applied { version } => {
@@ -99,7 +102,9 @@ impl World {
                 self.log_line(m, || format!("{marker} is uncertain: {text}"));
                 Checks::uncertain(self, m, &marker, &text);
             }
-            Response::Error(CoreError::Timeout) => self.log_line(m, || format!("{marker} was not answered")),
+            Response::Error(CoreError::Timeout) => {
+                self.log_line(m, || format!("{marker} got no reply in time"))
+            }
             other => {
                 self.log_line(m, || format!("{marker} was refused: {other:?}"));
                 Checks::refused(self, m, &marker);
@@ -109,10 +114,10 @@ impl World {
 
     /// Runs a cleanup after the faults have ended, so that all resources may run again.
     pub(super) fn final_cleanup(&mut self) {
-        if self.checks.crashed_last {
+        if self.checks.had_final_crash {
             return;
         }
-        self.checks.calm_since = None;
+        self.checks.settled_since = None;
         let request = Request::Cleanup {
             resource: None,
             node: None,

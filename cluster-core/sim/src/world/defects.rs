@@ -3,6 +3,7 @@
 use super::World;
 use rhapsody_node::{Input, Operation};
 
+/// The way in which an agent's action misbehaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Defect {
     Fails,
@@ -10,6 +11,7 @@ pub enum Defect {
     Slow,
 }
 
+/// A defect of one kind of action, which lasts until the time `until`.
 #[derive(Debug, Clone, Copy)]
 pub struct Broken {
     /// An agent's action, or `probe`.
@@ -24,7 +26,7 @@ pub struct Broken {
 pub fn crash(world: &mut World, resource: &str) {
     for m in 0..world.plan.nodes {
         let machine = &mut world.machines[m];
-        let is_awake = world.now > machine.paused_until.max(machine.process_paused_until);
+        let is_awake = world.now > machine.resumes_at();
         if machine.is_up() && is_awake && machine.active.remove(resource) {
             world.drive(
                 m,

@@ -3,7 +3,7 @@
 use crate::plan::Plan;
 use rhapsody_node::Document;
 
-pub(super) fn first(plan: &Plan) -> Document {
+pub(super) fn initial(plan: &Plan) -> Document {
     let nodes: String = (1..=plan.nodes).map(|i| format!("<node id=\"{i}\" uname=\"n{i}\"/>")).collect();
     let property = |name: &str, value: &str| {
         format!("<nvpair id=\"cib-bootstrap-options-{name}\" name=\"{name}\" value=\"{value}\"/>")
@@ -15,16 +15,18 @@ pub(super) fn first(plan: &Plan) -> Document {
     for (name, value) in &plan.properties {
         properties += &property(name, value);
     }
-    let op = "<operations><op id=\"ID-m\" name=\"monitor\" interval=\"10s\" timeout=\"5s\"/><op id=\"ID-s\" name=\"start\" interval=\"0s\" timeout=\"5s\"/><op id=\"ID-p\" name=\"stop\" interval=\"0s\" timeout=\"5s\"/></operations>";
+    let operations = "<operations><op id=\"ID-m\" name=\"monitor\" interval=\"10s\" timeout=\"5s\"/><op id=\"ID-s\" name=\"start\" interval=\"0s\" timeout=\"5s\"/><op id=\"ID-p\" name=\"stop\" interval=\"0s\" timeout=\"5s\"/></operations>";
     let primitive = |id: &str| {
-        let op = op.replace("ID", id);
-        format!("<primitive id=\"{id}\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\">{op}</primitive>")
+        let operations = operations.replace("ID", id);
+        format!(
+            "<primitive id=\"{id}\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\">{operations}</primitive>"
+        )
     };
-    let mut resources: String = plan.resources.iter().map(|r| primitive(r)).collect();
+    let mut resources: String = plan.resources.iter().map(|id| primitive(id)).collect();
     if plan.fencing {
         resources += &plan.rack.resources();
     }
-    resources += &plan.more_resources;
+    resources += &plan.extra_resources;
     let constraints = &plan.constraints;
     let topology = if plan.fencing { plan.rack.topology(plan.nodes) } else { String::new() };
     let xml = format!(

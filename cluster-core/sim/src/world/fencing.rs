@@ -4,18 +4,21 @@ use super::{Event, World};
 use crate::tally::Fault;
 use rhapsody_node::{FenceRequest, FenceResult, Input};
 
+/// The current behaviour of all fence devices.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum FenceMode {
     Works,
     Slow,
     Fails,
     Hangs,
+    /// They report success without acting.
     Lies,
 }
 
 const METADATA: &str = "<resource-agent name=\"fence_sim\"><parameters><parameter name=\"port\"/></parameters><actions><action name=\"on\"/><action name=\"off\"/><action name=\"reboot\"/><action name=\"status\"/></actions></resource-agent>";
 
 impl World {
+    /// Runs a fence agent on machine `m`, and schedules its effect and its result.
     pub(super) fn fence(&mut self, m: usize, request: FenceRequest) {
         let process_id = self.machines[m].process_id;
         let ok = |text: &str| FenceResult::Ok { stdout: text.to_owned() };
@@ -27,7 +30,7 @@ impl World {
             self.after(5, Event::FenceEnd { m, process_id, id, result });
             return;
         };
-        let victim = self.machines.iter().position(|x| x.name == target);
+        let victim = self.machines.iter().position(|machine| machine.name == target);
         if request.action == "status" {
             return self.query_status(m, victim, &request);
         }
@@ -38,7 +41,7 @@ impl World {
         }
         let device = self.plan.rack.device(&request.device).cloned().unwrap_or_default();
         let mode = self.fence_mode;
-        let (delay, result, works) = match mode {
+        let (delay, result, takes_effect) = match mode {
             _ if device.broken || !self.plan.rack.reaches(m, device.id) => (50, failed("no route"), false),
             _ if !self.log_in(device.id, (m, id), 300) => (50, failed("too many sessions"), false),
             _ if request.action == "on" && device.on_fails_for.is_some() && device.on_fails_for == victim => {
@@ -69,16 +72,16 @@ impl World {
             }
         };
         self.log_line(m, || format!("FENCE {target} {} by {} ({mode:?})", request.action, request.device));
-        if let (Some(victim), true) = (victim, works) {
+        if let (Some(victim), true) = (victim, takes_effect) {
             let action = request.action.clone();
-            self.checks.fence_acts_at = self.checks.fence_acts_at.max(self.now + delay);
+            self.checks.fencing_ends_at = self.checks.fencing_ends_at.max(self.now + delay);
             self.later(delay, move |world| world.switch(victim, device.feeds, &action));
         }
         let result =
             if device.reports_failure && request.action != "on" { failed("no answer") } else { result };
         // A reboot of one of two supplies turns it off briefly. It is on again when the device responds.
-        let blinks = request.action == "reboot" && device.feeds.len() == 1;
-        let delay = delay + device.late_ms + if blinks { 400 } else { 0 };
+        let cycles_one_supply = request.action == "reboot" && device.feeds.len() == 1;
+        let delay = delay + device.late_ms + if cycles_one_supply { 400 } else { 0 };
         self.after(delay, Event::FenceEnd { m, process_id, id, result });
     }
 

@@ -14,10 +14,11 @@ use std::rc::Rc;
 const COPY: u64 = u64::MAX;
 const ALL_LINKS: u8 = u8::MAX;
 
+/// A packet between two nodes.
 #[derive(Clone)]
 pub enum Packet {
     /// A heartbeat, with the links on which the sender receives the recipient's packets.
-    Beat(u8, Rc<Beat>),
+    Heartbeat(u8, Rc<Beat>),
     Datagram(Vec<u8>),
     Echo(Echo),
 }
@@ -50,7 +51,7 @@ impl World {
     /// Whether machine `m` has a session with the sender, or can establish one.
     fn has_session(&mut self, m: usize, now_ms: u64, from: Sender) -> bool {
         // Only a process that still runs can complete a handshake.
-        let runs = from.boot == COPY || from == self.sender(from.m);
+        let is_running = from.boot == COPY || from == self.sender(from.m);
         let Some(process) = &mut self.machines[m].process else { return false };
         let token_ms = process.node().corosync().token_ms;
         let is_admitted = match process.sessions.get_mut(&from.m) {
@@ -59,9 +60,9 @@ impl World {
                 return true;
             }
             Some((_, incumbent)) => {
-                runs && incumbent.admit(now_ms, from.boot_id(), token_ms) == Admission::Admitted
+                is_running && incumbent.admit(now_ms, from.boot_id(), token_ms) == Admission::Admitted
             }
-            None => runs,
+            None => is_running,
         };
         if is_admitted {
             process.sessions.insert(from.m, (from, Incumbent::new(now_ms, from.boot_id())));
@@ -70,6 +71,7 @@ impl World {
         is_admitted
     }
 
+    /// Delivers a packet to machine `m`.
     pub(super) fn packet(&mut self, m: usize, from: Sender, link: usize, packet: Packet) {
         let now_ms = self.clock(m).mono_ms;
         if !self.has_session(m, now_ms, from) {
@@ -78,13 +80,13 @@ impl World {
         let (machine, peer) = (&mut self.machines[m], from.m as NodeId + 1);
         let Some(process) = &mut machine.process else { return };
         match packet {
-            Packet::Beat(heard_on, beat) => {
-                machine.heard.insert(from.m, self.now);
-                process.links.on_heartbeat(now_ms, (peer, link), heard_on, Some(&beat));
+            Packet::Heartbeat(heard_on, heartbeat) => {
+                machine.last_received.insert(from.m, self.now);
+                process.links.on_heartbeat(now_ms, (peer, link), heard_on, Some(&heartbeat));
                 self.run_links(m);
             }
             Packet::Datagram(bytes) => {
-                machine.heard.insert(from.m, self.now);
+                machine.last_received.insert(from.m, self.now);
                 process.links.on_data(now_ms, (peer, link));
                 self.run_links(m);
                 self.drive(m, Input::Datagram { from: peer, bytes });
@@ -102,19 +104,19 @@ impl World {
     pub(super) fn run_links(&mut self, m: usize) {
         let (now_ms, from) = (self.clock(m).mono_ms, self.sender(m));
         let Some(links) = self.machines[m].process.as_mut().map(|process| &mut process.links) else { return };
-        let (beat, connectivity) = (links.next_heartbeat(now_ms), links.next_connectivity(now_ms));
-        if let Some(mut beat) = beat {
+        let (heartbeat, connectivity) = (links.next_heartbeat(now_ms), links.next_connectivity(now_ms));
+        if let Some(mut heartbeat) = heartbeat {
             let peers: Vec<(NodeId, u8)> = links.peers().map(|id| (id, links.heard_on(now_ms, id))).collect();
             let pings = links.next_pings(now_ms * 1000);
             if self.plan.encodes_heartbeats || self.plan.listener.is_some() {
-                match Beat::read(&self.on_wire(m, true, beat.write(), peers.len())) {
-                    Some(read) => beat = read,
+                match Beat::read(&self.on_wire(m, true, heartbeat.write(), peers.len())) {
+                    Some(read) => heartbeat = read,
                     None => Checks::fail(self, format!("a heartbeat of n{} cannot be read", m + 1)),
                 }
             }
-            let beat = Rc::new(beat);
+            let heartbeat = Rc::new(heartbeat);
             for (to, heard_on) in peers {
-                self.send(from, to as usize - 1, ALL_LINKS, Packet::Beat(heard_on, beat.clone()));
+                self.send(from, to as usize - 1, ALL_LINKS, Packet::Heartbeat(heard_on, heartbeat.clone()));
             }
             for ((to, link), echo) in pings {
                 self.send(from, to as usize - 1, 1 << link, Packet::Echo(echo));
@@ -139,25 +141,26 @@ impl World {
     }
 
     /// The bytes as the sender's program version writes them. They are counted once for each of the `peers`.
-    fn on_wire(&mut self, _from: usize, beat: bool, bytes: Vec<u8>, peers: usize) -> Vec<u8> {
+    fn on_wire(&mut self, _from: usize, is_heartbeat: bool, bytes: Vec<u8>, peers: usize) -> Vec<u8> {
         #[cfg(debug_assertions)]
-        let later = self.machines[_from].speaks.1 > SPEAKS.1;
+        let is_newer = self.machines[_from].speaks.1 > SPEAKS.1;
         #[cfg(debug_assertions)]
-        let bytes = if later { rhapsody_node::format::with_more(&bytes) } else { bytes };
+        let bytes = if is_newer { rhapsody_node::format::with_more(&bytes) } else { bytes };
         self.sent_bytes += (bytes.len() * peers) as u64;
         if let Some(listener) = &self.plan.listener {
-            let _ = listener.send(Sent { beat, bytes: bytes.clone() });
+            let _ = listener.send(Sent { beat: is_heartbeat, bytes: bytes.clone() });
         }
         bytes
     }
 
+    /// Sends a packet on each link in the bit mask `links`, subject to the faults of the network.
     fn send(&mut self, from: Sender, to: usize, links: u8, packet: Packet) {
         let bytes = || match &packet {
-            Packet::Beat(_, beat) => beat.write().len(),
+            Packet::Heartbeat(_, heartbeat) => heartbeat.write().len(),
             Packet::Datagram(bytes) => bytes.len(),
             Packet::Echo(echo) => echo.bytes(),
         };
-        if matches!(packet, Packet::Beat(..)) && self.network.drops_heartbeats(from.m, to) {
+        if matches!(packet, Packet::Heartbeat(..)) && self.network.drops_heartbeats(from.m, to) {
             return;
         }
         let uplink = self.network.uplinks.get_mut(&from.m);
@@ -182,10 +185,10 @@ impl World {
     }
 
     /// A copy of this machine boots with its identity, and sends heartbeats for a time. Its node never joins.
-    pub fn start_copy(&mut self, m: usize, lasts_ms: u64) {
+    pub fn start_copy(&mut self, m: usize, duration_ms: u64) {
         let config = self.config(m, self.machines[m].incarnation.max(self.now) + 1);
         let links = PeerLinks::new(&config, self.consensus_ms(m, &config.corosync));
-        self.send_heartbeats(Sender { m, boot: COPY, process_id: 0 }, links, self.now + lasts_ms);
+        self.send_heartbeats(Sender { m, boot: COPY, process_id: 0 }, links, self.now + duration_ms);
     }
 
     /// Sends the heartbeats of a process that has no node and receives nothing.
@@ -196,11 +199,11 @@ impl World {
         }
         let now_ms = if is_copy { self.now } else { self.clock(from.m).mono_ms };
         if (is_copy || self.now >= self.machines[from.m].paused_until)
-            && let Some(beat) = links.next_heartbeat(now_ms).map(Rc::new)
+            && let Some(heartbeat) = links.next_heartbeat(now_ms).map(Rc::new)
         {
-            links
-                .peers()
-                .for_each(|to| self.send(from, to as usize - 1, ALL_LINKS, Packet::Beat(0, beat.clone())));
+            links.peers().for_each(|to| {
+                self.send(from, to as usize - 1, ALL_LINKS, Packet::Heartbeat(0, heartbeat.clone()))
+            });
         }
         self.later(interval_ms(self.plan.token_ms).min(100), move |world| {
             world.send_heartbeats(from, links, until)

@@ -56,6 +56,7 @@ pub enum Event {
         boot: u64,
         id: OperationId,
     },
+    /// The executor reports an operation's result to the node process.
     Result {
         m: usize,
         boot: u64,
@@ -73,6 +74,7 @@ pub enum Event {
         process_id: u64,
         step: Step,
     },
+    /// A write of the CIB has ended.
     Stored {
         m: usize,
         boot: u64,
@@ -106,14 +108,15 @@ pub enum Event {
     Check,
     EndOfFaults,
     FinalCleanup,
-    /// The plan's act with this index. `Then` is a step that an act or event has scheduled.
-    Act(usize),
+    /// The plan's injection with this index.
+    Injection(usize),
+    /// A closure that [`World::later`] has scheduled.
     Then(Box<dyn FnOnce(&mut World)>),
 }
 
 impl Event {
     /// The machine whose pause defers this event, and whether a pause of only its node process does too.
-    fn held_by(&self) -> Option<(usize, bool)> {
+    fn deferred_by(&self) -> Option<(usize, bool)> {
         match self {
             Event::Wake { m, .. }
             | Event::Packet { m, .. }
@@ -129,8 +132,10 @@ impl Event {
     }
 }
 
+/// The whole state of a run.
 pub struct World {
     pub seed: u64,
+    /// Milliseconds since the start of the run.
     pub now: u64,
     pub rng: Rng,
     pub plan: Plan,
@@ -156,7 +161,7 @@ pub struct World {
     pub broken_agents: Vec<defects::Broken>,
     /// Every document that lost a merge, as text.
     pub lost_documents: Vec<String>,
-    pub end_of_faults: bool,
+    pub faults_have_ended: bool,
     /// The bytes sent between the nodes. Heartbeats count only if they are [serialized](Plan::encodes_heartbeats).
     pub sent_bytes: u64,
     /// The most processor time that a node has needed for one input; `None` disables the measurement.
@@ -170,18 +175,24 @@ pub struct World {
     pub waiting_clients: usize,
 }
 
+/// The wall clock at the start of a run, in milliseconds since 1970.
 const WALL_START_MS: u64 = 1_790_000_000_000;
+const CHECK_INTERVAL_MS: u64 = 50;
+/// A paused machine drops packets while more events than this are waiting.
+const DEFERRED_MAX: usize = 300;
+/// An arbitrary value that makes the draws during a run differ from those of its plan.
+const SEED_SALT: u64 = 0xABCD;
 
 impl World {
     pub fn new(seed: u64, plan: Plan, keep_log: bool) -> World {
-        let document = document::first(&plan);
+        let document = document::initial(&plan);
         let machines: Vec<Machine> =
             (0..plan.nodes).map(|i| Machine::new(i, document.clone(), plan.corosync())).collect();
         let checks = Checks::new(&plan);
         World {
             seed,
             now: 0,
-            rng: Rng::new(seed ^ 0xABCD),
+            rng: Rng::new(seed ^ SEED_SALT),
             machines,
             network: Network::default(),
             witness: witness::Witness::default(),
@@ -198,7 +209,7 @@ impl World {
             slow_agents: Vec::new(),
             broken_agents: Vec::new(),
             lost_documents: Vec::new(),
-            end_of_faults: false,
+            faults_have_ended: false,
             sent_bytes: 0,
             longest_step: None,
             fingerprint: Fingerprint::from_env().filter(|_| plan.bug.is_none()),
@@ -210,30 +221,32 @@ impl World {
         }
     }
 
+    /// Schedules an event for an absolute time.
     pub fn at(&mut self, time: u64, event: Event) {
         self.queue.push(time.max(self.now), event);
     }
 
+    /// Schedules an event `ms` milliseconds from now.
     pub fn after(&mut self, ms: u64, event: Event) {
         self.at(self.now + ms, event);
     }
 
     /// Runs a closure after `ms` milliseconds.
-    pub fn later(&mut self, ms: u64, what: impl FnOnce(&mut World) + 'static) {
-        self.after(ms, Event::Then(Box::new(what)));
+    pub fn later(&mut self, ms: u64, step: impl FnOnce(&mut World) + 'static) {
+        self.after(ms, Event::Then(Box::new(step)));
     }
 
     /// Handles the next event; false when there is none.
     pub fn step(&mut self) -> bool {
         let Some((time, event)) = self.queue.pop() else { return false };
         self.now = time;
-        if let Some((m, process_too)) = event.held_by() {
+        if let Some((m, process_too)) = event.deferred_by() {
             let machine = &mut self.machines[m];
             let paused =
                 self.now < machine.paused_until || (process_too && self.now < machine.process_paused_until);
             if paused {
                 // A socket's buffer is finite, so further packets are lost.
-                let full = matches!(event, Event::Packet { .. }) && machine.deferred.len() > 300;
+                let full = matches!(event, Event::Packet { .. }) && machine.deferred.len() > DEFERRED_MAX;
                 if !full {
                     machine.deferred.push(event);
                 }
@@ -277,12 +290,12 @@ impl World {
             Event::Client { m, tries } => self.client(m, tries),
             Event::Check => {
                 Checks::periodic(self);
-                self.after(50, Event::Check);
+                self.after(CHECK_INTERVAL_MS, Event::Check);
             }
             Event::EndOfFaults => crate::faults::end_all(self),
             Event::FinalCleanup => self.final_cleanup(),
-            Event::Act(index) => crate::topics::begin(self, index),
-            Event::Then(what) => what(self),
+            Event::Injection(index) => crate::topics::begin(self, index),
+            Event::Then(step) => step(self),
         }
     }
 
@@ -303,14 +316,14 @@ impl World {
     }
 
     /// Splits the network into these machines and all others.
-    pub fn split(&mut self, part: &[usize]) {
+    pub fn split(&mut self, side: &[usize]) {
         let all = 0..self.plan.nodes;
-        for (one, other) in all.clone().flat_map(|one| all.clone().map(move |other| (one, other))) {
-            self.network.link(one, other).cut = part.contains(&one) != part.contains(&other);
+        for (from, to) in all.clone().flat_map(|from| all.clone().map(move |to| (from, to))) {
+            self.network.link(from, to).cut = side.contains(&from) != side.contains(&to);
         }
     }
 
-    pub fn log_line(&mut self, m: usize, what: impl FnOnce() -> String) {
-        self.log.line(self.now, &self.machines[m].name, what);
+    pub fn log_line(&mut self, m: usize, text: impl FnOnce() -> String) {
+        self.log.line(self.now, &self.machines[m].name, text);
     }
 }

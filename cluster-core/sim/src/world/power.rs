@@ -9,6 +9,7 @@ use rhapsody_node::links::PeerLinks;
 use rhapsody_node::{Config, Incarnation, OpStatus, OperationId, Start};
 
 impl World {
+    /// Switches a machine on if one of its supplies has power, and schedules the start of its node process.
     pub fn boot(&mut self, m: usize) {
         let machine = &mut self.machines[m];
         if machine.powered || machine.supplies == [false; 2] {
@@ -28,7 +29,8 @@ impl World {
         self.after(delay, Event::StartProcess { m, boot });
     }
 
-    pub fn power_off(&mut self, m: usize, why: &str) {
+    /// Cuts a machine's power. Everything but the synced content of its disk is lost.
+    pub fn power_off(&mut self, m: usize, reason: &str) {
         let machine = &mut self.machines[m];
         if !machine.powered {
             return;
@@ -39,40 +41,48 @@ impl World {
         machine.boot += 1;
         machine.remembered.clear();
         (machine.watchdog.armed, machine.watchdog.hung_until) = (None, 0);
-        machine.tended.clear();
+        machine.states_at_crash.clear();
         machine.running.clear();
         machine.unreported.clear();
         machine.purposes.clear();
         machine.executor_stalls = false;
         machine.active.clear();
         machine.stopped.clear();
-        machine.heard.clear();
+        machine.last_received.clear();
         machine.deferred.clear();
         machine.paused_until = 0;
         machine.process_paused_until = 0;
         if machine.disk.pending > 0 {
             machine.disk.pending = 0;
             self.tally.count(Fault::DiskForgot);
-            let stored = machine.disk.stored.as_ref().map(|d| (d.admin_epoch, d.epoch));
+            let stored = machine.disk.stored.as_ref().map(|document| (document.admin_epoch, document.epoch));
             // First record the versions that views have put in force since the last periodic check.
             (0..self.plan.nodes).for_each(|other| Checks::same_configuration(self, other));
             self.checks.forget_versions_above(stored.unwrap_or_default());
         }
         let now = self.now;
         self.checks.mark_disturbed(Some(m), now + 3000);
-        self.log_line(m, || format!("POWER OFF ({why})"));
+        self.log_line(m, || format!("POWER OFF ({reason})"));
         self.checks.powered_off(m);
         if self.machines.iter().all(|machine| !machine.powered) {
             // A version that only some disks have may be reused too, because the other machines may boot first.
             let stored = self.machines.iter().filter_map(|machine| machine.disk.stored.as_ref());
-            let versions = stored.map(|d| (d.admin_epoch, d.epoch));
+            let versions = stored.map(|document| (document.admin_epoch, document.epoch));
             self.checks.forget_versions_above(versions.clone().min().unwrap_or_default());
             self.checks.forget_unstored_versions(versions.max().unwrap_or_default());
         }
     }
 
-    /// Pauses the whole machine, or only its node process.
-    pub fn pause(&mut self, m: usize, ms: u64, only_process: bool) {
+    pub fn pause_machine(&mut self, m: usize, ms: u64) {
+        self.pause(m, ms, false);
+    }
+
+    /// Pauses only the node process. Agents and the watchdog's feeder keep running.
+    pub fn pause_process(&mut self, m: usize, ms: u64) {
+        self.pause(m, ms, true);
+    }
+
+    fn pause(&mut self, m: usize, ms: u64, only_process: bool) {
         let (now, machine) = (self.now, &mut self.machines[m]);
         if !machine.powered || (only_process && !machine.is_up()) {
             return;
@@ -97,18 +107,28 @@ impl World {
                 world.checks.resumed_from_freeze(m, world.now);
             }
         });
-        self.pause(m, ms, false);
+        self.pause_machine(m, ms);
     }
 
-    pub fn kill_process(&mut self, m: usize, executor_too: bool) {
+    /// Kills the node process. The executor and its operations survive.
+    pub fn kill_process(&mut self, m: usize) {
+        self.kill(m, false);
+    }
+
+    /// Kills the node process and the executor, so that the results of running operations are lost.
+    pub fn kill_process_and_executor(&mut self, m: usize) {
+        self.kill(m, true);
+    }
+
+    pub(crate) fn kill(&mut self, m: usize, executor_too: bool) {
         self.close_witness_connection(m);
         let machine = &mut self.machines[m];
         let Some(process) = machine.process.take() else { return };
-        machine.tended.push(process.node().tended());
+        machine.states_at_crash.push(process.node().tended());
         machine.process_id += 1;
         if executor_too {
             for running in machine.running.values_mut() {
-                running.unseen = true;
+                running.is_orphaned = true;
             }
             for executed in &mut machine.unreported {
                 executed.status = OpStatus::Lost;
@@ -159,7 +179,7 @@ impl World {
             ..Start::default()
         };
         let (sessions, wake_at, deadline) = (Default::default(), u64::MAX, u64::MAX);
-        machine.process = Some(Process { driver, links, sessions, wake_at, deadline, known: None });
+        machine.process = Some(Process { driver, links, sessions, wake_at, deadline, checked_cib: None });
         let boot = machine.boot;
         let waiting: Vec<OperationId> = machine.unreported.iter().map(|e| e.id).collect();
         self.submit_step(m, Step::Start(Box::new(self.with_watchdog(m, start))));
@@ -175,10 +195,10 @@ impl World {
             return;
         }
         let process_id = machine.process_id;
-        let held = std::mem::take(&mut machine.deferred);
-        self.log_line(m, || format!("runs again, {} events waited", held.len()));
+        let deferred = std::mem::take(&mut machine.deferred);
+        self.log_line(m, || format!("runs again, {} events waited", deferred.len()));
         self.at(self.now, Event::Wake { m, process_id });
-        for event in held {
+        for event in deferred {
             self.at(self.now, event);
         }
         self.checks.resumed(m, self.now);

@@ -11,6 +11,9 @@ use rustix::time::{ClockId, clock_gettime};
 use std::panic::resume_unwind;
 use std::time::Duration;
 
+/// The value of a machine's monotonic clock when it boots.
+const MONO_AT_BOOT_MS: u64 = 1000;
+
 /// One call of the driver.
 pub enum Step {
     Input(Input),
@@ -53,10 +56,11 @@ impl Step {
 }
 
 impl World {
+    /// The monotonic and wall clocks of machine `m`.
     pub fn clock(&self, m: usize) -> Now {
         let machine = &self.machines[m];
         let wall = (WALL_START_MS + self.now).saturating_add_signed(machine.wall_skew);
-        Now { mono_ms: self.now - machine.booted_at + 1000, wall_ms: wall }
+        Now { mono_ms: self.now - machine.booted_at + MONO_AT_BOOT_MS, wall_ms: wall }
     }
 
     /// Runs a node's timers only at the deadline that it has requested, so that a forgotten deadline causes a
@@ -82,13 +86,14 @@ impl World {
         if mono == u64::MAX {
             return;
         }
-        let at = (mono.saturating_sub(1000) + offset).max(self.now);
+        let at = (mono.saturating_sub(MONO_AT_BOOT_MS) + offset).max(self.now);
         if at < process.wake_at {
             process.wake_at = at;
             self.at(at, Event::Wake { m, process_id });
         }
     }
 
+    /// Gives an input to the node on machine `m`.
     pub fn drive(&mut self, m: usize, input: Input) {
         let step = match input {
             Input::Reload { id, corosync } => Step::Reload { id, corosync, unchanged: u8::MAX },
@@ -123,12 +128,12 @@ impl World {
 
     fn step_node(&mut self, m: usize, step: Step) {
         // A client of a stalled node has to wait.
-        let awake = self.machines[m].paused_until.max(self.machines[m].process_paused_until);
-        if self.now < awake && matches!(step, Step::Input(Input::Request { .. }) | Step::Reload { .. }) {
+        let resumes_at = self.machines[m].resumes_at();
+        if self.now < resumes_at && matches!(step, Step::Input(Input::Request { .. }) | Step::Reload { .. }) {
             self.waiting_clients += 1;
-            return self.later(awake - self.now + 1, move |world| {
+            return self.later(resumes_at - self.now + 1, move |world| {
                 world.waiting_clients -= 1;
-                world.checks.calm_since = None;
+                world.checks.settled_since = None;
                 world.submit_step(m, step);
             });
         }
@@ -137,7 +142,7 @@ impl World {
         let dies_after = machine.dies_after.filter(|_| matches!(step, Step::Executed { .. }));
         let Some(process) = &mut machine.process else { return };
         self.checks.view_before = process.node().view_id().map_or(0, |v| v.counter);
-        let tended = dies_after.map(|_| process.node().tended());
+        let states_before = dies_after.map(|_| process.node().tended());
         let began = self.longest_step.map(|_| processor_time());
         step.apply(now, process, machine.disk.missed);
         let mut effects = Vec::new();
@@ -159,16 +164,16 @@ impl World {
             Checks::fail(self, format!("an invariant of n{} does not hold: {invariant}", m + 1));
         }
         Checks::after_step(self, m);
-        let done = dies_after.filter(|done| *done < effects.len());
-        for effect in effects.into_iter().take(done.unwrap_or(usize::MAX)) {
+        let effects_before_death = dies_after.filter(|count| *count < effects.len());
+        for effect in effects.into_iter().take(effects_before_death.unwrap_or(usize::MAX)) {
             if self.machines[m].process_id == process_id {
                 self.carry_out(m, effect);
             }
         }
-        if done.is_some() {
+        if effects_before_death.is_some() {
             self.machines[m].dies_after = None;
-            self.machines[m].tended.extend(tended);
-            self.kill_process(m, false);
+            self.machines[m].states_at_crash.extend(states_before);
+            self.kill_process(m);
             let boot = self.machines[m].boot;
             self.after(50, Event::StartProcess { m, boot });
         }
@@ -229,7 +234,7 @@ impl World {
             }
             Effect::LeftAlone(resource) => self.log_line(m, || format!("leaves {} alone", resource.id)),
             Effect::KeepLoser(origin, document) => {
-                self.log_line(m, || format!("keeps a loser: {origin}"));
+                self.log_line(m, || format!("keeps the losing CIB: {origin}"));
                 self.lost_documents.push(document.xml);
             }
             Effect::ApplyCorosyncConf(corosync) => {
@@ -249,7 +254,7 @@ impl World {
             Effect::Cancel(id) => self.cancel(m, id),
             Effect::ReplaceExecutor(_) => self.replace_executor(m),
             Effect::GiveUp(id) => {
-                Checks::fail(self, format!("n{} gives up operation {id} of a sound executor", m + 1))
+                Checks::fail(self, format!("n{} gives up operation {id} of a healthy executor", m + 1))
             }
             Effect::Fence(request) => self.fence(m, *request),
             Effect::Watchdog(lease) => self.grant_lease(m, lease),
@@ -262,10 +267,10 @@ impl World {
             Effect::Event(event) if event.is_elsewhere() => {}
             Effect::Event(event) | Effect::Warning(event) => {
                 self.log_line(m, || format!("{}: {}", event.code, event.text));
-                Checks::fences_once(self, m, &event);
+                Checks::fenced_only_once(self, m, &event);
             }
             Effect::Leave => {
-                self.log_line(m, || "left in order".to_owned());
+                self.log_line(m, || "left cleanly".to_owned());
                 self.close_witness_connection(m);
                 let machine = &mut self.machines[m];
                 machine.process = None;
@@ -277,7 +282,7 @@ impl World {
                 machine.unreported.clear();
                 machine.purposes.clear();
                 self.checks.left(m);
-                if self.end_of_faults {
+                if self.faults_have_ended {
                     let machine = &mut self.machines[m];
                     machine.enabled = true;
                     let boot = machine.boot;
@@ -286,7 +291,7 @@ impl World {
             }
             Effect::Detach(stand_in) => {
                 self.log_line(m, || "detached".to_owned());
-                self.kill_process(m, false);
+                self.kill_process(m);
                 stand_in.iter().for_each(|stand_in| self.start_stand_in(m, &stand_in.config));
                 let (boot, upgrade) = (self.machines[m].boot, self.rng.between(200, 8000));
                 self.checks.mark_disturbed(Some(m), self.now + upgrade);
@@ -294,7 +299,7 @@ impl World {
             }
             Effect::Restart(reason) => {
                 self.log_line(m, || format!("restarts itself: {reason}"));
-                self.kill_process(m, false);
+                self.kill_process(m);
                 let boot = self.machines[m].boot;
                 self.after(50, Event::StartProcess { m, boot });
             }
@@ -339,6 +344,7 @@ impl World {
         }
     }
 
+    /// Completes a write of the CIB, which has failed unless `ok`, and reports the result to the node.
     pub(super) fn stored(
         &mut self,
         m: usize,

@@ -8,8 +8,9 @@ pub(super) struct Queue {
     now: u64,
     /// The events of the current millisecond. Most packets arrive without delay, so they need no sorting.
     present: VecDeque<Event>,
+    /// The future events, by time and sequence number.
     later: BTreeMap<(u64, u64), Box<Event>>,
-    number: u64,
+    sequence: u64,
 }
 
 impl Queue {
@@ -17,8 +18,8 @@ impl Queue {
         if time <= self.now {
             self.present.push_back(event);
         } else {
-            self.number += 1;
-            self.later.insert((time, self.number), Box::new(event));
+            self.sequence += 1;
+            self.later.insert((time, self.sequence), Box::new(event));
         }
     }
 

@@ -13,6 +13,7 @@ pub struct Rack {
     pub levels: &'static [&'static str],
 }
 
+/// One fence device and its faults.
 #[derive(Debug, Clone, Default)]
 pub struct Device {
     pub id: &'static str,
@@ -153,37 +154,40 @@ impl World {
             return self.log_line(m, || format!("STORAGE {}", if fabric_fenced { "off" } else { "on" }));
         }
         if action == "on" {
-            self.plug(m, feeds);
+            self.restore_supplies(m, feeds);
             return;
         }
         if self.checks.must_not_be_fenced.contains(&m) && self.machines[m].process.is_none() {
-            Checks::fail(self, format!("S11: n{} is fenced, and has not begun or has left in order", m + 1));
+            Checks::fail(
+                self,
+                format!("S11: n{} is fenced, although it never started or has left cleanly", m + 1),
+            );
         }
         for supply in feeds {
             self.machines[m].supplies[*supply] = false;
         }
-        let dead = self.machines[m].supplies == [false; 2];
-        if dead {
+        let is_unpowered = self.machines[m].supplies == [false; 2];
+        if is_unpowered {
             self.power_off(m, "fenced");
         }
         if action == "off" {
             return;
         }
-        if dead {
-            self.plug(m, feeds);
+        if is_unpowered {
+            self.restore_supplies(m, feeds);
         } else {
             let feeds = feeds.to_vec();
-            self.later(300, move |world| world.plug(m, &feeds));
+            self.later(300, move |world| world.restore_supplies(m, &feeds));
         }
     }
 
-    fn plug(&mut self, m: usize, feeds: &[usize]) {
+    fn restore_supplies(&mut self, m: usize, feeds: &[usize]) {
         for supply in feeds {
             self.machines[m].supplies[*supply] = true;
         }
         if !self.machines[m].powered && !feeds.is_empty() {
-            let back = self.rng.between(1500, 4000);
-            self.after(back, Event::Boot { m });
+            let boot_ms = self.rng.between(1500, 4000);
+            self.after(boot_ms, Event::Boot { m });
         }
     }
 }

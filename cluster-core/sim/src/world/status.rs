@@ -5,6 +5,9 @@ use crate::checks::Checks;
 use rhapsody_node::{FenceRequest, FenceResult};
 use std::collections::BTreeMap;
 
+/// The exit code with which `status` reports that a machine is off.
+const STATUS_OFF: i32 = 2;
+
 /// The behaviour of the `status` action of power devices. It does not change how they fence.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum StatusMode {
@@ -49,7 +52,8 @@ impl World {
             _ => target.fabric_fenced || !target.powered,
         });
         let failed = |rc, reason: &str| FenceResult::Failed { rc, reason: reason.to_owned() };
-        let state = |is_off| if is_off { failed(2, "") } else { FenceResult::Ok { stdout: String::new() } };
+        let state =
+            |is_off| if is_off { failed(STATUS_OFF, "") } else { FenceResult::Ok { stdout: String::new() } };
         if let Some(action) = request.params.get("action").filter(|action| *action != "status") {
             Checks::fail(self, format!("n{} runs '{action}' to ask for a power state", m + 1));
         }
@@ -84,8 +88,8 @@ impl World {
 
     /// Checks that a node does not call a device during its own query, which a device with one session would refuse.
     pub(super) fn check_device_is_free(&mut self, m: usize, request: &FenceRequest) {
-        let own = (self.machines[m].process_id, request.device.clone());
-        if self.status.running.iter().any(|((machine, _), query)| *machine == m && *query == own) {
+        let own_query = (self.machines[m].process_id, request.device.clone());
+        if self.status.running.iter().any(|((machine, _), query)| *machine == m && *query == own_query) {
             Checks::fail(
                 self,
                 format!("n{} runs {} of {} during its own query", m + 1, request.action, request.device),

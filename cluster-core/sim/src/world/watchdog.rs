@@ -32,6 +32,7 @@ pub enum Driver {
     Mute,
 }
 
+/// The watchdog device of one machine, its view of the sbd disks, and their faults.
 #[derive(Default)]
 pub struct Watchdog {
     pub driver: Driver,
@@ -50,6 +51,7 @@ pub struct Watchdog {
     pub(super) armed: Option<Armed>,
 }
 
+/// The state of a watchdog from its arming until it is disarmed or the machine loses power.
 pub(super) struct Armed {
     announced: Announcement,
     /// `None` after a crash.
@@ -58,11 +60,14 @@ pub(super) struct Armed {
     memory: Memory,
     /// The disks that this feeder has yet to clear.
     unread: BTreeSet<usize>,
+    /// The feeder or its standby has the device open.
     is_open: bool,
+    /// The rival program has opened the device, and feeds it.
     is_taken: bool,
     has_read_pill: bool,
     fed_at: u64,
 
+    /// The time of the next read of the disks.
     read_at: u64,
 }
 
@@ -176,7 +181,7 @@ impl World {
             Checks::reset_has_a_reason(self, m);
         }
         self.power_off(m, "watchdog");
-        self.checks.fault_at(self.now, 3000);
+        self.checks.record_fault(self.now, 3000);
         self.after(self.plan.watchdogs.as_ref().map_or(0, |plan| plan.boot_ms), Event::Boot { m });
     }
 
@@ -218,7 +223,7 @@ impl World {
             Action::Disarm => machine.watchdog.armed = None,
         }
         // The run is not over while a reset may follow.
-        self.checks.fence_acts_at = self.checks.fence_acts_at.max(self.now + 2 * timing::TICK_MS);
+        self.checks.fencing_ends_at = self.checks.fencing_ends_at.max(self.now + 2 * timing::TICK_MS);
     }
 
     fn reachable_disks(&self, m: usize) -> Vec<usize> {
@@ -253,7 +258,7 @@ impl World {
             return (50, FenceResult::Failed { rc: 1, reason: "too few disks".to_owned() });
         };
         let msgwait_ms = timing::msgwait_ms(plan.timeouts_s.iter().flatten().copied().max().unwrap_or(0));
-        self.checks.fence_acts_at = self.checks.fence_acts_at.max(self.now + msgwait_ms);
+        self.checks.fencing_ends_at = self.checks.fencing_ends_at.max(self.now + msgwait_ms);
         (msgwait_ms, FenceResult::Ok { stdout: String::new() })
     }
 }

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// The interval at which TCP retransmits while the path is cut.
 const RETRANSMIT_MS: u64 = 200;
 
+/// The witness's server, its disk, the connections to it, and their faults.
 #[derive(Default)]
 pub struct Witness {
     /// `None` while it is down.
@@ -19,6 +20,7 @@ pub struct Witness {
     disk: BTreeMap<ClusterId, Memory>,
     disk_busy_until: u64,
     connections: BTreeMap<u64, Connection>,
+    /// The number of connections so far, which is also the id of the latest.
     opened: u64,
     /// Machines that cannot reach it.
     pub cut: BTreeSet<usize>,
@@ -72,8 +74,8 @@ impl World {
     pub fn start_witness(&mut self) {
         let witness = &mut self.witness;
         if witness.server.is_none() {
-            let forgets = self.plan.witness_forgets;
-            witness.server = Some(if forgets {
+            let is_stateless = self.plan.witness_is_stateless;
+            witness.server = Some(if is_stateless {
                 Server::without_memory()
             } else {
                 Server::new(self.now, witness.disk.clone())
@@ -100,25 +102,28 @@ impl World {
         }
     }
 
-    fn open_connections(&self, wanted: impl Fn(&Connection) -> bool) -> Vec<u64> {
-        let all = self.witness.connections.iter();
-        all.filter(|(_, it)| it.number.is_some() && wanted(it)).map(|(id, _)| *id).collect()
+    fn open_connections(&self, is_selected: impl Fn(&Connection) -> bool) -> Vec<u64> {
+        let connections = self.witness.connections.iter();
+        connections
+            .filter(|(_, connection)| connection.number.is_some() && is_selected(connection))
+            .map(|(id, _)| *id)
+            .collect()
     }
 
     pub(super) fn witness_output(&mut self, m: usize, output: client::Output) {
         let process_id = self.machines[m].process_id;
-        let current = self.open_connections(|it| (it.m, it.process_id) == (m, process_id)).pop();
+        let current = self.open_connections(|open| (open.m, open.process_id) == (m, process_id)).pop();
         match (output, current) {
             (client::Output::Connect { connection, .. }, _) => {
                 self.witness.opened += 1;
-                let new = Connection {
+                let opened = Connection {
                     m,
                     process_id,
                     number: Some(connection),
                     generation: None,
                     segments: Default::default(),
                 };
-                self.witness.connections.insert(self.witness.opened, new);
+                self.witness.connections.insert(self.witness.opened, opened);
                 self.transmit(self.witness.opened, Direction::ToServer, Segment::Open);
             }
             (client::Output::Send(bytes), Some(id)) => {
@@ -130,8 +135,8 @@ impl World {
             }
             (client::Output::RunHeuristics { run, .. }, _) => {
                 let input = client::Input::Heuristics { run, passed: !self.witness.unhealthy.contains(&m) };
-                let takes = self.rng.between(2, 200);
-                self.after(takes, Event::FromWitness { m, process_id, input });
+                let duration_ms = self.rng.between(2, 200);
+                self.after(duration_ms, Event::FromWitness { m, process_id, input });
             }
             _ => {}
         }
@@ -187,6 +192,7 @@ impl World {
         }
     }
 
+    /// Calls the server if it is running, and carries out its outputs.
     fn serve(&mut self, call: impl FnOnce(&mut Server, u64)) {
         let Some(server) = &mut self.witness.server else { return };
         call(server, self.now);
@@ -204,10 +210,10 @@ impl World {
                 server::Output::StartTls { .. } => {}
                 server::Output::Log(text) => self.log.line(self.now, "witness", || text),
                 server::Output::Store { cluster, number, memory } => {
-                    let done = self.now.max(self.witness.disk_full_until)
+                    let written_at = self.now.max(self.witness.disk_full_until)
                         + self.rng.between(1, 15)
                         + self.witness.disk_ms;
-                    self.witness.disk_busy_until = done.max(self.witness.disk_busy_until + 1);
+                    self.witness.disk_busy_until = written_at.max(self.witness.disk_busy_until + 1);
                     self.on_witness_at(self.witness.disk_busy_until, move |world| {
                         world.witness.disk.insert(cluster.clone(), memory);
                         world.serve(|server, now| server.stored(now, &cluster, number));
@@ -225,11 +231,11 @@ impl World {
         }
     }
 
-    fn on_witness_at(&mut self, at: u64, what: impl FnOnce(&mut World) + 'static) {
+    fn on_witness_at(&mut self, at: u64, step: impl FnOnce(&mut World) + 'static) {
         let generation = self.witness.generation;
         self.later(at.saturating_sub(self.now), move |world| {
             if world.witness.generation == generation {
-                what(world);
+                step(world);
             }
         });
     }

@@ -55,7 +55,7 @@ fn stopping_with_new_parameters_is_noticed() {
 
 #[test]
 fn counting_by_any_corosync_conf_is_noticed() {
-    must_notice(Bug::CountsByAnyFile, "S2: two parts", 206);
+    must_notice(Bug::CountsByAnyFile, "S2: two partitions", 206);
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn a_result_that_dies_with_its_process_is_noticed() {
 
 #[test]
 fn an_attribute_that_gets_lost_between_two_views_is_noticed() {
-    must_notice(Bug::KeepsAttributes, "has told nobody", 186);
+    must_notice(Bug::KeepsAttributes, "has unsent status", 186);
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn random_runs_reach_rare_rules() {
 fn comparing_the_views_of_two_histories_is_noticed() {
     let fails = |seed| {
         let plan = rhapsody_sim::topics::repairs::random(&mut rhapsody_sim::rng::Rng::new(seed));
-        plan.acts.iter().any(|act| act.name == "two disks are erased")
+        plan.injections.iter().any(|injection| injection.name == "two disks are erased")
             && run(seed, plan, false).failure.is_some()
     };
     assert!(rhapsody_node::with_bug("ComparesViewsOfAnyHistory", || (1..=50).any(fails)));

@@ -91,7 +91,7 @@ fn seeds_that_once_failed_keep_the_invariants() {
         let mut words = line.split_whitespace();
         let seed = words.next().unwrap().parse().unwrap();
         let plan = match words.next().unwrap() {
-            "-" => Plan::first(seed),
+            "-" => Plan::basic(seed),
             topics => Plan::with_topics(seed, topics.parse().unwrap()),
         };
         let report = run(seed, plan, false);
@@ -102,8 +102,8 @@ fn seeds_that_once_failed_keep_the_invariants() {
 #[test]
 fn the_loss_of_one_link_of_two_changes_no_view() {
     for seed in 1..=20 {
-        let mut plan = Plan { faults: Vec::new(), ..Plan::first(seed) };
-        plan.act(8000, "the first link fails", move |world| {
+        let mut plan = Plan { faults: Vec::new(), ..Plan::basic(seed) };
+        plan.inject(8000, "the first link fails", move |world| {
             world.network.second_ms = Some(seed);
             rhapsody_sim::topics::links::unplug(world, 0, 5000);
             world.change(1, |_| {});
@@ -122,8 +122,8 @@ fn a_returning_node_displaces_no_member() {
     let mut crashed = 0;
     for seed in 1..=20 {
         let at = 8000;
-        let mut plan = Plan::first(2 * seed);
-        let planned = |fault, at, lasts| PlannedFault { at, lasts, fault, machine: 1, other: 2 };
+        let mut plan = Plan::basic(2 * seed);
+        let planned = |fault, at, duration_ms| PlannedFault { at, duration_ms, fault, machine: 1, other: 2 };
         plan.faults = vec![
             planned(Fault::MachineCrash, at, 1000),
             planned(Fault::LinkCut, at + 100, 1000 + seed * 400),
@@ -143,7 +143,7 @@ fn a_returning_node_displaces_no_member() {
 #[test]
 fn one_way_link_costs_at_most_one_node_its_quorum() {
     for seed in 1..=30 {
-        let mut plan = Plan::first(2 * seed);
+        let mut plan = Plan::basic(2 * seed);
         // Include a large cluster, whose heartbeats carry less information.
         let nodes = if seed > 24 { 10 } else { 3 + seed as usize % 3 };
         let (deaf, to) = (seed as usize % nodes, (seed as usize / 3 + 1 + seed as usize) % nodes);
@@ -151,7 +151,7 @@ fn one_way_link_costs_at_most_one_node_its_quorum() {
             continue;
         }
         plan.faults.clear();
-        plan.act(8000, "a deaf link", move |world| world.network.link(to, deaf).cut = true);
+        plan.inject(8000, "a deaf link", move |world| world.network.link(to, deaf).cut = true);
         plan = Plan { nodes, policy: "stop", power_on: vec![0; nodes], ..plan };
         plan.quorum = QuorumConfig::default();
         let report = run(seed, plan, true);

@@ -23,11 +23,11 @@ fn dependents_wait_for_a_slow_promotion_across_dc_change() {
     for seed in 1..=10 {
         let mut plan = arranged(seed);
         plan.constraints += arrangements::AFTER_PROMOTION;
-        plan.act(12_000, "another one is promoted", |world| {
+        plan.inject(12_000, "another one is promoted", |world| {
             world.slow_agents.push(("promote", 6000));
             standby(world, 0, true);
         });
-        plan.act(14_000, "restart", |world| restart(world, 0));
+        plan.inject(14_000, "restart", |world| restart(world, 0));
         let report = run(seed, plan, true);
         let times = |words| after(&report, 12.0, words);
         let (starts, notified) = (times("EXEC start g1"), times("post-promote"));
@@ -51,21 +51,21 @@ fn element(cib: &Cib, id: &str) -> Element {
 fn an_instance_that_is_being_started_does_not_look_promoted() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = arranged(seed);
-        plan.act(10_000, "refresh", |world| {
+        plan.inject(10_000, "refresh", |world| {
             world.request(0, Request::Refresh { resource: None, node: None, strict: false });
         });
-        plan.act(12_000, "standby", |world| standby(world, 0, true));
-        plan.act(19_000, "no more the favourite", |world| {
+        plan.inject(12_000, "standby", |world| standby(world, 0, true));
+        plan.inject(19_000, "no more the favourite", |world| {
             world.change(0, |cib| {
                 let location = element(cib, "p");
                 cib.set_attr(location, "score", "-5");
             });
         });
-        plan.act(20_000, "unstandby", |world| {
+        plan.inject(20_000, "unstandby", |world| {
             world.slow_agents = vec![("start", 4000); 4];
             standby(world, 0, false);
         });
-        plan.act(21_000, "another plan", |world| restart(world, 2));
+        plan.inject(21_000, "another plan", |world| restart(world, 2));
         let report = run(seed, plan, true);
         must(&report, after(&report, 20.0, "demote").is_empty(), "no instance is demoted")
     }
@@ -76,11 +76,11 @@ fn an_instance_that_is_being_started_does_not_look_promoted() {
 fn notification_about_a_lost_node_does_not_delay_promotion() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = arranged(seed);
-        plan.act(12_000, "agents hang on the news", |world| {
+        plan.inject(12_000, "agents hang on the news", |world| {
             world.slow_agents = vec![("notify", 15_000); 3];
             standby(world, 2, true);
         });
-        plan.act(12_500, "the promoted one dies", |world| world.power_off(0, "crash"));
+        plan.inject(12_500, "the promoted one dies", |world| world.power_off(0, "crash"));
         let report = run(seed, plan, true);
         must(&report, after(&report, 12.0, "EXEC promote").first().is_some_and(|at| *at < 20.0), "soon")
     }
@@ -91,7 +91,7 @@ fn notification_about_a_lost_node_does_not_delay_promotion() {
 fn shutdown_of_promoted_node_notifies_once() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = arranged(seed);
-        plan.act(12_000, "stop", |world| {
+        plan.inject(12_000, "stop", |world| {
             world.slow_agents.push(("promote", 500));
             world.request(0, Request::Stop);
         });
@@ -110,15 +110,15 @@ fn resources_stop_in_order_before_deletion() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = arranged(seed);
         let ids = ["g", "database-c"];
-        plan.act(12_000, "stop", move |world| {
+        plan.inject(12_000, "stop", move |world| {
             world.request(
                 1,
                 Request::KeepStopped { resources: ids.map(str::to_owned).into(), for_ms: 5000, holder: 1 },
             );
         });
-        plan.act(14_000, "delete", move |world| {
+        plan.inject(14_000, "delete", move |world| {
             // The final check must not expect the deleted resources to run.
-            world.plan.more_resources.clear();
+            world.plan.extra_resources.clear();
             world.change(1, |cib| {
                 for id in ["p", ids[0], ids[1]] {
                     let found = element(cib, id);
@@ -139,8 +139,8 @@ fn failed_resource_is_retried_after_failure_timeout() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { resources: Vec::new(), ..quiet(seed, 3, Rack::default()) };
         plan.add_resource("shy", ("failure-timeout", "5s"), "n2");
-        plan.act(6000, "standby", |world| standby(world, 1, true));
-        plan.act(10_000 + 25 * seed, "its start fails", |world| {
+        plan.inject(6000, "standby", |world| standby(world, 1, true));
+        plan.inject(10_000 + 25 * seed, "its start fails", |world| {
             world.agent_faults.push((1, Fault::AgentFailed));
             standby(world, 1, false);
         });
@@ -165,9 +165,9 @@ fn resource_starts_after_failed_probe_is_cleared() {
         let mut plan = Plan { resources: Vec::new(), ..quiet(seed, 3, Rack::default()) };
         let is_corrected = seed.is_multiple_of(2);
         plan.add_resource("shy", ("failure-timeout", if is_corrected { "0" } else { "5s" }), "n2");
-        plan.act(1, "a probe fails", move |world| world.refuses_probe = Some(seed as usize % 3));
+        plan.inject(1, "a probe fails", move |world| world.refuses_probe = Some(seed as usize % 3));
         if is_corrected {
-            plan.act(5000, "corrected", |world| drop(world.change(0, correct)));
+            plan.inject(5000, "corrected", |world| drop(world.change(0, correct)));
         }
         let report = run(seed, plan, true);
         let failed = seen(&report, ": rc 6").first().map_or(f64::MAX, |(at, _)| *at);
@@ -183,7 +183,7 @@ fn a_reloadable_parameter_restarts_nothing() {
         let mut plan = quiet(seed, 3, Rack::default());
         plan.reloads = true;
         for (at, name) in [(8000, "state"), (14_000, "colour")] {
-            plan.act(at, "update", move |world| parameters::set(world, 0, "r1", name));
+            plan.inject(at, "update", move |world| parameters::set(world, 0, "r1", name));
         }
         let report = run(seed, plan, true);
         let times = ["EXEC stop r1", "EXEC reload-agent r1"].map(|words| after(&report, 8.0, words).len());
@@ -197,7 +197,7 @@ fn a_reloadable_parameter_restarts_nothing() {
 fn failure_counts_once_despite_dc_loss() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
-        plan.act(9400 + 120 * seed, "the coordinator dies, and a monitor fails", |world| {
+        plan.inject(9400 + 120 * seed, "the coordinator dies, and a monitor fails", |world| {
             let dc = world.dc().unwrap();
             let runs = |m: &usize| *m != dc && world.machines[*m].active.iter().any(|id| id.starts_with('r'));
             let m = (0..3).find(runs).unwrap();
@@ -227,12 +227,12 @@ fn migration_target_leaving_in_maintenance_keeps_the_resource() {
     for seed in 1..=SEEDS {
         let mut plan = quiet(seed, 3, Rack::default());
         migration::add_guest(&mut plan);
-        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
-        plan.act(8030 + 5 * seed, "maintenance", |world| {
+        plan.inject(8000, "migrate", |world| drop(world.change(1, |cib| migration::prefer(cib, 1))));
+        plan.inject(8030 + 5 * seed, "maintenance", |world| {
             world.change(0, |cib| attribute(cib, 1, "maintenance", true));
         });
-        plan.act(10_500, "stop", |world| _ = world.request(1, Request::Stop));
-        plan.act(18_000, "start", |world| rhapsody_sim::faults::start_again(world, 1));
+        plan.inject(10_500, "stop", |world| _ = world.request(1, Request::Stop));
+        plan.inject(18_000, "start", |world| rhapsody_sim::faults::start_again(world, 1));
         no_violation(&run(seed, plan, true)).unwrap();
     }
 }
@@ -244,7 +244,7 @@ fn each_no_quorum_policy_is_applied() {
     {
         let mut plan = Plan { policy, fencing: false, ..arranged(1) };
         plan.add_resource("far", ("priority", "0"), "n3");
-        plan.act(12_000, "two die", |world| (1..3).for_each(|m| world.power_off(m, "crash")));
+        plan.inject(12_000, "two die", |world| (1..3).for_each(|m| world.power_off(m, "crash")));
         let report = run(1, plan, true);
         let times = ["EXEC demote", "EXEC stop database", "EXEC start far"]
             .map(|words| after(&report, 12.0, words).len());
@@ -257,11 +257,11 @@ fn dependents_wait_for_post_promote_across_a_change() {
     for seed in 1..=10 {
         let mut plan = Plan { clients: vec![14_000], ..arranged(seed) };
         plan.constraints += arrangements::AFTER_PROMOTION;
-        plan.act(12_000, "another one is promoted", |world| {
+        plan.inject(12_000, "another one is promoted", |world| {
             world.slow_agents.push(("promote", 4000));
             standby(world, 0, true);
         });
-        plan.act(15_000, "a slow notification", |world| world.slow_agents.push(("notify", 4000)));
+        plan.inject(15_000, "a slow notification", |world| world.slow_agents.push(("notify", 4000)));
         let report = run(seed, plan, true);
         must(&report, after(&report, 12.0, "EXEC start g1")[0] > 20.0, "the group waits").unwrap();
     }
@@ -271,10 +271,10 @@ fn dependents_wait_for_post_promote_across_a_change() {
 fn promotion_waits_for_probes() {
     for seed in 1..=10 {
         let mut plan = Plan { clients: vec![14_500], ..arranged(seed) };
-        plan.act(12_000, "maintenance", |world| {
+        plan.inject(12_000, "maintenance", |world| {
             drop(world.change(0, |cib| attribute(cib, 0, "maintenance", true)))
         });
-        plan.act(14_000, "refresh", |world| {
+        plan.inject(14_000, "refresh", |world| {
             world.slow_agents.push(("monitor", 4000));
             world.request(
                 0,
@@ -295,7 +295,7 @@ fn require_any_order_holds_across_a_change() {
     plan.constraints = "<rsc_order id='o'><resource_set id='any' sequential='false' require-all='false'>\
         <resource_ref id='r1'/><resource_ref id='r2'/></resource_set><resource_set id='then'><resource_ref id='r3'/>\
         </resource_set></rsc_order>".to_owned();
-    plan.act(1, "slow starts", |world| world.slow_agents = vec![("start", 4000); 3]);
+    plan.inject(1, "slow starts", |world| world.slow_agents = vec![("start", 4000); 3]);
     let report = run(1, plan, true);
     must(&report, after(&report, 0.0, "EXEC start r3")[0] > 4.0, "r3 waits").unwrap();
 }
@@ -305,7 +305,7 @@ fn require_any_order_holds_across_a_change() {
 fn a_new_parameter_reaches_the_instance_that_was_demoted_last() {
     for seed in 1..=10 {
         let mut plan = Plan { clients: vec![12_500], ..arranged(seed) };
-        plan.act(12_000, "update", |world| {
+        plan.inject(12_000, "update", |world| {
             world.slow_agents.push(("demote", 2000));
             parameters::set(world, 0, "database", "port");
         });
@@ -318,7 +318,7 @@ fn a_new_parameter_reaches_the_instance_that_was_demoted_last() {
 fn an_instance_whose_reload_fails_is_demoted_before_another_is_promoted() {
     for seed in 1..=10 {
         let mut plan = Plan { reloads: true, ..arranged(seed) };
-        plan.act(7000, "a reload that hangs", |world| {
+        plan.inject(7000, "a reload that hangs", |world| {
             parameters::set(world, 0, "database", "colour");
             world.agent_faults.push((0, Fault::AgentHung));
         });
@@ -334,7 +334,7 @@ fn an_instance_whose_reload_fails_is_demoted_before_another_is_promoted() {
 fn a_stop_that_hangs_for_longer_than_its_failure_timeout_has_failed() {
     let mut plan = Plan { resources: Vec::new(), ..quiet(1, 3, Rack::default()) };
     plan.add_resource("shy", ("failure-timeout", "5s"), "n2");
-    plan.act(6000, "its stop hangs", |world| {
+    plan.inject(6000, "its stop hangs", |world| {
         world.agent_faults.push((1, Fault::AgentHung));
         standby(world, 1, true);
     });
@@ -358,14 +358,14 @@ fn late_monitor_is_refused_after_quorum_loss() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { policy: "stop", fencing: false, ..quiet(seed, 5, Rack::default()) };
         migration::add_guest(&mut plan);
-        plan.more_resources = plan.more_resources.replace("allow-migrate", "unread");
-        plan.act(6000, "two of five are down", |world| {
+        plan.extra_resources = plan.extra_resources.replace("allow-migrate", "unread");
+        plan.inject(6000, "two of five are down", |world| {
             for m in [1, 2] {
                 world.power_off(m, "crash");
                 world.after(12_000, Event::Boot { m });
             }
         });
-        plan.act(12_000, "a move, and the coordinator is heard late", move |world| {
+        plan.inject(12_000, "a move, and the coordinator is heard late", move |world| {
             world.change(0, |cib| migration::prefer(cib, 4));
             delay_when_it_starts(world, 900 + 10 * seed);
         });
@@ -380,11 +380,11 @@ fn delayed_start_is_rescheduled_by_the_next_dc() {
         let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::default()) };
         migration::add_guest(&mut plan);
         let start = "<op id='s' name='start' interval='0' start-delay='3s'/></operations>";
-        plan.more_resources =
-            plan.more_resources.replace("allow-migrate", "unread").replace("</operations>", start);
+        plan.extra_resources =
+            plan.extra_resources.replace("allow-migrate", "unread").replace("</operations>", start);
         let to = 1 + seed as usize % 2;
-        plan.act(12_000, "a move", move |world| drop(world.change(0, |cib| migration::prefer(cib, to))));
-        plan.act(13_000, "the coordinator's process dies", |world| restart(world, 0));
+        plan.inject(12_000, "a move", move |world| drop(world.change(0, |cib| migration::prefer(cib, to))));
+        plan.inject(13_000, "the coordinator's process dies", |world| restart(world, 0));
         let report = run(seed, plan, true);
         let starts = after(&report, 12.0, "EXEC start guest");
         must(&report, starts.first().is_some_and(|at| (15.0..18.0).contains(at)), "after its delay").unwrap();

@@ -18,7 +18,7 @@ fn reload(world: &mut World, m: usize, version: u64) {
 
 fn end_by(plan: &mut Plan, version: u64) {
     let nodes = plan.nodes;
-    plan.act(20_000, "a look", move |world| {
+    plan.inject(20_000, "a look", move |world| {
         if versions(world) != vec![version; nodes] {
             Checks::fail(world, format!("in force: {:?}", versions(world)));
         }
@@ -29,8 +29,8 @@ fn end_by(plan: &mut Plan, version: u64) {
 fn conf_from_a_stopped_node_removes_no_member() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 4, Rack::default());
-        plan.act(6000, "n3 is stopped", |world| _ = world.request(2, Request::Stop));
-        plan.act(10_000 + 13 * seed, "it starts with a file without n4", |world| {
+        plan.inject(6000, "n3 is stopped", |world| _ = world.request(2, Request::Stop));
+        plan.inject(10_000 + 13 * seed, "it starts with a file without n4", |world| {
             let corosync = &mut world.machines[2].corosync;
             corosync.version += 2;
             corosync.nodes.pop();
@@ -47,8 +47,8 @@ fn conf_from_a_stopped_node_removes_no_member() {
 fn first_heartbeats_do_not_mark_a_conf_as_agreed() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
-        plan.act(6000, "n2 is stopped", |world| _ = world.request(1, Request::Stop));
-        plan.act(10_000 + 13 * seed, "it starts slowly, with a file without n3", move |world| {
+        plan.inject(6000, "n2 is stopped", |world| _ = world.request(1, Request::Stop));
+        plan.inject(10_000 + 13 * seed, "it starts slowly, with a file without n3", move |world| {
             let machine = &mut world.machines[1];
             machine.advertises_from = world.now + 10 * seed;
             machine.corosync.version += 1;
@@ -66,11 +66,11 @@ fn first_heartbeats_do_not_mark_a_conf_as_agreed() {
 fn file_of_a_minority_does_not_replace_the_majoritys() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default()) };
-        plan.act(6000, "split", |world| world.split(&[3, 4]));
-        plan.act(9000, "a file for each part", |world| {
+        plan.inject(6000, "split", |world| world.split(&[3, 4]));
+        plan.inject(9000, "a file for each part", |world| {
             [(0, 2), (3, 3)].into_iter().for_each(|(m, version)| reload(world, m, version))
         });
-        plan.act(12_000 + 13 * seed, "healed", |world| world.network.heal());
+        plan.inject(12_000 + 13 * seed, "healed", |world| world.network.heal());
         end_by(&mut plan, 2);
         no_violation(&run(seed, plan, true))
     }
@@ -81,16 +81,16 @@ fn file_of_a_minority_does_not_replace_the_majoritys() {
 fn nodes_with_the_same_unagreed_file_all_roll_back() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default()) };
-        plan.act(6000, "split", |world| world.split(&[3, 4]));
-        plan.act(9000, "a file for the smaller part", |world| reload(world, 3, 9));
-        plan.act(12_000 + 13 * seed, "n5 hears n4 alone", |world| {
+        plan.inject(6000, "split", |world| world.split(&[3, 4]));
+        plan.inject(9000, "a file for the smaller part", |world| reload(world, 3, 9));
+        plan.inject(12_000 + 13 * seed, "n5 hears n4 alone", |world| {
             world.network.heal();
             for other in 0..3 {
                 world.network.link(4, other).cut = true;
                 world.network.link(other, 4).cut = true;
             }
         });
-        plan.act(16_000, "healed", |world| world.network.heal());
+        plan.inject(16_000, "healed", |world| world.network.heal());
         end_by(&mut plan, 1);
         let report = run(seed, plan, true);
         must(&report, seen(&report, "version 9 is applied").len() == 2, "each takes it once")
@@ -102,14 +102,14 @@ fn nodes_with_the_same_unagreed_file_all_roll_back() {
 fn restored_old_conf_gives_no_quorum() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 3, Rack::default()) };
-        plan.act(8000, "n1 boots with the file that it had when it was alone", |world| {
+        plan.inject(8000, "n1 boots with the file that it had when it was alone", |world| {
             world.power_off(0, "crash");
             let corosync = &mut world.machines[0].corosync;
             corosync.version = 0;
             corosync.nodes.truncate(1);
             world.after(2000, Event::Boot { m: 0 });
         });
-        plan.act(16_000, "somebody has found out", |world| {
+        plan.inject(16_000, "somebody has found out", |world| {
             world.power_off(0, "crash");
             world.machines[0].corosync = world.plan.corosync();
             world.after(2000, Event::Boot { m: 0 });
@@ -127,8 +127,8 @@ fn conf_edited_on_a_stopped_node_gives_no_second_quorum() {
         let nodes = 2 + seed as usize % 2;
         let mut plan = Plan { fencing: false, ..quiet(seed, nodes, Rack::default()) };
         plan.quorum.two_node = nodes == 2;
-        plan.act(6000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
-        plan.act(9000, "it boots cut off, with a file by which it is enough", move |world| {
+        plan.inject(6000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
+        plan.inject(9000, "it boots cut off, with a file by which it is enough", move |world| {
             world.power_off(0, "crash");
             world.isolate(0);
             let machine = &mut world.machines[0];
@@ -142,11 +142,11 @@ fn conf_edited_on_a_stopped_node_gives_no_second_quorum() {
             }
             world.after(1000, Event::Boot { m: 0 });
         });
-        plan.act(13_000, "its process starts anew", |world| {
+        plan.inject(13_000, "its process starts anew", |world| {
             world.machines[0].process = None;
             start_again(world, 0);
         });
-        plan.act(16_000, "somebody has found out", |world| {
+        plan.inject(16_000, "somebody has found out", |world| {
             world.power_off(0, "crash");
             world.network.heal();
             world.machines[0].corosync = world.plan.corosync();
@@ -163,19 +163,19 @@ fn conf_edited_on_a_stopped_node_gives_no_second_quorum() {
 fn a_file_that_is_rolled_back_does_not_reach_a_node_outside_the_cluster() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 5, Rack::default()) };
-        plan.act(6000, "n5 is stopped", |world| _ = world.request(4, Request::Stop));
-        plan.act(8000, "it is removed, and starts again with its old file", |world| {
+        plan.inject(6000, "n5 is stopped", |world| _ = world.request(4, Request::Stop));
+        plan.inject(8000, "it is removed, and starts again with its old file", |world| {
             let mut corosync = CorosyncConf { version: 2, ..world.plan.corosync() };
             corosync.nodes.pop();
             world.drive(0, Input::Reload { id: 0, corosync: Box::new(corosync) });
             world.later(500, |world| start_again(world, 4));
         });
-        plan.act(10_000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
-        plan.act(13_000 + 13 * seed, "it starts with a file that has n5 again", |world| {
+        plan.inject(10_000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
+        plan.inject(13_000 + 13 * seed, "it starts with a file that has n5 again", |world| {
             world.machines[0].corosync = CorosyncConf { version: 3, ..world.plan.corosync() };
             start_again(world, 0);
         });
-        plan.act(20_000, "n5 is added", |world| reload(world, 1, 4));
+        plan.inject(20_000, "n5 is added", |world| reload(world, 1, 4));
         let report = run(seed, plan, true);
         must(&report, seen(&report, "version 3 is applied").is_empty(), "no node takes that file")
     }

@@ -45,7 +45,7 @@ fn late_report_confirms_only_the_fenced_incarnation() {
 fn power_on_does_not_count_as_fencing() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::one(|device| device.late_ms = 4000));
-        plan.act(8000 + seed, "switch on by hand", |world| {
+        plan.inject(8000 + seed, "switch on by hand", |world| {
             world.request(0, Request::Fence { node: "n3".to_owned(), action: FenceAction::On });
         });
         cut_off(&mut plan, 8200 + seed, 10_000);
@@ -73,7 +73,7 @@ fn fencing_is_delegated_to_the_member_that_reaches_the_device() {
         let mut plan = quiet(seed, 3, Rack::one(|device| device.only_from = Some(1)));
         plan.faults = vec![PlannedFault {
             at: 9000 + seed,
-            lasts: 14_000,
+            duration_ms: 14_000,
             fault: Fault::MachineCrash,
             machine: 2,
             other: 0,
@@ -110,11 +110,11 @@ fn lost_member_is_fenced_at_once_by_restarted_processes() {
     for seed in 1..=SEEDS {
         let mut plan = quiet(seed, 3, Rack::default());
         let crash =
-            |machine, fault| PlannedFault { at: 8000 + seed, lasts: 12_000, fault, machine, other: 0 };
+            |machine, fault| PlannedFault { at: 8000 + seed, duration_ms: 12_000, fault, machine, other: 0 };
         plan.faults = vec![crash(2, Fault::MachineCrash)];
-        plan.act(8000 + seed, "both processes crash", |world| {
+        plan.inject(8000 + seed, "both processes crash", |world| {
             for m in 0..2 {
-                world.kill_process(m, false);
+                world.kill_process(m);
                 let boot = world.machines[m].boot;
                 world.after(100, Event::StartProcess { m, boot });
             }
@@ -133,14 +133,14 @@ fn fencing_of_the_dc_is_reported() {
     for seed in 1..=SEEDS {
         let mut plan = quiet(seed, 3, Rack::default());
         let asked = seed as usize % 3;
-        plan.act(8000 + seed, "fence the coordinator", move |world| {
+        plan.inject(8000 + seed, "fence the coordinator", move |world| {
             world.request(asked, Request::Fence { node: "n1".to_owned(), action: FenceAction::Reboot });
         });
         let report = run(seed, plan, true);
         no_violation(&report).unwrap();
         let is_logged = report.log.iter().any(|line| line.contains("n1 was fenced by "));
         assert!(is_logged && fenced(&report) == ["n1"], "seed {seed}\n{}", log_tail(&report));
-        let answered = report.log.iter().any(|line| line.ends_with("is answered: Done"));
+        let answered = report.log.iter().any(|line| line.ends_with("response: Done"));
         assert!(
             answered || asked == 0,
             "seed {seed}: n{} gets no response\n{}",
@@ -157,16 +157,16 @@ fn node_declared_fenced_stops_its_resources() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         plan.resources = Vec::new();
-        plan.more_resources = "<primitive id=\"r9\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\"><meta_attributes id=\"r9-m\"><nvpair id=\"r9-s\" name=\"resource-stickiness\" value=\"100\"/></meta_attributes></primitive>".to_owned();
+        plan.extra_resources = "<primitive id=\"r9\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\"><meta_attributes id=\"r9-m\"><nvpair id=\"r9-s\" name=\"resource-stickiness\" value=\"100\"/></meta_attributes></primitive>".to_owned();
         plan.constraints = "<rsc_location id=\"l\" rsc=\"r9\" node=\"n3\" score=\"50\"/>".to_owned();
         plan.faults =
-            vec![PlannedFault { at: 7500, lasts: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
+            vec![PlannedFault { at: 7500, duration_ms: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
         cut_off(&mut plan, 8000 + seed, 5000);
         if seed.is_multiple_of(2) {
             // A restart of the node process must not make its running resources legitimate again.
             plan.faults.push(PlannedFault {
                 at: 11_000,
-                lasts: 100,
+                duration_ms: 100,
                 fault: Fault::NodeCrash,
                 machine: 2,
                 other: 0,
@@ -196,18 +196,18 @@ fn detached_node_is_awaited_across_restarts() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         plan.properties.push(("dc-deadtime", "3s".to_owned()));
-        plan.act(8000 + seed, "an upgrade begins", |world| {
+        plan.inject(8000 + seed, "an upgrade begins", |world| {
             world.machines[2].enabled = false;
             world.request(2, Request::Detach);
         });
-        plan.act(8500, "the others end and begin again", |world| {
+        plan.inject(8500, "the others end and begin again", |world| {
             for m in 0..2 {
-                world.kill_process(m, false);
+                world.kill_process(m);
                 let boot = world.machines[m].boot;
                 world.after(100, Event::StartProcess { m, boot });
             }
         });
-        plan.act(16_000, "the upgrade has ended", |world| {
+        plan.inject(16_000, "the upgrade has ended", |world| {
             world.machines[2].enabled = true;
             let boot = world.machines[2].boot;
             world.after(0, Event::StartProcess { m: 2, boot });
@@ -225,13 +225,13 @@ fn tie_breaker_half_keeps_a_slowly_reconnecting_member() {
         let mut plan = Plan { fencing: false, ..quiet(seed, 4, Rack::default()) };
         plan.quorum.auto_tie_breaker = true;
         plan.policy = "stop";
-        plan.act(8000, "split", |world| world.split(&[0, 1]));
-        plan.act(11_000, "n1 is back", |world| {
+        plan.inject(8000, "split", |world| world.split(&[0, 1]));
+        plan.inject(11_000, "n1 is back", |world| {
             for (from, to) in [(0, 2), (0, 3), (2, 0), (3, 0)] {
                 world.network.link(from, to).cut = false;
             }
         });
-        plan.act(11_200 + 30 * seed, "n2 too", |world| world.network.heal());
+        plan.inject(11_200 + 30 * seed, "n2 too", |world| world.network.heal());
         let report = run(seed, plan, true);
         must(&report, seen(&report, ": n1, n3, n4").is_empty(), "n2 stays a member")
     }
@@ -243,12 +243,12 @@ fn tie_breaker_half_keeps_a_slowly_reconnecting_member() {
 fn maintenance_ends_with_the_node() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
-        plan.act(7000, "maintenance", |world| {
+        plan.inject(7000, "maintenance", |world| {
             world.change(0, |cib| rhapsody_sim::topics::attribute(cib, 2, "maintenance", true));
         });
         plan.faults = vec![PlannedFault {
             at: 9000 + seed,
-            lasts: 14_000,
+            duration_ms: 14_000,
             fault: Fault::MachineCrash,
             machine: 2,
             other: 0,
@@ -268,8 +268,8 @@ fn a_minority_that_comes_back_is_not_fenced_again() {
                 world.network.link(other, one).cut = true;
             }
         };
-        plan.act(8000, "two are cut off", move |world| cut(world, 3..5));
-        plan.act(20_000 + seed, "one is heard before the other", move |world| {
+        plan.inject(8000, "two are cut off", move |world| cut(world, 3..5));
+        plan.inject(20_000 + seed, "one is heard before the other", move |world| {
             world.network.heal();
             cut(world, 4..5);
             world.later(500, |world| world.network.heal());
@@ -284,7 +284,7 @@ fn a_minority_that_comes_back_is_not_fenced_again() {
 fn healed_even_split_causes_no_fencing() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 6, Rack::default());
-        plan.act(8000 + seed, "two halves", |world| {
+        plan.inject(8000 + seed, "two halves", |world| {
             for (one, other) in (0..3).flat_map(|one| (3..6).map(move |other| (one, other))) {
                 world.network.link(one, other).cut = true;
                 world.network.link(other, one).cut = true;
@@ -292,7 +292,7 @@ fn healed_even_split_causes_no_fencing() {
             world.later(6000, |world: &mut World| {
                 world.network.heal();
                 // On a busy host, the nodes do not all reconnect at the same time.
-                world.pause(5, 400, false);
+                world.pause_machine(5, 400);
             });
         });
         let report = run(seed, plan, true);
@@ -308,7 +308,7 @@ fn fabric_fenced_node_is_unfenced_before_starts() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::one(|device| device.unfences = true));
         plan.faults =
-            vec![PlannedFault { at: 7500, lasts: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
+            vec![PlannedFault { at: 7500, duration_ms: 4000, fault: Fault::FenceLied, machine: 0, other: 0 }];
         cut_off(&mut plan, 8000 + seed, 5000);
         let report = run(seed, plan, true);
         let unfenced = seen(&report, "n3 was unfenced").get(1).map_or(f64::MAX, |(at, _)| *at);
@@ -322,7 +322,7 @@ fn fabric_fenced_node_is_unfenced_before_starts() {
 fn dc_rebooted_by_two_switches_is_powered_on() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::two_switches());
-        plan.act(8000, "fence the coordinator", |world| {
+        plan.inject(8000, "fence the coordinator", |world| {
             world.request(1, Request::Fence { node: "n1".to_owned(), action: FenceAction::Reboot });
         });
         let report = run(seed, plan, true);
@@ -349,11 +349,11 @@ fn suicide_policy_fences_the_minority_or_stops_it() {
     for (seed, broken) in (1..=10).map(|seed| (seed, seed % 2 == 0)) {
         let rack = Rack::one(|device| device.broken = broken);
         let mut plan = Plan { policy: "suicide", ..quiet(seed, 5, rack) };
-        plan.act(8000, "three die", |world| (2..5).for_each(|m| world.power_off(m, "crash")));
-        plan.act(20_000, "nothing runs", |world| {
+        plan.inject(8000, "three die", |world| (2..5).for_each(|m| world.power_off(m, "crash")));
+        plan.inject(20_000, "nothing runs", |world| {
             assert!(world.machines.iter().all(|m| m.active.iter().all(|id| id == "fence")))
         });
-        plan.act(21_000, "all are back", |world| (2..5).for_each(|m| world.boot(m)));
+        plan.inject(21_000, "all are back", |world| (2..5).for_each(|m| world.boot(m)));
         let report = run(seed, plan, true);
         must(&report, fenced(&report).len() == if broken { 0 } else { 2 }, "both, once").unwrap();
     }
@@ -364,7 +364,7 @@ fn node_rejoining_during_fencing_gets_no_resources() {
     for seed in 1..=SEEDS {
         let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::default()) };
         plan.faults =
-            vec![PlannedFault { at: 7000, lasts: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
+            vec![PlannedFault { at: 7000, duration_ms: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
         cut_off(&mut plan, 8000, 1500);
         let report = run(seed, plan, true);
         let off = seen(&report, "POWER OFF")[0].0;
@@ -380,11 +380,11 @@ fn the_end_of_a_reboot_does_not_undo_a_later_off() {
         rack.devices.iter_mut().for_each(|device| device.options.push(("pcmk_action_limit", "-1")));
         let mut plan = quiet(seed, 3, rack);
         for (at, action) in [(8000, FenceAction::Reboot), (8610, FenceAction::Off)] {
-            plan.act(at, "fence", move |world| {
+            plan.inject(at, "fence", move |world| {
                 _ = world.request(0, Request::Fence { node: "n3".into(), action })
             });
         }
-        plan.act(20_000, "it is off", move |world| assert!(!world.machines[2].powered, "seed {seed}"));
+        plan.inject(20_000, "it is off", move |world| assert!(!world.machines[2].powered, "seed {seed}"));
         no_violation(&run(seed, plan, true)).unwrap();
     }
 }
@@ -395,13 +395,13 @@ fn unseen_node_cannot_be_removed_before_fencing() {
         let mut plan = quiet(seed, 3, Rack::default());
         plan.add_resource("far", ("priority", "0"), "n3");
         cut_off(&mut plan, 8000, 15_000);
-        plan.act(8100, "the others boot", |world| {
+        plan.inject(8100, "the others boot", |world| {
             for m in 0..2 {
                 world.power_off(m, "crash");
                 world.after(500, Event::Boot { m });
             }
         });
-        plan.act(13_000, "n3 is taken out", |world| {
+        plan.inject(13_000, "n3 is taken out", |world| {
             world.change(0, |cib| {
                 let last = cib.nodes().and_then(|nodes| cib.children(nodes).last());
                 last.into_iter().for_each(|n3| cib.remove(n3));

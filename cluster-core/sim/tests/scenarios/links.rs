@@ -11,12 +11,12 @@ fn views_change(report: &Report) -> bool {
 fn data_keeps_a_peer_whose_heartbeats_are_lost() {
     for (has_traffic, seed) in [(true, 1), (true, 2), (false, 1)] {
         let mut plan = quiet(seed, 3, Rack::default());
-        plan.act(8000, "n1 gets no heartbeat from n2", |world| {
+        plan.inject(8000, "n1 gets no heartbeat from n2", |world| {
             world.network.link(1, 0).drops_heartbeats = true;
             world.later(4000, |world| world.network.heal());
         });
         for i in (0..25).filter(|_| has_traffic) {
-            plan.act(8000 + 200 * i, "a change", |world| _ = world.change(1, |_| {}));
+            plan.inject(8000 + 200 * i, "a change", |world| _ = world.change(1, |_| {}));
         }
         let report = run(seed, plan, true);
         must(&report, views_change(&report) != has_traffic, "only silence changes the view").unwrap();
@@ -25,8 +25,8 @@ fn data_keeps_a_peer_whose_heartbeats_are_lost() {
 
 fn small_mtu(seed: u64, links: usize) -> Report {
     let mut plan = Plan { fencing: false, ..quiet(seed, 3, Rack::default()) };
-    plan.act(1, "the links", move |world| world.network.second_ms = (links == 2).then_some(5));
-    plan.act(8000, "the DC's first link loses long datagrams", |world| {
+    plan.inject(1, "the links", move |world| world.network.second_ms = (links == 2).then_some(5));
+    plan.inject(8000, "the DC's first link loses long datagrams", |world| {
         world.network.small_mtu = world.dc();
         world.checks.mark_disturbed(None, 30_000);
         world.later(21_950, |world| world.network.small_mtu = None);
@@ -51,7 +51,7 @@ fn a_link_that_loses_long_datagrams_is_down() {
 fn a_copy_of_a_running_machine_is_not_admitted() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 2 + seed as usize % 2, Rack::default());
-        plan.act(8000 + 7 * seed, "a copy of n2 boots", |world| world.start_copy(1, 10_000));
+        plan.inject(8000 + 7 * seed, "a copy of n2 boots", |world| world.start_copy(1, 10_000));
         let report = run(seed, plan, true);
         must(&report, !views_change(&report), "the view stays")
     }

@@ -10,7 +10,7 @@ fn a_failed_migration_raises_no_fail_count() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         add_guest(&mut plan);
-        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
+        plan.inject(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
         let report = run(seed, plan, true);
         must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
     }
@@ -22,10 +22,10 @@ fn update_during_migration_causes_no_failure() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         add_guest(&mut plan);
-        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
+        plan.inject(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
         plan.reloads = true;
         let parameter = ["value", "reloadable"][seed as usize % 2];
-        plan.act(8030 + 5 * seed, "update", move |world| {
+        plan.inject(8030 + 5 * seed, "update", move |world| {
             drop(world.change(1, |cib| change_parameter(cib, parameter)))
         });
         let report = run(seed, plan, true);
@@ -39,8 +39,8 @@ fn refresh_during_migration_causes_no_failure() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         add_guest(&mut plan);
-        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
-        plan.act(8030 + 5 * seed, "refresh, and back", move |world| {
+        plan.inject(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
+        plan.inject(8030 + 5 * seed, "refresh, and back", move |world| {
             let node = seed.is_multiple_of(2).then(|| "n2".to_owned());
             world.request(0, Request::Refresh { resource: Some("guest".to_owned()), node, strict: false });
             world.change(0, |cib| prefer(cib, 0));
@@ -56,9 +56,9 @@ fn unmanage_during_migration_causes_no_failure() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         add_guest(&mut plan);
-        plan.act(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
+        plan.inject(8000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 1))));
         for (at, value) in [(8030 + 5 * seed, "false"), (10_500, "true")] {
-            plan.act(at, "manage", move |world| drop(world.change(1, |cib| manage(cib, value))));
+            plan.inject(at, "manage", move |world| drop(world.change(1, |cib| manage(cib, value))));
         }
         let report = run(seed, plan, true);
         must(&report, seen(&report, "fail-count-guest").is_empty(), "no count")
@@ -71,7 +71,7 @@ fn migration_waits_until_its_target_expects_it() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         add_guest(&mut plan);
-        plan.act(8000, "migrate to a node that hears nothing for a while", |world| {
+        plan.inject(8000, "migrate to a node that hears nothing for a while", |world| {
             [0, 2].into_iter().for_each(|from| world.network.link(from, 1).loss_percent = 100);
             world.change(0, |cib| prefer(cib, 1));
             world.later(500, |world| world.network.heal());
@@ -94,10 +94,10 @@ fn the_target_of_a_migration_is_cleared_after_its_source_is_fenced() {
         let mut plan = Plan { token_ms: 300, ..quiet(seed, 3, Rack::default()) };
         add_guest(&mut plan);
         plan.faults =
-            vec![PlannedFault { at: 7000, lasts: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
-        plan.act(8000, "to the second", |world| drop(world.change(1, |cib| prefer(cib, 1))));
-        plan.act(8040, "cut off", |world| world.isolate(0));
-        plan.act(8600, "to the third", |world| drop(world.change(1, |cib| prefer(cib, 2))));
+            vec![PlannedFault { at: 7000, duration_ms: 8000, fault: Fault::FenceSlow, machine: 0, other: 0 }];
+        plan.inject(8000, "to the second", |world| drop(world.change(1, |cib| prefer(cib, 1))));
+        plan.inject(8040, "cut off", |world| world.isolate(0));
+        plan.inject(8600, "to the third", |world| drop(world.change(1, |cib| prefer(cib, 2))));
         no_violation(&run(seed, plan, true)).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
 }
@@ -108,9 +108,9 @@ fn migration_target_is_stopped_when_the_source_rejoins_quickly() {
         let mut plan = quiet(seed, 3, Rack::default());
         add_guest(&mut plan);
         for (at, m) in [(8000, 1), (8100, 2)] {
-            plan.act(at, "migrate", move |world| drop(world.change(1, |cib| prefer(cib, m))));
+            plan.inject(at, "migrate", move |world| drop(world.change(1, |cib| prefer(cib, m))));
         }
-        plan.act(8200, "the source boots", |world| {
+        plan.inject(8200, "the source boots", |world| {
             world.power_off(0, "crash");
             world.after(100, Event::Boot { m: 0 });
         });
@@ -127,7 +127,7 @@ fn resource_that_needs_a_restart_is_not_migrated() {
     {
         let mut plan = Plan { reloads: true, ..quiet(1, 3, Rack::default()) };
         add_guest(&mut plan);
-        plan.act(8000, "update and move", move |world| {
+        plan.inject(8000, "update and move", move |world| {
             world.change(1, |cib| {
                 change_parameter(cib, parameter);
                 if by_standby { attribute(cib, 0, "standby", true) } else { prefer(cib, 1) }
@@ -143,9 +143,9 @@ fn migration_waits_for_unfencing_of_its_target() {
     // The planted bug is the simplest way to get a node that is not unfenced and needs no probes.
     let mut plan = Plan { bug: Some(rhapsody_node::Bug::UnfencesLazily), ..quiet(1, 3, Rack::storage()) };
     add_guest(&mut plan);
-    plan.act(5000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 2))));
+    plan.inject(5000, "migrate", |world| drop(world.change(1, |cib| prefer(cib, 2))));
     cut_off(&mut plan, 8000, 4000);
-    plan.act(11_900, "the device takes its time", |world| world.plan.rack.devices[0].slow_ms = 3000);
+    plan.inject(11_900, "the device takes its time", |world| world.plan.rack.devices[0].slow_ms = 3000);
     let report = run(1, plan, true);
     let (let_in, begins) = (after(&report, 12.0, "STORAGE on"), after(&report, 12.0, "EXEC migrate_to"));
     must(&report, !let_in.is_empty() && begins.first() >= let_in.first(), "it waits").unwrap();

@@ -48,19 +48,19 @@ fn quiet(seed: u64, nodes: usize, rack: Rack) -> Plan {
         faults: Vec::new(),
         clients: Vec::new(),
         power_on: vec![0; nodes],
-        ..Plan::first(2 * seed)
+        ..Plan::basic(2 * seed)
     }
 }
 
-/// Cuts the last node off from all others for `lasts` milliseconds.
-fn cut_off(plan: &mut Plan, at: u64, lasts: u64) {
+/// Cuts the last node off from all others for `duration_ms` milliseconds.
+fn cut_off(plan: &mut Plan, at: u64, duration_ms: u64) {
     let last = plan.nodes - 1;
-    plan.act(at, "cut off", move |world| {
+    plan.inject(at, "cut off", move |world| {
         for other in 0..last {
             world.network.link(last, other).cut = true;
             world.network.link(other, last).cut = true;
         }
-        world.later(lasts, |world: &mut World| world.network.heal());
+        world.later(duration_ms, |world: &mut World| world.network.heal());
     });
 }
 
@@ -83,7 +83,7 @@ fn fenced(report: &Report) -> Vec<&str> {
 }
 
 fn restart(world: &mut World, m: usize) {
-    world.kill_process(m, false);
+    world.kill_process(m);
     let boot = world.machines[m].boot;
     world.after(100, Event::StartProcess { m, boot });
 }

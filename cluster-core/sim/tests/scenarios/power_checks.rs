@@ -20,11 +20,11 @@ fn with_long_wait(seed: u64, nodes: usize, rack: Rack) -> Plan {
 }
 
 fn cut_power(plan: &mut Plan, m: usize) {
-    plan.act(FAULT_MS, "power cut", move |world| world.power_off(m, "crash"));
+    plan.inject(FAULT_MS, "power cut", move |world| world.power_off(m, "crash"));
 }
 
 fn set_mode(plan: &mut Plan, at: u64, mode: StatusMode) {
-    plan.act(at, "the device changes", move |world| world.set_status_mode(mode));
+    plan.inject(at, "the device changes", move |world| world.set_status_mode(mode));
 }
 
 /// Seconds from the fault to the first line with these words.
@@ -70,7 +70,7 @@ fn a_new_boot_ends_the_wait_without_a_device() {
         plan.properties.push(("fencing-power-check", "false".to_owned()));
         let m = seed as usize % 3;
         cut_power(&mut plan, m);
-        plan.act(FAULT_MS + 2000, "boot", move |world| world.boot(m));
+        plan.inject(FAULT_MS + 2000, "boot", move |world| world.boot(m));
         let report = run(seed, plan, true);
         must(&report, seen(&report, "STATUS").is_empty(), "the property turns all queries off")?;
         must(
@@ -101,7 +101,7 @@ fn a_requested_fencing_does_not_wait_for_a_hung_query() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = with_long_wait(seed, 3, Rack::default());
         set_mode(&mut plan, 1, StatusMode::Hangs);
-        plan.act(FAULT_MS, "fence", move |world| {
+        plan.inject(FAULT_MS, "fence", move |world| {
             world.request(
                 0,
                 Request::Fence { node: format!("n{}", 2 + seed % 2), action: FenceAction::Reboot },
@@ -118,7 +118,7 @@ fn a_device_that_reports_a_running_node_as_off_is_not_trusted() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = with_long_wait(seed, 3, Rack::default());
         set_mode(&mut plan, 1, StatusMode::SaysOff);
-        plan.act(FAULT_MS, "pause", move |world| world.pause(seed as usize % 3, 2500, false));
+        plan.inject(FAULT_MS, "pause", move |world| world.pause_machine(seed as usize % 3, 2500));
         let report = run(seed, plan, true);
         must(&report, after(&report, FAULT_S, "view_installed").is_empty(), "the pause changes nothing")
     }
@@ -131,8 +131,8 @@ fn a_late_answer_is_not_held_against_the_next_boot() {
         let (mut plan, m) = (with_long_wait(seed, 3, Rack::default()), seed as usize % 3);
         set_mode(&mut plan, FAULT_MS - 1, StatusMode::Late(3000));
         cut_power(&mut plan, m);
-        plan.act(FAULT_MS + 1000, "boot", move |world| world.boot(m));
-        plan.act(FAULT_MS + 2500, "pause", move |world| world.pause(m, 2000, false));
+        plan.inject(FAULT_MS + 1000, "boot", move |world| world.boot(m));
+        plan.inject(FAULT_MS + 2500, "pause", move |world| world.pause_machine(m, 2000));
         let report = run(seed, plan, true);
         must(&report, fenced(&report).is_empty(), "no node is fenced")
     }
@@ -144,7 +144,7 @@ fn both_supplies_must_be_off() {
     fn scenario(seed: u64) -> Result<(), String> {
         let (mut plan, m) = (with_long_wait(seed, 3, Rack::two_switches()), seed as usize % 3);
         let supplies = [seed & 1 == 0, seed & 2 == 0];
-        plan.act(FAULT_MS, "outlets", move |world| world.machines[m].supplies = supplies);
+        plan.inject(FAULT_MS, "outlets", move |world| world.machines[m].supplies = supplies);
         cut_power(&mut plan, m);
         let report = run(seed, plan, true);
         let holds =
@@ -167,7 +167,9 @@ fn a_node_that_keeps_stalling_causes_few_queries() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = with_long_wait(seed, 3, Rack::default());
         for i in 0..18 {
-            plan.act(FAULT_MS + 1000 * i, "pause", move |world| world.pause(seed as usize % 3, 600, false));
+            plan.inject(FAULT_MS + 1000 * i, "pause", move |world| {
+                world.pause_machine(seed as usize % 3, 600)
+            });
         }
         let report = run(seed, plan, true);
         let queries = seen(&report, &format!("STATUS of n{}", seed % 3 + 1));
@@ -203,7 +205,7 @@ fn fence_race_has_one_survivor_if_the_device_lies_to_both() {
         set_mode(&mut plan, FAULT_MS - 1, StatusMode::SaysOff);
         if seed.is_multiple_of(3) {
             let deaf = seed as usize % 2;
-            plan.act(FAULT_MS, "one is deaf", move |world| world.network.link(1 - deaf, deaf).cut = true);
+            plan.inject(FAULT_MS, "one is deaf", move |world| world.network.link(1 - deaf, deaf).cut = true);
         }
         cut_off(&mut plan, FAULT_MS + 37 * seed, 14_000);
         let report = run(seed, plan, true);
@@ -235,7 +237,7 @@ fn a_detached_node_is_recovered_as_fast_as_a_member() {
         let (nodes, is_checked, m) = (2 + seed as usize % 2, seed > 4, seed as usize / 2 % 2);
         let mut plan = with_long_wait(seed, nodes, Rack::default());
         plan.properties.push(("fencing-power-check", is_checked.to_string()));
-        plan.act(FAULT_MS - 3000, "a long upgrade", move |world| {
+        plan.inject(FAULT_MS - 3000, "a long upgrade", move |world| {
             world.request(m, Request::Detach);
             world.machines[m].enabled = false;
         });

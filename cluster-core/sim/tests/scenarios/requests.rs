@@ -10,12 +10,12 @@ fn request_during_a_join_is_answered() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
         plan.power_on = vec![0, 0, 8000];
-        plan.act(7000, "a long way", |world| world.network.link(1, 0).delay_ms = 5);
+        plan.inject(7000, "a long way", |world| world.network.link(1, 0).delay_ms = 5);
         for at in 8000..8400 {
-            plan.act(at, "ask", |world| _ = world.request(1, Request::CleanFenceHistory { node: None }));
+            plan.inject(at, "ask", |world| _ = world.request(1, Request::CleanFenceHistory { node: None }));
         }
         let report = run(seed, plan, true);
-        must(&report, seen(&report, "is answered: Done").len() == 400, "all are answered")
+        must(&report, seen(&report, "response: Done").len() == 400, "all are answered")
     }
     check(scenario, Cover::CrossedRequestResent);
 }
@@ -27,8 +27,8 @@ fn change_succeeds_during_a_node_shutdown() {
         plan.resources.clear();
         // The node that stops is either the DC or another one.
         let (leaves, asks) = [(0, 1), (2, 0), (2, 1)][seed as usize % 3];
-        plan.act(8000, "stop", move |world| _ = world.request(leaves, Request::Stop));
-        plan.act(7990 + seed, "change", move |world| _ = world.change(asks, |_| {}));
+        plan.inject(8000, "stop", move |world| _ = world.request(leaves, Request::Stop));
+        plan.inject(7990 + seed, "change", move |world| _ = world.change(asks, |_| {}));
         let report = run(seed, plan, true);
         must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
     }
@@ -39,8 +39,8 @@ fn change_succeeds_during_a_node_shutdown() {
 fn change_adopted_by_a_new_dc_is_acknowledged() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::default());
-        plan.act(8000, "change", |world| _ = world.change(1, |_| {}));
-        plan.act(8000 + seed, "cut off", |world| world.isolate(0));
+        plan.inject(8000, "change", |world| _ = world.change(1, |_| {}));
+        plan.inject(8000 + seed, "cut off", |world| world.isolate(0));
         let report = run(seed, plan, true);
         must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
     }
@@ -52,7 +52,7 @@ fn change_during_a_short_two_node_split_is_acknowledged() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 2, Rack::one(|device| device.broken = true));
         cut_off(&mut plan, 8000, 1500);
-        plan.act(7980 + 30 * seed, "change", move |world| _ = world.change(seed as usize % 2, |_| {}));
+        plan.inject(7980 + 30 * seed, "change", move |world| _ = world.change(seed as usize % 2, |_| {}));
         let report = run(seed, plan, true);
         must(&report, seen(&report, "ACKNOWLEDGED").len() == 1, "it is acknowledged")
     }
@@ -69,7 +69,7 @@ fn with_ticket(seed: u64) -> Plan {
     let mut plan = quiet(seed, 3, Rack::default());
     plan.add_resource("site", ("priority", "0"), "n2");
     plan.constraints += "<rsc_ticket id='t' rsc='site' ticket='T' loss-policy='stop'/>";
-    plan.act(5000, "grant", |world| grant(world, true));
+    plan.inject(5000, "grant", |world| grant(world, true));
     plan
 }
 
@@ -77,10 +77,10 @@ fn with_ticket(seed: u64) -> Plan {
 fn acknowledged_ticket_revocation_is_not_lost() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = with_ticket(seed);
-        plan.act(10_000, "revoke", |world| grant(world, false));
-        plan.act(9990 + seed, "cut off", |world| world.isolate(0));
+        plan.inject(10_000, "revoke", |world| grant(world, false));
+        plan.inject(9990 + seed, "cut off", |world| world.isolate(0));
         let report = run(seed, plan, true);
-        let is_confirmed = seen(&report, "is answered: Done").iter().any(|(at, _)| (10.0..30.0).contains(at));
+        let is_confirmed = seen(&report, "response: Done").iter().any(|(at, _)| (10.0..30.0).contains(at));
         must(
             &report,
             if is_confirmed { seen(&report, "EXEC stop site").len() == 1 } else { seed < 30 },
@@ -94,7 +94,7 @@ fn acknowledged_ticket_revocation_is_not_lost() {
 fn a_ticket_outlives_the_processes_of_all_nodes() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = with_ticket(seed);
-        plan.act(10_000, "all restart", |world| (0..3).for_each(|m| restart(world, m)));
+        plan.inject(10_000, "all restart", |world| (0..3).for_each(|m| restart(world, m)));
         let report = run(seed, plan, true);
         let times = |task: &str| seen(&report, &format!("EXEC {task} site")).len();
         must(&report, (times("start"), times("stop")) == (1, 0), "it runs on")
@@ -105,7 +105,7 @@ fn a_ticket_outlives_the_processes_of_all_nodes() {
 #[test]
 fn transition_delay_batches_events() {
     let mut plan = quiet(1, 3, Rack::default());
-    plan.act(6000, "a delay", |world| {
+    plan.inject(6000, "a delay", |world| {
         world.change(0, |cib| {
             let config = cib.crm_config_mut();
             let set = cib.children(config).next().unwrap();
@@ -113,7 +113,7 @@ fn transition_delay_batches_events() {
         });
     });
     for (at, node) in [(10_000, "n1"), (11_000, "n2")] {
-        plan.act(at, "refresh", move |world| {
+        plan.inject(at, "refresh", move |world| {
             world.request(0, Request::Refresh { resource: None, node: Some(node.to_owned()), strict: false });
         });
     }
@@ -135,7 +135,7 @@ fn temporary_ban_is_removed_when_its_originating_node_is_lost() {
         plan.add_resource("far", ("priority", "0"), "n3");
         // The request goes either to the DC or to another node.
         let asks = seed as usize % 2;
-        plan.act(8000, "move", move |world| {
+        plan.inject(8000, "move", move |world| {
             world.change(asks, |cib| {
                 let id = rhapsody_cib::ids::for_now("cli-ban-far-on-n3", 1, &format!("n{}", asks + 1));
                 let section = cib.constraints_mut();
@@ -145,7 +145,7 @@ fn temporary_ban_is_removed_when_its_originating_node_is_lost() {
                 }
             });
         });
-        plan.act(10_000, "its node dies", move |world| world.power_off(asks, "crash"));
+        plan.inject(10_000, "its node dies", move |world| world.power_off(asks, "crash"));
         let report = run(seed, plan, true);
         let is_back = seen(&report, "far_start_0 on n3").iter().any(|(at, _)| (10.0..20.0).contains(at));
         must(&report, is_back, "it runs on n3 again")
@@ -157,20 +157,20 @@ fn temporary_ban_is_removed_when_its_originating_node_is_lost() {
 fn empty_change_beats_a_lost_nodes_prepared_change() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 2 + seed as usize % 2, Rack::default());
-        plan.act(8000, "n1 is cut off, prepares a change, and dies", |world| {
+        plan.inject(8000, "n1 is cut off, prepares a change, and dies", |world| {
             world.isolate(0);
             world.change(0, |cib| attribute(cib, 1, "unheard", true));
             world.later(300, |world| world.power_off(0, "crash"));
             world.after(1000, Event::Boot { m: 0 });
         });
-        plan.act(20_000, "n2 is told to leave all as it is", |world| {
+        plan.inject(20_000, "n2 is told to leave all as it is", |world| {
             let Some(process) = &world.machines[1].process else { return };
             let (admin_epoch, epoch) = process.node().belief().config;
             let (patch, base) = (String::new(), ConfigVersion { admin_epoch, epoch });
             world.request(1, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
         });
-        plan.act(22_000, "n1 is heard again", |world| world.network.heal());
-        plan.act(26_000, "a look", |world| {
+        plan.inject(22_000, "n1 is heard again", |world| world.network.heal());
+        plan.inject(26_000, "a look", |world| {
             let process = world.machines[1].process.as_ref();
             if process.is_none_or(|process| process.node().configuration().to_xml().contains("unheard")) {
                 Checks::fail(world, "the change has come into force".to_owned());

@@ -20,10 +20,10 @@ fn run_without_fencing(seed: u64, plan: Plan) -> String {
 fn refresh_during_detach_starts_no_second_copy() {
     for seed in 0..30 {
         let mut plan = quiet(seed, 3);
-        plan.act(7985 + seed, "refresh", |world| {
+        plan.inject(7985 + seed, "refresh", |world| {
             world.request(0, Request::Refresh { resource: None, node: None, strict: false });
         });
-        plan.act(8000, "detach", |world| {
+        plan.inject(8000, "detach", |world| {
             world.network.link(1, 2).delay_ms = 20;
             world.request(2, Request::Detach);
         });
@@ -35,15 +35,15 @@ fn refresh_during_detach_starts_no_second_copy() {
 fn deleted_resource_on_a_detached_node_is_not_released() {
     let mut plan = quiet(1, 3);
     plan.add_resource("old", ("priority", "0"), "n3");
-    plan.act(7000, "delete in maintenance", |world| {
+    plan.inject(7000, "delete in maintenance", |world| {
         world.change(0, |cib| {
             let set = cib.by_id("cib-bootstrap-options").unwrap();
             rhapsody_cib::nvpair::set(cib, set, "maintenance-mode", "true");
             ["old", "old-l"].map(|id| cib.by_id(id).unwrap()).into_iter().for_each(|e| cib.remove(e));
         });
     });
-    plan.act(8000, "detach", |world| _ = world.request(2, Request::Detach));
-    plan.act(8050, "refresh", |world| {
+    plan.inject(8000, "detach", |world| _ = world.request(2, Request::Detach));
+    plan.inject(8050, "refresh", |world| {
         world.request(0, Request::Refresh { resource: Some("old".to_owned()), node: None, strict: false });
     });
     let report = run(1, plan, true);
@@ -54,7 +54,7 @@ fn deleted_resource_on_a_detached_node_is_not_released() {
 fn a_node_that_has_booted_joins_at_once() {
     let mut plan = quiet(1, 3);
     plan.faults =
-        vec![PlannedFault { at: 7000, lasts: 9000, fault: Fault::MachineCrash, machine: 2, other: 0 }];
+        vec![PlannedFault { at: 7000, duration_ms: 9000, fault: Fault::MachineCrash, machine: 2, other: 0 }];
     let report = run(1, plan, true);
     let last = |words| seen(&report, words).last().map_or(f64::NAN, |(at, _)| *at);
     assert!(last(": n1, n2, n3") - last("n3 begins") < 0.020, "{}", log_tail(&report));
@@ -63,21 +63,21 @@ fn a_node_that_has_booted_joins_at_once() {
 #[test]
 fn stopped_peer_is_not_fenced_after_a_restart() {
     let mut plan = quiet(1, 2);
-    plan.act(8000, "stop", |world| _ = world.request(1, Request::Stop));
-    plan.act(10_000, "restart", |world| restart(world, 0));
+    plan.inject(8000, "stop", |world| _ = world.request(1, Request::Stop));
+    plan.inject(10_000, "restart", |world| restart(world, 0));
     run_without_fencing(1, plan);
 }
 
 #[test]
 fn a_new_process_has_the_changes_that_its_disk_has_refused() {
     let mut plan = quiet(1, 2);
-    plan.act(7000, "a change that one disk refuses", |world| {
+    plan.inject(7000, "a change that one disk refuses", |world| {
         world.machines[1].disk.refuses_until = 11_000;
         world.change(0, |_| {});
     });
-    plan.act(8000, "stop", |world| _ = world.request(0, Request::Stop));
-    plan.act(10_000, "restart", |world| restart(world, 1));
-    plan.act(18_000, "another change", |world| drop(world.change(1, |_| {})));
+    plan.inject(8000, "stop", |world| _ = world.request(0, Request::Stop));
+    plan.inject(10_000, "restart", |world| restart(world, 1));
+    plan.inject(18_000, "another change", |world| drop(world.change(1, |_| {})));
     assert_eq!(run_without_fencing(1, plan).matches("ACKNOWLEDGED").count(), 2);
 }
 
@@ -87,7 +87,7 @@ fn a_refused_change_stays_refused_where_the_withdrawal_is_missed() {
     let mut refused = 0;
     for seed in 1..=20 {
         let mut plan = quiet(seed, 2);
-        plan.act(8000, "a change that the coordinator's disk refuses", |world| {
+        plan.inject(8000, "a change that the coordinator's disk refuses", |world| {
             world.machines[0].disk.refuses_until = 12_000;
             let Some(marker) = world.change(0, |_| {}) else { return };
             world.network.link(0, 1).cut = true;
@@ -105,7 +105,7 @@ fn votes_that_are_edited_in_a_split_make_no_second_quorum() {
     for boots in [false, true] {
         let mut plan = Plan { fencing: false, ..quiet(1, 3) };
         cut_off(&mut plan, 8000, 12_000);
-        plan.act(11_000, "more votes in the same version", move |world| {
+        plan.inject(11_000, "more votes in the same version", move |world| {
             world.machines[2].corosync.nodes[2].votes = 5;
             if boots {
                 world.power_off(2, "reboot");
@@ -121,7 +121,7 @@ fn votes_that_are_edited_in_a_split_make_no_second_quorum() {
 fn a_refused_change_stays_refused_where_a_process_dies_before_its_disk_knows() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3);
-        plan.act(8000, "a change that only the coordinator's disk takes", |world| {
+        plan.inject(8000, "a change that only the coordinator's disk takes", |world| {
             (1..3).for_each(|m| world.machines[m].disk.refuses_until = 9000);
             let Some(marker) = world.change(0, |_| {}) else { return };
             world.later(1, |world| world.machines[0].disk.slow_until = 8200);
@@ -144,8 +144,8 @@ fn rebooted_node_has_no_quorum_with_dropped_nodes() {
             auto_tie_breaker: true,
             ..QuorumConfig::default()
         };
-        plan.act(8000, "n3 is given up", |world| world.isolate(2));
-        plan.act(12_000, "n2 boots, and hears n3 alone", |world| {
+        plan.inject(8000, "n3 is given up", |world| world.isolate(2));
+        plan.inject(12_000, "n2 boots, and hears n3 alone", |world| {
             world.power_off(1, "crash");
             world.network.heal();
             world.isolate(0);
@@ -164,9 +164,9 @@ fn majority_boots_without_waiting_once_all_votes_count() {
     for seed in 0..4 {
         let mut plan = Plan { fencing: false, ..quiet(seed, 3) };
         (plan.quorum.last_man_standing, plan.quorum.last_man_standing_window_ms) = (true, 1000);
-        plan.act(6000, "n3 is given up", |world| world.isolate(2));
-        plan.act(10_000, "it is back", |world| world.network.heal());
-        plan.act(14_000, "all lose power", |world| {
+        plan.inject(6000, "n3 is given up", |world| world.isolate(2));
+        plan.inject(10_000, "it is back", |world| world.network.heal());
+        plan.inject(14_000, "all lose power", |world| {
             (0..3).for_each(|m| world.power_off(m, "crash"));
             [(0, 1000), (1, 1000), (2, 8000)]
                 .into_iter()
@@ -184,14 +184,14 @@ fn rebooted_node_distrusts_an_outdated_standing_set() {
         let mut plan = Plan { fencing: false, ..quiet(seed, 5) };
         plan.quorum.wait_for_all = Some(true);
         (plan.quorum.last_man_standing, plan.quorum.last_man_standing_window_ms) = (true, 6000);
-        plan.act(6000, "n4 and n5 are given up", |world| world.split(&[3, 4]));
-        plan.act(15_000, "n3 is cut off, and they come back", |world| world.split(&[2]));
-        plan.act(19_000, "n2 boots, and hears n3 alone", |world| {
+        plan.inject(6000, "n4 and n5 are given up", |world| world.split(&[3, 4]));
+        plan.inject(15_000, "n3 is cut off, and they come back", |world| world.split(&[2]));
+        plan.inject(19_000, "n2 boots, and hears n3 alone", |world| {
             world.power_off(1, "crash");
             world.split(&[1, 2]);
             world.after(2000, Event::Boot { m: 1 });
         });
-        plan.act(26_000, "healed", |world| world.network.heal());
+        plan.inject(26_000, "healed", |world| world.network.heal());
         let report = run(seed, plan, true);
         let is_in_period = |(at, node): &(f64, &str)| *node == "n2" && (19.0..26.0).contains(at);
         let quorate = seen(&report, "quorum: quorum").iter().any(is_in_period);
@@ -206,16 +206,16 @@ fn power_loss_while_dropping_votes_gives_no_second_quorum() {
         let mut plan = Plan { fencing: false, ..quiet(seed, 5) };
         plan.quorum.wait_for_all = Some(true);
         (plan.quorum.last_man_standing, plan.quorum.last_man_standing_window_ms) = (true, 1000);
-        plan.act(6000, "two are lost, and the disk of n3 is slow", |world| {
+        plan.inject(6000, "two are lost, and the disk of n3 is slow", |world| {
             world.machines[2].disk.slow_until = 9000;
             world.split(&[3, 4]);
         });
-        plan.act(8200 + 10 * seed, "n3 boots, and hears those two alone", |world| {
+        plan.inject(8200 + 10 * seed, "n3 boots, and hears those two alone", |world| {
             world.power_off(2, "crash");
             world.split(&[0, 1]);
             world.after(2000, Event::Boot { m: 2 });
         });
-        plan.act(18_000, "healed", |world| world.network.heal());
+        plan.inject(18_000, "healed", |world| world.network.heal());
         no_violation(&run(seed, plan, true))
     }
     check(scenario, Cover::StandingAwaitsDisks);
@@ -226,8 +226,8 @@ fn rebooted_node_does_not_help_a_former_tie_breaker() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 4) };
         plan.quorum = QuorumConfig { auto_tie_breaker: true, ..QuorumConfig::default() };
-        plan.act(8000, "the tie goes from n1 to n2", |world| world.isolate(0));
-        plan.act(12_000, "n4 boots, and hears n1 alone", |world| {
+        plan.inject(8000, "the tie goes from n1 to n2", |world| world.isolate(0));
+        plan.inject(12_000, "n4 boots, and hears n1 alone", |world| {
             world.power_off(3, "crash");
             world.split(&[0, 3]);
             world.after(2000, Event::Boot { m: 3 });
@@ -244,18 +244,18 @@ fn rebooted_node_does_not_help_a_former_tie_breaker() {
 fn node_with_an_outdated_incarnation_joins() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: seed.is_multiple_of(2), ..quiet(seed, 3) };
-        plan.act(6000, "a start with a clock that is ahead", |world| {
+        plan.inject(6000, "a start with a clock that is ahead", |world| {
             world.machines[2].incarnation = 3_600_000;
             restart(world, 2);
         });
-        plan.act(10_000, "it is installed anew", |world| {
+        plan.inject(10_000, "it is installed anew", |world| {
             world.power_off(2, "crash");
             world.machines[2].incarnation = 0;
             world.after(6000, Event::Boot { m: 2 });
         });
         // After these restarts, the old incarnation is known only from the status.
         for m in 0..seed as usize % 3 {
-            plan.act(13_000 + 1500 * m as u64, "restart", move |world| restart(world, m));
+            plan.inject(13_000 + 1500 * m as u64, "restart", move |world| restart(world, m));
         }
         no_violation(&run(seed, plan, true))
     }
@@ -266,14 +266,14 @@ fn node_with_an_outdated_incarnation_joins() {
 fn refused_change_stays_rolled_back_after_a_missed_view() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 3) };
-        plan.act(8000, "a change that the coordinator's disk refuses", |world| {
+        plan.inject(8000, "a change that the coordinator's disk refuses", |world| {
             let Some(dc) = world.dc() else { return };
             world.machines[dc].disk.refuses_until = 10_000;
             let marker = world.change(dc, |_| {});
             world.checks.must_stay_refused.extend(marker);
             world.later(1, move |world| world.isolate((dc + 1) % 3));
         });
-        plan.act(12_000, "heal", |world| world.network.heal());
+        plan.inject(12_000, "heal", |world| world.network.heal());
         no_violation(&run(seed, plan, true))
     }
     check(scenario, Cover::FormerDcReportsRollback);
@@ -290,7 +290,7 @@ fn dropped_change_does_not_return_from_a_slow_disk() {
     }
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3);
-        plan.act(8000, "a new view amid a change", |world| {
+        plan.inject(8000, "a new view amid a change", |world| {
             world.machines[0].disk.slow_until = 8001;
             world.machines[1].disk.slow_until = 9000;
             world.machines[2].disk.refuses_until = 8100;
@@ -313,12 +313,12 @@ fn split_while_dropping_votes_gives_no_second_quorum() {
         let mut plan = Plan { fencing: false, ..quiet(seed, 5) };
         plan.quorum.wait_for_all = Some(true);
         (plan.quorum.last_man_standing, plan.quorum.last_man_standing_window_ms) = (true, 3000);
-        plan.act(6000, "two are lost", |world| world.split(&[3, 4]));
-        plan.act(9000 + 30 * seed, "the third goes over to them", |world| world.split(&[0, 1]));
-        plan.act(16_000, "changes on both sides", |world| {
+        plan.inject(6000, "two are lost", |world| world.split(&[3, 4]));
+        plan.inject(9000 + 30 * seed, "the third goes over to them", |world| world.split(&[0, 1]));
+        plan.inject(16_000, "changes on both sides", |world| {
             [0, 3].into_iter().for_each(|m| drop(world.change(m, |_| {})))
         });
-        plan.act(20_000, "healed", |world| world.network.heal());
+        plan.inject(20_000, "healed", |world| world.network.heal());
         let report = run(seed, plan, true);
         must(&report, report.acknowledged <= 1, "one side at most takes changes")
     }
@@ -329,13 +329,13 @@ fn split_while_dropping_votes_gives_no_second_quorum() {
 fn node_that_recovered_without_quorum_votes_again() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 3) };
-        plan.act(8000, "n1 boots with a torn file while n2 is down", |world| {
+        plan.inject(8000, "n1 boots with a torn file while n2 is down", |world| {
             (0..2).for_each(|m| world.power_off(m, "crash"));
             world.machines[0].disk.lost = true;
             world.after(2000, Event::Boot { m: 0 });
             world.after(6000, Event::Boot { m: 1 });
         });
-        plan.act(18_000, "n2 is down again", |world| {
+        plan.inject(18_000, "n2 is down again", |world| {
             world.power_off(1, "crash");
             world.after(3000, Event::Boot { m: 1 });
         });
@@ -350,8 +350,8 @@ fn node_that_recovered_without_quorum_votes_again() {
 fn added_nodes_do_not_form_their_own_cluster() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = Plan { fencing: false, ..quiet(seed, 3) };
-        plan.act(7000, "a change", |world| drop(world.change(0, |_| {})));
-        plan.act(8000, "n2 and n3 are new, and start before n1", |world| {
+        plan.inject(7000, "a change", |world| drop(world.change(0, |_| {})));
+        plan.inject(8000, "n2 and n3 are new, and start before n1", |world| {
             (0..3).for_each(|m| world.power_off(m, "crash"));
             for m in [1, 2] {
                 world.machines[m].disk = Default::default();
@@ -370,19 +370,19 @@ fn added_nodes_do_not_form_their_own_cluster() {
 /// Each new process of n1 uses a higher view number, and the slow disk of n2 stores none of them.
 fn with_numbers_that_one_disk_lacks(seed: u64) -> Result<(), String> {
     let mut plan = Plan { fencing: false, ..quiet(seed, 3) };
-    plan.act(7000, "one is cut off", |world| world.isolate(2));
-    plan.act(9000, "a slow disk", |world| world.machines[1].disk.slow_until = 11_500);
+    plan.inject(7000, "one is cut off", |world| world.isolate(2));
+    plan.inject(9000, "a slow disk", |world| world.machines[1].disk.slow_until = 11_500);
     for at in [9000, 10_000] {
-        plan.act(at, "restart", |world| restart(world, 0));
+        plan.inject(at, "restart", |world| restart(world, 0));
     }
-    plan.act(11_000, "a change that gets no answer", |world| drop(world.change(0, |_| {})));
-    plan.act(11_500, "the two lose power", |world| {
+    plan.inject(11_000, "a change that gets no answer", |world| drop(world.change(0, |_| {})));
+    plan.inject(11_500, "the two lose power", |world| {
         (0..2).for_each(|m| world.power_off(m, "power cut"));
         world.network.heal();
         world.after(500, Event::Boot { m: 1 });
     });
-    plan.act(15_000, "another change", |world| drop(world.change(1, |_| {})));
-    plan.act(17_000, "all lose power", |world| {
+    plan.inject(15_000, "another change", |world| drop(world.change(1, |_| {})));
+    plan.inject(17_000, "all lose power", |world| {
         (0..3).for_each(|m| world.power_off(m, "power cut"));
         (0..3).for_each(|m| world.after(500, Event::Boot { m }));
     });
@@ -398,12 +398,12 @@ fn prepared_change_does_not_win_by_an_unpersisted_view_number() {
 #[test]
 fn unblock_gives_an_erased_node_its_vote() {
     let mut plan = super::quiet(1, 3, Rack::default());
-    plan.act(8000, "two come back, one with a new disk", |world| {
+    plan.inject(8000, "two come back, one with a new disk", |world| {
         (0..3).for_each(|m| world.power_off(m, "power cut"));
         (world.machines[1].disk, world.machines[1].incarnation) = (Default::default(), 0);
         (0..2).for_each(|m| world.boot(m));
     });
-    plan.act(14_000, "unblock", |world| {
+    plan.inject(14_000, "unblock", |world| {
         world.checks.unblocked();
         world.request(0, rhapsody_protocol::Request::CancelWaitForAll);
     });

@@ -27,7 +27,7 @@ fn armed(nodes: usize) -> Plan {
 fn a_pause_or_a_cut_of_two_seconds_stops_nothing() {
     for (nodes, m) in [(2, 0), (2, 1), (3, 0), (3, 2)] {
         let mut plan = healthy(nodes);
-        plan.act(8000, "pause", move |world| world.pause(m, 2150, false));
+        plan.inject(8000, "pause", move |world| world.pause_machine(m, 2150));
         change(&mut plan, 8010, usize::from(m == 0), 10);
         cut_off(&mut plan, 16_000, 2050);
         assert!(after(&passes(plan), 7.0, "EXEC stop").is_empty());
@@ -52,11 +52,11 @@ fn members_stay_in_their_view_while_a_node_catches_up() {
 fn a_join_that_stalls_is_logged_and_holds_up_no_view() {
     let mut plan = healthy(3);
     rejoin(&mut plan, 8000, 10);
-    plan.act(7900, "the loop of n3 hangs", |world| {
+    plan.inject(7900, "the loop of n3 hangs", |world| {
         world.checks.mark_disturbed(Some(2), 20_000);
         world.machines[2].busy_until = Some(20_000);
     });
-    plan.act(14_000, "the core of n2 crashes", |world| restart(world, 1));
+    plan.inject(14_000, "the core of n2 crashes", |world| restart(world, 1));
     let report = reaches(Cover::LaggingJoinerLeftOut, plan);
     assert!(after(&report, 8.0, "n3 has not joined")[0] < 11.0);
     assert!((14.0..14.5).contains(&after(&report, 8.0, "view_installed")[0]));
@@ -67,8 +67,8 @@ fn a_view_change_without_quorum_lasts_as_long_as_its_transfer() {
     let mut plan = healthy(2);
     change(&mut plan, 2000, 0, 200_000);
     rejoin(&mut plan, 9000, 10);
-    plan.act(6000, "n1 stops", |world| _ = world.request(0, Request::Stop));
-    plan.act(9000, "n1 starts", |world| rhapsody_sim::faults::start_again(world, 0));
+    plan.inject(6000, "n1 stops", |world| _ = world.request(0, Request::Stop));
+    plan.inject(9000, "n1 starts", |world| rhapsody_sim::faults::start_again(world, 0));
     narrow(&mut plan, 8000, 512, 200);
     reaches(Cover::ProgressExtendsViewChange, plan);
 }
@@ -87,7 +87,7 @@ fn a_long_view_change_does_not_starve_the_watchdogs() {
     narrow(&mut plan, 6000, 512, 200);
     change(&mut plan, 7000, 0, 220_000);
     // The new view's messages queue behind the change.
-    plan.act(7100, "n3 stalls for over a token", |world| world.pause(2, 1200, false));
+    plan.inject(7100, "n3 stalls for over a token", |world| world.pause_machine(2, 1200));
     reaches(Cover::LeaseRenewedBetweenViews, plan);
 }
 
@@ -109,7 +109,7 @@ fn a_change_behind_another_is_stale_and_not_uncertain_when_the_dcs_disk_stalls()
     let mut plan = healthy(3);
     stall_disks(&mut plan, 6000, 1, 5000);
     change(&mut plan, 7000, 2, 10);
-    plan.act(7700, "a second change", |world| _ = world.change(2, |_| {}));
+    plan.inject(7700, "a second change", |world| _ = world.change(2, |_| {}));
     let report = reaches(Cover::OvertakenChangeResent, plan);
     assert_eq!(
         (seen(&report, "Stale").len(), seen(&report, "Uncertain").len()),
@@ -127,9 +127,9 @@ fn a_fence_race_has_one_winner_with_consensus_and_beside_an_older_node() {
         let (m, gap) = (seed as usize % 2, 300 + seed * 97 % 1700);
         match seed / 2 % 4 {
             0 => cut_off(&mut plan, 12_000 - gap, gap),
-            1 => plan.act(12_000 - gap, "a pause", move |world| world.pause(m, gap, false)),
-            2 => plan.act(12_000 - gap, "one way", move |world| world.network.link(m, 1 - m).cut = true),
-            _ => plan.act(6000, "a downgrade", move |world| {
+            1 => plan.inject(12_000 - gap, "a pause", move |world| world.pause_machine(m, gap)),
+            2 => plan.inject(12_000 - gap, "one way", move |world| world.network.link(m, 1 - m).cut = true),
+            _ => plan.inject(6000, "a downgrade", move |world| {
                 world.machines[m].speaks = rhapsody_node::format::Versions(1, 2);
                 restart(world, m);
             }),

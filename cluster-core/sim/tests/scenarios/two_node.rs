@@ -30,10 +30,10 @@ fn fence_race_survives_one_way_failure_and_busy_device() {
         let (at, deaf) = (8000 + 13 * seed, seed as usize % 2);
         if seed.is_multiple_of(5) {
             plan.faults =
-                vec![PlannedFault { at, lasts: 1400, fault: Fault::FenceFailed, machine: 0, other: 0 }];
+                vec![PlannedFault { at, duration_ms: 1400, fault: Fault::FenceFailed, machine: 0, other: 0 }];
             cut_off(&mut plan, at, 9000);
         } else {
-            plan.act(at, "one is deaf", move |world| world.network.link(1 - deaf, deaf).cut = true);
+            plan.inject(at, "one is deaf", move |world| world.network.link(1 - deaf, deaf).cut = true);
             cut_off(&mut plan, at + seed * 37 % 3000, 9000);
         }
         let report = run(seed, plan, true);
@@ -55,10 +55,9 @@ fn fence_race_survives_earlier_stall_or_packet_loss() {
         let (at, gap, m) = (14_000 + 13 * seed % 1000, 900 + seed * 97 % 1400, seed as usize % 2);
         match seed / 2 % 4 {
             0 => cut_off(&mut plan, at - gap, gap),
-            1 => {
-                plan.act(at - 3 * gap, "losses", move |world| world.network.link(m, 1 - m).loss_percent = 40)
-            }
-            _ => plan.act(at - gap, "a pause", move |world| world.pause(m, gap, false)),
+            1 => plan
+                .inject(at - 3 * gap, "losses", move |world| world.network.link(m, 1 - m).loss_percent = 40),
+            _ => plan.inject(at - gap, "a pause", move |world| world.pause_machine(m, gap)),
         }
         cut_off(&mut plan, at + 5 + seed * 37 % 600, 14_000);
         let report = run(seed, plan, true);
@@ -98,7 +97,7 @@ fn fence_race_survives_a_process_crash() {
         }
         cut_off(&mut plan, 8000, 16_000);
         for m in [&[0][..], &[1], &[0, 1]][seed as usize % 3] {
-            plan.act(8000 + seed * 17, "restart", |world| restart(world, *m));
+            plan.inject(8000 + seed * 17, "restart", |world| restart(world, *m));
         }
         let report = run(seed, plan, true);
         // A new process does not know that the previous one has fenced the peer, so it may fence it again.
@@ -123,7 +122,7 @@ fn node_shutting_down_yields_the_fence_race() {
         }
         // Usually stop the node around the moment at which its peer dismisses it.
         let at = if seed.is_multiple_of(5) { 8500 } else { 8000 - seed % 100 };
-        plan.act(at, "stop", move |world| _ = world.request(leaves, Request::Stop));
+        plan.inject(at, "stop", move |world| _ = world.request(leaves, Request::Stop));
         cut_off(&mut plan, 8000, 25_000);
         let report = run(seed, plan, true);
         must(&report, !fenced(&report).contains(&stays), "the one that stays is not fenced")
@@ -139,7 +138,7 @@ fn fence_race_loses_no_acknowledged_change() {
         let mut plan = quiet(seed, 2, Rack::default());
         cut_off(&mut plan, 8000, 8000);
         for at in (7900..12_000).step_by(150 + seed as usize) {
-            plan.act(at, "changes on both sides", |world| {
+            plan.inject(at, "changes on both sides", |world| {
                 (0..2).for_each(|m| drop(world.change(m, |_| {})));
             });
         }
@@ -156,14 +155,14 @@ fn stalled_node_does_not_undo_the_tie_breakers_change() {
     fn scenario(seed: u64) -> Result<(), String> {
         let quorum = QuorumConfig { auto_tie_breaker: true, ..QuorumConfig::default() };
         let mut plan = Plan { quorum, fencing: false, ..quiet(seed, 2, Rack::default()) };
-        plan.act(4000, "n2 is to coordinate", |world| restart(world, 0));
+        plan.inject(4000, "n2 is to coordinate", |world| restart(world, 0));
         cut_off(&mut plan, 7999, 4000);
-        plan.act(8000, "n2 prepares a change, and its clocks stand still", |world| {
+        plan.inject(8000, "n2 prepares a change, and its clocks stand still", |world| {
             world.change(1, |_| {});
             world.later(50, |world: &mut World| world.freeze(1, 4000));
         });
-        plan.act(10_000, "a change on n1", |world| drop(world.change(0, |_| {})));
-        plan.act(11_500 + 10 * seed, "the process of n1 crashes", |world| restart(world, 0));
+        plan.inject(10_000, "a change on n1", |world| drop(world.change(0, |_| {})));
+        plan.inject(11_500 + 10 * seed, "the process of n1 crashes", |world| restart(world, 0));
         let report = run(seed, plan, true);
         must(&report, seen(&report, "ACKNOWLEDGED").iter().any(|(_, by)| *by == "n1"), "n1 acknowledges")
     }
@@ -174,15 +173,15 @@ fn stalled_node_does_not_undo_the_tie_breakers_change() {
 fn change_forced_during_wait_for_all_loses() {
     for (name, value) in [("batch-limit", "1"), ("no-quorum-policy", "ignore")] {
         let mut plan = quiet(1, 2, Rack::default());
-        plan.act(1, "no slow start delays the stop", |world| world.prompt_starts = true);
-        plan.act(6000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
-        plan.act(9000, "a change on n2", |world| drop(world.change(1, |_| {})));
-        plan.act(10_000, "n1 alone comes back from a power cut", |world| {
+        plan.inject(1, "no slow start delays the stop", |world| world.prompt_starts = true);
+        plan.inject(6000, "n1 is stopped", |world| _ = world.request(0, Request::Stop));
+        plan.inject(9000, "a change on n2", |world| drop(world.change(1, |_| {})));
+        plan.inject(10_000, "n1 alone comes back from a power cut", |world| {
             (0..2).for_each(|m| world.power_off(m, "power cut"));
             world.machines[0].enabled = true;
             world.boot(0);
         });
-        plan.act(13_000, "a change is forced on it, and n2 comes", move |world| {
+        plan.inject(13_000, "a change is forced on it, and n2 comes", move |world| {
             let node = &world.machines[0].process.as_ref().unwrap().node();
             let (old, (admin_epoch, epoch)) = (node.configuration(), node.belief().config);
             let mut new = old.clone();
@@ -194,7 +193,8 @@ fn change_forced_during_wait_for_all_loses() {
             world.later(100, |world: &mut World| world.boot(1));
         });
         let report = run(1, plan, true);
-        let losers: Vec<_> = seen(&report, "keeps a loser").into_iter().map(|(_, node)| node).collect();
+        let losers: Vec<_> =
+            seen(&report, "keeps the losing CIB").into_iter().map(|(_, node)| node).collect();
         must(&report, losers == ["n1"], "the forced change loses").unwrap();
     }
 }
@@ -205,9 +205,9 @@ fn change_forced_during_wait_for_all_loses() {
 fn empty_change_queues_behind_a_pending_one() {
     let mut plan = quiet(1, 2, Rack::default());
     cut_off(&mut plan, 8000, 8000);
-    plan.act(8100, "changes", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
+    plan.inject(8100, "changes", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
     for at in [6000, 8200] {
-        plan.act(at, "nothing to change", |world| {
+        plan.inject(at, "nothing to change", |world| {
             let Some(m) = world.dc() else { return };
             let (admin_epoch, epoch) = world.machines[m].process.as_ref().unwrap().node().belief().config;
             let (patch, base) = (String::new(), ConfigVersion { admin_epoch, epoch });
@@ -215,7 +215,7 @@ fn empty_change_queues_behind_a_pending_one() {
         });
     }
     let report = run(1, plan, true);
-    let answers = ["is answered: Done", "is answered: Error(Stale"].map(|words| seen(&report, words).len());
+    let answers = ["response: Done", "response: Error(Stale"].map(|words| seen(&report, words).len());
     must(&report, answers == [1, 1], "true at first, then overtaken").unwrap();
 }
 
@@ -225,7 +225,7 @@ fn a_fenced_node_that_ignores_quorum_and_boots_into_the_split_accepts_no_change(
     plan.properties.push(("dc-deadtime", "2s".to_owned()));
     cut_off(&mut plan, 6000, 20_000);
     for at in (9000..25_000).step_by(500) {
-        plan.act(at, "changes on both sides", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
+        plan.inject(at, "changes on both sides", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
     }
     let report = run(1, plan, true);
     let is_safe = report.acknowledged > 0 && seen(&report, "lost against").is_empty();
@@ -236,8 +236,8 @@ fn a_fenced_node_that_ignores_quorum_and_boots_into_the_split_accepts_no_change(
 #[test]
 fn node_without_its_files_does_not_continue_alone() {
     let mut plan = quiet(1, 2, Rack::default());
-    plan.act(6000, "change", |world| drop(world.change(0, |_| {})));
-    plan.act(8000, "one dies, and the other starts without its files", |world| {
+    plan.inject(6000, "change", |world| drop(world.change(0, |_| {})));
+    plan.inject(8000, "one dies, and the other starts without its files", |world| {
         world.power_off(0, "crash");
         world.machines[1].disk.stored = None;
         restart(world, 1);
@@ -252,12 +252,12 @@ fn node_without_its_files_does_not_continue_alone() {
 fn long_token_loses_no_acknowledged_change() {
     for seed in 1..=6 {
         let mut plan = Plan { token_ms: 3000, ..quiet(seed, 2, Rack::default()) };
-        plan.act(7000, "the coordinator has less to lose", |world| {
+        plan.inject(7000, "the coordinator has less to lose", |world| {
             world.change(0, |cib| rhapsody_sim::topics::attribute(cib, 0, "standby", true));
         });
         cut_off(&mut plan, 12_000, 12_000);
-        plan.act(12_010, "a change on the loser", |world| drop(world.change(0, |_| {})));
-        plan.act(20_000, "a change on the winner", |world| drop(world.change(1, |_| {})));
+        plan.inject(12_010, "a change on the loser", |world| drop(world.change(0, |_| {})));
+        plan.inject(20_000, "a change on the winner", |world| drop(world.change(1, |_| {})));
         let report = run(seed, plan, true);
         no_violation(&report).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
         assert_eq!(fenced(&report), ["n1"], "seed {seed}");
@@ -268,8 +268,8 @@ fn long_token_loses_no_acknowledged_change() {
 fn undecided_race_accepts_only_fencing_changes() {
     let mut plan = quiet(1, 2, Rack::one(|device| device.disabled = true));
     cut_off(&mut plan, 8000, 8000);
-    plan.act(10_000, "changes on both", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
-    plan.act(12_000, "more time for fencing", |world| {
+    plan.inject(10_000, "changes on both", |world| (0..2).for_each(|m| drop(world.change(m, |_| {}))));
+    plan.inject(12_000, "more time for fencing", |world| {
         world.change(0, |cib| {
             let config = cib.crm_config_mut();
             let set = cib.child(config, "cluster_property_set").unwrap();
@@ -286,11 +286,11 @@ fn undecided_race_accepts_only_fencing_changes() {
 fn detached_node_returning_into_a_split_waits() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 2, Rack::default());
-        plan.act(8000, "an upgrade", |world| _ = world.request(1, Request::Detach));
+        plan.inject(8000, "an upgrade", |world| _ = world.request(1, Request::Detach));
         // Cut the link before the stand-in's first heartbeat; after that, n1 would fence the node.
         cut_off(&mut plan, 8015, 16_000);
-        plan.act(8150, "a change meanwhile", |world| drop(world.change(0, |_| {})));
-        plan.act(22_000, "one on the other side", |world| drop(world.change(1, |_| {})));
+        plan.inject(8150, "a change meanwhile", |world| drop(world.change(0, |_| {})));
+        plan.inject(22_000, "one on the other side", |world| drop(world.change(1, |_| {})));
         let report = run(seed, plan, true);
         must(&report, fenced(&report).is_empty() && report.acknowledged == 1, "n1 goes on alone")
     }
@@ -379,17 +379,17 @@ fn a_node_that_is_added_and_not_started_yet_holds_up_no_change() {
         world.drive(0, Input::Reload { id: 0, corosync: Box::new(corosync) });
     }
     let mut plan = quiet(1, 2, Rack::default());
-    plan.act(5000, "stop", |world| _ = world.request(1, Request::Stop));
-    plan.act(7000, "remove", |world| publish(world, 2, 1));
-    plan.act(8000, "clear", |world| {
+    plan.inject(5000, "stop", |world| _ = world.request(1, Request::Stop));
+    plan.inject(7000, "remove", |world| publish(world, 2, 1));
+    plan.inject(8000, "clear", |world| {
         world.change(0, |cib| {
             let nodes = cib.nodes_mut();
             let second = cib.children(nodes).find(|e| cib.attr(*e, "id") == Some("2")).unwrap();
             cib.remove(second);
         });
     });
-    plan.act(9000, "add", |world| publish(world, 3, 2));
-    plan.act(10_000, "change", |world| drop(world.change(0, |_| {})));
+    plan.inject(9000, "add", |world| publish(world, 3, 2));
+    plan.inject(10_000, "change", |world| drop(world.change(0, |_| {})));
     let report = run(1, plan, true);
     let at_once = seen(&report, "ACKNOWLEDGED").iter().any(|(at, _)| (10.0..10.5).contains(at));
     must(&report, at_once, "it is made at once").unwrap();
@@ -399,11 +399,11 @@ fn a_node_that_is_added_and_not_started_yet_holds_up_no_change() {
 fn unblock_confirms_that_the_peer_is_down() {
     for after in [100, 900, 1100, 5000] {
         let mut plan = quiet(1, 2, Rack::default());
-        plan.act(8000, "one comes back from a power cut", |world| {
+        plan.inject(8000, "one comes back from a power cut", |world| {
             (0..2).for_each(|m| world.power_off(m, "power cut"));
             world.boot(0);
         });
-        plan.act(8000 + after, "unblock", |world| {
+        plan.inject(8000 + after, "unblock", |world| {
             world.checks.unblocked();
             world.request(0, Request::CancelWaitForAll);
         });
@@ -418,9 +418,11 @@ fn a_restarted_process_keeps_the_slot_length_of_a_slow_device() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 2, Rack::one(|device| device.slow_ms = 500));
         plan.constraints += "<rsc_location id='fence-l' rsc='fence' node='n2' score='INFINITY'/>";
-        plan.act(1, "the first starts take seconds", |world| world.slow_agents.extend([("start", 3000); 4]));
+        plan.inject(1, "the first starts take seconds", |world| {
+            world.slow_agents.extend([("start", 3000); 4])
+        });
         cut_off(&mut plan, 8000, 20_000);
-        plan.act(8000 + seed * 70, "restart", |world| restart(world, 0));
+        plan.inject(8000 + seed * 70, "restart", |world| restart(world, 0));
         let report = run(seed, plan, true);
         must(&report, fenced(&report).windows(2).all(|two| two[0] == two[1]), "one survives")
     }

@@ -19,7 +19,7 @@ fn fabric_fencing_is_remembered_across_reboots() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = quiet(seed, 3, Rack::storage());
         cut_off(&mut plan, 8000, 9000);
-        plan.act(12_000, "the others boot", |world| {
+        plan.inject(12_000, "the others boot", |world| {
             for m in 0..2 {
                 world.power_off(m, "crash");
                 world.after(1000, Event::Boot { m });
@@ -39,7 +39,7 @@ fn late_or_failed_fabric_fencing_is_undone() {
         let mut plan = Plan { policy: "stop", ..quiet(seed, 3, rack) };
         plan.add_resource("r9", ("priority", "0"), "n3");
         if is_late {
-            plan.act(8000, "n3 boots while the device is slow", |world| {
+            plan.inject(8000, "n3 boots while the device is slow", |world| {
                 world.plan.rack.devices[0].slow_ms = 4000;
                 world.power_off(2, "crash");
                 world.later(1500, |world| world.plan.rack.devices[0].slow_ms = 0);
@@ -69,11 +69,11 @@ fn node_fabric_fenced_for_a_failed_stop_stops_the_rest() {
     for seed in 1..=10 {
         let mut plan = quiet(seed, 3, Rack::storage());
         migration::add_guest(&mut plan);
-        plan.more_resources = plan.more_resources.replace("allow-migrate", "unread");
+        plan.extra_resources = plan.extra_resources.replace("allow-migrate", "unread");
         plan.add_resource("other", ("priority", "0"), "n1");
         plan.faults =
-            vec![PlannedFault { at: 7900, lasts: 300, fault: Fault::StopFailed, machine: 0, other: 0 }];
-        plan.act(8000, "a move", |world| drop(world.change(0, |cib| migration::prefer(cib, 1))));
+            vec![PlannedFault { at: 7900, duration_ms: 300, fault: Fault::StopFailed, machine: 0, other: 0 }];
+        plan.inject(8000, "a move", |world| drop(world.change(0, |cib| migration::prefer(cib, 1))));
         let report = run(seed, plan, true);
         let off = seen(&report, "STORAGE off").first().map_or(0.0, |(at, _)| *at);
         let is_soon = |(at, node): &(f64, &str)| *node == "n1" && (off..off + 1.0).contains(at);
@@ -87,20 +87,25 @@ fn failed_unfencing_blocks_no_other_node() {
         let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::storage()) };
         plan.add_resource("r9", ("priority", "0"), "n3");
         let boots = seed.is_multiple_of(2);
-        plan.act(7000, "n3 does not reach the storage, and boots or the device is changed", move |world| {
-            world.plan.rack.devices[0].on_fails_for = Some(2);
-            if !boots {
-                return drop(world.change(0, |cib| {
-                    let device = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some("san-i"));
-                    rhapsody_cib::nvpair::set(cib, device.unwrap(), "devices", "one more");
-                }));
-            }
-            world.power_off(2, "crash");
-            world.after(3000, Event::Boot { m: 2 });
-        });
-        plan.act(16_000, "another coordinator", |world| restart(world, 0));
-        plan.act(18_000, "n2 dies", |world| world.power_off(1, "crash"));
-        plan.act(22_000, "the path is mended", |world| {
+        plan.inject(
+            7000,
+            "n3 does not reach the storage, and boots or the device is changed",
+            move |world| {
+                world.plan.rack.devices[0].on_fails_for = Some(2);
+                if !boots {
+                    return drop(world.change(0, |cib| {
+                        let device =
+                            cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some("san-i"));
+                        rhapsody_cib::nvpair::set(cib, device.unwrap(), "devices", "one more");
+                    }));
+                }
+                world.power_off(2, "crash");
+                world.after(3000, Event::Boot { m: 2 });
+            },
+        );
+        plan.inject(16_000, "another coordinator", |world| restart(world, 0));
+        plan.inject(18_000, "n2 dies", |world| world.power_off(1, "crash"));
+        plan.inject(22_000, "the path is mended", |world| {
             let all = [world.plan.resources.clone(), vec!["r9".to_owned()]].concat();
             if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)) {
                 Checks::fail(world, format!("{down} does not run on n1"));
@@ -126,8 +131,8 @@ fn failed_unfencing_blocks_no_other_node() {
 fn new_incarnation_is_unfenced_without_backoff() {
     let mut plan = quiet(1, 3, Rack::storage());
     plan.rack.devices[0].on_fails_for = Some(2);
-    plan.act(18_000, "stop", |world| _ = world.request(2, Request::Stop));
-    plan.act(19_000, "the path is mended, and it is started", |world| {
+    plan.inject(18_000, "stop", |world| _ = world.request(2, Request::Stop));
+    plan.inject(19_000, "the path is mended, and it is started", |world| {
         world.plan.rack.devices[0].on_fails_for = None;
         world.machines[2].enabled = true;
         restart(world, 2);
@@ -143,7 +148,7 @@ fn blind_probes_and_hung_unfencing_block_no_other_node() {
         let mut plan = Plan { policy: "stop", ..quiet(seed, 3, Rack::storage()) };
         plan.add_resource("r9", ("priority", "0"), "n3");
         plan.add_resource("stays", ("priority", "0"), "n1");
-        plan.act(5000, "n3 boots, and does not reach the storage", move |world| {
+        plan.inject(5000, "n3 boots, and does not reach the storage", move |world| {
             let device = &mut world.plan.rack.devices[0];
             (device.on_fails_for, device.on_failure_ms) = (Some(2), seed % 2 * 17_000);
             device.fault_without_storage =
@@ -151,8 +156,8 @@ fn blind_probes_and_hung_unfencing_block_no_other_node() {
             world.power_off(2, "crash");
             world.after(3000, Event::Boot { m: 2 });
         });
-        plan.act(10_000, "n2 dies", |world| world.power_off(1, "crash"));
-        plan.act(28_000, "the path is mended", |world| {
+        plan.inject(10_000, "n2 dies", |world| world.power_off(1, "crash"));
+        plan.inject(28_000, "the path is mended", |world| {
             let all = world.plan.resources.clone();
             if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)) {
                 Checks::fail(world, format!("{down} does not run on n1"));
@@ -182,7 +187,7 @@ fn slow_stops_on_a_fenced_node_cause_no_view_changes() {
         let mut plan = quiet(seed, 3, Rack::storage());
         plan.add_resource("r9", ("priority", "0"), "n3");
         cut_off(&mut plan, 8000, 4000);
-        plan.act(11_900, "its stops take their time, and its process begins anew", |world| {
+        plan.inject(11_900, "its stops take their time, and its process begins anew", |world| {
             world.slow_agents.extend([("stop", 4500); 3]);
             restart(world, 2);
         });

@@ -35,10 +35,10 @@ fn others_boot(world: &mut World) {
 fn a_lost_node_is_down_before_its_resources_move() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = armed(seed, 3, seed as usize % 2 * 3);
-        plan.act(8000, "n3 is lost", move |world| match seed / 2 % 4 {
+        plan.inject(8000, "n3 is lost", move |world| match seed / 2 % 4 {
             0 => world.isolate(2),
-            1 => world.pause(2, 15_000, true),
-            2 => world.kill_process(2, true),
+            1 => world.pause_process(2, 15_000),
+            2 => world.kill_process_and_executor(2),
             _ => {
                 world.isolate(2);
                 world.later(3500, |world| world.kill_feeder_and_standby(2));
@@ -63,11 +63,11 @@ fn a_short_cut_a_crash_or_an_upgrade_resets_nothing() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = armed(seed, 3, 0);
         cut_off(&mut plan, 8000, 1500 + 20 * seed);
-        plan.act(13_000, "crashes", |world| {
+        plan.inject(13_000, "crashes", |world| {
             restart(world, 2);
             world.kill_feeder(2);
         });
-        plan.act(16_000, "detach", |world| _ = world.request(2, Request::Detach));
+        plan.inject(16_000, "detach", |world| _ = world.request(2, Request::Detach));
         let report = run(seed, plan, true);
         let has_detached = !seen(&report, "leaves its resources running").is_empty();
         must(&report, has_detached && reset(&report).is_empty() && !moves_by(&report, 30.0), "far stays")
@@ -81,7 +81,7 @@ fn a_stalled_dc_does_not_fence_a_node_that_has_regained_quorum() {
         let mut plan = armed(seed, 3, 0);
         plan.watchdogs.as_mut().unwrap().timeouts_s[0] = Some(20);
         cut_off(&mut plan, 8000, 1500);
-        plan.act(9400, "the DC stalls", move |world| world.pause(0, 4000 + 100 * seed, false));
+        plan.inject(9400, "the DC stalls", move |world| world.pause_machine(0, 4000 + 100 * seed));
         let report = run(seed, plan, true);
         must(&report, seen(&report, "n3 is fenced").is_empty(), "n3 is not fenced")
     }
@@ -94,7 +94,7 @@ fn an_unseen_node_is_fenced_only_if_it_has_ever_announced_a_watchdog() {
         let (mut plan, has_announced) = (armed(seed, 3, seed as usize / 2 % 2), seed.is_multiple_of(2));
         plan.properties.push(("dc-deadtime", "2s".to_owned()));
         plan.power_on[2] = if has_announced { 0 } else { 29_900 };
-        plan.act(8000, "the others boot", others_boot);
+        plan.inject(8000, "the others boot", others_boot);
         let report = run(seed, plan, true);
         must(&report, moves_by(&report, 29.0) == has_announced, "the announcement decides")
     }
@@ -106,11 +106,11 @@ fn a_detached_node_is_awaited_after_power_cuts() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = armed(seed, 3, 0);
         plan.properties.push(("dc-deadtime", "2s".to_owned()));
-        plan.act(8000, "a long upgrade", |world| {
+        plan.inject(8000, "a long upgrade", |world| {
             world.request(2, Request::Detach);
             world.machines[2].enabled = false;
         });
-        plan.act(8000 + 15 * seed, "the others boot", others_boot);
+        plan.inject(8000 + 15 * seed, "the others boot", others_boot);
         no_violation(&run(seed, plan, true))
     }
     check(scenario, Cover::DetachedWatchdogAwaited);
@@ -120,15 +120,15 @@ fn a_detached_node_is_awaited_after_power_cuts() {
 fn fence_a_member(seed: u64, disks: usize) -> Result<(), String> {
     let (mut plan, target) = (armed(seed, 3, disks), seed as usize % 3);
     let name = ["n1", "n2", "n3"][target];
-    plan.act(4000, "it loses its disks", move |world| {
+    plan.inject(4000, "it loses its disks", move |world| {
         world.machines[target].watchdog.lost_until = [25_000; 3]
     });
-    plan.act(11_000, "stonith fence", move |world| {
+    plan.inject(11_000, "stonith fence", move |world| {
         world
             .request((target + 1) % 3, Request::Fence { node: name.to_owned(), action: FenceAction::Reboot });
     });
     let report = run(seed, plan, true);
-    let (down, answered) = (after(&report, 11.0, "POWER OFF"), after(&report, 11.0, "is answered: Done"));
+    let (down, answered) = (after(&report, 11.0, "POWER OFF"), after(&report, 11.0, "response: Done"));
     let is_true = down.first().zip(answered.first()).is_some_and(|(down, answered)| down < answered);
     must(&report, reset(&report) == [name] && is_true, "it is reset once, before the answer")
 }
@@ -174,14 +174,12 @@ fn shutdowns_that_end_the_quorum_wait_for_a_slow_stop() {
         let mut plan = Plan { policy: ["stop", "freeze"][seed as usize % 2], ..armed(seed, 3, 0) };
         plan.add_resource("slow", ("priority", "0"), "n3");
         for m in 0..2 + seed / 2 % 2 {
-            plan.act(8000 + 10 * seed * m, "stop", move |world| _ = world.request(m as usize, Request::Stop));
+            plan.inject(8000 + 10 * seed * m, "stop", move |world| {
+                _ = world.request(m as usize, Request::Stop)
+            });
         }
         let report = run(seed, plan, true);
-        must(
-            &report,
-            reset(&report).is_empty() && after(&report, 8.0, "left in order").len() >= 2,
-            "no reset",
-        )
+        must(&report, reset(&report).is_empty() && after(&report, 8.0, "left cleanly").len() >= 2, "no reset")
     }
     check(scenario, Cover::LastNodeIsNotReset);
 }
@@ -199,10 +197,10 @@ fn a_node_that_stops_with_an_unmanaged_resource_is_reset() {
     fn scenario(seed: u64) -> Result<(), String> {
         let mut plan = armed(seed, 3, 0);
         plan.add_resource("left", ("is-managed", "true"), "n3");
-        plan.act(6000, "unmanage", |world| set_value(world, "left-a1", "false"));
-        plan.act(8000, "stop", |world| _ = world.request(2, Request::Stop));
+        plan.inject(6000, "unmanage", |world| set_value(world, "left-a1", "false"));
+        plan.inject(8000, "stop", |world| _ = world.request(2, Request::Stop));
         if seed.is_multiple_of(2) {
-            plan.act(9500, "it starts again, cut off", |world| {
+            plan.inject(9500, "it starts again, cut off", |world| {
                 // A slow agent can delay the shutdown.
                 if world.machines[2].process.is_some() {
                     return;
@@ -212,7 +210,7 @@ fn a_node_that_stops_with_an_unmanaged_resource_is_reset() {
                 world.after(1, Event::StartProcess { m: 2, boot: world.machines[2].boot });
             });
         }
-        plan.act(16_000, "manage", |world| set_value(world, "left-a1", "true"));
+        plan.inject(16_000, "manage", |world| set_value(world, "left-a1", "true"));
         let report = run(seed, plan, true);
         let (down, moved) = (after(&report, 8.0, "POWER OFF"), after(&report, 8.0, "EXEC start left"));
         must(&report, reset(&report) == ["n3"] && down.first() < moved.first(), "n3 is down before it moves")
@@ -224,7 +222,7 @@ fn a_node_that_stops_with_an_unmanaged_resource_is_reset() {
 fn a_timeout_within_msgwait_is_refused() {
     for (timeout, is_refused) in [("6s", true), ("8s", false)] {
         let mut plan = armed(1, 3, 1);
-        plan.act(8000, "a shorter timeout", move |world| set_value(world, "pill-t", timeout));
+        plan.inject(8000, "a shorter timeout", move |world| set_value(world, "pill-t", timeout));
         assert_eq!(!seen(&run(1, plan, true), "should be 8s or more").is_empty(), is_refused, "{timeout}");
     }
 }
@@ -235,15 +233,15 @@ fn a_late_mute_or_contested_watchdog_lets_nothing_run_twice() {
         let (nodes, disks) = [(3, 0), (3, 1), (2, 1)][seed as usize / 3 % 3];
         let (mut plan, last) = (armed(seed, nodes, disks), nodes - 1);
         let driver = [Driver::Late, Driver::Mute, Driver::Exact][seed as usize % 3];
-        plan.act(8000, "its core hangs, and then its feeder", move |world| {
-            world.pause(last, 20_000, true);
+        plan.inject(8000, "its core hangs, and then its feeder", move |world| {
+            world.pause_process(last, 20_000);
             let watchdog = &mut world.machines[last].watchdog;
             (watchdog.driver, watchdog.has_rival) = (driver, true);
             if driver != Driver::Mute {
                 world.later(950, move |world| world.machines[last].watchdog.hung_until = 28_000);
             }
         });
-        plan.act(7999, "and it is cut off", move |world| world.isolate(last));
+        plan.inject(7999, "and it is cut off", move |world| world.isolate(last));
         let report = run(seed, plan, true);
         must(&report, moves_by(&report, 29.0), "far moves")
             .unwrap_or_else(|why| panic!("seed {seed}: {why}"));
@@ -254,7 +252,7 @@ fn a_late_mute_or_contested_watchdog_lets_nothing_run_twice() {
 fn two_nodes_need_no_disk_while_they_see_each_other() {
     for seed in 1..=4 {
         let mut plan = armed(seed, 2, 1 + seed as usize % 2);
-        plan.act(8000, "the storage fails", |world| {
+        plan.inject(8000, "the storage fails", |world| {
             world.machines.iter_mut().for_each(|machine| machine.watchdog.lost_until = [28_000; 3])
         });
         let report = run(seed, plan, true);
@@ -265,7 +263,7 @@ fn two_nodes_need_no_disk_while_they_see_each_other() {
 #[test]
 fn an_old_pill_on_a_late_disk_resets_nothing() {
     let mut plan = armed(1, 3, 3);
-    plan.act(7000, "a disk is late", |world| world.machines[2].watchdog.lost_until[2] = 24_000);
+    plan.inject(7000, "a disk is late", |world| world.machines[2].watchdog.lost_until[2] = 24_000);
     cut_off(&mut plan, 8000, 4000);
     let report = run(1, plan, true);
     must(&report, reset(&report) == ["n3"], "one reset").unwrap();
@@ -284,8 +282,8 @@ fn two_nodes_with_witness(seed: u64) -> Plan {
 fn a_witness_with_a_full_disk_lets_the_survivor_live() {
     for seed in 1..=4 {
         let mut plan = two_nodes_with_witness(seed);
-        plan.act(7000, "the disk is full", |world| world.witness.disk_full_until = 29_000);
-        plan.act(8000, "n2 goes", move |world| match seed % 2 {
+        plan.inject(7000, "the disk is full", |world| world.witness.disk_full_until = 29_000);
+        plan.inject(8000, "n2 goes", move |world| match seed % 2 {
             0 => world.power_off(1, "crash"),
             _ => _ = world.request(1, Request::Stop),
         });
@@ -297,19 +295,19 @@ fn a_witness_with_a_full_disk_lets_the_survivor_live() {
 #[test]
 fn an_idle_node_does_not_trust_an_old_stop() {
     let mut plan = two_nodes_with_witness(1);
-    plan.act(3000, "n1 loses the witness", |world| _ = world.witness.cut.insert(0));
-    plan.act(4500, "n1 reports that", |world| {
+    plan.inject(3000, "n1 loses the witness", |world| _ = world.witness.cut.insert(0));
+    plan.inject(4500, "n1 reports that", |world| {
         let (name, value) = ("#witness-problem".to_owned(), Some("cut".to_owned()));
         world.request(0, Request::SetAttribute { node: None, name, value, dampen_ms: None });
     });
-    plan.act(5000, "n2 stops", |world| _ = world.request(1, Request::Stop));
-    plan.act(7000, "n2 starts alone", |world| {
+    plan.inject(5000, "n2 stops", |world| _ = world.request(1, Request::Stop));
+    plan.inject(7000, "n2 starts alone", |world| {
         world.isolate(1);
         world.machines[1].enabled = true;
         world.after(1, Event::StartProcess { m: 1, boot: world.machines[1].boot });
     });
-    plan.act(23_000, "n1 reaches the witness", |world| world.witness.cut.clear());
-    plan.act(25_000, "n2 hangs", |world| world.pause(1, 9000, true));
+    plan.inject(23_000, "n1 reaches the witness", |world| world.witness.cut.clear());
+    plan.inject(25_000, "n2 hangs", |world| world.pause_process(1, 9000));
     let is_hit = Cover::PossibleHoldersDistrusted.is_hit_by(|| {
         let report = run(1, plan, true);
         must(&report, moves_by(&report, 25.0) && reset(&report) == ["n2"], "far runs on n2 while n1 idles")

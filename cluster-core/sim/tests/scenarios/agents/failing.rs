@@ -8,7 +8,7 @@ use rhapsody_sim::world::defects::{Broken, Defect, crash};
 fn failing(seed: u64, action: &'static str, from: u64, until: u64) -> Plan {
     let mut plan = quiet(seed, 3, Rack::default());
     let broken = Broken { action, machine: None, defect: Defect::Fails, until };
-    plan.act(from, "an action is broken", move |world| world.broken_agents.push(broken));
+    plan.inject(from, "an action is broken", move |world| world.broken_agents.push(broken));
     plan
 }
 
@@ -40,7 +40,7 @@ fn endless_retries_back_off() {
 fn an_outage_between_two_monitors_neither_bans_nor_fences() {
     for (seed, action) in (1..=6).zip(["start", "stop"].into_iter().cycle()) {
         let mut plan = failing(seed, action, 6000, 9000);
-        plan.act(6100, "a service crashes", |world| crash(world, "r1"));
+        plan.inject(6100, "a service crashes", |world| crash(world, "r1"));
         let report = run(seed, plan, true);
         let has_failed = !seen(&report, &format!("Fails: {action} r1")).is_empty();
         let is_back = !after(&report, 9.0, "EXEC start r1").is_empty();
