@@ -12,31 +12,33 @@ use rhapsody_text::printable::is_unprintable;
 pub fn candidates(shell: &mut Shell, before: &[&str], word: &str) -> Vec<String> {
     let mut level = shell.level();
     let mut rest = before;
-    while let Some((first, more)) = rest.split_first() {
-        match level.exactly(first) {
+    while let Some((first, tail)) = rest.split_first() {
+        match level.find_exact(first) {
             Some(Meaning::Level(inner)) => {
                 level = inner;
-                rest = more;
+                rest = tail;
             }
             Some(Meaning::Command(_)) => break,
             None => return Vec::new(),
         }
     }
-    let mut found = match rest.split_first() {
+    let mut completions = match rest.split_first() {
         None => {
-            let own = level.commands().filter(|command| command.name != "..").map(|command| command.name);
-            own.chain(level.levels.iter().map(|level| level.name)).map(str::to_owned).collect()
+            let commands =
+                level.commands().filter(|command| command.name != "..").map(|command| command.name);
+            commands.chain(level.levels.iter().map(|level| level.name)).map(str::to_owned).collect()
         }
-        Some((command, given)) => arguments(shell, level.name, command, given),
+        Some((command, given)) => complete_arguments(shell, level.name, command, given),
     };
-    found.retain(|candidate| candidate.starts_with(word) && !candidate.contains(is_unprintable));
-    found.sort();
-    found.dedup();
-    found
+    completions.retain(|candidate| candidate.starts_with(word) && !candidate.contains(is_unprintable));
+    completions.sort();
+    completions.dedup();
+    completions
 }
 
-fn arguments(shell: &mut Shell, level: &str, command: &str, given: &[&str]) -> Vec<String> {
-    let own = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>();
+/// Returns the possible next arguments of `command`, after the arguments `given`.
+fn complete_arguments(shell: &mut Shell, level: &str, command: &str, given: &[&str]) -> Vec<String> {
+    let owned = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>();
     if command == "help" {
         return ROOT
             .levels
@@ -46,19 +48,19 @@ fn arguments(shell: &mut Shell, level: &str, command: &str, given: &[&str]) -> V
             .collect();
     }
     match (level, command) {
-        ("configure", "primitive" | "rsc_template") => return primitive(shell, given),
-        ("configure", "property") => return described(shell, Described::ClusterProperties),
-        ("configure", "rsc_defaults") => return described(shell, Described::PrimitiveMeta),
+        ("configure", "primitive" | "rsc_template") => return complete_primitive(shell, given),
+        ("configure", "property") => return parameter_assignments(shell, Described::ClusterProperties),
+        ("configure", "rsc_defaults") => return parameter_assignments(shell, Described::PrimitiveMeta),
         ("configure", "get_property") => {
-            return described(shell, Described::ClusterProperties)
+            return parameter_assignments(shell, Described::ClusterProperties)
                 .into_iter()
                 .map(|name| name.replace('=', ""))
                 .collect();
         }
-        ("configure", "load") if given.is_empty() => return own(&["replace", "update", "push", "xml"]),
-        ("configure", "modgroup") if given.len() == 1 => return own(&["add", "remove"]),
-        ("ra", _) => return agents(shell),
-        ("root", "status") => return own(&["bynode", "inactive", "ops", "failcounts", "full", "xml"]),
+        ("configure", "load") if given.is_empty() => return owned(&["replace", "update", "push", "xml"]),
+        ("configure", "modgroup") if given.len() == 1 => return owned(&["add", "remove"]),
+        ("ra", _) => return agent_names(shell),
+        ("root", "status") => return owned(&["bynode", "inactive", "ops", "failcounts", "full", "xml"]),
         _ => {}
     }
     let work = shell.work.as_ref().map(|work| work.cib.clone());
@@ -67,28 +69,30 @@ fn arguments(shell: &mut Shell, level: &str, command: &str, given: &[&str]) -> V
         "node" => node_names(&cib),
         _ => {
             let all = objects(&cib);
-            let wanted = all.iter().filter(|object| level == "configure" || object.kind.is_resource());
-            wanted.map(|object| name_of(&cib, *object).to_owned()).collect()
+            let offered = all.iter().filter(|object| level == "configure" || object.kind.is_resource());
+            offered.map(|object| name_of(&cib, *object).to_owned()).collect()
         }
     };
     if matches!(command, "move" | "ban") || given.last().is_some_and(|word| word.ends_with(':')) {
         names.extend(node_names(&cib));
     }
     if Kind::of_command(command).is_some() {
-        names.extend(own(&["meta", "params", "rule"]));
+        names.extend(owned(&["meta", "params", "rule"]));
     }
     names
 }
 
-fn agents(shell: &Shell) -> Vec<String> {
-    let all = shell.host.agents().installed();
+/// Lists the installed agents by their full names, and those of `ocf:heartbeat` also by their type alone.
+fn agent_names(shell: &Shell) -> Vec<String> {
+    let installed = shell.host.agents().installed();
     let short = |name: &AgentName| {
         if name.provider.as_deref() == Some("heartbeat") { name.kind.clone() } else { name.to_string() }
     };
-    all.iter().flat_map(|name| [short(name), name.to_string()]).collect()
+    installed.iter().flat_map(|name| [short(name), name.to_string()]).collect()
 }
 
-fn described(shell: &Shell, what: Described) -> Vec<String> {
+/// Returns `NAME=` for each parameter in the metadata `what`.
+fn parameter_assignments(shell: &Shell, what: Described) -> Vec<String> {
     shell
         .host
         .agents()
@@ -100,17 +104,17 @@ fn described(shell: &Shell, what: Described) -> Vec<String> {
 }
 
 /// Completes the arguments of `primitive`: the agent, and then its parameters and operations.
-fn primitive(shell: &Shell, given: &[&str]) -> Vec<String> {
+fn complete_primitive(shell: &Shell, given: &[&str]) -> Vec<String> {
     let keywords = ["params", "meta", "utilization", "op", "operations"];
     let keyword = given.iter().rev().find(|word| keywords.contains(word)).copied();
     let agent = given.get(1).and_then(|text| find_agent(shell.host.agents(), text).ok());
     let metadata = agent.and_then(|(class, provider, kind)| {
         shell.host.agents().metadata(&AgentName::new(&class, provider.as_deref(), &kind)).ok()
     });
-    let mut found: Vec<String> = match (given.len(), keyword) {
+    let mut completions: Vec<String> = match (given.len(), keyword) {
         (0, _) => return Vec::new(),
-        (1, _) => return agents(shell),
-        (_, Some("meta")) => described(shell, Described::PrimitiveMeta),
+        (1, _) => return agent_names(shell),
+        (_, Some("meta")) => parameter_assignments(shell, Described::PrimitiveMeta),
         (_, Some("op")) => {
             let names =
                 metadata.iter().flat_map(|metadata| &metadata.actions).map(|action| action.name.clone());
@@ -124,6 +128,6 @@ fn primitive(shell: &Shell, given: &[&str]) -> Vec<String> {
             .map(|p| format!("{}=", p.name))
             .collect(),
     };
-    found.extend(keywords.map(str::to_owned));
-    found
+    completions.extend(keywords.map(str::to_owned));
+    completions
 }

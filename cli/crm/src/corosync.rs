@@ -36,24 +36,24 @@ fn status(shell: &mut Shell, words: &[String]) -> CommandResult {
 /// `diff [--checksum] [<node> ...]`. Without names it compares all nodes. A single node is compared with the local one.
 fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut nodes = words[1..].to_vec();
-    let checksum = difference::wants_checksum(&mut nodes);
+    let checksum = difference::remove_checksum_option(&mut nodes);
     match nodes.len() {
         0 => nodes = shell.host.nodes()?.into_iter().map(|node| node.name).collect(),
-        1 if !checksum => nodes.splice(0..0, local_node_name(shell)?).for_each(drop),
+        1 if !checksum => nodes = local_node_name(shell)?.into_iter().chain(nodes).collect(),
         _ => {}
     }
     let mut files = Vec::new();
-    let mut done = Ok(());
+    let mut result = Ok(());
     for node in nodes {
         match shell.host.corosync_conf(&node) {
             Ok(text) => files.push((node, text.into_bytes())),
             Err(problem) => {
                 say::error(problem);
-                done = Err(Failure::Reported);
+                result = Err(Failure::Reported);
             }
         }
     }
-    difference::print(&files, checksum).and(done)
+    difference::print(&files, checksum).and(result)
 }
 
 fn local_node_name(shell: &mut Shell) -> Result<Option<String>, Failure> {

@@ -54,8 +54,8 @@ static CLUSTER_COMMANDS: [Command; 16] = [
     command("start", (0, MANY), "[--all|<node> ...]", "start cluster services", delegate),
     command("stop", (0, MANY), "[--all|<node> ...]", "stop cluster services", stop),
     command("restart", (0, MANY), "[--all|<node> ...]", "stop and start cluster services", restart),
-    command("enable", (0, MANY), "[--now] [--all|<node> ...]", "start at boot", at_boot),
-    command("disable", (0, MANY), "[--now] [--all|<node> ...]", "do not start at boot", at_boot),
+    command("enable", (0, MANY), "[--now] [--all|<node> ...]", "start at boot", enable_or_disable),
+    command("disable", (0, MANY), "[--now] [--all|<node> ...]", "do not start at boot", enable_or_disable),
     command("status", (0, 0), "", "are the services running?", delegate),
     command("health", (0, MANY), "[sbd]", "is everything in order?", health),
     command("wait_for_startup", (0, 1), "[<seconds>]", "until the cluster has settled", delegate),
@@ -138,6 +138,7 @@ static ASSIST_COMMANDS: [Command; 2] = [
     command("weak-bond", (0, MANY), "<rsc> ...", "a weak colocation of resources", missing),
 ];
 
+/// The commands that `delegate` handles. Their names are unique across the levels.
 const TRANSLATIONS: &[Translation] = &[
     ("start", &["cluster", "start"]),
     ("wait_for_startup", &["status", "wait"]),
@@ -152,6 +153,7 @@ const TRANSLATIONS: &[Translation] = &[
     ("latest", &["status", "failover"]),
 ];
 
+/// Runs the `rhapsody` command that consists of `prefix` and `rest`.
 pub fn run(shell: &mut Shell, prefix: &[&str], rest: &[String]) -> CommandResult {
     let words: Vec<&str> = prefix.iter().copied().chain(rest.iter().map(String::as_str)).collect();
     code(shell.host.command(&words))
@@ -170,6 +172,7 @@ pub fn ensure_live_cluster(shell: &Shell) -> CommandResult {
     }
 }
 
+/// Runs the `rhapsody` command that `TRANSLATIONS` gives for this crm command, with the same arguments.
 pub fn delegate(shell: &mut Shell, words: &[String]) -> CommandResult {
     let level = shell.path.last().map_or("", |level| level.name);
     if level == "history" {
@@ -183,10 +186,10 @@ pub fn delegate(shell: &mut Shell, words: &[String]) -> CommandResult {
 
 /// Reports that a crmsh command is not implemented. The message includes its help text, which may name an alternative.
 pub fn missing(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let place: String = shell.path.iter().map(|level| format!("{} ", level.name)).collect();
+    let prefix: String = shell.path.iter().map(|level| format!("{} ", level.name)).collect();
     let about =
         shell.level().commands().find(|command| command.name == words[0]).map_or("", |command| command.about);
-    Err(format!("'crm {place}{}' is not there yet ({about})", words.join(" ")).into())
+    Err(format!("'crm {prefix}{}' is not there yet ({about})", words.join(" ")).into())
 }
 
 /// Prints the log: all of it, or the entries of the named nodes or resources.
@@ -220,24 +223,26 @@ fn health(shell: &mut Shell, words: &[String]) -> CommandResult {
     let status = Status::new(&shell.host.read()?, now);
     status.warnings.iter().for_each(|warning| say::warning(&warning.text));
     let offline = status.nodes.iter().filter(|node| !node.online);
-    let mut wrong: Vec<String> = offline.map(|node| format!("node {} is not online", node.name)).collect();
+    let mut problems: Vec<String> = offline.map(|node| format!("node {} is not online", node.name)).collect();
     if !status.failures.is_empty() {
-        wrong.push(format!("failed actions: {}; 'crm status' shows them", status.failures.len()));
+        problems.push(format!("failed actions: {}; 'crm status' shows them", status.failures.len()));
     }
-    if !wrong.is_empty() {
-        return Err(wrong.join("\n").into());
+    if !problems.is_empty() {
+        return Err(problems.join("\n").into());
     }
     verified.map(|()| say::line("The configuration is valid, all nodes are online, no action has failed."))
 }
 
 /// `enable` and `disable`. With `--now`, the cluster is also started or stopped.
-fn at_boot(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let nodes: Vec<String> = words.iter().filter(|word| *word != "--now").cloned().collect();
-    run(shell, &["cluster", &words[0]], &nodes[1..])?;
+fn enable_or_disable(shell: &mut Shell, words: &[String]) -> CommandResult {
+    let without_now: Vec<String> = words.iter().filter(|word| *word != "--now").cloned().collect();
+    run(shell, &["cluster", &words[0]], &without_now[1..])?;
+    if !words.iter().any(|word| word == "--now") {
+        return Ok(());
+    }
     match words[0].as_str() {
-        _ if nodes.len() == words.len() => Ok(()),
-        "enable" => run(shell, &["cluster", "start"], &nodes[1..]),
-        _ => stop(shell, &nodes),
+        "enable" => run(shell, &["cluster", "start"], &without_now[1..]),
+        _ => stop(shell, &without_now),
     }
 }
 
@@ -248,17 +253,18 @@ fn stop(shell: &mut Shell, words: &[String]) -> CommandResult {
     run(shell, &["cluster", "stop"], &rest)
 }
 
+/// `cluster remove`: removes nodes, or with `--qdevice` the quorum device.
 fn remove(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let (mut what, mut rest) = (["cluster", "node", "remove"], Vec::new());
+    let (mut subcommand, mut rest) = (["cluster", "node", "remove"], Vec::new());
     for word in &words[1..] {
         match word.as_str() {
             "-c" | "--cluster-node" | "-y" | "--yes" | "-q" | "--quiet" => {}
             "-F" => rest.push("--force".to_owned()),
-            "--qdevice" => what = ["quorum", "device", "remove"],
+            "--qdevice" => subcommand = ["quorum", "device", "remove"],
             word => rest.push(word.trim_start_matches("--cluster-node=").to_owned()),
         }
     }
-    run(shell, &what, &rest)
+    run(shell, &subcommand, &rest)
 }
 
 fn restart(shell: &mut Shell, words: &[String]) -> CommandResult {
@@ -273,6 +279,7 @@ pub fn link(shell: &mut Shell, words: &[String]) -> CommandResult {
     }
 }
 
+/// `maintenance on|off [RSC]`: sets `maintenance` on one resource, or else the cluster's `maintenance-mode`.
 fn maintenance(shell: &mut Shell, words: &[String]) -> CommandResult {
     let on = words[0] == "on";
     match words.get(1) {

@@ -16,12 +16,13 @@ pub fn check(styles: &str) -> Result<(), String> {
     }
 }
 
+/// Prints rendered objects in the selected styles.
 pub fn print(settings: &Settings, commands: &str) {
     let has = |wanted: &str| settings.display().split(',').any(|style| style == wanted);
-    let is_wanted = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
+    let terminal_allows_color = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
     let text = if has("uppercase") { marked(commands, str::to_ascii_uppercase) } else { commands.to_owned() };
-    let has_colours = std::env::var_os("TERM").is_some_and(|name| !name.is_empty() && name != "dumb");
-    if has_colours && (has("color-always") || (has("color") && is_wanted)) {
+    let terminal_has_color = std::env::var_os("TERM").is_some_and(|name| !name.is_empty() && name != "dumb");
+    if terminal_has_color && (has("color-always") || (has("color") && terminal_allows_color)) {
         let text = marked(&rhapsody_text::printable::lines(&text), |word| format!("{YELLOW}{word}{RESET}"));
         let _ = writeln!(std::io::stdout(), "{text}");
     } else {
@@ -29,15 +30,17 @@ pub fn print(settings: &Settings, commands: &str) {
     }
 }
 
-/// Applies `mark` to each keyword: the first word of an object, or one of `PARTS` at the start of a continuation line.
+/// Applies `mark` to each keyword: the first word of an object, or one of `CONTINUATION_KEYWORDS` at the start of a
+/// continuation line.
 fn marked(commands: &str, mark: impl Fn(&str) -> String) -> String {
-    const PARTS: [&str; 7] = ["params", "meta", "utilization", "operations", "op", "attributes", "rule"];
+    const CONTINUATION_KEYWORDS: [&str; 7] =
+        ["params", "meta", "utilization", "operations", "op", "attributes", "rule"];
     let line = |line: &str| {
         let words = line.trim_start();
         let (indent, word) = (&line[..line.len() - words.len()], words.split(' ').next().unwrap_or_default());
         let is_keyword = match indent {
             "" => !word.is_empty() && word.chars().all(|c| c.is_ascii_alphabetic() || c == '_'),
-            _ => PARTS.iter().any(|part| part.eq_ignore_ascii_case(word)),
+            _ => CONTINUATION_KEYWORDS.iter().any(|keyword| keyword.eq_ignore_ascii_case(word)),
         };
         if is_keyword { format!("{indent}{}{}", mark(word), &words[word.len()..]) } else { line.to_owned() }
     };

@@ -7,12 +7,12 @@ use std::fmt::Write;
 
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let topic: Vec<&str> = words[1..].iter().map(String::as_str).collect();
-    let here = shell.path.last().copied();
-    let text = match (topic.as_slice(), here) {
+    let current_level = shell.path.last().copied();
+    let text = match (topic.as_slice(), current_level) {
         ([] | ["overview" | "topics" | "Overview" | "Topics"], None) => overview(),
         ([], Some(level)) => level_help(level),
-        (topic, here) => {
-            let found = here.and_then(|level| find(level, topic)).or_else(|| find(&ROOT, topic));
+        (topic, current_level) => {
+            let found = current_level.and_then(|level| find(level, topic)).or_else(|| find(&ROOT, topic));
             let Some(text) = found else {
                 let topic = topic.join(" ");
                 return Err(
@@ -51,11 +51,11 @@ fn level_help(level: &Level) -> String {
     text
 }
 
-pub fn of_command(command: &Command) -> String {
+pub fn command_help(command: &Command) -> String {
     let mut text =
         format!("{}: {}\n\nUsage:\n\n  {} {}\n", command.name, command.about, command.name, command.usage);
-    if !command.old.is_empty() {
-        let _ = writeln!(text, "\nOlder names: {}", command.old.join(", "));
+    if !command.old_names.is_empty() {
+        let _ = writeln!(text, "\nOlder names: {}", command.old_names.join(", "));
     }
     text
 }
@@ -66,14 +66,15 @@ fn find(level: &Level, topic: &[&str]) -> Option<String> {
     if let Some(inner) = level.levels.iter().find(|inner| inner.name == *first) {
         return if rest.is_empty() { Some(level_help(inner)) } else { find(inner, rest) };
     }
-    let command = level.commands().find(|command| command.name == *first || command.old.contains(first));
+    let command =
+        level.commands().find(|command| command.name == *first || command.old_names.contains(first));
     if let Some(command) = command.filter(|_| rest.is_empty()) {
-        return Some(of_command(command));
+        return Some(command_help(command));
     }
     // Only the root searches its sublevels. Deeper levels mostly repeat those of the root.
     let inner = level.levels.iter().filter(|_| level.name == ROOT.name);
     inner
         .filter_map(|inner| inner.commands.iter().find(|c| c.name == *first && rest.is_empty()))
-        .map(of_command)
+        .map(command_help)
         .next()
 }

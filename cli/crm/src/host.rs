@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 /// A scheduler input, stored by the node that was the DC for that transition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Input {
+    /// The node that stores the file.
     pub node: String,
     /// The file name, such as `pe-input-1.bz2`.
     pub name: String,
@@ -29,6 +30,7 @@ pub struct Node {
 pub struct Sbd {
     /// Node name and watchdog device, for each node that configures one.
     pub watchdogs: Vec<(String, String)>,
+    /// The paths of the shared disks. Empty if sbd uses only watchdogs.
     pub disks: Vec<String>,
     /// The timeouts on the first readable disk, named as in `stonith sbd device setup`.
     pub timeouts: Vec<(String, u32)>,
@@ -36,11 +38,14 @@ pub struct Sbd {
     pub in_use: bool,
 }
 
+/// Access to a cluster, or to a CIB file in its place. Errors are messages for the user.
 pub trait Host {
+    /// Reads the sbd configuration of all nodes.
     fn sbd(&mut self) -> Result<Sbd, String> {
         Err("sbd needs a live cluster".to_owned())
     }
-    /// Returns reasons why this change would harm the cluster that the configuration alone does not show.
+    /// Returns the reasons to refuse a change that depend on the running cluster, and so cannot be found by checking
+    /// the configuration.
     fn objections(&self, _before: &Cib, _after: &Cib) -> Vec<String> {
         Vec::new()
     }
@@ -64,6 +69,7 @@ pub trait Host {
     fn introduce(&mut self, name: &str, addresses: &[String], at: Option<&str>) -> Result<(), String>;
     /// Fetches a node's corosync.conf.
     fn corosync_conf(&mut self, node: &str) -> Result<String, String>;
+    /// Returns the catalog of the installed agents.
     fn agents(&self) -> &dyn Agents;
     /// Runs a `rhapsody` command, which prints its own output, and returns its exit code.
     fn command(&mut self, words: &[&str]) -> u8;

@@ -4,7 +4,7 @@ use crate::complete::candidates;
 use crate::navigate::prompt;
 use crate::say;
 use crate::script;
-use crate::shell::{Shell, report_failure};
+use crate::shell::{Pending, Shell, report_failure};
 use rustyline::completion::Completer;
 use rustyline::error::ReadlineError;
 use rustyline::highlight::Highlighter;
@@ -18,12 +18,14 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
 /// The number of lines saved in the history file.
-const LINES_MAX: usize = 500;
+const HISTORY_LINES_MAX: usize = 500;
 
-/// Asks a yes-or-no question. End of input, or five invalid answers, count as no.
+const INVALID_ANSWERS_MAX: usize = 5;
+
+/// Asks a yes-or-no question. End of input, or too many invalid answers, count as no.
 pub fn ask_yes_no(question: &str) -> bool {
     let stdin = std::io::stdin();
-    for _ in 0..5 {
+    for _ in 0..INVALID_ANSWERS_MAX {
         let _ = write!(std::io::stderr(), "{question} (y/n)? ");
         let mut answer = String::new();
         if stdin.lock().read_line(&mut answer).is_ok_and(|read| read == 0) {
@@ -46,18 +48,18 @@ impl Completer for ShellCompleter<'_, '_> {
 
     fn complete(&self, line: &str, at: usize, _: &Context<'_>) -> rustyline::Result<(usize, Vec<String>)> {
         let typed = &line[..at];
-        let begun = typed.rfind(char::is_whitespace).map_or(0, |blank| blank + 1);
-        let before: Vec<&str> = typed[..begun].split_whitespace().collect();
-        let mut found = match self.0.try_borrow_mut() {
-            Ok(mut shell) => candidates(&mut shell, &before, &typed[begun..]),
+        let word_start = typed.rfind(char::is_whitespace).map_or(0, |blank| blank + 1);
+        let before: Vec<&str> = typed[..word_start].split_whitespace().collect();
+        let mut completions = match self.0.try_borrow_mut() {
+            Ok(mut shell) => candidates(&mut shell, &before, &typed[word_start..]),
             Err(_) => Vec::new(),
         };
-        if let [only] = &mut found[..]
+        if let [only] = &mut completions[..]
             && !only.ends_with(['=', ':'])
         {
             only.push(' ');
         }
-        Ok((begun, found))
+        Ok((word_start, completions))
     }
 }
 
@@ -77,7 +79,7 @@ fn save_history(history: &DefaultHistory) -> std::io::Result<()> {
     if let Some(directory) = file.parent() {
         std::fs::create_dir_all(directory)?;
     }
-    let from = history.len().saturating_sub(LINES_MAX);
+    let from = history.len().saturating_sub(HISTORY_LINES_MAX);
     let lines =
         (from..history.len()).filter_map(|at| history.get(at, SearchDirection::Forward).ok().flatten());
     let mut file = std::fs::File::create(file)?;
@@ -118,8 +120,8 @@ pub fn run(shell: Shell) -> u8 {
                 match script::commands(&std::mem::take(&mut pending)) {
                     Ok(commands) => {
                         for command in commands {
-                            let done = shell.borrow_mut().run(&command.words);
-                            report_failure(done);
+                            let result = shell.borrow_mut().run(&command.words);
+                            report_failure(result);
                             if shell.borrow().quit {
                                 break;
                             }
@@ -129,9 +131,10 @@ pub fn run(shell: Shell) -> u8 {
                 }
             }
             Err(ReadlineError::Interrupted) => pending.clear(),
+            // End of input, such as Ctrl-D, leaves the shell.
             Err(_) => {
-                let done = shell.borrow_mut().go_to(0, true);
-                if !report_failure(done) {
+                let result = shell.borrow_mut().go_to(0, Pending::Commit);
+                if !report_failure(result) {
                     break;
                 }
                 // The commit failed, but without a terminal the user cannot correct it.

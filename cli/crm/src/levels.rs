@@ -8,15 +8,17 @@ use crate::{
 pub struct Command {
     pub name: &'static str,
     /// Deprecated names, which are accepted with a warning.
-    pub old: &'static [&'static str],
+    pub old_names: &'static [&'static str],
     /// The minimum and maximum number of arguments.
     pub arguments: (usize, usize),
     pub usage: &'static str,
+    /// The one-line description that `help` shows.
     pub about: &'static str,
     /// The handler. The first word that it receives is the command's name.
     pub run: fn(&mut Shell, &[String]) -> CommandResult,
 }
 
+/// A group of commands and further levels, such as `configure`, which the shell can enter.
 pub struct Level {
     pub name: &'static str,
     pub about: &'static str,
@@ -34,12 +36,12 @@ pub const fn command(
     about: &'static str,
     run: fn(&mut Shell, &[String]) -> CommandResult,
 ) -> Command {
-    Command { name, old: &[], arguments, usage, about, run }
+    Command { name, old_names: &[], arguments, usage, about, run }
 }
 
 impl Command {
     pub const fn old_names(mut self, old: &'static [&'static str]) -> Command {
-        self.old = old;
+        self.old_names = old;
         self
     }
 }
@@ -89,11 +91,13 @@ static EVERYWHERE: [Command; 9] = [
 ];
 
 impl Level {
+    /// The level's own commands, followed by those that are available at every level.
     pub fn commands(&self) -> impl Iterator<Item = &'static Command> + use<> {
         self.commands.iter().chain(EVERYWHERE.iter())
     }
 
-    pub fn exactly(&self, word: &str) -> Option<Meaning> {
+    /// Looks up a command or sublevel by its full, current name.
+    pub fn find_exact(&self, word: &str) -> Option<Meaning> {
         if let Some(command) = self.commands().find(|command| command.name == word) {
             return Some(Meaning::Command(command));
         }

@@ -79,6 +79,7 @@ struct GlobalOptions {
     script: Option<String>,
     cib: Option<String>,
     report: Option<String>,
+    /// Print the completions of the last argument, for bash, instead of running a command.
     completing: bool,
 }
 
@@ -87,8 +88,8 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
     let mut settings = Settings::load();
     let mut given = GlobalOptions::default();
     let mut rest = words;
-    while let Some((option, more)) = rest.split_first().filter(|(option, _)| option.starts_with('-')) {
-        rest = more;
+    while let Some((option, tail)) = rest.split_first().filter(|(option, _)| option.starts_with('-')) {
+        rest = tail;
         // `--display=plain` is the same as `--display plain`, and `-fFILE` as `-f FILE`.
         let (option, attached) = match option.split_once('=').filter(|_| option.starts_with("--")) {
             Some((option, value)) => (option, Some(value)),
@@ -103,8 +104,8 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
             if let Some(value) = attached {
                 return Some(value.to_owned());
             }
-            let (value, more) = rest.split_first()?;
-            rest = more;
+            let (value, tail) = rest.split_first()?;
+            rest = tail;
             Some(value.clone())
         };
         match option {
@@ -142,20 +143,20 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
     settings.wait |= settings.is_on("wait");
     let mut shell = Shell::new(host, settings);
     if let Some(cib) = &given.cib {
-        let place = if cib.contains('/') || Path::new(cib).exists() {
+        let file = if cib.contains('/') || Path::new(cib).exists() {
             Ok(Path::new(cib).to_owned())
         } else {
             shadow::existing(cib)
         };
-        match place {
+        match file {
             Ok(path) => shell.host.act_on(Some(&path)),
             Err(failure) => return u8::from(report_failure(Err(failure))),
         }
     }
     if let Some(directory) = &given.report {
-        let done = history::select_report(&mut shell, directory);
-        if done.is_err() {
-            return u8::from(report_failure(done));
+        let result = history::select_report(&mut shell, directory);
+        if result.is_err() {
+            return u8::from(report_failure(result));
         }
     }
     if given.completing {
@@ -165,11 +166,12 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
         return 0;
     }
     if let Some(file) = &given.script {
-        return script(shell, file);
+        return run_script(shell, file);
     }
     if !rest.is_empty() {
         shell.interactive = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
         shell.one_shot = true;
+        // Quotes in XML are significant, so they are not removed.
         let is_xml = rest.iter().any(|word| word.starts_with('<'));
         let words =
             if is_xml { rest.to_vec() } else { rest.iter().map(|word| script::unquoted(word)).collect() };
@@ -180,10 +182,11 @@ pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
             return u8::from(failed);
         }
     }
-    if std::io::stdin().is_terminal() { interactive::run(shell) } else { script(shell, "-") }
+    if std::io::stdin().is_terminal() { interactive::run(shell) } else { run_script(shell, "-") }
 }
 
-fn script(mut shell: Shell, file: &str) -> u8 {
+/// Runs the commands of a file, where `-` is standard input, and returns the exit code.
+fn run_script(mut shell: Shell, file: &str) -> u8 {
     let text = input::file_or_stdin(file, input::Kind::Commands);
     match text {
         Ok(text) => shell.script(&text),

@@ -2,28 +2,28 @@
 
 use crate::levels::ROOT;
 use crate::say;
-use crate::shell::{CommandResult, Meaning, Shell};
+use crate::shell::{CommandResult, Meaning, Pending, Shell};
 
 pub fn up(shell: &mut Shell, _: &[String]) -> CommandResult {
     match shell.path.len() {
         0 => Err("there is nothing above this level; 'quit' leaves crm".into()),
-        depth => shell.go_to(depth - 1, true),
+        depth => shell.go_to(depth - 1, Pending::Commit),
     }
 }
 
 pub fn cd(shell: &mut Shell, words: &[String]) -> CommandResult {
     let path = words.get(1).map_or("", String::as_str);
     if path.is_empty() || path.starts_with('/') {
-        shell.go_to(0, true)?;
+        shell.go_to(0, Pending::Commit)?;
     }
-    for part in path.split('/').filter(|part| !part.is_empty()) {
-        if part == ".." {
+    for segment in path.split('/').filter(|segment| !segment.is_empty()) {
+        if segment == ".." {
             up(shell, words)?;
             continue;
         }
-        match shell.find(part)? {
+        match shell.find(segment)? {
             Meaning::Level(level) => shell.path.push(level),
-            Meaning::Command(_) => return Err(format!("{part} is a command, not a level").into()),
+            Meaning::Command(_) => return Err(format!("{segment} is a command, not a level").into()),
         }
     }
     Ok(())
@@ -31,7 +31,7 @@ pub fn cd(shell: &mut Shell, words: &[String]) -> CommandResult {
 
 pub fn quit(shell: &mut Shell, _: &[String]) -> CommandResult {
     shell.quit = true;
-    shell.go_to(0, true)
+    shell.go_to(0, Pending::Commit)
 }
 
 pub fn ls(shell: &mut Shell, _: &[String]) -> CommandResult {
@@ -43,11 +43,14 @@ pub fn ls(shell: &mut Shell, _: &[String]) -> CommandResult {
     Ok(())
 }
 
-/// Prints words in as many columns as fit in 80 characters.
+const LINE_WIDTH: usize = 80;
+const COLUMN_GAP: usize = 3;
+
+/// Prints words in as many columns as fit in `LINE_WIDTH`.
 pub fn columns(words: &[String]) {
-    let width = words.iter().map(|word| word.chars().count()).max().unwrap_or(0) + 3;
-    let each = (80 / width).max(1);
-    for row in words.chunks(each) {
+    let width = words.iter().map(|word| word.chars().count()).max().unwrap_or(0) + COLUMN_GAP;
+    let per_row = (LINE_WIDTH / width).max(1);
+    for row in words.chunks(per_row) {
         let cells: Vec<String> = row.iter().map(|word| format!("{word:<width$}")).collect();
         say::line(cells.concat().trim_end());
     }
@@ -56,8 +59,8 @@ pub fn columns(words: &[String]) {
 /// The prompt: `crm(live)configure#`.
 pub fn prompt(shell: &Shell) -> String {
     let file = shell.host.file();
-    let place =
+    let file_name =
         file.as_ref().and_then(|file| file.file_name()).map(|name| name.to_string_lossy().into_owned());
     let level = shell.path.last().filter(|level| level.name != ROOT.name).map_or("", |level| level.name);
-    format!("crm({}){level}# ", place.as_deref().unwrap_or("live"))
+    format!("crm({}){level}# ", file_name.as_deref().unwrap_or("live"))
 }

@@ -61,7 +61,7 @@ fn nodes(cib: &Cib) -> Vec<Object> {
 }
 
 /// Returns the named nodes, all nodes for `--all`, or the local node if none is named.
-fn named(shell: &mut Shell, words: &[String]) -> Result<Vec<String>, Failure> {
+fn select_nodes(shell: &mut Shell, words: &[String]) -> Result<Vec<String>, Failure> {
     let cib = shell.host.read()?;
     let known: Vec<&str> = nodes(&cib).into_iter().map(|node| name_of(&cib, node)).collect();
     let names = match words {
@@ -82,7 +82,7 @@ fn show(shell: &mut Shell, words: &[String]) -> CommandResult {
     let mut found = false;
     for node in nodes(&cib) {
         let name = name_of(&cib, node);
-        if words.get(1).is_some_and(|wanted| wanted != name) {
+        if words.get(1).is_some_and(|selected| selected != name) {
             continue;
         }
         found = true;
@@ -100,8 +100,8 @@ fn show(shell: &mut Shell, words: &[String]) -> CommandResult {
         for pair in cib.descendants(node.element).filter(|e| cib.name(*e) == "nvpair") {
             let list = cib.parent(pair).map(|list| cib.name(list));
             if list == Some("instance_attributes") {
-                let part = |name| cib.attr(pair, name).unwrap_or_default();
-                let text = format!("{}={}", part("name"), part("value"));
+                let attr = |name| cib.attr(pair, name).unwrap_or_default();
+                let text = format!("{}={}", attr("name"), attr("value"));
                 say::line(format!("\t{}", rhapsody_text::printable::line(&text)));
             }
         }
@@ -118,39 +118,45 @@ fn standby(shell: &mut Shell, words: &[String]) -> CommandResult {
         Some((last, names)) if last == "reboot" || last == "forever" => (last.as_str(), names),
         _ => ("forever", &words[1..]),
     };
-    for node in named(shell, names)? {
-        set_state(shell, &node, ("standby", "on"), lifetime)?;
+    for node in select_nodes(shell, names)? {
+        set_attribute(shell, &node, ("standby", "on"), lifetime)?;
     }
     shell.wait()
 }
 
 fn online(shell: &mut Shell, words: &[String]) -> CommandResult {
-    for node in named(shell, &words[1..])? {
-        set_state(shell, &node, ("standby", "off"), "forever")?;
+    for node in select_nodes(shell, &words[1..])? {
+        set_attribute(shell, &node, ("standby", "off"), "forever")?;
     }
     shell.wait()
 }
 
 fn maintenance(shell: &mut Shell, words: &[String]) -> CommandResult {
-    for node in named(shell, &words[1..])? {
+    for node in select_nodes(shell, &words[1..])? {
         if words[0] == "maintenance" {
             node_maintenance(shell, &node)?;
-            delete_state(shell, &node, "maintenance", "reboot")?;
+            delete_attribute(shell, &node, "maintenance", "reboot")?;
         } else {
-            set_state(shell, &node, ("maintenance", "off"), "forever")?;
+            set_attribute(shell, &node, ("maintenance", "off"), "forever")?;
         }
     }
     shell.wait()
 }
 
 /// Sets an attribute for one lifetime and deletes it for the other, where it would contradict or outlast this one.
-fn set_state(shell: &mut Shell, node: &str, (name, value): (&str, &str), lifetime: &str) -> CommandResult {
+fn set_attribute(
+    shell: &mut Shell,
+    node: &str,
+    (name, value): (&str, &str),
+    lifetime: &str,
+) -> CommandResult {
     let options = ["--node", node, "--name", name, "--update", value, "--lifetime", lifetime];
     code(shell.host.tool("crm_attribute", &options))?;
-    delete_state(shell, node, name, if lifetime == "reboot" { "forever" } else { "reboot" })
+    delete_attribute(shell, node, name, if lifetime == "reboot" { "forever" } else { "reboot" })
 }
 
-fn delete_state(shell: &mut Shell, node: &str, name: &str, lifetime: &str) -> CommandResult {
+/// Deletes a node attribute of this lifetime, if it is set.
+fn delete_attribute(shell: &mut Shell, node: &str, name: &str, lifetime: &str) -> CommandResult {
     let cib = shell.host.read()?;
     let holder = match lifetime {
         "reboot" => cib.node_state(node),
@@ -197,19 +203,20 @@ fn fence(shell: &mut Shell, words: &[String]) -> CommandResult {
     code(shell.host.command(&["stonith", "fence", &words[1]]))
 }
 
+/// `clearstate`: confirms that a node is down. In a CIB file, removes the node's `node_state` instead.
 fn clear_state(shell: &mut Shell, words: &[String]) -> CommandResult {
     if shell.host.file().is_some() {
-        let without = |now: &Cib| {
-            if now.node_state(&words[1]).is_none() {
+        let remove_node_state = |current: &Cib| {
+            if current.node_state(&words[1]).is_none() {
                 return Err(format!("the status has no entry for node {}", words[1]));
             }
-            let mut after = now.clone();
+            let mut after = current.clone();
             while let Some(state) = after.node_state(&words[1]) {
                 after.remove(state);
             }
             Ok(after)
         };
-        return Ok(shell.host.write(&without)?);
+        return Ok(shell.host.write(&remove_node_state)?);
     }
     let question = format!("Do you really want to drop the state of {}? It must be down for sure.", words[1]);
     if !shell.confirm(&question) {
@@ -247,12 +254,13 @@ pub fn must_be_down(shell: &mut Shell, nodes: &[String]) -> CommandResult {
     if active.is_empty() { Ok(()) } else { Err(active.join("\n").into()) }
 }
 
+/// `server`: prints the first address of each node.
 fn server(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let (all, asked) = (shell.host.nodes()?, &words[1..]);
-    if let Some(name) = asked.iter().find(|name| !all.iter().any(|node| node.name == **name)) {
+    let (all, names_given) = (shell.host.nodes()?, &words[1..]);
+    if let Some(name) = names_given.iter().find(|name| !all.iter().any(|node| node.name == **name)) {
         return Err(format!("node {name} not found!").into());
     }
-    let wanted = all.iter().filter(|node| asked.is_empty() || asked.contains(&node.name));
-    wanted.filter_map(|node| node.addresses.first()).for_each(say::line);
+    let selected = all.iter().filter(|node| names_given.is_empty() || names_given.contains(&node.name));
+    selected.filter_map(|node| node.addresses.first()).for_each(say::line);
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! The `ra` level: lists the installed agents and shows their metadata.
 
 use crate::check::find_agent;
-use crate::levels::{Command, Level, command};
+use crate::levels::{Command, Level, MANY, command};
 use crate::navigate::columns;
 use crate::say;
 use crate::shell::{CommandResult, Shell};
@@ -18,7 +18,7 @@ static COMMANDS: [Command; 5] = [
         .old_names(&["meta"]),
     command(
         "validate",
-        (1, usize::MAX),
+        (1, MANY),
         "[<class>:[<provider>:]]<type> [<name>=<value> ...]",
         "let an agent check parameters",
         validate,
@@ -26,9 +26,9 @@ static COMMANDS: [Command; 5] = [
 ];
 
 /// Returns the providers of a class, sorted.
-fn providers_of(all: &[AgentName], class: &str) -> Vec<String> {
+fn providers_of(installed: &[AgentName], class: &str) -> Vec<String> {
     let mut found: Vec<String> = Vec::new();
-    for name in all.iter().filter(|name| name.standard == class) {
+    for name in installed.iter().filter(|name| name.standard == class) {
         if let Some(provider) = name.provider.as_ref().filter(|provider| !found.contains(provider)) {
             found.push(provider.clone());
         }
@@ -38,12 +38,12 @@ fn providers_of(all: &[AgentName], class: &str) -> Vec<String> {
 }
 
 fn classes(shell: &mut Shell, _: &[String]) -> CommandResult {
-    let all = shell.host.agents().installed();
-    let mut classes: Vec<&str> = all.iter().map(|name| name.standard.as_str()).collect();
+    let installed = shell.host.agents().installed();
+    let mut classes: Vec<&str> = installed.iter().map(|name| name.standard.as_str()).collect();
     classes.sort_unstable();
     classes.dedup();
     for class in classes {
-        match providers_of(&all, class).as_slice() {
+        match providers_of(&installed, class).as_slice() {
             [] => say::line(class),
             providers => say::line(format!("{class} / {}", providers.join(" "))),
         }
@@ -52,18 +52,20 @@ fn classes(shell: &mut Shell, _: &[String]) -> CommandResult {
 }
 
 fn list(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let all = shell.host.agents().installed();
+    let installed = shell.host.agents().installed();
     let class = &words[1];
-    if !all.iter().any(|name| name.standard == *class) {
+    if !installed.iter().any(|name| name.standard == *class) {
         return Err(format!("ra.list: class {class} does not exist").into());
     }
-    if let Some(provider) = words.get(2).filter(|provider| !providers_of(&all, class).contains(provider)) {
+    if let Some(provider) =
+        words.get(2).filter(|provider| !providers_of(&installed, class).contains(provider))
+    {
         return Err(format!("ra.list: there is no provider {provider} for class {class}").into());
     }
-    let fits = |name: &&AgentName| {
+    let is_match = |name: &&AgentName| {
         name.standard == *class && (words.len() < 3 || name.provider.as_ref() == words.get(2))
     };
-    let mut kinds: Vec<String> = all.iter().filter(fits).map(|name| name.kind.clone()).collect();
+    let mut kinds: Vec<String> = installed.iter().filter(is_match).map(|name| name.kind.clone()).collect();
     kinds.sort();
     kinds.dedup();
     columns(&kinds);
@@ -72,9 +74,9 @@ fn list(shell: &mut Shell, words: &[String]) -> CommandResult {
 
 fn providers(shell: &mut Shell, words: &[String]) -> CommandResult {
     let class = words.get(2).map_or("ocf", String::as_str);
-    let mut all = shell.host.agents().installed();
-    all.retain(|name| name.kind == words[1]);
-    say::line(providers_of(&all, class).join(" "));
+    let mut installed = shell.host.agents().installed();
+    installed.retain(|name| name.kind == words[1]);
+    say::line(providers_of(&installed, class).join(" "));
     Ok(())
 }
 
@@ -93,16 +95,16 @@ fn info(shell: &mut Shell, words: &[String]) -> CommandResult {
         [kind, class, provider, ..] => format!("{class}:{provider}:{kind}"),
     };
     // crmsh describes the cluster's options under the names of the Pacemaker daemons that own them.
-    let own = match text.as_str() {
+    let builtin = match text.as_str() {
         "pacemaker-controld" | "pacemaker-schedulerd" | "pacemaker-based" => {
             Some(Described::ClusterProperties)
         }
         "pacemaker-fenced" => Some(Described::FencingDevice),
         _ => None,
     };
-    if let Some(own) = own {
+    if let Some(builtin) = builtin {
         let name = AgentName::new("", None, &text);
-        say::line(describe(agents, &name, &agents.described(own)).trim_end());
+        say::line(describe(agents, &name, &agents.described(builtin)).trim_end());
         return Ok(());
     }
     let name = agent(agents, &text)?;
@@ -113,6 +115,7 @@ fn info(shell: &mut Shell, words: &[String]) -> CommandResult {
     Ok(())
 }
 
+/// Renders an agent's metadata in the format of crmsh's `ra info`.
 fn describe(agents: &dyn Agents, name: &AgentName, metadata: &Metadata) -> String {
     let mut text = format!("{name} - {}\n\n", metadata.shortdesc.as_deref().unwrap_or_default());
     text += &format!("{}\n\n", metadata.longdesc.as_deref().unwrap_or_default());
@@ -127,6 +130,7 @@ fn describe(agents: &dyn Agents, name: &AgentName, metadata: &Metadata) -> Strin
     {
         (action.deprecated, action.deprecated_by) = (false, Vec::new());
     }
+    // Required parameters come first, and those that others have replaced come last.
     parameters.sort_by_key(|parameter| {
         let required = parameter.required && !parameter.deprecated;
         (parameter.deprecated && !parameter.deprecated_by.is_empty(), !required, parameter.name.clone())
@@ -149,6 +153,7 @@ fn describe(agents: &dyn Agents, name: &AgentName, metadata: &Metadata) -> Strin
     text
 }
 
+/// `old` is the name of the deprecated parameter that this one replaces.
 fn describe_parameter(parameter: &Parameter, old: Option<&str>) -> String {
     let mut head = parameter.name.clone();
     if parameter.required {

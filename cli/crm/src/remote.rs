@@ -11,7 +11,7 @@ use std::process::{Command, Output, Stdio};
 use std::thread;
 
 /// Never prompt for a password, and detect an unreachable node or a lost connection. The command itself has no timeout.
-const OPTIONS: [&str; 8] = [
+const SSH_OPTIONS: [&str; 8] = [
     "-o",
     "BatchMode=yes",
     "-o",
@@ -25,68 +25,69 @@ const OPTIONS: [&str; 8] = [
 const NOT_CONNECTED: i32 = 255;
 
 /// Returns the named nodes, or all nodes if `names` is empty.
-fn nodes(shell: &mut Shell, names: &[String]) -> Result<Vec<Node>, Failure> {
+fn select_nodes(shell: &mut Shell, names: &[String]) -> Result<Vec<Node>, Failure> {
     let all = shell.host.nodes()?;
     if names.is_empty() {
         return Ok(all);
     }
-    let known = |name: &String| {
+    let lookup = |name: &String| {
         let node = all.iter().find(|node| node.name == *name || node.addresses.contains(name));
         node.cloned().ok_or_else(|| Failure::Text(format!("{name} is not a node of this cluster")))
     };
-    names.iter().map(known).collect()
+    names.iter().map(lookup).collect()
 }
 
 /// The ssh destination: the node's name, which ssh's configuration may refer to, or its first address if the name does
 /// not resolve.
 fn target(node: &Node) -> &str {
-    let is_known = (node.name.as_str(), 0).to_socket_addrs().is_ok_and(|mut found| found.next().is_some());
-    node.addresses.first().filter(|_| !is_known).unwrap_or(&node.name)
+    let resolves = (node.name.as_str(), 0).to_socket_addrs().is_ok_and(|mut found| found.next().is_some());
+    node.addresses.first().filter(|_| !resolves).unwrap_or(&node.name)
 }
 
-fn in_shell(node: &Node, command: &str) -> Command {
+/// Builds the process that runs `command` on `node`: a local shell for this machine, and ssh otherwise.
+fn shell_command(node: &Node, command: &str) -> Command {
     if node.is_here {
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", command]);
         return shell;
     }
     let mut ssh = Command::new("ssh");
-    ssh.args(OPTIONS).args(["-l", "root", "--", target(node), command]);
+    ssh.args(SSH_OPTIONS).args(["-l", "root", "--", target(node), command]);
     ssh
 }
 
-/// Runs one program for each node in parallel, and passes the outputs to `each` in the order of `nodes`. Fails if any
-/// program failed.
+/// Runs one program for each node in parallel, and passes the outputs to `handle_output` in the order of `nodes`. Fails
+/// if any program failed.
 fn run_in_parallel(
     nodes: &[Node],
     program: impl Fn(&Node) -> Command + Sync,
-    mut each: impl FnMut(&Node, Output),
+    mut handle_output: impl FnMut(&Node, Output),
 ) -> CommandResult {
     let run = |node: &Node| program(node).stdin(Stdio::null()).output();
     thread::scope(|scope| {
         let running: Vec<_> = nodes.iter().map(|node| (node, scope.spawn(|| run(node)))).collect();
-        let mut done = Ok(());
+        let mut result = Ok(());
         for (node, thread) in running {
             let output = thread.join().unwrap_or_else(|_| Err(std::io::Error::other("the thread ended")));
             let problem = match &output {
-                Ok(output) => problem(node, output),
+                Ok(output) => describe_failure(node, output),
                 Err(error) => {
                     Some(format!("ssh cannot be run: {error}; it is in the package openssh-client"))
                 }
             };
             if let Ok(output) = output {
-                each(node, output);
+                handle_output(node, output);
             }
             if let Some(problem) = problem {
                 say::error(format!("{}: {problem}", node.name));
-                done = Err(Failure::Reported);
+                result = Err(Failure::Reported);
             }
         }
-        done
+        result
     })
 }
 
-fn problem(node: &Node, output: &Output) -> Option<String> {
+fn describe_failure(node: &Node, output: &Output) -> Option<String> {
     match output.status.code() {
         Some(0) => None,
         Some(NOT_CONNECTED) if !node.is_here => {
@@ -105,10 +106,10 @@ fn print_stderr(node: &Node, output: &Output) {
 
 /// `run <command> [<node> ...]`.
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let nodes = nodes(shell, &words[2..])?;
+    let nodes = select_nodes(shell, &words[2..])?;
     run_in_parallel(
         &nodes,
-        |node| in_shell(node, &words[1]),
+        |node| shell_command(node, &words[1]),
         |node, output| {
             say::line(format!("[{}]", node.name));
             let text = String::from_utf8_lossy(&output.stdout);
@@ -126,13 +127,13 @@ pub fn copy(shell: &mut Shell, words: &[String]) -> CommandResult {
     if !Path::new(&path).is_file() {
         return Err(format!("{path} is no file").into());
     }
-    let mut nodes = nodes(shell, &words[2..])?;
+    let mut nodes = select_nodes(shell, &words[2..])?;
     nodes.retain(|node| !node.is_here);
     let scp = |node: &Node| {
         let target = target(node);
         let target = if target.contains(':') { format!("[{target}]") } else { target.to_owned() };
         let mut scp = Command::new("scp");
-        scp.args(OPTIONS).args(["-p", "--", &path, &format!("root@{target}:{path}")]);
+        scp.args(SSH_OPTIONS).args(["-p", "--", &path, &format!("root@{target}:{path}")]);
         scp
     };
     run_in_parallel(&nodes, scp, |node, output| {
@@ -147,8 +148,8 @@ pub fn copy(shell: &mut Shell, words: &[String]) -> CommandResult {
 pub fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
     let path = absolute_path(&words[1])?;
     let mut names = words[2..].to_vec();
-    let checksum = difference::wants_checksum(&mut names);
-    let mut nodes = nodes(shell, &names)?;
+    let checksum = difference::remove_checksum_option(&mut names);
+    let mut nodes = select_nodes(shell, &names)?;
     if let ([node], false) = (&nodes[..], checksum)
         && !node.is_here
     {
@@ -158,9 +159,9 @@ pub fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
     let quoted = format!("'{}'", path.replace('\'', r"'\''"));
     let command = if checksum { format!("md5sum < {quoted}") } else { format!("cat < {quoted}") };
     let mut files = Vec::new();
-    let done = run_in_parallel(
+    let result = run_in_parallel(
         &nodes,
-        |node| in_shell(node, &command),
+        |node| shell_command(node, &command),
         |node, output| {
             print_stderr(node, &output);
             if output.status.success() {
@@ -173,9 +174,9 @@ pub fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
             let sum = String::from_utf8_lossy(sum);
             say::line(format!("{node}: {}", sum.split_whitespace().next().unwrap_or_default()));
         }
-        return done;
+        return result;
     }
-    difference::print(&files, false).and(done)
+    difference::print(&files, false).and(result)
 }
 
 /// Makes a path absolute, because the command on another node has a different working directory.

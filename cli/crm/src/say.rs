@@ -6,6 +6,7 @@ use rhapsody_text::printable;
 use std::fmt::Display;
 use std::io::Write;
 
+/// Prints a result to stdout.
 pub fn line(text: impl Display) {
     let _ = writeln!(std::io::stdout(), "{}", printable::for_stdout(&text.to_string()));
 }

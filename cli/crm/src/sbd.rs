@@ -1,4 +1,4 @@
-//! `sbd`: changes to an existing setup, as `stonith sbd` commands.
+//! The `sbd` level: changes to an existing setup, translated into `stonith sbd` commands.
 
 use crate::delegated::run;
 use crate::host::Sbd;
@@ -11,7 +11,7 @@ pub static LEVEL: Level =
     Level { name: "sbd", about: "fencing by watchdogs and shared disks", commands: &COMMANDS, levels: &[] };
 
 static COMMANDS: [Command; 4] = [
-    command("status", (0, 0), "", "the state of sbd on each node", |shell, _| sbd(shell, &["status"])),
+    command("status", (0, 0), "", "the state of sbd on each node", |shell, _| run_sbd(shell, &["status"])),
     command(
         "configure",
         (1, MANY),
@@ -26,7 +26,7 @@ static COMMANDS: [Command; 4] = [
 /// The arguments of `stonith sbd`, for each command that is to run.
 type Steps = Vec<Vec<String>>;
 
-fn sbd(shell: &mut Shell, words: &[&str]) -> CommandResult {
+fn run_sbd(shell: &mut Shell, words: &[&str]) -> CommandResult {
     run(shell, &[&["stonith", "sbd"], words].concat(), &[])
 }
 
@@ -36,10 +36,10 @@ fn apply(shell: &mut Shell, steps: &Steps) -> CommandResult {
 
 fn configure(shell: &mut Shell, words: &[String]) -> CommandResult {
     match &words[1..] {
-        [verb] if verb == "show" => {
-            ["sysconfig", "disk_metadata", "property"].iter().try_for_each(|part| show(shell, part))
-        }
-        [verb, part] if verb == "show" => show(shell, part),
+        [verb] if verb == "show" => ["sysconfig", "disk_metadata", "property"]
+            .iter()
+            .try_for_each(|topic_name| show(shell, topic_name)),
+        [verb, topic_name] if verb == "show" => show(shell, topic_name),
         options => {
             let steps = steps_to_configure(shell.host.sbd()?, options)?;
             apply(shell, &steps)
@@ -47,10 +47,10 @@ fn configure(shell: &mut Shell, words: &[String]) -> CommandResult {
     }
 }
 
-fn show(shell: &mut Shell, part: &str) -> CommandResult {
-    match part {
-        "sysconfig" => sbd(shell, &["config"]),
-        "disk_metadata" => sbd(shell, &["status", "--full"]),
+fn show(shell: &mut Shell, topic_name: &str) -> CommandResult {
+    match topic_name {
+        "sysconfig" => run_sbd(shell, &["config"]),
+        "disk_metadata" => run_sbd(shell, &["status", "--full"]),
         "property" => {
             let cib = shell.host.read()?;
             let pairs = cib.section("crm_config").into_iter().flat_map(|section| cib.descendants(section));
@@ -68,13 +68,15 @@ fn show(shell: &mut Shell, part: &str) -> CommandResult {
     }
 }
 
+/// Translates the options of `sbd configure`. `msgwait-timeout` defaults to twice a new
+/// `watchdog-timeout`.
 fn steps_to_configure(mut sbd: Sbd, options: &[String]) -> Result<Steps, String> {
-    let (mut timeouts, mut more) = (BTreeMap::new(), Vec::new());
+    let (mut timeouts, mut enable_options) = (BTreeMap::new(), Vec::new());
     for option in options {
         match option.split_once('=') {
             Some(("watchdog-device", path)) => {
                 sbd.watchdogs.clear();
-                more.push(format!("watchdog={path}"));
+                enable_options.push(format!("watchdog={path}"));
             }
             Some((
                 name @ ("watchdog-timeout" | "allocate-timeout" | "loop-timeout" | "msgwait-timeout"),
@@ -92,10 +94,10 @@ fn steps_to_configure(mut sbd: Sbd, options: &[String]) -> Result<Steps, String>
         }
     }
     if let Some(seconds) = timeouts.get("watchdog-timeout").copied() {
-        more.push(format!("SBD_WATCHDOG_TIMEOUT={seconds}"));
+        enable_options.push(format!("SBD_WATCHDOG_TIMEOUT={seconds}"));
         timeouts.entry("msgwait-timeout".to_owned()).or_insert(seconds.saturating_mul(2));
     }
-    let mut steps = vec![[enable(&sbd), more].concat()];
+    let mut steps = vec![[enable_arguments(&sbd), enable_options].concat()];
     if !sbd.disks.is_empty() && !timeouts.is_empty() {
         // A running node would keep its old timeout, while its peers wait only for the new one.
         if sbd.in_use {
@@ -106,7 +108,7 @@ fn steps_to_configure(mut sbd: Sbd, options: &[String]) -> Result<Steps, String>
         }
         sbd.timeouts.retain(|(name, _)| !timeouts.contains_key(name));
         sbd.timeouts.extend(timeouts);
-        steps.insert(0, format_disks(&sbd, &sbd.disks));
+        steps.insert(0, format_arguments(&sbd, &sbd.disks));
     }
     Ok(steps)
 }
@@ -129,13 +131,14 @@ fn device(shell: &mut Shell, words: &[String]) -> CommandResult {
     Ok(())
 }
 
+/// Translates `sbd device add|remove`. New disks are formatted with the timeouts of the existing ones.
 fn steps_for_disks(mut sbd: Sbd, verb: &str, disks: &[String]) -> Result<Steps, String> {
     if sbd.disks.is_empty() {
         return Err("sbd runs without disks; 'rhapsody stonith sbd enable' changes that".to_owned());
     }
-    let real = |path: &String| std::fs::canonicalize(path).unwrap_or_else(|_| path.into());
+    let canonical = |path: &String| std::fs::canonicalize(path).unwrap_or_else(|_| path.into());
     for disk in disks {
-        match (verb, sbd.disks.iter().position(|known| real(known) == real(disk))) {
+        match (verb, sbd.disks.iter().position(|known| canonical(known) == canonical(disk))) {
             ("add", None) if !disk.starts_with('/') => return Err(format!("{disk} is not an absolute path")),
             ("add", None) => sbd.disks.push(disk.clone()),
             ("remove", Some(at)) => drop(sbd.disks.remove(at)),
@@ -147,10 +150,15 @@ fn steps_for_disks(mut sbd: Sbd, verb: &str, disks: &[String]) -> Result<Steps, 
     if !(1..=3).contains(&sbd.disks.len()) {
         return Err(format!("sbd needs one to three disks, and would have {}", sbd.disks.len()));
     }
-    Ok((verb == "add").then(|| format_disks(&sbd, disks)).into_iter().chain([enable(&sbd)]).collect())
+    Ok((verb == "add")
+        .then(|| format_arguments(&sbd, disks))
+        .into_iter()
+        .chain([enable_arguments(&sbd)])
+        .collect())
 }
 
-fn enable(sbd: &Sbd) -> Vec<String> {
+/// The arguments of `stonith sbd` that enable sbd with these watchdogs and disks.
+fn enable_arguments(sbd: &Sbd) -> Vec<String> {
     let mut words = vec!["enable".to_owned()];
     // These watchdogs were accepted when sbd was enabled, so they are not validated again.
     words.extend((!sbd.watchdogs.is_empty()).then(|| "--no-watchdog-validation".to_owned()));
@@ -159,14 +167,16 @@ fn enable(sbd: &Sbd) -> Vec<String> {
     words
 }
 
-fn format_disks(sbd: &Sbd, disks: &[String]) -> Vec<String> {
+/// The arguments of `stonith sbd` that initialize `disks`, which overwrites them.
+fn format_arguments(sbd: &Sbd, disks: &[String]) -> Vec<String> {
     let mut words = Vec::from(["device", "setup", "--force"].map(str::to_owned));
     words.extend(disks.iter().map(|disk| format!("device={disk}")));
     words.extend(sbd.timeouts.iter().map(|(name, seconds)| format!("{name}={seconds}")));
     words
 }
 
-/// The devices go first: without sbd, one would report a fencing that nothing carries out.
+/// Deletes sbd's fence devices, and then disables sbd. In the other order, a device could report a fencing as
+/// successful although no sbd carries it out.
 fn purge(shell: &mut Shell, _: &[String]) -> CommandResult {
     if shell.host.file().is_some() {
         return Err("sbd.purge needs a live cluster".into());
@@ -189,21 +199,21 @@ fn fence_devices(shell: &mut Shell) -> Result<Vec<String>, Failure> {
 
 #[test]
 fn a_change_keeps_the_rest_and_never_formats_a_disk_in_use() {
-    let sbd = |in_use| Sbd {
+    let setup = |in_use| Sbd {
         watchdogs: vec![("n1".into(), "/w".into())],
         disks: vec!["/a".into()],
         timeouts: vec![("loop-timeout".into(), 3)],
         in_use,
     };
     let lines = |steps: Steps| steps.iter().map(|step| step.join(" ")).collect::<Vec<_>>();
-    let configure = |in_use, option: &str| steps_to_configure(sbd(in_use), &[option.into()]).map(lines);
+    let configure = |in_use, option: &str| steps_to_configure(setup(in_use), &[option.into()]).map(lines);
     assert_eq!(configure(true, "watchdog-device=/x").unwrap(), ["enable device=/a watchdog=/x"]);
     assert_eq!(
         configure(false, "watchdog-timeout=9").unwrap()[0],
         "device setup --force device=/a loop-timeout=3 msgwait-timeout=18 watchdog-timeout=9"
     );
     assert!(configure(true, "watchdog-timeout=9").is_err() && configure(false, "loop-timeout=x").is_err());
-    let disks = |verb, disk: &str| steps_for_disks(sbd(true), verb, &[disk.into()]).map(lines);
+    let disks = |verb, disk: &str| steps_for_disks(setup(true), verb, &[disk.into()]).map(lines);
     assert_eq!(
         disks("add", "/b").unwrap(),
         [

@@ -7,12 +7,16 @@ use std::io::{ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+/// The number of existing files to skip before creating a file fails.
+const COLLISIONS_MAX: u32 = 1000;
+
+/// A temporary file that is deleted on drop.
 pub struct Scratch {
     path: PathBuf,
 }
 
 impl Scratch {
-    /// Creates a file that only its owner can read, with the extension `extension`. An existing file or link is never reused.
+    /// Creates a file with this content that only its owner can read. An existing file or link is never reused.
     pub fn new(text: impl AsRef<[u8]>, extension: &str) -> Result<Scratch, Failure> {
         let directory = std::env::temp_dir();
         let process = std::process::id();
@@ -20,10 +24,12 @@ impl Scratch {
         loop {
             let path = directory.join(format!("crm-{process}-{number}.{extension}"));
             let mut options = OpenOptions::new();
-            let made = options.write(true).create_new(true).mode(0o600).open(&path);
+            let opened = options.write(true).create_new(true).mode(0o600).open(&path);
             let failed = |error| Failure::Text(format!("cannot write {}: {error}", path.display()));
-            match made {
-                Err(error) if error.kind() == ErrorKind::AlreadyExists && number < 1000 => number += 1,
+            match opened {
+                Err(error) if error.kind() == ErrorKind::AlreadyExists && number < COLLISIONS_MAX => {
+                    number += 1
+                }
                 Err(error) => return Err(failed(error)),
                 Ok(mut file) => {
                     let written = file.write_all(text.as_ref()).map_err(failed);

@@ -7,74 +7,76 @@ use rhapsody_text::typography::{self, Finding};
 pub struct Command {
     pub line: usize,
     pub words: Vec<String>,
-    /// Its lines without their backslashes, and the byte at which each word begins.
+    /// The command's lines, without their continuation backslashes.
     text: String,
+    /// The byte offset in `text` of each word.
     starts: Vec<usize>,
 }
 
 /// Line and column, counted from 1.
-pub type Place = (usize, usize);
+pub type Position = (usize, usize);
 
 impl Command {
-    fn read(line: usize, text: String) -> Result<Option<Command>, (Place, String)> {
-        let place = |at: usize| place_after(line, &text[..at]);
+    fn read(line: usize, text: String) -> Result<Option<Command>, (Position, String)> {
+        let position = |at: usize| position_after(line, &text[..at]);
         let warn = |at, note| {
-            let (line, column) = place(at);
+            let (line, column) = position(at);
             crate::say::warning(format!("line {line}, column {column}: {note}"));
         };
-        let found = words(&text, warn).map_err(|(at, problem)| (place(at), problem))?;
+        let found = words(&text, warn).map_err(|(at, problem)| (position(at), problem))?;
         let (starts, words): (Vec<_>, Vec<_>) = found.into_iter().unzip();
         Ok((!words.is_empty()).then_some(Command { line, words, text, starts }))
     }
 
-    /// Where a word begins; for one that is missing, where the command ends.
-    pub fn place(&self, word: usize) -> Place {
+    /// Returns the position of the word with this index, or the end of the command if there is no such word.
+    pub fn position(&self, word: usize) -> Position {
         let before = self.starts.get(word).map_or(self.text.trim_end(), |at| &self.text[..*at]);
-        place_after(self.line, before)
+        position_after(self.line, before)
     }
 }
 
-fn place_after(first_line: usize, text: &str) -> Place {
+/// Returns the position just after `text`, which begins on `first_line`.
+fn position_after(first_line: usize, text: &str) -> Position {
     (first_line + text.matches('\n').count(), 1 + text.chars().rev().take_while(|c| *c != '\n').count())
 }
 
-/// Splits a text into commands. A line that begins with `#` is a comment. An error names its place.
-pub fn commands(text: &str) -> Result<Vec<Command>, (Place, String)> {
+/// Splits a text into commands. A line that begins with `#` is a comment. An error includes its position.
+pub fn commands(text: &str) -> Result<Vec<Command>, (Position, String)> {
     let mut found = Vec::new();
-    let mut gathered = String::new();
-    let mut begun = 0;
+    let mut pending = String::new();
+    let mut first_line = 0;
     for (i, line) in text.lines().enumerate() {
-        if gathered.is_empty() {
-            begun = i + 1;
+        if pending.is_empty() {
+            first_line = i + 1;
             if line.trim_start().starts_with('#') {
                 continue;
             }
         }
         match line.trim_end().strip_suffix('\\') {
-            Some(more) => {
-                gathered.push_str(more);
-                gathered.push('\n');
+            Some(continued) => {
+                pending.push_str(continued);
+                pending.push('\n');
             }
             None => {
-                gathered.push_str(line);
-                found.extend(Command::read(begun, std::mem::take(&mut gathered))?);
+                pending.push_str(line);
+                found.extend(Command::read(first_line, std::mem::take(&mut pending))?);
             }
         }
     }
-    found.extend(Command::read(begun, gathered)?);
+    found.extend(Command::read(first_line, pending)?);
     Ok(found)
 }
 
 /// Removes the quotes that a caller without a shell has put around an argument or its value. As in crmsh, an argument
 /// that contains a space is left unchanged.
 pub fn unquoted(argument: &str) -> String {
-    let inside = |at: usize| {
+    let strip_quotes_at = |at: usize| {
         let (name, quote) = (&argument[..at], &argument[at..=at]);
         let value = argument[at + 1..].strip_suffix(quote).filter(|value| !value.contains(quote))?;
         let is_name = name.is_empty() || name.find('=').or(name.find(':')) == Some(at - 1);
         (is_name && !argument.contains(' ')).then(|| format!("{name}{value}"))
     };
-    argument.find(['\'', '"']).and_then(inside).unwrap_or_else(|| argument.to_owned())
+    argument.find(['\'', '"']).and_then(strip_quotes_at).unwrap_or_else(|| argument.to_owned())
 }
 
 /// Whether `shown` parses as the single word `raw`, without a warning.

@@ -15,7 +15,7 @@ pub struct Settings {
 }
 
 /// The name, default value and description of every preference.
-pub const NAMES: [(&str, &str, &str); 11] = [
+pub const PREFERENCES: [(&str, &str, &str); 11] = [
     ("editor", "", "the program that 'edit' starts; without one $EDITOR, or vi"),
     ("pager", "", "the program that shows long answers"),
     ("user", "", "the user that is asked for"),
@@ -32,7 +32,7 @@ pub const NAMES: [(&str, &str, &str); 11] = [
 /// The default pattern for names whose values are masked.
 pub const SECRETS: &str = "passw*";
 
-fn file() -> Option<PathBuf> {
+fn config_file() -> Option<PathBuf> {
     let directory =
         std::env::var_os("XDG_CONFIG_HOME").filter(|directory| !directory.is_empty()).map(PathBuf::from);
     let directory = directory.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".config")))?;
@@ -41,10 +41,11 @@ fn file() -> Option<PathBuf> {
 
 impl Settings {
     pub fn load() -> Settings {
-        let text =
-            file().and_then(|file| rhapsody_host::text_file::read_settings(file).ok()).unwrap_or_default();
+        let text = config_file()
+            .and_then(|file| rhapsody_host::text_file::read_settings(file).ok())
+            .unwrap_or_default();
         let pairs = text.lines().filter_map(|line| line.split_once('='));
-        let known = |name: &str| NAMES.iter().any(|(known, _, _)| *known == name);
+        let known = |name: &str| PREFERENCES.iter().any(|(known, _, _)| *known == name);
         let saved = pairs
             .map(|(name, value)| (name.trim().replace('_', "-"), value.trim().to_owned()))
             .filter(|(name, _)| known(name))
@@ -52,11 +53,13 @@ impl Settings {
         Settings { saved, ..Settings::default() }
     }
 
+    /// Returns the saved value of a preference, or else its default.
     pub fn get(&self, name: &str) -> &str {
         let saved = self.saved.iter().find(|(saved, _)| saved == name).map(|(_, value)| value.as_str());
-        saved.or_else(|| Some(NAMES.iter().find(|(known, _, _)| *known == name)?.1)).unwrap_or_default()
+        saved.or_else(|| Some(PREFERENCES.iter().find(|(known, _, _)| *known == name)?.1)).unwrap_or_default()
     }
 
+    /// Returns the output styles: those of `-D`, or else the preference `output`.
     pub fn display(&self) -> &str {
         self.display.as_deref().unwrap_or_else(|| self.get("output"))
     }
@@ -71,7 +74,7 @@ impl Settings {
     }
 
     pub fn save(&self) -> Result<(), String> {
-        let Some(file) = file() else {
+        let Some(file) = config_file() else {
             return Err("there is no home directory to keep preferences in".to_owned());
         };
         let failed = |error: std::io::Error| format!("cannot write {}: {error}", file.display());

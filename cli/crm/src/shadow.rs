@@ -27,9 +27,10 @@ pub static COMMANDS: [Command; 8] = [
 ];
 
 fn directory() -> Result<PathBuf, Failure> {
-    let set = std::env::var_os("CIB_shadow_dir").filter(|directory| !directory.is_empty()).map(PathBuf::from);
+    let configured =
+        std::env::var_os("CIB_shadow_dir").filter(|directory| !directory.is_empty()).map(PathBuf::from);
     let home = || Some(PathBuf::from(std::env::var_os("HOME")?).join(".cib"));
-    set.or_else(home).ok_or_else(|| "there is no home directory to keep copies in".into())
+    configured.or_else(home).ok_or_else(|| "there is no home directory to keep copies in".into())
 }
 
 fn path(name: &str) -> Result<PathBuf, Failure> {
@@ -39,6 +40,7 @@ fn path(name: &str) -> Result<PathBuf, Failure> {
     Ok(directory()?.join(format!("shadow.{name}")))
 }
 
+/// Returns the path of a shadow CIB. Fails if there is none of this name.
 pub fn existing(name: &str) -> Result<PathBuf, Failure> {
     let path = path(name)?;
     if path.is_file() { Ok(path) } else { Err(format!("{name}: no such copy; 'cib list' shows them").into()) }
@@ -52,7 +54,8 @@ pub fn write(name: &str, cib: &Cib) -> CommandResult {
     Ok(())
 }
 
-fn live(shell: &mut Shell) -> Result<Cib, Failure> {
+/// Reads the cluster's CIB, even while a shadow CIB is in use.
+fn read_live(shell: &mut Shell) -> Result<Cib, Failure> {
     let file = shell.host.file();
     shell.host.act_on(None);
     let cib = shell.host.read();
@@ -105,7 +108,7 @@ fn delete(shell: &mut Shell, words: &[String]) -> CommandResult {
 
 fn reset(shell: &mut Shell, words: &[String]) -> CommandResult {
     existing(&words[1])?;
-    let cib = live(shell)?;
+    let cib = read_live(shell)?;
     write(&words[1], &cib)
 }
 
@@ -117,7 +120,7 @@ fn copy_path(shell: &Shell, words: &[String]) -> Result<PathBuf, Failure> {
     }
 }
 
-fn copy(shell: &Shell, words: &[String]) -> Result<Cib, Failure> {
+fn read_copy(shell: &Shell, words: &[String]) -> Result<Cib, Failure> {
     let path = copy_path(shell, words)?;
     let text = rhapsody_host::text_file::read(&path)
         .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
@@ -126,11 +129,14 @@ fn copy(shell: &Shell, words: &[String]) -> Result<Cib, Failure> {
 
 fn commit(shell: &mut Shell, words: &[String]) -> CommandResult {
     let path = copy_path(shell, words)?;
-    let wanted = copy(shell, words)?;
+    let shadow = read_copy(shell, words)?;
     let file = shell.host.file();
     shell.host.act_on(None);
-    let done = match shell.host.file() {
-        Some(_) => shell.host.write(&|now| Ok(with_configuration(now, &wanted))).map_err(Failure::from),
+    let result = match shell.host.file() {
+        // The host acts on a file even without a shadow CIB, so there is no cluster to push to.
+        Some(_) => {
+            shell.host.write(&|current| Ok(with_configuration(current, &shadow))).map_err(Failure::from)
+        }
         // Pushing a whole copy may undo changes made since it was taken. `cib-push` decides whether to allow that.
         None => {
             let path = path.to_string_lossy();
@@ -140,23 +146,23 @@ fn commit(shell: &mut Shell, words: &[String]) -> CommandResult {
         }
     };
     shell.host.act_on(file.as_deref());
-    done
+    result
 }
 
-/// Returns `now` with the configuration section of `wanted`. The status section is unchanged.
-fn with_configuration(now: &Cib, wanted: &Cib) -> Cib {
-    let mut after = now.clone();
-    if let (Some(old), Some(new)) = (after.configuration(), wanted.configuration()) {
+/// Returns `current` with the configuration section of `shadow`. The status section is unchanged.
+fn with_configuration(current: &Cib, shadow: &Cib) -> Cib {
+    let mut after = current.clone();
+    if let (Some(old), Some(new)) = (after.configuration(), shadow.configuration()) {
         let root = after.root();
-        after.copy_before(root, Some(old), wanted, new);
+        after.copy_before(root, Some(old), shadow, new);
         after.remove(old);
     }
     after
 }
 
 fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let copy = copy(shell, words)?;
-    let live = live(shell)?;
+    let copy = read_copy(shell, words)?;
+    let live = read_live(shell)?;
     match patch::diff(&live, &copy) {
         Some(text) => say::line(text.trim_end()),
         None => say::info("there is no difference"),
@@ -169,8 +175,8 @@ fn import(shell: &mut Shell, words: &[String]) -> CommandResult {
     let text = rhapsody_host::text_file::read(file)
         .map_err(|error| format!("cannot read {}: {error}", file.display()))?;
     let cib = Cib::parse(&text).map_err(|error| error.to_string())?;
-    let own = file.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let name = words.get(2).unwrap_or(&own);
+    let default_name = file.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let name = words.get(2).unwrap_or(&default_name);
     write(name, &cib)?;
     shell.host.act_on(Some(&path(name)?));
     Ok(())

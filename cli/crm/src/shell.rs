@@ -25,9 +25,9 @@ pub type CommandResult = Result<(), Failure>;
 impl Failure {
     /// Adds the line and column to a syntax error. `skipped` is the number of level names before the command's own
     /// words.
-    pub fn placed(self, command: &crate::script::Command, skipped: usize) -> Failure {
+    pub fn with_position(self, command: &crate::script::Command, skipped: usize) -> Failure {
         let Failure::Syntax(syntax) = self else { return self };
-        let (line, column) = command.place(skipped + syntax.at);
+        let (line, column) = command.position(skipped + syntax.at);
         Failure::Text(format!("{syntax} (line {line}, column {column})"))
     }
 }
@@ -62,7 +62,15 @@ pub struct Shell<'h> {
     pub interactive: bool,
     /// Whether the command was given as arguments of `crm`. Its changes are then committed without a prompt.
     pub one_shot: bool,
+    /// Set by `quit`: no further commands are read.
     pub quit: bool,
+}
+
+/// How uncommitted changes are treated when `configure` is left.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Pending {
+    Commit,
+    Discard,
 }
 
 /// The command or level that a word resolves to.
@@ -100,10 +108,8 @@ impl<'h> Shell<'h> {
         let depth = self.path.len();
         let mut at = 0;
         while let Some(word) = words.get(at) {
-            match self
-                .find(if word == "--help" || word == "-h" { "help" } else { word })
-                .inspect_err(|_| self.path.truncate(depth))?
-            {
+            let word = if word == "--help" || word == "-h" { "help" } else { word.as_str() };
+            match self.find(word).inspect_err(|_| self.path.truncate(depth))? {
                 Meaning::Level(level) => {
                     self.path.push(level);
                     at += 1;
@@ -111,12 +117,12 @@ impl<'h> Shell<'h> {
                 Meaning::Command(command) => {
                     let result = self.call(command, &words[at..]);
                     // Leave the levels that this line entered, and commit only if the command succeeded.
-                    let left = if self.path.len() > depth && at > 0 {
-                        self.go_to(depth, result.is_ok())
+                    let leave_result = if self.path.len() > depth && at > 0 {
+                        self.go_to(depth, if result.is_ok() { Pending::Commit } else { Pending::Discard })
                     } else {
                         Ok(())
                     };
-                    return result.and(left);
+                    return result.and(leave_result);
                 }
             }
         }
@@ -125,15 +131,15 @@ impl<'h> Shell<'h> {
 
     fn call(&mut self, command: &'static Command, words: &[String]) -> CommandResult {
         if matches!(words, [_, only] if only == "--help" || only == "-h") {
-            say::line(crate::help::of_command(command).trim_end());
+            say::line(crate::help::command_help(command).trim_end());
             return Ok(());
         }
-        let place = self.level_prefix();
+        let prefix = self.level_prefix();
         let given = words.len() - 1;
-        let (least, most) = command.arguments;
-        if given < least || given > most {
+        let (min_arguments, max_arguments) = command.arguments;
+        if given < min_arguments || given > max_arguments {
             let usage = format!("{} {}", command.name, command.usage);
-            let text = format!("{place}{}: Expected {} ({given} given)", command.name, usage.trim());
+            let text = format!("{prefix}{}: Expected {} ({given} given)", command.name, usage.trim());
             return Err(Failure::Text(text));
         }
         let mut words = words.to_vec();
@@ -144,22 +150,22 @@ impl<'h> Shell<'h> {
     /// Resolves a word at the current level, by exact name, deprecated name or unique prefix.
     pub fn find(&self, word: &str) -> Result<Meaning, Failure> {
         let level = self.level();
-        if let Some(meaning) = level.exactly(word) {
+        if let Some(meaning) = level.find_exact(word) {
             return Ok(meaning);
         }
-        if let Some(command) = level.commands().find(|command| command.old.contains(&word)) {
+        if let Some(command) = level.commands().find(|command| command.old_names.contains(&word)) {
             say::info(format!("\"{word}\" is accepted as \"{}\"", command.name));
             say::warning(format!("This command '{word}' is deprecated, please use '{}'", command.name));
             return Ok(Meaning::Command(command));
         }
         let names = || level.commands().map(|c| c.name).chain(level.levels.iter().map(|l| l.name));
         let lower = word.to_lowercase().replace('-', "_");
-        let fits = |name: &&str| name.replace('-', "_").starts_with(&lower);
-        let same: Vec<&str> = names().filter(fits).collect();
-        let exact = same.iter().find(|name| name.replace('-', "_") == lower).copied();
-        let one = exact.or_else(|| same.first().copied().filter(|_| same.len() == 1));
-        if let Some(meaning) = one.and_then(|name| level.exactly(name)) {
-            say::info(format!("\"{word}\" is accepted as \"{}\"", one.unwrap_or_default()));
+        let has_prefix = |name: &&str| name.replace('-', "_").starts_with(&lower);
+        let candidates: Vec<&str> = names().filter(has_prefix).collect();
+        let exact = candidates.iter().find(|name| name.replace('-', "_") == lower).copied();
+        let resolved = exact.or_else(|| candidates.first().copied().filter(|_| candidates.len() == 1));
+        if let Some(meaning) = resolved.and_then(|name| level.find_exact(name)) {
+            say::info(format!("\"{word}\" is accepted as \"{}\"", resolved.unwrap_or_default()));
             return Ok(meaning);
         }
         let name = self.level_prefix() + &lower;
@@ -170,15 +176,15 @@ impl<'h> Shell<'h> {
         Err(Failure::Text(text))
     }
 
-    /// Leaves levels until `depth` remain. With `commit`, leaving `configure` commits its changes. If that fails, an
-    /// interactive shell stays in `configure`.
-    pub fn go_to(&mut self, depth: usize, commit: bool) -> CommandResult {
+    /// Leaves levels until `depth` remain. If the commit on leaving `configure` fails, an interactive shell stays in
+    /// `configure`.
+    pub fn go_to(&mut self, depth: usize, pending: Pending) -> CommandResult {
         let mut result = Ok(());
         while self.path.len() > depth {
             let (above, here) = self.path.split_at(self.path.len() - 1);
             let leaves = here[0].name == "configure" && !above.iter().any(|level| level.name == "configure");
             if leaves && self.work.is_some() {
-                if commit {
+                if pending == Pending::Commit {
                     result = configure::leave(self);
                 }
                 if result.is_err() && self.interactive {
@@ -204,9 +210,10 @@ impl<'h> Shell<'h> {
 
     /// With `-w`, waits until the cluster is idle.
     pub fn wait(&mut self) -> CommandResult {
-        match self.settings.wait && self.host.file().is_none() {
-            true => code(self.host.command(&["status", "wait"])),
-            false => Ok(()),
+        if self.settings.wait && self.host.file().is_none() {
+            code(self.host.command(&["status", "wait"]))
+        } else {
+            Ok(())
         }
     }
 
@@ -218,7 +225,7 @@ impl<'h> Shell<'h> {
                 for command in commands {
                     let skipped = usize::from(command.words[0] == "configure");
                     let result =
-                        self.run(&command.words).map_err(|failure| failure.placed(&command, skipped));
+                        self.run(&command.words).map_err(|failure| failure.with_position(&command, skipped));
                     failed |= report_failure(result);
                     if self.quit {
                         break;
@@ -230,7 +237,7 @@ impl<'h> Shell<'h> {
                 return 1;
             }
         }
-        let result = self.go_to(0, true);
+        let result = self.go_to(0, Pending::Commit);
         failed |= report_failure(result);
         u8::from(failed)
     }
@@ -245,8 +252,8 @@ impl<'h> Shell<'h> {
 }
 
 /// Prints the error of a command, if any. Returns true if the command failed.
-pub fn report_failure(done: CommandResult) -> bool {
-    match done {
+pub fn report_failure(result: CommandResult) -> bool {
+    match result {
         Ok(()) => false,
         Err(Failure::Reported) => true,
         Err(Failure::Syntax(syntax)) => report_failure(Err(syntax.to_string().into())),

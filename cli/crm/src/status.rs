@@ -30,7 +30,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
         match word.as_str() {
             "xml" | "html" => options.extend(["--output-as", word]),
             word => match OPTIONS.iter().find(|(known, _)| known.starts_with(word) && !word.is_empty()) {
-                Some((_, given)) => options.extend(*given),
+                Some((_, translated)) => options.extend(*translated),
                 None => {
                     let known: Vec<&str> = OPTIONS.iter().map(|(known, _)| *known).collect();
                     return Err(

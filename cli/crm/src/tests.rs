@@ -334,7 +334,7 @@ fn a_reports_inputs_are_ordered_by_execution_date() {
     let mut cluster = Cluster::new();
     let mut shell = Shell::new(&mut cluster, Settings::default());
     shell.report = Some(directory.to_owned());
-    let found = crate::history::all(&mut shell).unwrap();
+    let found = crate::history::stored_inputs(&mut shell).unwrap();
     let names: Vec<String> = found.iter().map(Input::path).collect();
     assert_eq!(names, ["n2/pe-input-9.bz2", "n1/pe-input-1.bz2", "n1/pe-input-2.bz2"]);
     assert_eq!(found[0].at_ms, 200_000);

@@ -29,7 +29,8 @@ const PARAMETERS: [&str; 5] = ["trace_ra", "trace_file", "trace_dir", "OCF_CHECK
 /// Parameters that fence devices accept in addition to those of `Described::FencingDevice`.
 const DEVICE_PARAMETERS: [&str; 4] = ["stonith-timeout", "priority", "provides", "action"];
 
-pub type Found = (AgentName, Result<Arc<Metadata>, String>);
+/// The name of an agent, with its metadata or the reason why that is unavailable.
+pub type AgentLookup = (AgentName, Result<Arc<Metadata>, String>);
 
 /// Resolves a possibly abbreviated agent name, such as `Dummy` or `ocf:Dummy`, into class, provider and type.
 pub fn find_agent(agents: &dyn Agents, text: &str) -> Result<AgentParts, String> {
@@ -52,8 +53,8 @@ pub fn find_agent(agents: &dyn Agents, text: &str) -> Result<AgentParts, String>
     if class != "ocf" {
         return Ok((class.to_owned(), None, kind.to_owned()));
     }
-    let usual = AgentName::new("ocf", Some("heartbeat"), kind);
-    let provider = match agents.metadata(&usual) {
+    let heartbeat_agent = AgentName::new("ocf", Some("heartbeat"), kind);
+    let provider = match agents.metadata(&heartbeat_agent) {
         Ok(_) => None,
         Err(_) => agents.installed().into_iter().find(|name| name.standard == "ocf" && name.kind == kind),
     };
@@ -62,7 +63,7 @@ pub fn find_agent(agents: &dyn Agents, text: &str) -> Result<AgentParts, String>
 }
 
 /// The agent of a primitive, or of its template.
-pub fn metadata(cib: &Cib, agents: &dyn Agents, e: Element) -> Option<Found> {
+pub fn metadata(cib: &Cib, agents: &dyn Agents, e: Element) -> Option<AgentLookup> {
     let template = cib.attr(e, "template").and_then(|id| find(cib, id)).map(|template| template.element);
     let e = template.unwrap_or(e);
     let name = AgentName::new(cib.attr(e, "class")?, cib.attr(e, "provider"), cib.attr(e, "type")?);
@@ -86,9 +87,10 @@ fn pairs<'a>(cib: &'a Cib, e: Element, tag: &str) -> Vec<(&'a str, Option<&'a st
         .collect()
 }
 
+/// Checks the meta attributes, agent, parameters and operations of a primitive or template.
 pub fn check(cib: &Cib, agents: &dyn Agents, object: Object, name: &str, findings: &mut Findings) {
     let e = object.element;
-    options::meta(cib, agents, object, name, findings);
+    options::check_meta(cib, agents, object, name, findings);
     if let Some(template) = cib.attr(e, "template").filter(|id| find(cib, id).is_none()) {
         return findings.error(format!("{template}: no such resource template"));
     }
@@ -104,12 +106,13 @@ pub fn check(cib: &Cib, agents: &dyn Agents, object: Object, name: &str, finding
         }
     };
     if object.kind == Kind::Primitive {
-        parameters(cib, agents, e, name, (&agent, &metadata), findings);
+        check_parameters(cib, agents, e, name, (&agent, &metadata), findings);
     }
-    operations(cib, e, name, &metadata, findings);
+    check_operations(cib, e, name, &metadata, findings);
 }
 
-fn parameters(
+/// Reports required parameters that are missing, and parameters that the agent does not know.
+fn check_parameters(
     cib: &Cib,
     agents: &dyn Agents,
     e: Element,
@@ -122,11 +125,11 @@ fn parameters(
     let by_reference = cib.children_named(e, "instance_attributes").any(|list| cib.has_attr(list, "id-ref"));
     let has = |name: &str| given.iter().any(|(given, _)| *given == name);
     for parameter in metadata.parameters.iter().filter(|parameter| parameter.required && !by_reference) {
-        let old_name = metadata
+        let has_old_name = metadata
             .parameters
             .iter()
             .any(|old| old.deprecated_by.contains(&parameter.name) && has(&old.name));
-        if !has(&parameter.name) && !old_name && !parameter.deprecated {
+        if !has(&parameter.name) && !has_old_name && !parameter.deprecated {
             findings.error(format!("{name}: required parameter \"{}\" not defined", parameter.name));
         }
     }
@@ -154,31 +157,34 @@ fn default_timeout(cib: &Cib) -> Option<&str> {
     })
 }
 
-fn operations(cib: &Cib, e: Element, name: &str, metadata: &Metadata, findings: &mut Findings) {
+/// Reports unknown operations, unsuitable intervals, and timeouts below those that the agent advises.
+fn check_operations(cib: &Cib, e: Element, name: &str, metadata: &Metadata, findings: &mut Findings) {
     let list = cib.child(e, "operations");
     let ops: Vec<Element> = list.map(|list| cib.children_named(list, "op").collect()).unwrap_or_default();
+    // The agent's entry for an operation, preferably that for the same role.
     let advice = |operation: &str, role: Option<&str>| {
         let mut actions = metadata.actions.iter().filter(|action| action.name == operation);
         let same = actions.clone().find(|action| action.role.as_deref() == role);
         same.or_else(|| actions.next())
     };
-    let short = |operation: &str, role: Option<&str>, given: Option<&str>, findings: &mut Findings| {
-        let (how, text) = match (given, default_timeout(cib)) {
-            (Some(text), _) => ("specified", text),
-            (None, Some(text)) => ("default", text),
-            (None, None) => return,
+    let warn_if_timeout_is_short =
+        |operation: &str, role: Option<&str>, given: Option<&str>, findings: &mut Findings| {
+            let (origin, text) = match (given, default_timeout(cib)) {
+                (Some(text), _) => ("specified", text),
+                (None, Some(text)) => ("default", text),
+                (None, None) => return,
+            };
+            let advised = advice(operation, role).and_then(|action| action.timeout.as_deref());
+            let Some(advised) = advised else { return };
+            if duration::parse_ms(text)
+                .zip(duration::parse_ms(advised))
+                .is_some_and(|(text, advised)| text < advised)
+            {
+                findings.warn(format!(
+                    "{name}: {origin} timeout {text} for {operation} is smaller than the advised {advised}"
+                ));
+            }
         };
-        let advised = advice(operation, role).and_then(|action| action.timeout.as_deref());
-        let Some(advised) = advised else { return };
-        if duration::parse_ms(text)
-            .zip(duration::parse_ms(advised))
-            .is_some_and(|(text, advised)| text < advised)
-        {
-            findings.warn(format!(
-                "{name}: {how} timeout {text} for {operation} is smaller than the advised {advised}"
-            ));
-        }
-    };
     let mut intervals: Vec<(&str, u64)> = Vec::new();
     for op in ops {
         let operation = cib.attr(op, "name").unwrap_or_default();
@@ -188,9 +194,9 @@ fn operations(cib: &Cib, e: Element, name: &str, metadata: &Metadata, findings: 
             findings
                 .error(format!("{name}: Action '{operation}' not found in Resource Agent meta-data{near}"));
         }
-        short(operation, role, cib.attr(op, "timeout"), findings);
+        warn_if_timeout_is_short(operation, role, cib.attr(op, "timeout"), findings);
         let interval = cib.attr(op, "interval").and_then(duration::parse_ms).unwrap_or(0);
-        let at_start = matches!(operation, "start" | "stop" | "promote" | "demote");
+        let is_one_shot = matches!(operation, "start" | "stop" | "promote" | "demote");
         if operation == "monitor" && interval == 0 && !is_traced(cib, op) {
             findings.warn(format!("{name}: interval in {operation} should be larger than 0"));
         } else if interval > 0 && intervals.contains(&(operation, interval)) {
@@ -198,14 +204,14 @@ fn operations(cib: &Cib, e: Element, name: &str, metadata: &Metadata, findings: 
                 "{name}: interval in {operation} must be unique, {} is there twice",
                 cib.attr(op, "interval").unwrap_or_default()
             ));
-        } else if interval > 0 && at_start {
+        } else if interval > 0 && is_one_shot {
             findings.warn(format!("{name}: interval in {operation} must be 0"));
         }
         intervals.push((operation, interval));
     }
     for operation in ["start", "stop"] {
-        if !intervals.iter().any(|(there, _)| *there == operation) {
-            short(operation, None, None, findings);
+        if !intervals.iter().any(|(configured, _)| *configured == operation) {
+            warn_if_timeout_is_short(operation, None, None, findings);
         }
     }
 }

@@ -66,13 +66,13 @@ fn check_object(
     match object.kind {
         Kind::Primitive | Kind::Template => agent::check(cib, agents, object, name, findings),
         Kind::Group | Kind::Ms | Kind::Clone | Kind::Bundle => {
-            options::meta(cib, agents, object, name, findings);
+            options::check_meta(cib, agents, object, name, findings);
         }
         Kind::Property | Kind::RscDefaults | Kind::OpDefaults => {
-            options::set(cib, agents, object, name, findings);
+            options::check_set(cib, agents, object, name, findings);
         }
-        kind if kind.is_constraint() => relations::constraint(cib, object, name, findings),
-        Kind::Topology => relations::topology(cib, e, findings),
+        kind if kind.is_constraint() => relations::check_constraint(cib, object, name, findings),
+        Kind::Topology => relations::check_topology(cib, e, findings),
         _ => {}
     }
 }

@@ -6,11 +6,11 @@ use crate::work::{Object, find, named_by, node_names};
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 
-pub fn constraint(cib: &Cib, object: Object, name: &str, findings: &mut Findings) {
-    shape(cib, object, name, findings);
+pub fn check_constraint(cib: &Cib, object: Object, name: &str, findings: &mut Findings) {
+    check_schema_limits(cib, object, name, findings);
     if object.kind == Kind::Location {
-        nodes(cib, object.element, name, findings);
-        pattern(cib, object.element, name, findings);
+        check_nodes(cib, object.element, name, findings);
+        check_pattern(cib, object.element, name, findings);
     }
     for id in named_by(cib, object.element) {
         let Some(resource) = find(cib, id).filter(|found| found.kind != Kind::Node) else {
@@ -27,7 +27,8 @@ pub fn constraint(cib: &Cib, object: Object, name: &str, findings: &mut Findings
     }
 }
 
-fn nodes(cib: &Cib, location: Element, name: &str, findings: &mut Findings) {
+/// Warns about unknown nodes that a location names, either directly or in a `#uname` expression.
+fn check_nodes(cib: &Cib, location: Element, name: &str, findings: &mut Findings) {
     let known = node_names(cib);
     let by_rule = cib.descendants(location).filter(|e| cib.attr(*e, "attribute") == Some("#uname"));
     let named = cib.attr(location, "node").into_iter().chain(by_rule.filter_map(|e| cib.attr(e, "value")));
@@ -52,25 +53,25 @@ fn is_remote(cib: &Cib, node: &str) -> bool {
 }
 
 /// Reports forms of a constraint that newer schemas reject.
-fn shape(cib: &Cib, object: Object, name: &str, findings: &mut Findings) {
+fn check_schema_limits(cib: &Cib, object: Object, name: &str, findings: &mut Findings) {
     let e = object.element;
     let has_sets = cib.child(e, "resource_set").is_some();
     if object.kind == Kind::Colocation && has_sets && cib.has_attr(e, "node-attribute") {
         findings.error(format!("{name}: a colocation of sets cannot have a node-attribute"));
     }
-    let is_new = cib.schema_number().is_none_or(|schema| schema >= (4, 0));
-    if object.kind == Kind::Location && is_new && cib.children_named(e, "rule").count() > 1 {
+    let is_schema_4 = cib.schema_number().is_none_or(|schema| schema >= (4, 0));
+    if object.kind == Kind::Location && is_schema_4 && cib.children_named(e, "rule").count() > 1 {
         findings.error(format!("{name}: a location has one rule since schema 4.0; make a location for each"));
     }
 }
 
 /// A pattern that matches nothing is only a warning, because it also applies to resources created later.
-fn pattern(cib: &Cib, location: Element, name: &str, findings: &mut Findings) {
+fn check_pattern(cib: &Cib, location: Element, name: &str, findings: &mut Findings) {
     let Some(pattern) = cib.attr(location, "rsc-pattern") else { return };
     match regex::Regex::new(pattern) {
         Ok(regex) => {
-            let all = crate::work::objects(cib);
-            let mut resources = all.iter().filter(|object| object.kind.is_resource());
+            let objects = crate::work::objects(cib);
+            let mut resources = objects.iter().filter(|object| object.kind.is_resource());
             if !resources.any(|object| cib.attr(object.element, "id").is_some_and(|id| regex.is_match(id))) {
                 findings.warn(format!("{name}: no resource fits /{pattern}/ yet"));
             }
@@ -79,7 +80,7 @@ fn pattern(cib: &Cib, location: Element, name: &str, findings: &mut Findings) {
     }
 }
 
-pub fn topology(cib: &Cib, topology: Element, findings: &mut Findings) {
+pub fn check_topology(cib: &Cib, topology: Element, findings: &mut Findings) {
     let nodes = node_names(cib);
     for level in cib.children_named(topology, "fencing-level") {
         let target = cib.attr(level, "target").filter(|target| !nodes.iter().any(|node| node == target));

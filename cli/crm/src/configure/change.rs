@@ -10,13 +10,14 @@ use rhapsody_cib::Cib;
 use rhapsody_status::Status;
 use rhapsody_xml::Element;
 
+/// `delete [--force] ID ...`.
 pub fn delete(shell: &mut Shell, words: &[String]) -> CommandResult {
     let names: Vec<&str> =
         words[1..].iter().map(String::as_str).filter(|word| !word.starts_with("--")).collect();
     let force = words.iter().any(|word| word == "--force");
     let nodes = nodes_among(&shell.work()?.cib, &names);
     crate::node::must_be_down(shell, &nodes)?;
-    ensure_stopped(shell, &names, force, CANNOT_DELETE)?;
+    ensure_stopped(shell, &names, force, cannot_delete)?;
     let missing = shell.work()?.delete(&names);
     for name in &missing {
         say::error(format!(
@@ -27,7 +28,9 @@ pub fn delete(shell: &mut Shell, words: &[String]) -> CommandResult {
     if missing.is_empty() { Ok(()) } else { Err(Failure::Reported) }
 }
 
-const CANNOT_DELETE: fn(&str) -> String = |name| format!("resource {name} is running, can't delete it");
+fn cannot_delete(name: &str) -> String {
+    format!("resource {name} is running, can't delete it")
+}
 
 /// Returns the names that refer to nodes.
 fn nodes_among(cib: &Cib, names: &[&str]) -> Vec<String> {
@@ -61,25 +64,26 @@ pub fn rename(shell: &mut Shell, words: &[String]) -> CommandResult {
     Ok(())
 }
 
+/// `erase` deletes everything except the nodes. `erase nodes` deletes only the nodes.
 pub fn erase(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let nodes = match words.get(1).map(String::as_str) {
+    let erases_nodes = match words.get(1).map(String::as_str) {
         None => false,
         Some("nodes") => true,
         Some(other) => {
             return Err(format!("configure.erase: Expected nothing or 'nodes', not {other}").into());
         }
     };
-    let (kind, cib) = (if nodes { Kind::Node } else { Kind::Primitive }, &shell.work()?.cib);
-    let all: Vec<Object> = objects(cib).into_iter().filter(|object| object.kind == kind).collect();
-    let names: Vec<String> = all.iter().map(|object| name_of(cib, *object).to_owned()).collect();
-    if nodes {
+    let (kind, cib) = (if erases_nodes { Kind::Node } else { Kind::Primitive }, &shell.work()?.cib);
+    let targets: Vec<Object> = objects(cib).into_iter().filter(|object| object.kind == kind).collect();
+    let names: Vec<String> = targets.iter().map(|object| name_of(cib, *object).to_owned()).collect();
+    if erases_nodes {
         crate::node::must_be_down(shell, &names)?;
         let cib = &mut shell.work()?.cib;
-        all.into_iter().for_each(|node| cib.remove(node.element));
+        targets.into_iter().for_each(|node| cib.remove(node.element));
         return Ok(());
     }
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    if ensure_stopped(shell, &names, false, CANNOT_DELETE).is_err() {
+    if ensure_stopped(shell, &names, false, cannot_delete).is_err() {
         return Err("CIB erase aborted (nothing was deleted)".into());
     }
     shell.work()?.erase();
@@ -100,14 +104,14 @@ pub fn monitor(shell: &mut Shell, words: &[String]) -> CommandResult {
         return Err(format!("{id} is not a primitive").into());
     }
     let cib = &mut work.cib;
-    let list =
+    let operations =
         cib.child(object.element, "operations").unwrap_or_else(|| cib.append(object.element, "operations"));
-    let same =
+    let is_duplicate =
         |op: Element| cib.attr(op, "name") == Some("monitor") && cib.attr(op, "interval") == Some(&interval);
-    if cib.children_named(list, "op").any(same) {
+    if cib.children_named(operations, "op").any(is_duplicate) {
         return Err(format!("{id} already has a monitor operation with interval {interval}").into());
     }
-    let op = cib.append(list, "op");
+    let op = cib.append(operations, "op");
     let attributes =
         [("name", Some("monitor")), ("role", role), ("interval", Some(&interval)), ("timeout", timeout)];
     for (name, value) in attributes.into_iter().filter_map(|(name, value)| Some((name, value?))) {
@@ -207,8 +211,8 @@ pub fn set(shell: &mut Shell, words: &[String]) -> CommandResult {
         cib.set_attr(op, name, &words[2]);
     } else {
         let lists = cib.children(object.element).filter(|list| cib.name(*list) != "operations");
-        let own = object.kind.is_options().then_some(object.element);
-        let pairs = own
+        let option_set = object.kind.is_options().then_some(object.element);
+        let pairs = option_set
             .into_iter()
             .chain(lists)
             .flat_map(|list| cib.children_named(list, "nvpair").collect::<Vec<_>>());
@@ -233,21 +237,23 @@ pub fn default_timeouts(shell: &mut Shell, words: &[String]) -> CommandResult {
         let agents = shell.host.agents();
         let Some(work) = &mut shell.work else { return Err(Failure::Reported) };
         let Some((agent, found)) = metadata(&work.cib, agents, object.element) else { continue };
-        let known = found.map_err(|reason| format!("{agent}: {reason}"))?;
+        let agent_metadata = found.map_err(|reason| format!("{agent}: {reason}"))?;
         let cib = &mut work.cib;
-        let list = cib
+        let operations = cib
             .child(object.element, "operations")
             .unwrap_or_else(|| cib.append(object.element, "operations"));
-        let advised = |name: &str| known.actions.iter().find(|action| action.name == name)?.timeout.clone();
-        for op in cib.children_named(list, "op").collect::<Vec<_>>() {
+        let advised =
+            |name: &str| agent_metadata.actions.iter().find(|action| action.name == name)?.timeout.clone();
+        for op in cib.children_named(operations, "op").collect::<Vec<_>>() {
             if let Some(timeout) = cib.attr(op, "name").and_then(advised) {
                 cib.set_attr(op, "timeout", &timeout);
             }
         }
         for name in ["start", "stop"] {
-            let is_there = cib.children_named(list, "op").any(|op| cib.attr(op, "name") == Some(name));
-            let Some(timeout) = advised(name).filter(|_| !is_there) else { continue };
-            let op = cib.append(list, "op");
+            let is_defined =
+                cib.children_named(operations, "op").any(|op| cib.attr(op, "name") == Some(name));
+            let Some(timeout) = advised(name).filter(|_| !is_defined) else { continue };
+            let op = cib.append(operations, "op");
             for (name, value) in [("name", name), ("timeout", &timeout), ("interval", "0")] {
                 cib.set_attr(op, name, value);
             }
@@ -258,6 +264,7 @@ pub fn default_timeouts(shell: &mut Shell, words: &[String]) -> CommandResult {
     Ok(())
 }
 
+/// `validate-all ID`: lets the agent check the parameters of a primitive.
 pub fn validate(shell: &mut Shell, words: &[String]) -> CommandResult {
     let id = &words[1];
     let Some(object) = shell.work()?.find(id).filter(|object| object.kind == Kind::Primitive) else {
@@ -269,9 +276,9 @@ pub fn validate(shell: &mut Shell, words: &[String]) -> CommandResult {
     let Some((agent, _)) = metadata(&work.cib, agents, object.element) else { return Ok(()) };
     let lists = work.cib.children_named(object.element, "instance_attributes");
     let pairs = lists.flat_map(|list| work.cib.children_named(list, "nvpair").collect::<Vec<_>>());
-    let part = |pair: Element, name| work.cib.attr(pair, name).map(str::to_owned);
+    let attr = |pair: Element, name| work.cib.attr(pair, name).map(str::to_owned);
     let options: Vec<(String, String)> =
-        pairs.into_iter().filter_map(|pair| Some((part(pair, "name")?, part(pair, "value")?))).collect();
+        pairs.into_iter().filter_map(|pair| Some((attr(pair, "name")?, attr(pair, "value")?))).collect();
     match agents.validate(&agent, &options) {
         Validation::Valid => Ok(()),
         Validation::Invalid(text) => {

@@ -20,17 +20,18 @@ pub fn read(shell: &mut Shell, words: &[String]) -> Result<Fragment, Failure> {
     Ok(fragment)
 }
 
+/// Adds the object that `words` define to the working copy. `property` without arguments lists the cluster options.
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     if words[0] == "property" && words.len() == 1 {
-        return list(shell);
+        return list_properties(shell);
     }
     let fragment = read(shell, words)?;
     shell.work()?.attempt(|work| work.define(fragment))?;
     Ok(())
 }
 
-/// Prints the names of all cluster options.
-fn list(shell: &mut Shell) -> CommandResult {
+/// Prints the names of all cluster options in two columns, the deprecated ones last.
+fn list_properties(shell: &mut Shell) -> CommandResult {
     let known = shell.host.agents().described(Described::ClusterProperties);
     let mut names: Vec<(bool, &str)> = known
         .parameters
@@ -46,6 +47,7 @@ fn list(shell: &mut Shell) -> CommandResult {
     Ok(())
 }
 
+/// Rejects `user`, which only the ACLs of obsolete schemas had.
 pub fn user(_: &mut Shell, _: &[String]) -> CommandResult {
     Err("user not supported by the RNG schema: type 'role' for permissions and 'acl_target' for who has them"
         .into())
@@ -71,11 +73,11 @@ pub fn from_xml(text: &str) -> Result<Vec<Fragment>, String> {
     if tag == "meta_attributes" {
         // crmsh shows a set of defaults without its section; the usual ids still tell which it is.
         let id = doc.attr(root, "id").unwrap_or_default();
-        let kind = match [["rsc_defaults", "rsc-options"], ["op_defaults", "op-options"]]
-            .map(|usual| usual.iter().any(|name| id.contains(name)))
-        {
-            [true, false] => Kind::RscDefaults,
-            [false, true] => Kind::OpDefaults,
+        let is_for_resources = id.contains("rsc_defaults") || id.contains("rsc-options");
+        let is_for_operations = id.contains("op_defaults") || id.contains("op-options");
+        let kind = match (is_for_resources, is_for_operations) {
+            (true, false) => Kind::RscDefaults,
+            (false, true) => Kind::OpDefaults,
             _ => return Err(format!("put <{tag}> into <rsc_defaults> or <op_defaults>, to say which it is")),
         };
         return Ok(vec![Fragment { kind, doc }]);

@@ -7,51 +7,52 @@ use crate::language::Fragment;
 use crate::scratch::Scratch;
 use crate::script;
 use crate::shell::{CommandResult, Failure, Shell};
-use crate::work::{find, name_in, name_of};
+use crate::work::{Existing, find, name_in, name_of};
 use std::io::Write;
 use std::process::{Command, Stdio};
 
 /// The format in which objects are edited.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Form {
+enum Format {
     Commands,
     Xml,
 }
 
 /// Renders the objects that `words` select. A leading `xml` chooses the XML format.
-fn text_of(shell: &mut Shell, words: &[String]) -> Result<(String, Form), Failure> {
+fn text_of(shell: &mut Shell, words: &[String]) -> Result<(String, Format), Failure> {
     let work = shell.work()?;
-    let form = if words.first().is_some_and(|word| word == "xml") { Form::Xml } else { Form::Commands };
-    let words = &words[usize::from(form == Form::Xml)..];
+    let format = if words.first().is_some_and(|word| word == "xml") { Format::Xml } else { Format::Commands };
+    let words = &words[usize::from(format == Format::Xml)..];
     let Picked { mut objects, missing, .. } = pick(work, words);
     if !missing.is_empty() {
         return Err(format!("object {} does not exist", missing.join(", ")).into());
     }
-    if form == Form::Xml {
-        return Ok((xml(&work.cib, &objects), form));
+    if format == Format::Xml {
+        return Ok((xml(&work.cib, &objects), format));
     }
     sort(&work.cib, &mut objects);
-    Ok((commands_to_read(work, &objects), form))
+    Ok((commands_to_read(work, &objects), format))
 }
 
 /// Applies the edited text to the working copy. Objects whose text is unchanged are not touched.
-fn apply(shell: &mut Shell, (old, form): &(String, Form), new: &str) -> CommandResult {
-    match form {
+fn apply(shell: &mut Shell, (old, format): &(String, Format), new: &str) -> CommandResult {
+    match format {
         _ if old == new => Ok(()),
-        Form::Commands => apply_commands(shell, old, new),
-        Form::Xml => apply_xml(shell, old, new),
+        Format::Commands => apply_commands(shell, old, new),
+        Format::Xml => apply_xml(shell, old, new),
     }
 }
 
 fn apply_xml(shell: &mut Shell, old: &str, new: &str) -> CommandResult {
     let (before, mut after) = (from_cib(old)?, from_cib(new)?);
     let key = |fragment: &Fragment| (fragment.kind, name_in(fragment));
-    let there: Vec<_> = after.iter().map(key).collect();
-    let gone = before.iter().map(key).filter(|name| !there.contains(name)).map(|(_, name)| name).collect();
+    let remaining: Vec<_> = after.iter().map(key).collect();
+    let removed =
+        before.iter().map(key).filter(|name| !remaining.contains(name)).map(|(_, name)| name).collect();
     let text = |fragment: &Fragment| (fragment.kind, fragment.doc.compact(fragment.doc.root()));
-    let known: Vec<_> = before.iter().map(text).collect();
-    after.retain(|fragment| !known.contains(&text(fragment)));
-    replace(shell, gone, after)
+    let unchanged: Vec<_> = before.iter().map(text).collect();
+    after.retain(|fragment| !unchanged.contains(&text(fragment)));
+    replace(shell, removed, after)
 }
 
 fn apply_commands(shell: &mut Shell, old: &str, new: &str) -> CommandResult {
@@ -60,41 +61,43 @@ fn apply_commands(shell: &mut Shell, old: &str, new: &str) -> CommandResult {
             .map_err(|((line, column), problem)| format!("line {line}, column {column}: {problem}"))
     };
     let (before, after) = (read(old)?, read(new)?);
-    let is_old = |words: &Vec<String>| before.iter().any(|command| command.words == *words);
+    let is_unchanged = |words: &Vec<String>| before.iter().any(|command| command.words == *words);
     // Replace unchanged commands with empty lines, so that error messages have the right line numbers.
     let lines: Vec<&str> = new.lines().collect();
     let mut changed = String::new();
     for (i, command) in after.iter().enumerate() {
         let end = after.get(i + 1).map_or(lines.len(), |next| next.line - 1);
-        if !is_old(&command.words) {
+        if !is_unchanged(&command.words) {
             let skipped = command.line - 1 - changed.lines().count();
             changed.push_str(&"\n".repeat(skipped));
             changed.extend(lines[command.line - 1..end].iter().flat_map(|line| [*line, "\n"]));
         }
     }
     let fragments = from_text(shell, &changed)?;
-    let names = |words: &[String]| {
+    // An object is identified by its command and its first argument.
+    let identity = |words: &[String]| {
         (words.first().cloned(), words.get(1).map(|name| name.trim_end_matches(':').to_owned()))
     };
-    let there: Vec<_> = after.iter().map(|command| names(&command.words)).collect();
-    let gone: Vec<String> = before
+    let remaining: Vec<_> = after.iter().map(|command| identity(&command.words)).collect();
+    let removed: Vec<String> = before
         .iter()
-        .map(|command| names(&command.words))
-        .filter(|name| !there.contains(name))
+        .map(|command| identity(&command.words))
+        .filter(|name| !remaining.contains(name))
         .filter_map(|(_, name)| name)
         .collect();
-    replace(shell, gone, fragments)
+    replace(shell, removed, fragments)
 }
 
-fn replace(shell: &mut Shell, gone: Vec<String>, fragments: Vec<Fragment>) -> CommandResult {
+/// Deletes the objects named in `removed`, and adds or replaces those in `fragments`. On an error nothing changes.
+fn replace(shell: &mut Shell, removed: Vec<String>, fragments: Vec<Fragment>) -> CommandResult {
     let work = shell.work()?;
     work.attempt(|work| {
-        let gone: Vec<String> = gone
+        let removed: Vec<String> = removed
             .iter()
             .filter_map(|name| find(&work.cib, name).map(|object| name_of(&work.cib, object).to_owned()))
             .collect();
-        work.delete(&gone.iter().map(String::as_str).collect::<Vec<_>>());
-        work.update(fragments, true)
+        work.delete(&removed.iter().map(String::as_str).collect::<Vec<_>>());
+        work.update(fragments, Existing::Replace)
     })?;
     Ok(())
 }
@@ -127,7 +130,7 @@ pub fn edit(shell: &mut Shell, words: &[String]) -> CommandResult {
     let old = text_of(shell, &words[1..])?;
     let copy = Scratch::new(&old.0, "txt")?;
     loop {
-        editor(shell, copy.path())?;
+        run_editor(shell, copy.path())?;
         match apply(shell, &old, &copy.read()?) {
             Err(Failure::Text(problem)) if shell.interactive => {
                 crate::say::error(problem);
@@ -135,12 +138,13 @@ pub fn edit(shell: &mut Shell, words: &[String]) -> CommandResult {
                     return Err(Failure::Reported);
                 }
             }
-            done => return done,
+            result => return result,
         }
     }
 }
 
-fn editor(shell: &Shell, path: &std::path::Path) -> CommandResult {
+/// Opens `path` in the editor of the preferences, or else in `$EDITOR` or vi.
+fn run_editor(shell: &Shell, path: &std::path::Path) -> CommandResult {
     let candidates = [Some(shell.settings.get("editor").to_owned()), std::env::var("EDITOR").ok()];
     let editor = candidates.into_iter().flatten().find(|editor| !editor.trim().is_empty());
     let editor = editor.unwrap_or_else(|| "vi".to_owned());

@@ -4,7 +4,7 @@ use super::define;
 use crate::language::{CHILD, Fragment, Kind, is_child};
 use crate::script;
 use crate::shell::{CommandResult, Failure, Shell};
-use crate::work::{Object, name_of, objects};
+use crate::work::{Existing, Object, name_of, objects};
 use rhapsody_cib::{Cib, Document};
 use rhapsody_text::input;
 use rustc_hash::FxHashSet;
@@ -27,11 +27,11 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
         // `None` stands for every object of the kind: a text may leave the id of a set of options out.
         let mut names = FxHashSet::default();
         for fragment in &fragments {
-            let part = |name| fragment.doc.attr(fragment.doc.root(), name).map(str::to_owned);
-            names.insert((fragment.kind, part("id")));
-            names.extend(part("uname").map(|name| (fragment.kind, Some(name))));
+            let attr = |name| fragment.doc.attr(fragment.doc.root(), name).map(str::to_owned);
+            names.insert((fragment.kind, attr("id")));
+            names.extend(attr("uname").map(|name| (fragment.kind, Some(name))));
         }
-        let named = |kind, name: &str| {
+        let is_in_file = |kind, name: &str| {
             names.contains(&(kind, None)) || names.contains(&(kind, Some(name.to_owned())))
         };
         let mut acls = None;
@@ -39,15 +39,18 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
             acls = work.cib.section("acls").map(|section| work.cib.extract(section));
             work.erase();
         } else if method == "push" {
-            let gone = objects(&work.cib)
+            let removed = objects(&work.cib)
                 .into_iter()
                 .filter(|object| !(keeps_nodes && object.kind == Kind::Node))
-                .filter(|object| !named(object.kind, name_of(&work.cib, *object)));
-            let gone: Vec<String> = gone.map(|object| name_of(&work.cib, object).to_owned()).collect();
-            work.delete(&gone.iter().map(String::as_str).collect::<Vec<_>>());
+                .filter(|object| !is_in_file(object.kind, name_of(&work.cib, *object)));
+            let removed: Vec<String> = removed.map(|object| name_of(&work.cib, object).to_owned()).collect();
+            work.delete(&removed.iter().map(String::as_str).collect::<Vec<_>>());
         }
-        work.update(fragments, false)
-            .inspect(|_| acls.iter().for_each(|acls| restore_groups(&mut work.cib, acls)))
+        work.update(fragments, Existing::Extend)?;
+        if let Some(acls) = &acls {
+            restore_groups(&mut work.cib, acls);
+        }
+        Ok(())
     })?;
     Ok(())
 }
@@ -85,7 +88,7 @@ pub fn from_text(shell: &mut Shell, text: &str) -> Result<Vec<Fragment>, Failure
         match define::read(shell, &command.words) {
             Ok(fragment) => fragments.push(fragment),
             Err(Failure::Text(problem)) => return Err(format!("{problem} (line {line})").into()),
-            Err(other) => return Err(other.placed(&command, 0)),
+            Err(other) => return Err(other.with_position(&command, 0)),
         }
     }
     Ok(fragments)
@@ -94,17 +97,17 @@ pub fn from_text(shell: &mut Shell, text: &str) -> Result<Vec<Fragment>, Failure
 /// Splits a CIB into one fragment for each object. A container refers to its members by `CHILD` elements.
 pub fn from_cib(text: &str) -> Result<Vec<Fragment>, Failure> {
     let cib = Cib::parse(text).map_err(|error| error.to_string())?;
-    let alone = |object: Object| {
+    let to_fragment = |object: Object| {
         let mut doc = cib.extract(object.element);
         let root = doc.root();
         let resources = doc.children(root).filter(|e| object.kind.is_container() && is_child(doc.name(*e)));
         for resource in resources.collect::<Vec<_>>() {
-            let name = doc.insert(root, doc.position(resource), CHILD);
+            let reference = doc.insert(root, doc.position(resource), CHILD);
             let id = doc.attr(resource, "id").unwrap_or_default().to_owned();
-            doc.set_attr(name, "id", &id);
+            doc.set_attr(reference, "id", &id);
             doc.remove(resource);
         }
         Fragment { kind: object.kind, doc }
     };
-    Ok(objects(&cib).into_iter().map(alone).collect())
+    Ok(objects(&cib).into_iter().map(to_fragment).collect())
 }

@@ -5,10 +5,12 @@ use crate::settings::SECRETS;
 use crate::work::{Object, WorkingCopy, name_of, objects};
 use rhapsody_cib::Cib;
 
+/// The result of a selection.
 pub struct Picked {
     pub objects: Vec<Object>,
     /// Names that match no object.
     pub missing: Vec<String>,
+    /// Patterns for the names whose values are masked: the default one, and those given with `obscure:`.
     pub secrets: Vec<String>,
 }
 
@@ -33,38 +35,38 @@ pub fn pick(work: &WorkingCopy, words: &[String]) -> Picked {
     let cib = &work.cib;
     let all = objects(cib);
     let mut picked = Picked { objects: Vec::new(), missing: Vec::new(), secrets: vec![SECRETS.to_owned()] };
-    let mut any = false;
-    let mut joined = false;
+    let mut has_selector = false;
+    let mut intersects = false;
     for word in words {
         if let Some(pattern) = word.strip_prefix("obscure:") {
             picked.secrets.push(pattern.to_owned());
             continue;
         }
         if word == "and" {
-            joined = true;
+            intersects = true;
             continue;
         }
-        let found: Vec<Object> =
+        let matching: Vec<Object> =
             all.iter().copied().filter(|object| is_selected(work, *object, word)).collect();
         let is_pattern = word.contains(':') || word.contains(['*', '?']) || word == "changed";
-        if found.is_empty() && !is_pattern {
+        if matching.is_empty() && !is_pattern {
             picked.missing.push(word.clone());
         }
-        if joined {
-            picked.objects.retain(|object| found.contains(object));
+        if intersects {
+            picked.objects.retain(|object| matching.contains(object));
         } else {
-            picked.objects.extend(found);
+            picked.objects.extend(matching);
         }
-        (any, joined) = (true, false);
+        (has_selector, intersects) = (true, false);
     }
-    if !any {
+    if !has_selector {
         picked.objects = all;
     } else {
         let mut seen = Vec::new();
         picked.objects.retain(|object| {
-            let new = !seen.contains(object);
+            let is_first = !seen.contains(object);
             seen.push(*object);
-            new
+            is_first
         });
     }
     picked
@@ -98,7 +100,7 @@ fn refers_to(cib: &Cib, object: Object, id: &str) -> bool {
         return false;
     }
     ["rsc", "with-rsc", "first", "then", "node"].into_iter().any(|name| cib.attr(e, name) == Some(id))
-        || cib.descendants(e).any(|part| {
-            matches!(cib.name(part), "resource_ref" | "obj_ref") && cib.attr(part, "id") == Some(id)
+        || cib.descendants(e).any(|inner| {
+            matches!(cib.name(inner), "resource_ref" | "obj_ref") && cib.attr(inner, "id") == Some(id)
         })
 }

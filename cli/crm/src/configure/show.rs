@@ -8,8 +8,19 @@ use rhapsody_agents_catalog::Described;
 use rhapsody_cib::Cib;
 use rhapsody_xml::{Document, Element};
 
-/// Renders the objects that `words` select. The flag is true if a name matched no object.
-fn text(shell: &mut Shell, words: &[String], for_display: bool) -> Result<(String, bool), Failure> {
+#[derive(Clone, Copy)]
+enum Secrets {
+    Masked,
+    /// The text can be loaded again.
+    Included,
+}
+
+/// Renders the objects that `words` select. The returned flag is true if a name matched no object.
+fn render_selection(
+    shell: &mut Shell,
+    words: &[String],
+    passwords: Secrets,
+) -> Result<(String, bool), Failure> {
     let as_xml = words.first().is_some_and(|word| word == "xml");
     let words = &words[usize::from(as_xml)..];
     let sorted = shell.settings.is_on("sort-elements");
@@ -28,8 +39,10 @@ fn text(shell: &mut Shell, words: &[String], for_display: bool) -> Result<(Strin
     if sorted {
         sort(&work.cib, &mut objects);
     }
-    let text =
-        if for_display { commands(work, &objects, &secrets) } else { commands_to_read(work, &objects) };
+    let text = match passwords {
+        Secrets::Masked => commands(work, &objects, &secrets),
+        Secrets::Included => commands_to_read(work, &objects),
+    };
     Ok((text, !missing.is_empty()))
 }
 
@@ -74,7 +87,7 @@ fn render<'a>(
 }
 
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let (text, is_missing) = text(shell, &words[1..], true)?;
+    let (text, is_missing) = render_selection(shell, &words[1..], Secrets::Masked)?;
     if !text.is_empty() {
         display::print(&shell.settings, text.trim_end());
     }
@@ -84,13 +97,15 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
 
 pub fn save(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (file, words) = words[1..].split_last().ok_or("Expected a file")?;
-    let (text, _) = text(shell, words, false)?;
+    let (text, _) = render_selection(shell, words, Secrets::Included)?;
     std::fs::write(file, text).map_err(|error| format!("could not write {file}: {error}"))?;
     Ok(())
 }
 
-const ALWAYS: [&str; 4] = ["crm_config", "nodes", "resources", "constraints"];
-const AFTER: [&str; 4] = ["rsc_defaults", "op_defaults", "acls", "alerts"];
+/// The sections that are written even if they are empty.
+const REQUIRED_SECTIONS: [&str; 4] = ["crm_config", "nodes", "resources", "constraints"];
+/// The optional sections that follow the tags and the fencing topology.
+const TRAILING_SECTIONS: [&str; 4] = ["rsc_defaults", "op_defaults", "acls", "alerts"];
 
 /// Renders a CIB that contains only these objects.
 pub fn xml(cib: &Cib, objects: &[Object]) -> String {
@@ -100,8 +115,10 @@ pub fn xml(cib: &Cib, objects: &[Object]) -> String {
         doc.set_attr(root, name, value);
     }
     let configuration = doc.append(root, "configuration");
-    for section in ALWAYS.into_iter().chain(["tags"]).chain(AFTER) {
-        if ALWAYS.contains(&section) || objects.iter().any(|object| object.kind.section() == section) {
+    for section in REQUIRED_SECTIONS.into_iter().chain(["tags"]).chain(TRAILING_SECTIONS) {
+        if REQUIRED_SECTIONS.contains(&section)
+            || objects.iter().any(|object| object.kind.section() == section)
+        {
             doc.append(configuration, section);
         }
     }
@@ -122,7 +139,7 @@ pub fn xml(cib: &Cib, objects: &[Object]) -> String {
         let parent = doc.child(configuration, section).unwrap_or(configuration);
         // The topology is a section itself; defaults follow it.
         let next = (parent == configuration)
-            .then(|| doc.children(configuration).find(|e| AFTER.contains(&doc.name(*e))));
+            .then(|| doc.children(configuration).find(|e| TRAILING_SECTIONS.contains(&doc.name(*e))));
         doc.copy_before(parent, next.flatten(), cib, top);
     }
     format!("<?xml version=\"1.0\" ?>\n{}", doc.write(root))
@@ -136,15 +153,16 @@ fn new_name(name: &str) -> Option<String> {
     }
 }
 
+/// `get_property [--true] NAME ...`: prints each option's value or default. With `--true`, prints whether that is true.
 pub fn get_property(shell: &mut Shell, words: &[String]) -> CommandResult {
     let known = shell.host.agents().described(Described::ClusterProperties);
     let work = shell.work()?;
     let mut missing = Vec::new();
-    let is_true = words[1..].iter().any(|word| matches!(word.as_str(), "-t" | "--true"));
+    let as_boolean = words[1..].iter().any(|word| matches!(word.as_str(), "-t" | "--true"));
     for name in words[1..].iter().filter(|word| !word.starts_with('-')) {
         let newer = new_name(name).filter(|newer| work.cib.property(newer).is_some());
-        let set = work.cib.property(name).map(str::to_owned);
-        let value = match (set, newer) {
+        let configured = work.cib.property(name).map(str::to_owned);
+        let value = match (configured, newer) {
             (Some(value), _) => Some(value),
             (None, Some(newer)) => {
                 say::warning(format!("\"{name}\" is not configured but \"{newer}\", its new name, is"));
@@ -153,9 +171,9 @@ pub fn get_property(shell: &mut Shell, words: &[String]) -> CommandResult {
             _ => known.parameter(name).and_then(|parameter| parameter.default.clone()),
         };
         match value {
-            Some(value) if is_true => say::line(rhapsody_cib::boolean::is_true(&value)),
+            Some(value) if as_boolean => say::line(rhapsody_cib::boolean::is_true(&value)),
             Some(value) => say::line(value),
-            None if is_true => say::line(false),
+            None if as_boolean => say::line(false),
             None => missing.push(name.clone()),
         }
     }

@@ -21,35 +21,35 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
             }
         }
     }
-    on_copy(shell, &options)
+    simulate_working_copy(shell, &options)
 }
 
 /// `graph dot FILE`.
 pub fn graph(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let [file] = &words[1..] else {
-        let [kind, file, ..] = &words[1..] else {
-            return Err("dotty not found: 'graph dot <file>' writes the graph to a file".into());
-        };
-        if kind != "dot" {
+    let file = match &words[1..] {
+        [] => return Err("dotty not found: 'graph dot <file>' writes the graph to a file".into()),
+        [word] if word == "dot" || word == "exportsettings" => {
+            return Err(format!(
+                "'graph {word}' is not supported; 'graph dot <file>' writes the graph to a file"
+            )
+            .into());
+        }
+        [file] => file,
+        [kind, file, ..] if kind == "dot" => file,
+        [kind, ..] => {
             return Err(format!(
                 "only dot can be written here, not {kind}: 'dot -T{kind} <file>' makes it of that"
             )
             .into());
         }
-        return on_copy(shell, &["-S", "-Q", "-D", file]);
     };
-    if file == "dot" || file == "exportsettings" {
-        return Err(format!(
-            "'graph {file}' is not supported; 'graph dot <file>' writes the graph to a file"
-        )
-        .into());
-    }
-    on_copy(shell, &["-S", "-Q", "-D", file])
+    simulate_working_copy(shell, &["-S", "-Q", "-D", file])
 }
 
-fn on_copy(shell: &mut Shell, options: &[&str]) -> CommandResult {
+/// Runs `rhapsody simulate` with `options` on a temporary file that holds the working copy.
+fn simulate_working_copy(shell: &mut Shell, options: &[&str]) -> CommandResult {
     let copy = Scratch::new(shell.work()?.cib.to_xml(), "xml")?;
-    let shown = copy.path().to_string_lossy();
-    let words: Vec<&str> = ["simulate", "-x", &shown].into_iter().chain(options.iter().copied()).collect();
+    let path = copy.path().to_string_lossy();
+    let words: Vec<&str> = ["simulate", "-x", &path].into_iter().chain(options.iter().copied()).collect();
     code(shell.host.command(&words))
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 /// The input that an argument refers to.
 pub enum InputRef {
-    /// The result of [`all`], and an index into it.
+    /// The result of [`stored_inputs`], and an index into it.
     Stored(Vec<Input>, usize),
     File(PathBuf),
 }
@@ -19,23 +19,25 @@ impl Input {
         format!("{}/{}", self.node, self.name)
     }
 
+    /// The sequence number in the file name.
     fn number(&self) -> Option<u64> {
         self.name.trim_end_matches(".bz2").rsplit('-').next()?.parse().ok()
     }
 
+    /// The time of the transition, in seconds since 1970.
     pub fn seconds(&self) -> i64 {
         i64::try_from(self.at_ms / 1000).unwrap_or(i64::MAX)
     }
 }
 
 /// Lists the inputs of the cluster or of the selected report, oldest first.
-pub fn all(shell: &mut Shell) -> Result<Vec<Input>, Failure> {
-    let mut found = match &shell.report {
+pub fn stored_inputs(shell: &mut Shell) -> Result<Vec<Input>, Failure> {
+    let mut inputs = match &shell.report {
         Some(directory) => report_inputs(shell.host, directory),
         None => shell.host.inputs()?,
     };
-    found.sort_by_key(|input| (input.at_ms, input.node.clone(), input.number()));
-    Ok(found)
+    inputs.sort_by_key(|input| (input.at_ms, input.node.clone(), input.number()));
+    Ok(inputs)
 }
 
 /// Lists a report's `NODE/transitions/*.bz2`. Times are read from the contents, because the files' own times are those
@@ -43,7 +45,7 @@ pub fn all(shell: &mut Shell) -> Result<Vec<Input>, Failure> {
 fn report_inputs(host: &dyn Host, directory: &Path) -> Vec<Input> {
     let entries = |directory: PathBuf| std::fs::read_dir(directory).into_iter().flatten().flatten();
     let nodes = entries(directory.to_owned()).filter_map(|node| node.file_name().into_string().ok());
-    let of_node = |node: String| {
+    let inputs_of_node = |node: String| {
         let files = entries(directory.join(&node).join("transitions"));
         files.filter_map(move |file| {
             let name = file.file_name().into_string().ok().filter(|name| name.ends_with(".bz2"))?;
@@ -56,7 +58,7 @@ fn report_inputs(host: &dyn Host, directory: &Path) -> Vec<Input> {
             Some(Input { node: node.clone(), name, at_ms })
         })
     };
-    nodes.flat_map(of_node).collect()
+    nodes.flat_map(inputs_of_node).collect()
 }
 
 /// Returns a CIB's `execution-date`, in seconds since 1970.
@@ -67,40 +69,41 @@ fn execution_date(cib: &str) -> Option<u64> {
 /// Resolves a path, a number or part of a name. The default, `0`, is the latest input, and `-1` is the one before it.
 pub fn find(shell: &mut Shell, word: Option<&str>) -> Result<InputRef, Failure> {
     let word = word.unwrap_or("0");
-    let back = word.strip_prefix('-').or((word == "0").then_some("0")).and_then(|n| n.parse::<usize>().ok());
-    if word.contains('/') && Path::new(word).is_file() || back.is_none() && Path::new(word).is_file() {
+    let steps_back =
+        word.strip_prefix('-').or((word == "0").then_some("0")).and_then(|n| n.parse::<usize>().ok());
+    if (word.contains('/') || steps_back.is_none()) && Path::new(word).is_file() {
         return Ok(InputRef::File(word.into()));
     }
-    let found = all(shell)?;
-    if let Some(back) = back {
-        let at = found.len().checked_sub(back + 1);
-        let at = at.ok_or_else(|| format!("{} inputs of transitions are kept, no more", found.len()))?;
-        return Ok(InputRef::Stored(found, at));
+    let inputs = stored_inputs(shell)?;
+    if let Some(steps_back) = steps_back {
+        let at = inputs.len().checked_sub(steps_back + 1);
+        let at = at.ok_or_else(|| format!("{} inputs of transitions are kept, no more", inputs.len()))?;
+        return Ok(InputRef::Stored(inputs, at));
     }
     let number = word.parse::<u64>().ok();
     let is_match = |input: &Input| match number {
         Some(number) => input.number() == Some(number),
         None => input.path().contains(word),
     };
-    let matching: Vec<usize> = (0..found.len()).filter(|at| is_match(&found[*at])).collect();
+    let matching: Vec<usize> = (0..inputs.len()).filter(|at| is_match(&inputs[*at])).collect();
     match matching[..] {
-        [at] => Ok(InputRef::Stored(found, at)),
+        [at] => Ok(InputRef::Stored(inputs, at)),
         [] => Err(format!("{word}: no such input of a transition; 'history peinputs' lists them").into()),
         _ => {
-            let names: Vec<String> = matching.iter().map(|at| found[*at].path()).collect();
+            let names: Vec<String> = matching.iter().map(|at| inputs[*at].path()).collect();
             Err(format!("{word} may be {}; name one of them", names.join(" or ")).into())
         }
     }
 }
 
 /// Returns the text of the CIB that the transition was calculated from.
-pub fn text(shell: &mut Shell, place: &InputRef) -> Result<String, Failure> {
-    let file = match (place, &shell.report) {
+pub fn text(shell: &mut Shell, reference: &InputRef) -> Result<String, Failure> {
+    let file = match (reference, &shell.report) {
         (InputRef::File(file), _) => file.clone(),
-        (InputRef::Stored(found, at), Some(directory)) => {
-            directory.join(&found[*at].node).join("transitions").join(&found[*at].name)
+        (InputRef::Stored(inputs, at), Some(directory)) => {
+            directory.join(&inputs[*at].node).join("transitions").join(&inputs[*at].name)
         }
-        (InputRef::Stored(found, at), None) => return Ok(shell.host.input(&found[*at])?),
+        (InputRef::Stored(inputs, at), None) => return Ok(shell.host.input(&inputs[*at])?),
     };
     Ok(shell.host.unpack(&file)?)
 }
@@ -125,10 +128,11 @@ pub fn list(shell: &mut Shell, words: &[String]) -> CommandResult {
         ranges.is_empty()
             || input.number().is_some_and(|number| ranges.iter().any(|range| range.contains(&number)))
     };
-    for input in all(shell)?.iter().filter(is_wanted) {
-        match with_time {
-            true => say::line(format!("{} {}", format_local(input.seconds()), input.path())),
-            false => say::line(input.path()),
+    for input in stored_inputs(shell)?.iter().filter(is_wanted) {
+        if with_time {
+            say::line(format!("{} {}", format_local(input.seconds()), input.path()));
+        } else {
+            say::line(input.path());
         }
     }
     Ok(())

@@ -4,7 +4,7 @@ mod inputs;
 mod transition;
 
 #[cfg(test)]
-pub use inputs::all;
+pub use inputs::stored_inputs;
 
 use crate::delegated::{delegate, log};
 use crate::levels::{Command, Level, MANY, command};

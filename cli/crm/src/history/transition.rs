@@ -8,40 +8,40 @@ use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_local;
 use std::process::Command;
 
-/// `transition [<what>] [<input>] [<option> ...]`.
+/// `transition [showdot|log|save] [<input>] [<option> ...]`.
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let rest = &words[1..];
-    let (what, rest) = match rest.split_first() {
+    let (subcommand, rest) = match rest.split_first() {
         Some((first, rest)) if matches!(first.as_str(), "showdot" | "log" | "save" | "tags") => {
             (first.as_str(), rest)
         }
         _ => ("", rest),
     };
-    let input = rest.first().map(String::as_str).filter(|word| option(word).is_none());
+    let input = rest.first().map(String::as_str).filter(|word| simulate_options(word).is_none());
     let rest = &rest[usize::from(input.is_some())..];
-    match (what, rest) {
+    match (subcommand, rest) {
         ("", options) => {
-            let mut given = vec!["-S"];
+            let mut arguments = vec!["-S"];
             for word in options {
-                let known = option(word).ok_or_else(|| {
+                let translated = simulate_options(word).ok_or_else(|| {
                     format!(
                         "history.transition: Expected nograph, scores, utilization or actions, not {word}"
                     )
                 })?;
-                given.extend(known);
+                arguments.extend(translated);
             }
-            simulate(shell, input, &given)
+            simulate(shell, input, &arguments)
         }
         ("showdot", []) => dot(shell, input),
         ("log", []) => log(shell, input),
         ("save", [] | [_]) => save(shell, input, rest.first()),
         ("tags", []) => Err("tags are not there yet; 'transition log' shows what happened".into()),
-        (what, _) => Err(format!("history.transition: Expected {what} [<input>]").into()),
+        (subcommand, _) => Err(format!("history.transition: Expected {subcommand} [<input>]").into()),
     }
 }
 
 /// Translates an argument into options of `simulate`. Returns `None` if it is not an option.
-fn option(word: &str) -> Option<&'static [&'static str]> {
+fn simulate_options(word: &str) -> Option<&'static [&'static str]> {
     match word {
         "scores" => Some(&["-s"]),
         "utilization" => Some(&["-U"]),
@@ -52,13 +52,14 @@ fn option(word: &str) -> Option<&'static [&'static str]> {
     }
 }
 
-fn copy(shell: &mut Shell, input: Option<&str>) -> Result<Scratch, Failure> {
-    let place = find(shell, input)?;
-    Scratch::new(&text(shell, &place)?, "xml")
+/// Writes the CIB of an input to a temporary file.
+fn copy_to_scratch(shell: &mut Shell, input: Option<&str>) -> Result<Scratch, Failure> {
+    let reference = find(shell, input)?;
+    Scratch::new(&text(shell, &reference)?, "xml")
 }
 
 fn simulate(shell: &mut Shell, input: Option<&str>, options: &[&str]) -> CommandResult {
-    let copy = copy(shell, input)?;
+    let copy = copy_to_scratch(shell, input)?;
     let file = copy.path().to_string_lossy();
     let words: Vec<&str> = ["simulate", "-x", &file].into_iter().chain(options.iter().copied()).collect();
     code(shell.host.command(&words))
@@ -67,11 +68,11 @@ fn simulate(shell: &mut Shell, input: Option<&str>, options: &[&str]) -> Command
 /// Prints the log from this transition to the next.
 fn log(shell: &mut Shell, input: Option<&str>) -> CommandResult {
     crate::delegated::ensure_live_cluster(shell)?;
-    let InputRef::Stored(found, at) = find(shell, input)? else {
+    let InputRef::Stored(inputs, at) = find(shell, input)? else {
         return Err("a file does not say when its transition was; name one that 'peinputs' lists".into());
     };
-    let since = format_local(found[at].seconds());
-    let until = found.get(at + 1).map(|next| format_local(next.seconds()));
+    let since = format_local(inputs[at].seconds());
+    let until = inputs.get(at + 1).map(|next| format_local(next.seconds()));
     let mut words = vec!["log", "--all", "--since", &since];
     words.extend(until.iter().flat_map(|until| ["--until", until]));
     code(shell.host.command(&words))
@@ -79,14 +80,14 @@ fn log(shell: &mut Shell, input: Option<&str>) -> CommandResult {
 
 /// Saves an input as a shadow CIB, which by default is named after the input.
 fn save(shell: &mut Shell, input: Option<&str>, name: Option<&String>) -> CommandResult {
-    let place = find(shell, input)?;
-    let own = match &place {
-        InputRef::Stored(found, at) => found[*at].name.clone(),
+    let reference = find(shell, input)?;
+    let default_name = match &reference {
+        InputRef::Stored(inputs, at) => inputs[*at].name.clone(),
         InputRef::File(file) => file.file_name().unwrap_or_default().to_string_lossy().into_owned(),
     };
-    let own = own.trim_end_matches(".bz2").trim_end_matches(".xml").to_owned();
-    let cib = Cib::parse(&text(shell, &place)?).map_err(|error| error.to_string())?;
-    let name = name.unwrap_or(&own);
+    let default_name = default_name.trim_end_matches(".bz2").trim_end_matches(".xml").to_owned();
+    let cib = Cib::parse(&text(shell, &reference)?).map_err(|error| error.to_string())?;
+    let name = name.unwrap_or(&default_name);
     shadow::write(name, &cib)?;
     say::info(format!("{name} shadow CIB created; 'cib use {name}' works on it"));
     Ok(())
@@ -96,7 +97,7 @@ fn save(shell: &mut Shell, input: Option<&str>, name: Option<&String>) -> Comman
 pub fn graph(shell: &mut Shell, words: &[String]) -> CommandResult {
     let rest: Vec<&str> = words[1..].iter().map(String::as_str).collect();
     let (input, rest) = match rest.split_first() {
-        Some((first, more)) if *first != "dot" => (Some(*first), more),
+        Some((first, tail)) if *first != "dot" => (Some(*first), tail),
         _ => (None, &rest[..]),
     };
     match rest {
@@ -106,7 +107,7 @@ pub fn graph(shell: &mut Shell, words: &[String]) -> CommandResult {
             let dot_file = dot_file(shell, input)?;
             let mut program = Command::new("dot");
             match program.arg(format!("-T{format}")).arg("-o").arg(file).arg(dot_file.path()).status() {
-                Ok(done) if done.success() => Ok(()),
+                Ok(exit) if exit.success() => Ok(()),
                 Ok(_) => Err(Failure::Reported),
                 Err(error) => {
                     Err(format!("dot cannot be run: {error}; it is in the package graphviz").into())
@@ -131,22 +132,20 @@ fn dot_file(shell: &mut Shell, input: Option<&str>) -> Result<Scratch, Failure> 
 
 /// `show <input> [status]`: runs `configure show` or `status` on an input.
 pub fn show(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let of_status = match words.get(2).map(String::as_str) {
+    let shows_status = match words.get(2).map(String::as_str) {
         None => false,
         Some("status") => true,
         Some(word) => return Err(format!("history.show: Expected status, not {word}").into()),
     };
-    let copy = if words[1] == "live" { None } else { Some(copy(shell, Some(&words[1]))?) };
-    let before = shell.host.file();
+    let copy = if words[1] == "live" { None } else { Some(copy_to_scratch(shell, Some(&words[1]))?) };
+    let previous_file = shell.host.file();
     let work = shell.work.take();
     shell.host.act_on(copy.as_ref().map(Scratch::path));
-    let done = match of_status {
-        true => status::run(shell, &["status".to_owned()]),
-        false => configure::show_all(shell),
-    };
-    shell.host.act_on(before.as_deref());
+    let result =
+        if shows_status { status::run(shell, &["status".to_owned()]) } else { configure::show_all(shell) };
+    shell.host.act_on(previous_file.as_deref());
     shell.work = work;
-    done
+    result
 }
 
 /// `diff <input> <input>`: compares two configurations in the format of `configure show`.
@@ -156,8 +155,8 @@ pub fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
         let cib = match word.as_str() {
             "live" => shell.host.read()?,
             word => {
-                let place = find(shell, Some(word))?;
-                Cib::parse(&text(shell, &place)?).map_err(|error| error.to_string())?
+                let reference = find(shell, Some(word))?;
+                Cib::parse(&text(shell, &reference)?).map_err(|error| error.to_string())?
             }
         };
         texts.push((word.clone(), configure::text_of(cib).into_bytes()));

@@ -7,10 +7,10 @@ use super::line::{Line, quoted};
 use super::words::{Syntax, Words};
 use rhapsody_xml::{Document, Element};
 
-const KINDS: [&str; 3] = ["read", "write", "deny"];
+const PERMISSION_KINDS: [&str; 3] = ["read", "write", "deny"];
 
 /// Short names and their XPaths, for use with no, one or two colon-separated arguments.
-const PATHS: &[(&str, [&str; 3])] = &[
+const SHORT_NAMES: &[(&str, [&str; 3])] = &[
     (
         "meta",
         [
@@ -43,10 +43,11 @@ const PATHS: &[(&str, [&str; 3])] = &[
     ("cib", ["/cib", "", ""]),
 ];
 
-fn path(word: &str) -> Option<String> {
+/// Returns the XPath for a short name with its arguments, such as `meta:vip:target-role`.
+fn expand_short_name(word: &str) -> Option<String> {
     let mut parts = word.split(':');
     let name = parts.next()?;
-    let (_, paths) = PATHS.iter().find(|(known, _)| *known == name)?;
+    let (_, paths) = SHORT_NAMES.iter().find(|(known, _)| *known == name)?;
     let rest: Vec<&str> = parts.collect();
     let path = paths.get(rest.len()).filter(|path| !path.is_empty())?;
     let mut path = (*path).to_owned();
@@ -57,20 +58,20 @@ fn path(word: &str) -> Option<String> {
     Some(path)
 }
 
-/// The short form of a path, if there is one.
-fn short(found: &str) -> Option<String> {
+/// Returns the short name that expands to this XPath, if there is one.
+fn short_name_for(xpath: &str) -> Option<String> {
     // The arguments are the only parts of a path in single quotes.
-    let names: Vec<&str> = found.split('\'').skip(1).step_by(2).collect();
+    let names: Vec<&str> = xpath.split('\'').skip(1).step_by(2).collect();
     let name = |i: usize| names.get(i).map(|name| name.strip_prefix("cli-prefer-").unwrap_or(name));
-    let words = [
+    let argument_lists = [
         Vec::new(),
         name(0).into_iter().collect::<Vec<_>>(),
         name(0).zip(name(1)).map(|(a, b)| vec![a, b]).unwrap_or_default(),
     ];
-    PATHS.iter().find_map(|(short, _)| {
-        words.iter().find_map(|rest| {
+    SHORT_NAMES.iter().find_map(|(short, _)| {
+        argument_lists.iter().find_map(|rest| {
             let word = [&[*short], rest.as_slice()].concat().join(":");
-            (path(&word).as_deref() == Some(found)).then_some(word)
+            (expand_short_name(&word).as_deref() == Some(xpath)).then_some(word)
         })
     })
 }
@@ -79,22 +80,23 @@ pub fn read_role(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     words.at_least(2)?;
     let root = doc.root();
     doc.set_attr(root, "id", words.expect("a name")?);
-    super::attributes::description(words, doc, root);
+    super::attributes::read_description(words, doc, root);
     while words.peek().is_some() {
-        let Some(kind) = KINDS.into_iter().find(|kind| words.take(kind)) else {
+        let Some(kind) = PERMISSION_KINDS.into_iter().find(|kind| words.take(kind)) else {
             return Err(words.fail("Expected read, write or deny"));
         };
-        permissions(words, doc, kind)?;
+        read_permissions(words, doc, kind)?;
     }
     Ok(())
 }
 
-fn permissions(words: &mut Words, doc: &mut Document, kind: &str) -> Result<(), Syntax> {
+/// Reads the targets after `read`, `write` or `deny`, and appends an `acl_permission` for each.
+fn read_permissions(words: &mut Words, doc: &mut Document, kind: &str) -> Result<(), Syntax> {
     let root = doc.root();
     let mut description = None;
     let mut last: Option<Element> = None;
     let mut next_attribute = None;
-    while let Some(word) = words.peek().filter(|_| !words.is_any(&KINDS)) {
+    while let Some(word) = words.peek().filter(|_| !words.is_any(&PERMISSION_KINDS)) {
         if let Some(text) = words.take_value("description") {
             description = Some(text);
             continue;
@@ -118,10 +120,10 @@ fn permissions(words: &mut Words, doc: &mut Document, kind: &str) -> Result<(), 
             "xpath" => ("xpath", text.to_owned()),
             "ref" => ("reference", text.to_owned()),
             "type" | "tag" => ("object-type", text.to_owned()),
-            _ => match path(word) {
+            _ => match expand_short_name(word) {
                 Some(path) => ("xpath", path),
                 None => {
-                    let known: Vec<&str> = PATHS.iter().map(|(name, _)| *name).collect();
+                    let known: Vec<&str> = SHORT_NAMES.iter().map(|(name, _)| *name).collect();
                     let text = format!("Expected xpath:, ref:, type:, or one of {}", known.join(", "));
                     return Err(words.fail(text));
                 }
@@ -166,24 +168,24 @@ pub fn write_role(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
     super::attributes::write_description(context, e, lines);
     for permission in doc.children_named(e, "acl_permission") {
         let mut line = Line::new(1);
-        let part = |name: &str| doc.attr(permission, name);
-        line.word(part("kind").unwrap_or_default());
-        if let Some(text) = part("description") {
+        let attr = |name: &str| doc.attr(permission, name);
+        line.word(attr("kind").unwrap_or_default());
+        if let Some(text) = attr("description") {
             line.pair("description", text);
         }
-        if let Some(path) = part("xpath") {
-            match short(path) {
+        if let Some(path) = attr("xpath") {
+            match short_name_for(path) {
                 Some(word) => line.word(word),
                 None => line.shown_as(format!("xpath:{}", quoted(path)), format!("xpath:{path}")),
             };
         }
-        if let Some(id) = part("reference") {
+        if let Some(id) = attr("reference") {
             line.word(format!("ref:{id}"));
         }
-        if let Some(name) = part("attribute") {
+        if let Some(name) = attr("attribute") {
             line.word(format!("attr:{name}"));
         }
-        if let Some(name) = part("object-type") {
+        if let Some(name) = attr("object-type") {
             line.word(format!("type:{name}"));
         }
         lines.push(line);
@@ -218,11 +220,14 @@ mod tests {
             "status",
             "cib",
         ] {
-            let path = path(word).unwrap();
-            assert_eq!(short(&path).as_deref(), Some(word), "{path}");
+            let path = expand_short_name(word).unwrap();
+            assert_eq!(short_name_for(&path).as_deref(), Some(word), "{path}");
         }
-        assert_eq!(path("meta"), None);
-        assert_eq!(short("//nodes//attributes"), None);
-        assert_eq!(path("location:d0").unwrap(), "//rsc_location[@id='cli-prefer-d0' and @rsc='d0']");
+        assert_eq!(expand_short_name("meta"), None);
+        assert_eq!(short_name_for("//nodes//attributes"), None);
+        assert_eq!(
+            expand_short_name("location:d0").unwrap(),
+            "//rsc_location[@id='cli-prefer-d0' and @rsc='d0']"
+        );
     }
 }

@@ -19,9 +19,9 @@ pub fn read(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     loop {
         attributes::read_all(words, doc, root, &LISTS)?;
         if words.take("select") {
-            select(words, doc)?;
+            read_select(words, doc)?;
         } else if words.take("to") {
-            recipient(words, doc)?;
+            read_recipient(words, doc)?;
         } else if words.peek().is_none() {
             return Ok(());
         } else {
@@ -30,7 +30,7 @@ pub fn read(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     }
 }
 
-fn select(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
+fn read_select(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     let select = doc.append(doc.root(), "select");
     loop {
         if let Some(name) = SELECTIONS.into_iter().find(|name| words.is(name)) {
@@ -53,7 +53,7 @@ fn select(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     }
 }
 
-fn recipient(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
+fn read_recipient(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     let braces = words.take("{");
     let text = words.expect("a recipient")?;
     let root = doc.root();
@@ -107,6 +107,7 @@ fn write_select(doc: &Document, select: Element, line: &mut Line) {
     }
 }
 
+/// With `braces`, the recipient is enclosed so that the lists after it are not read as its own.
 fn write_recipient(context: &RenderContext, e: Element, braces: bool, line: &mut Line) {
     let doc = context.doc;
     let text = doc.attr(e, "value").unwrap_or_default();

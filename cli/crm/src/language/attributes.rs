@@ -76,20 +76,32 @@ pub fn read(words: &mut Words, doc: &mut Document, parent: Element, tag: &str) -
         let text = words.take_label().unwrap_or_default();
         doc.set_attr(list, "score", &score(text));
     }
-    rules(words, doc, list)?;
-    while pair(words, doc, list, true)? {}
+    read_rules(words, doc, list)?;
+    while read_pair(words, doc, list, ValueIs::Optional)? {}
     Ok(list)
 }
 
-pub fn rules(words: &mut Words, doc: &mut Document, list: Element) -> Result<(), Syntax> {
+pub fn read_rules(words: &mut Words, doc: &mut Document, list: Element) -> Result<(), Syntax> {
     while words.take("rule") {
         rule::read(words, doc, list)?;
     }
     Ok(())
 }
 
-/// Reads the next word if it is a pair, and returns whether it was. With `bare`, a name without a value also counts.
-pub fn pair(words: &mut Words, doc: &mut Document, list: Element, bare: bool) -> Result<bool, Syntax> {
+/// Whether a name without `=VALUE` counts as a pair.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum ValueIs {
+    Required,
+    Optional,
+}
+
+/// Reads the next word if it is a pair, and returns whether it was.
+pub fn read_pair(
+    words: &mut Words,
+    doc: &mut Document,
+    list: Element,
+    value_is: ValueIs,
+) -> Result<bool, Syntax> {
     let Some(word) = words.peek() else { return Ok(false) };
     if let Some(reference) = word.strip_prefix('@').filter(|rest| !rest.is_empty()) {
         let nvpair = doc.append(list, "nvpair");
@@ -104,7 +116,9 @@ pub fn pair(words: &mut Words, doc: &mut Document, list: Element, bare: bool) ->
     let (name, text) = match word.split_once('=') {
         Some((name, text)) if !name.is_empty() => (name, Some(text)),
         Some(_) => return Ok(false),
-        None if !bare || words.is_any(KEYWORDS) || word.ends_with(':') => return Ok(false),
+        None if value_is == ValueIs::Required || words.is_any(KEYWORDS) || word.ends_with(':') => {
+            return Ok(false);
+        }
         None => (word, None),
     };
     let (id, name) = match name.strip_prefix('$').and_then(|rest| rest.split_once(':')) {
@@ -124,7 +138,7 @@ pub fn pair(words: &mut Words, doc: &mut Document, list: Element, bare: bool) ->
 }
 
 /// Reads an optional `description=TEXT`, which may appear between lists. Returns whether it was there.
-pub fn description(words: &mut Words, doc: &mut Document, e: Element) -> bool {
+pub fn read_description(words: &mut Words, doc: &mut Document, e: Element) -> bool {
     let text = words.take_value("description");
     if let Some(text) = text {
         doc.set_attr(e, "description", text);
@@ -135,7 +149,7 @@ pub fn description(words: &mut Words, doc: &mut Document, e: Element) -> bool {
 /// Reads any sequence of descriptions and of lists that begin with one of `keywords`.
 pub fn read_all(words: &mut Words, doc: &mut Document, e: Element, keywords: &[&str]) -> Result<(), Syntax> {
     loop {
-        if description(words, doc, e) {
+        if read_description(words, doc, e) {
             continue;
         }
         let known = LISTS.iter().find(|(keyword, _)| keywords.contains(keyword) && words.is(keyword));

@@ -28,10 +28,10 @@ pub fn read(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
         } else if words.take("network") {
             let e = doc.append(root, "network");
             read_xml_attributes(words, doc, e);
-            mappings(words, doc, e, "port-mapping");
+            read_mappings(words, doc, e, "port-mapping");
         } else if words.take("storage") {
             let e = doc.append(root, "storage");
-            mappings(words, doc, e, "storage-mapping");
+            read_mappings(words, doc, e, "storage-mapping");
         } else if words.take("primitive") {
             let id = words.expect("the name of a primitive")?;
             let e = doc.append(root, CHILD);
@@ -46,7 +46,7 @@ pub fn read(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     }
 }
 
-fn mappings(words: &mut Words, doc: &mut Document, parent: Element, tag: &str) {
+fn read_mappings(words: &mut Words, doc: &mut Document, parent: Element, tag: &str) {
     while words.take(tag) {
         let e = doc.append(parent, tag);
         read_xml_attributes(words, doc, e);
@@ -76,12 +76,12 @@ pub fn write(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
             "instance_attributes" => attributes::write(context, child, "params", &mut line),
             "network" | "storage" => {
                 line.word(doc.name(child));
-                pairs(doc, child, &mut line);
+                write_xml_attributes(doc, child, &mut line);
                 lines.push(line);
                 for mapping in doc.children(child) {
                     let mut line = Line::new(2);
                     line.word(doc.name(mapping));
-                    pairs(doc, mapping, &mut line);
+                    write_xml_attributes(doc, mapping, &mut line);
                     lines.push(line);
                 }
                 continue;
@@ -90,18 +90,18 @@ pub fn write(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
             engine => {
                 // The first attribute, normally the image, shares the engine's line. Each other one gets its own.
                 line.word(engine);
-                let mut more = Vec::new();
+                let mut further_lines = Vec::new();
                 for (i, (name, text)) in doc.attrs(child).enumerate() {
                     if i == 0 {
                         line.pair(name, text);
                     } else {
                         let mut next = Line::new(2);
                         next.pair(name, text);
-                        more.push(next);
+                        further_lines.push(next);
                     }
                 }
                 lines.push(line);
-                lines.append(&mut more);
+                lines.append(&mut further_lines);
                 continue;
             }
         }
@@ -109,7 +109,7 @@ pub fn write(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
     }
 }
 
-fn pairs(doc: &Document, e: Element, line: &mut Line) {
+fn write_xml_attributes(doc: &Document, e: Element, line: &mut Line) {
     for (name, text) in doc.attrs(e).filter(|(name, _)| *name != "id") {
         line.pair(name, text);
     }

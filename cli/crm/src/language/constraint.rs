@@ -6,15 +6,16 @@ use super::words::{Syntax, Words};
 use super::{RenderContext, attributes, rule};
 use rhapsody_xml::{Document, Element};
 
-const KINDS: [&str; 3] = ["Mandatory", "Optional", "Serialize"];
+const ORDER_KINDS: [&str; 3] = ["Mandatory", "Optional", "Serialize"];
 /// The valid values of `loss-policy`.
-const POLICIES: [&str; 4] = ["stop", "demote", "fence", "freeze"];
+const LOSS_POLICIES: [&str; 4] = ["stop", "demote", "fence", "freeze"];
 
-fn put_member(doc: &mut Document, member: &Member, names: (&str, &str)) {
+/// Writes a member's id, and its role or action, into these attributes of the constraint.
+fn put_member(doc: &mut Document, member: &Member, (id_attribute, qualifier_attribute): (&str, &str)) {
     let root = doc.root();
-    doc.set_attr(root, names.0, &member.id);
-    if let Some(part) = &member.part {
-        doc.set_attr(root, names.1, part);
+    doc.set_attr(root, id_attribute, &member.id);
+    if let Some(qualifier) = &member.qualifier {
+        doc.set_attr(root, qualifier_attribute, qualifier);
     }
 }
 
@@ -31,11 +32,11 @@ pub fn read_location(words: &mut Words, doc: &mut Document) -> Result<(), Syntax
     let root = doc.root();
     doc.set_attr(root, "id", words.expect("a name")?);
     if words.take("{") {
-        let found = sets::read(words, "role", &[], Some("}"))?;
+        let resources = sets::read(words, "role", &[], Some("}"))?;
         if !words.take("}") {
             return Err(words.fail_before("Unmatched opening bracket"));
         }
-        found.put(doc, root);
+        resources.append_to(doc, root);
     } else {
         let word = words.peek().unwrap_or_default();
         let pattern = word.strip_prefix('/').and_then(|rest| rest.strip_suffix('/'));
@@ -55,7 +56,7 @@ pub fn read_location(words: &mut Words, doc: &mut Document) -> Result<(), Syntax
         words.next();
     }
     if words.is("rule") {
-        attributes::rules(words, doc, root)?;
+        attributes::read_rules(words, doc, root)?;
     } else {
         let Some(score) = words.take_label() else {
             return Err(words.fail("Expected <score>: <node>, or rule ..."));
@@ -73,17 +74,17 @@ pub fn read_colocation(words: &mut Words, doc: &mut Document) -> Result<(), Synt
     doc.set_attr(root, "id", words.expect("a name")?);
     let Some(score) = words.take_label() else { return Err(words.fail("Expected <score>:")) };
     doc.set_attr(root, "score", &attributes::score(score));
-    let found = sets::read(words, "role", &["node-attribute", "influence"], None)?;
-    if found.is_empty() {
+    let resources = sets::read(words, "role", &["node-attribute", "influence"], None)?;
+    if resources.is_empty() {
         return Err(words.fail("Expected <rsc>[:<role>] <with-rsc>[:<role>], or sets"));
     }
-    put_attributes(doc, &found.attributes);
-    match found.plain(2) {
-        Some([one, other]) => {
-            put_member(doc, one, ("rsc", "rsc-role"));
-            put_member(doc, other, ("with-rsc", "with-rsc-role"));
+    put_attributes(doc, &resources.attributes);
+    match resources.plain(2) {
+        Some([first, second]) => {
+            put_member(doc, first, ("rsc", "rsc-role"));
+            put_member(doc, second, ("with-rsc", "with-rsc-role"));
         }
-        _ => found.put(doc, root),
+        _ => resources.append_to(doc, root),
     }
     Ok(())
 }
@@ -94,26 +95,31 @@ pub fn read_order(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     let root = doc.root();
     doc.set_attr(root, "id", words.expect("a name")?);
     if let Some(label) = words.take_label() {
-        let kind = KINDS.into_iter().find(|kind| kind.eq_ignore_ascii_case(label));
+        let kind = ORDER_KINDS.into_iter().find(|kind| kind.eq_ignore_ascii_case(label));
         let kind = match (kind, attributes::score(label).as_str()) {
             (Some(kind), _) => kind,
+            // Scores of orders are deprecated, so they are converted to a kind.
             (None, "0") => "Optional",
             (None, score) if attributes::is_score(score) => "Mandatory",
-            _ => return Err(words.fail(format!("Invalid kind: {label}, it is one of {}", KINDS.join(", ")))),
+            _ => {
+                return Err(
+                    words.fail(format!("Invalid kind: {label}, it is one of {}", ORDER_KINDS.join(", ")))
+                );
+            }
         };
         doc.set_attr(root, "kind", kind);
     }
-    let found = sets::read(words, "action", &["symmetrical"], None)?;
-    if found.is_empty() {
+    let resources = sets::read(words, "action", &["symmetrical"], None)?;
+    if resources.is_empty() {
         return Err(words.fail("Expected <first>[:<action>] <then>[:<action>], or sets"));
     }
-    put_attributes(doc, &found.attributes);
-    match found.plain(2) {
-        Some([one, other]) => {
-            put_member(doc, one, ("first", "first-action"));
-            put_member(doc, other, ("then", "then-action"));
+    put_attributes(doc, &resources.attributes);
+    match resources.plain(2) {
+        Some([first, second]) => {
+            put_member(doc, first, ("first", "first-action"));
+            put_member(doc, second, ("then", "then-action"));
         }
-        _ => found.put(doc, root),
+        _ => resources.append_to(doc, root),
     }
     Ok(())
 }
@@ -125,18 +131,20 @@ pub fn read_ticket(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> 
     doc.set_attr(root, "id", words.expect("a name")?);
     let Some(ticket) = words.take_label() else { return Err(words.fail("Expected <ticket-id>:")) };
     doc.set_attr(root, "ticket", ticket);
-    let found = sets::read(words, "role", &["loss-policy"], None)?;
-    let policy = found.attributes.iter().find(|(name, _)| name == "loss-policy");
-    if let Some((_, policy)) = policy.filter(|(_, policy)| !POLICIES.contains(&policy.as_str())) {
-        return Err(words.fail_before(format!("loss-policy is one of {}, not {policy}", POLICIES.join(", "))));
+    let resources = sets::read(words, "role", &["loss-policy"], None)?;
+    let policy = resources.attributes.iter().find(|(name, _)| name == "loss-policy");
+    if let Some((_, policy)) = policy.filter(|(_, policy)| !LOSS_POLICIES.contains(&policy.as_str())) {
+        return Err(
+            words.fail_before(format!("loss-policy is one of {}, not {policy}", LOSS_POLICIES.join(", ")))
+        );
     }
-    if found.is_empty() {
+    if resources.is_empty() {
         return Err(words.fail("Expected <rsc>[:<role>], or sets"));
     }
-    put_attributes(doc, &found.attributes);
-    match found.plain(1) {
-        Some([one]) => put_member(doc, one, ("rsc", "rsc-role")),
-        _ => found.put(doc, root),
+    put_attributes(doc, &resources.attributes);
+    match resources.plain(1) {
+        Some([first]) => put_member(doc, first, ("rsc", "rsc-role")),
+        _ => resources.append_to(doc, root),
     }
     Ok(())
 }
@@ -173,14 +181,20 @@ pub fn write_location(context: &RenderContext, e: Element, lines: &mut Vec<Line>
 }
 
 /// Renders the resources of a colocation or an order, either as a pair or as sets.
-fn write_pair(context: &RenderContext, e: Element, part: &str, names: [(&str, &str); 2], line: &mut Line) {
+fn write_pair(
+    context: &RenderContext,
+    e: Element,
+    qualifier: &str,
+    names: [(&str, &str); 2],
+    line: &mut Line,
+) {
     let doc = context.doc;
     if doc.has_attr(e, names[0].0) {
-        for (id, part) in names {
-            sets::write_member(line, doc.attr(e, id), doc.attr(e, part));
+        for (id, qualifier) in names {
+            sets::write_member(line, doc.attr(e, id), doc.attr(e, qualifier));
         }
     } else {
-        sets::write(context, e, part, line);
+        sets::write(context, e, qualifier, line);
     }
 }
 

@@ -20,7 +20,8 @@ fn needs_quotes(text: &str) -> bool {
     text.is_empty() || !text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-'))
 }
 
-/// A backslash is doubled only where it would be read as an escape, so that patterns stay as crmsh shows them.
+/// Puts `text` in double quotes. A backslash is doubled only where it would be read as an escape, so that patterns stay
+/// as crmsh shows them.
 pub fn quoted(text: &str) -> String {
     let mut shown = String::from('"');
     let mut letters = text.chars().peekable();
@@ -62,11 +63,13 @@ impl Line {
         self
     }
 
+    /// Appends a word whose printed form differs from its value.
     pub fn shown_as(&mut self, shown: impl Into<String>, raw: impl Into<String>) -> &mut Line {
         self.words.push(Word { shown: shown.into(), raw: raw.into() });
         self
     }
 
+    /// Appends `name=text`, with the value quoted if necessary.
     pub fn pair(&mut self, name: &str, text: &str) -> &mut Line {
         self.shown_as(format!("{name}={}", value(text)), format!("{name}={text}"))
     }

@@ -89,6 +89,7 @@ impl Kind {
         self.row().1
     }
 
+    /// The name of the XML element.
     pub fn tag(self) -> &'static str {
         self.row().2
     }
@@ -140,6 +141,7 @@ pub type AgentParts = (String, Option<String>, String);
 /// The facts about the cluster that parsing needs.
 pub struct ParseContext<'a> {
     pub nodes: &'a [String],
+    /// Resolves a possibly abbreviated agent name.
     pub agent: &'a dyn Fn(&str) -> Result<AgentParts, String>,
 }
 
@@ -202,7 +204,7 @@ pub fn read(words: &[String], context: &ParseContext) -> Result<Fragment, Syntax
     let command = words.first().map(|word| word.to_ascii_lowercase()).unwrap_or_default();
     let Some(kind) = Kind::of_command(&command) else {
         let near = words.first().cloned();
-        return Err(Syntax { what: String::new(), text: "Unknown command".to_owned(), near, at: 0 });
+        return Err(Syntax { command: String::new(), text: "Unknown command".to_owned(), near, at: 0 });
     };
     let mut doc = Document::new(kind.tag());
     let mut words = Words::new(&command, words);
@@ -275,8 +277,9 @@ pub struct Shown {
 pub fn show(context: &RenderContext, kind: Kind, e: Element) -> Shown {
     let lines = lines(context, kind, e);
     let as_xml = || context.doc.write(e).trim_end().replace("\r\n", "\n").replace('\n', " \\\n");
-    let selects = |e| matches!(context.doc.name(e), "rsc_expression" | "op_expression");
-    if !line::is_readable(&lines) || (kind.is_options() && context.doc.descendants(e).any(selects)) {
+    // The language has no syntax for rules that select resources or operations.
+    let is_selector = |e| matches!(context.doc.name(e), "rsc_expression" | "op_expression");
+    if !line::is_readable(&lines) || (kind.is_options() && context.doc.descendants(e).any(is_selector)) {
         // Both kinds of defaults hold the same elements, so only the section tells which is meant.
         let text = match kind.section() {
             section if section.ends_with("_defaults") => format!("xml <{section}>{}</{section}>", as_xml()),

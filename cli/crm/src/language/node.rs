@@ -28,7 +28,7 @@ pub fn read_node(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     if let Some(kind) = kind {
         doc.set_attr(root, "type", kind);
     }
-    attributes::description(words, doc, root);
+    attributes::read_description(words, doc, root);
     if words.peek().is_some_and(|word| word.contains('=')) {
         attributes::read(words, doc, root, "instance_attributes")?;
     }

@@ -2,8 +2,8 @@
 
 use super::Fragment;
 use crate::say;
-use rhapsody_xml::Element;
 
+/// Each deprecated role name, with its current one.
 const ROLES: [(&str, &str); 2] = [("Master", "Promoted"), ("Slave", "Unpromoted")];
 
 /// Normalizes `fragment`. Roles are renamed only if `new_roles` is set, which means that the schema has the new names.
@@ -23,15 +23,11 @@ pub fn apply(fragment: &mut Fragment, new_roles: bool) -> Result<(), String> {
             let new = ROLES.iter().find(|(old, _)| new_roles && doc.attr(e, name) == Some(*old));
             if let Some((old, new)) = new {
                 say::info(format!("Convert deprecated \"{old}\" to \"{new}\""));
-                set(doc, e, name, new);
+                doc.set_attr(e, name, new);
             }
         }
     }
     Ok(())
-}
-
-fn set(doc: &mut rhapsody_xml::Document, e: Element, name: &str, text: &str) {
-    doc.set_attr(e, name, text);
 }
 
 /// Validates a duration, and appends `s` to a plain number.

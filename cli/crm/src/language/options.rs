@@ -1,6 +1,6 @@
 //! Parses and renders `property`, `rsc_defaults` and `op_defaults`: `[$id=]ID: [rule ...] NAME=VALUE ...`.
 
-use super::attributes;
+use super::attributes::{self, ValueIs};
 use super::line::Line;
 use super::words::{Syntax, Words};
 use super::{RenderContext, is_label, rule};
@@ -14,7 +14,7 @@ pub fn read(words: &mut Words, doc: &mut Document, set: Element) -> Result<(), S
         let id = words.take_label().unwrap_or_default();
         doc.set_attr(set, "id", id);
     }
-    attributes::rules(words, doc, set)?;
+    attributes::read_rules(words, doc, set)?;
     while let Some(word) = words.peek() {
         if word.split_once('=').is_some_and(|(_, text)| text.is_empty()) {
             let name = word.trim_end_matches('=');
@@ -22,7 +22,7 @@ pub fn read(words: &mut Words, doc: &mut Document, set: Element) -> Result<(), S
                 words.fail(format!("Empty value for {name} is not allowed; 'delete' removes an object"))
             );
         }
-        if !attributes::pair(words, doc, set, false)? {
+        if !attributes::read_pair(words, doc, set, ValueIs::Required)? {
             break;
         }
     }

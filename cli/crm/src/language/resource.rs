@@ -1,6 +1,6 @@
 //! Parses and renders `primitive`, `rsc_template`, `group`, `clone` and `ms`.
 
-use super::attributes;
+use super::attributes::{self, ValueIs};
 use super::line::Line;
 use super::words::{Syntax, Words};
 use super::{CHILD, ParseContext, RenderContext};
@@ -24,7 +24,7 @@ const OPERATION_ATTRIBUTES: [&str; 10] = [
 pub fn read_primitive(words: &mut Words, doc: &mut Document, context: &ParseContext) -> Result<(), Syntax> {
     words.at_least(2)?;
     let root = doc.root();
-    let id = name(words)?;
+    let id = read_id(words)?;
     doc.set_attr(root, "id", id);
     let agent = words.expect("an agent: [<class>:[<provider>:]]<type> or @<template>")?;
     match agent.strip_prefix('@') {
@@ -38,7 +38,7 @@ pub fn read_primitive(words: &mut Words, doc: &mut Document, context: &ParseCont
             doc.set_attr(root, "type", &kind);
         }
     }
-    attributes::description(words, doc, root);
+    attributes::read_description(words, doc, root);
     // Pairs directly after the agent are its parameters.
     if words.peek().is_some_and(|word| word.contains('=') && !word.starts_with("description=")) {
         attributes::read(words, doc, root, "instance_attributes")?;
@@ -56,21 +56,22 @@ pub fn read_primitive(words: &mut Words, doc: &mut Document, context: &ParseCont
             operations = Some(e);
         } else if words.take("op") {
             let e = *operations.get_or_insert_with(|| doc.append(root, "operations"));
-            operation(words, doc, e)?;
+            read_operation(words, doc, e)?;
         } else {
             return words.end();
         }
     }
 }
 
-fn name<'a>(words: &mut Words<'a>) -> Result<&'a str, Syntax> {
+fn read_id<'a>(words: &mut Words<'a>) -> Result<&'a str, Syntax> {
     match words.take_value("id") {
         Some(id) => Ok(id),
         None => words.expect("a name"),
     }
 }
 
-fn operation(words: &mut Words, doc: &mut Document, operations: Element) -> Result<(), Syntax> {
+/// Reads an operation after `op`: its name, its XML attributes, and then its parameters and lists.
+fn read_operation(words: &mut Words, doc: &mut Document, operations: Element) -> Result<(), Syntax> {
     let op = doc.append(operations, "op");
     let name = words.expect("the name of an operation")?;
     doc.set_attr(op, "name", name);
@@ -80,7 +81,7 @@ fn operation(words: &mut Words, doc: &mut Document, operations: Element) -> Resu
             doc.set_attr(op, "id", text);
         } else if !OPERATION_ATTRIBUTES.contains(&name) {
             let list = *list.get_or_insert_with(|| doc.append(op, "instance_attributes"));
-            attributes::pair(words, doc, list, false)?;
+            attributes::read_pair(words, doc, list, ValueIs::Required)?;
             continue;
         } else if list.is_some() {
             let text = format!("Attribute order error: {name} must appear before any instance attribute");
@@ -105,7 +106,7 @@ fn operation(words: &mut Words, doc: &mut Document, operations: Element) -> Resu
 pub fn read_container(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     words.at_least(2)?;
     let root = doc.root();
-    let id = name(words)?;
+    let id = read_id(words)?;
     doc.set_attr(root, "id", id);
     let mut children: Vec<&str> = Vec::new();
     let is_group = doc.name(root) == "group";
@@ -123,7 +124,7 @@ pub fn read_container(words: &mut Words, doc: &mut Document) -> Result<(), Synta
     if children.is_empty() {
         return Err(words.fail("Expected a resource"));
     }
-    attributes::description(words, doc, root);
+    attributes::read_description(words, doc, root);
     // As in a primitive, pairs without a keyword are parameters.
     if words.peek().is_some_and(|word| word.contains('=')) {
         attributes::read(words, doc, root, "instance_attributes")?;
@@ -141,11 +142,11 @@ pub fn read_container(words: &mut Words, doc: &mut Document) -> Result<(), Synta
 
 /// Renders the agent's name, omitting the default `ocf:heartbeat:`.
 pub fn agent(doc: &Document, e: Element) -> String {
-    let part = |name: &str| doc.attr(e, name).unwrap_or_default();
-    match (part("class"), doc.attr(e, "provider")) {
-        ("ocf", Some("heartbeat")) => part("type").to_owned(),
-        (class, Some(provider)) => format!("{class}:{provider}:{}", part("type")),
-        (class, None) => format!("{class}:{}", part("type")),
+    let attr = |name: &str| doc.attr(e, name).unwrap_or_default();
+    match (attr("class"), doc.attr(e, "provider")) {
+        ("ocf", Some("heartbeat")) => attr("type").to_owned(),
+        (class, Some(provider)) => format!("{class}:{provider}:{}", attr("type")),
+        (class, None) => format!("{class}:{}", attr("type")),
     }
 }
 

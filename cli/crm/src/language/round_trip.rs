@@ -23,15 +23,17 @@ pub fn check(context: &RenderContext, kind: Kind, e: Element, lines: &[Line]) ->
     let parse_context = ParseContext { nodes: context.nodes, agent: &agent };
     let reparsed = read(&unquoted_words(lines), &parse_context)?;
     debug_assert_eq!(reparsed.kind, kind);
-    Ok(same(context.doc, e, &reparsed.doc, reparsed.doc.root(), true))
+    Ok(is_equivalent(context.doc, e, &reparsed.doc, reparsed.doc.root(), true))
 }
 
 /// Whether `e` contains something that the language cannot express: a nested rule, or a comment within a child element.
 fn is_inexpressible(doc: &Document, e: Element) -> bool {
     // The members of a container are checked as objects of their own.
-    doc.children(e).filter(|part| !is_child(doc.name(*part))).any(|part| {
-        let rule_in_rule = doc.name(part) == "rule" && doc.name(e) == "rule";
-        rule_in_rule || doc.nodes(part).any(|node| doc.comment(node).is_some()) || is_inexpressible(doc, part)
+    doc.children(e).filter(|child| !is_child(doc.name(*child))).any(|child| {
+        let rule_in_rule = doc.name(child) == "rule" && doc.name(e) == "rule";
+        rule_in_rule
+            || doc.nodes(child).any(|node| doc.comment(node).is_some())
+            || is_inexpressible(doc, child)
     })
 }
 
@@ -53,31 +55,35 @@ fn is_list(tag: &str) -> bool {
     matches!(tag, "instance_attributes" | "meta_attributes" | "utilization")
 }
 
-/// Compares two elements, ignoring ids, default values and the position of rules among pairs.
-fn same(a: &Document, one: Element, b: &Document, other: Element, top: bool) -> bool {
+/// Compares two elements, ignoring ids, default values and the position of rules among pairs. `is_root` is true for the
+/// object's own element.
+fn is_equivalent(a: &Document, one: Element, b: &Document, other: Element, is_root: bool) -> bool {
     let (tag, other_tag) = (a.name(one), b.name(other));
-    if !top && is_child(tag) {
+    if !is_root && is_child(tag) {
         return other_tag == CHILD && a.attr(one, "id") == b.attr(other, "id");
     }
     if tag != other_tag {
         return false;
     }
-    let counts = |name: &str, value: &str| {
-        (name != "id" || (is_reference(tag) && !top)) && !is_default(tag, name, value)
+    let is_significant = |name: &str, value: &str| {
+        (name != "id" || (is_reference(tag) && !is_root)) && !is_default(tag, name, value)
     };
     let has = |doc: &Document, e: Element, name: &str, value: &str| doc.attr(e, name) == Some(value);
-    let all_in = |x: &Document, ex: Element, y: &Document, ey: Element| {
-        x.attrs(ex).filter(|(name, value)| counts(name, value)).all(|(name, value)| has(y, ey, name, value))
+    let attributes_are_in = |x: &Document, ex: Element, y: &Document, ey: Element| {
+        x.attrs(ex)
+            .filter(|(name, value)| is_significant(name, value))
+            .all(|(name, value)| has(y, ey, name, value))
     };
-    if !all_in(a, one, b, other) || !all_in(b, other, a, one) {
+    if !attributes_are_in(a, one, b, other) || !attributes_are_in(b, other, a, one) {
         return false;
     }
-    let (mine, theirs) = (children(a, one), children(b, other));
+    let (mine, theirs) = (comparable_children(a, one), comparable_children(b, other));
     mine.len() == theirs.len()
-        && mine.iter().zip(&theirs).all(|(mine, theirs)| same(a, *mine, b, *theirs, false))
+        && mine.iter().zip(&theirs).all(|(mine, theirs)| is_equivalent(a, *mine, b, *theirs, false))
 }
 
-fn children(doc: &Document, e: Element) -> Vec<Element> {
+/// Returns the children of `e` in a canonical order, without an empty `operations`.
+fn comparable_children(doc: &Document, e: Element) -> Vec<Element> {
     let is_empty_operations =
         |child: &Element| doc.name(*child) == "operations" && doc.children(*child).next().is_none();
     let mut found: Vec<Element> = doc

@@ -9,7 +9,7 @@ use rhapsody_xml::{Document, Element};
 const COMPARISONS: [&str; 6] = ["lt", "gt", "lte", "gte", "eq", "ne"];
 const TYPES: [&str; 4] = ["string", "integer", "number", "version"];
 /// The fields of a duration or a date specification.
-const DATES: [&str; 12] = [
+const DATE_FIELDS: [&str; 12] = [
     "hours",
     "minutes",
     "seconds",
@@ -46,9 +46,9 @@ pub fn read(words: &mut Words, doc: &mut Document, parent: Element) -> Result<()
         Some(name) => doc.set_attr(rule, "score-attribute", name),
         None => doc.set_attr(rule, "score", "INFINITY"),
     }
-    let mut joined: Option<&str> = None;
+    let mut boolean_op: Option<&str> = None;
     loop {
-        expression(words, doc, rule)?;
+        read_expression(words, doc, rule)?;
         let operator = if words.take("and") {
             "and"
         } else if words.take("or") {
@@ -56,23 +56,23 @@ pub fn read(words: &mut Words, doc: &mut Document, parent: Element) -> Result<()
         } else {
             break;
         };
-        if joined.is_some_and(|other| other != operator) {
-            let other = joined.unwrap_or_default();
+        if boolean_op.is_some_and(|other| other != operator) {
+            let other = boolean_op.unwrap_or_default();
             return Err(
                 words.fail(format!("'and' and 'or' cannot be mixed in a rule: {other} and {operator}"))
             );
         }
-        joined = Some(operator);
+        boolean_op = Some(operator);
     }
-    if joined == Some("or") {
+    if boolean_op == Some("or") {
         doc.set_attr(rule, "boolean-op", "or");
     }
     Ok(())
 }
 
-fn expression(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(), Syntax> {
+fn read_expression(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(), Syntax> {
     if words.take("date") {
-        return date(words, doc, rule);
+        return read_date(words, doc, rule);
     }
     let first =
         words.expect("an expression: <attribute> <comparison> <value>, defined <attribute>, date ...")?;
@@ -101,7 +101,7 @@ fn expression(words: &mut Words, doc: &mut Document, rule: Element) -> Result<()
     Ok(())
 }
 
-fn date(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(), Syntax> {
+fn read_date(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(), Syntax> {
     let operation = match words.peek().unwrap_or_default() {
         "in" | "in_range" => "in_range",
         "spec" | "date_spec" => "date_spec",
@@ -119,6 +119,7 @@ fn date(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(), Synt
             return Ok(());
         }
         "in_range" => {
+            // `start` and `end` may come in either order.
             for name in ["start", "end", "start"] {
                 if let Some(moment) = words.take_value(name) {
                     doc.set_attr(e, name, moment);
@@ -130,13 +131,14 @@ fn date(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(), Synt
     let tag = if operation == "date_spec" { "date_spec" } else { "duration" };
     let mut parts = None;
     while let Some((name, text)) = words.peek().and_then(|word| word.split_once('=')) {
-        if !DATES.contains(&name) {
+        if !DATE_FIELDS.contains(&name) {
             break;
         }
         let parts = *parts.get_or_insert_with(|| doc.append(e, tag));
         doc.set_attr(parts, name, text);
         words.next();
     }
+    // Only `operation` is set, so the expression has no dates.
     if doc.attrs(e).count() == 1 && parts.is_none() {
         return Err(words.fail("Expected start=, end=, or parts of a date such as hours=9-17"));
     }
@@ -175,12 +177,12 @@ pub fn write(context: &RenderContext, rule: Element, line: &mut Line) {
     }
 }
 
-fn text(line: &mut Line, text: &str) {
-    line.shown_as(value_of_expression(text), text);
+fn write_operand(line: &mut Line, text: &str) {
+    line.shown_as(quote_operand(text), text);
 }
 
 /// Quotes a value if necessary. The `#` of a built-in attribute such as `#uname` needs no quotes.
-fn value_of_expression(text: &str) -> String {
+fn quote_operand(text: &str) -> String {
     match text.strip_prefix('#') {
         Some(rest) if value(rest) == rest => text.to_owned(),
         _ => value(text),
@@ -192,22 +194,22 @@ fn write_expression(doc: &Document, e: Element, line: &mut Line) {
     let attribute = doc.attr(e, "attribute").unwrap_or_default();
     if matches!(operation, "defined" | "not_defined") {
         line.word(operation);
-        return text(line, attribute);
+        return write_operand(line, attribute);
     }
-    text(line, attribute);
+    write_operand(line, attribute);
     match doc.attr(e, "type") {
         Some(kind) => line.word(format!("{kind}:{operation}")),
         None => line.word(operation),
     };
-    text(line, doc.attr(e, "value").unwrap_or_default());
+    write_operand(line, doc.attr(e, "value").unwrap_or_default());
 }
 
 fn write_date(doc: &Document, e: Element, line: &mut Line) {
     line.word("date");
     let moment = |name: &str| doc.attr(e, name).unwrap_or_default();
     match doc.attr(e, "operation").unwrap_or("in_range") {
-        "lt" => text(line.word("lt"), moment("end")),
-        "gt" => text(line.word("gt"), moment("start")),
+        "lt" => write_operand(line.word("lt"), moment("end")),
+        "gt" => write_operand(line.word("gt"), moment("start")),
         "date_spec" => _ = line.word("spec"),
         _ => {
             line.word("in");

@@ -13,12 +13,13 @@ const ACTIONS: [&str; 4] = ["start", "stop", "promote", "demote"];
 
 pub struct Member {
     pub id: String,
-    /// Its role or action.
-    pub part: Option<String>,
+    /// The role or action after the colon.
+    pub qualifier: Option<String>,
 }
 
 #[derive(Default)]
 struct Set {
+    /// The bracket that opened the set, if any.
     bracket: Option<char>,
     attributes: Vec<(String, String)>,
     members: Vec<Member>,
@@ -28,20 +29,20 @@ struct Set {
 pub struct Sets {
     sets: Vec<Set>,
     /// `role` or `action`.
-    part: &'static str,
+    qualifier: &'static str,
     /// Attributes of the constraint itself.
     pub attributes: Vec<(String, String)>,
 }
 
-/// Reads members up to the end of the line, or to `until`. `part` is `role` or `action`, and names the suffix after a
-/// colon. `own` lists the attributes that belong to the constraint rather than to a set.
+/// Reads members up to the end of the line, or to `until`. `qualifier` is `role` or `action`, and names the suffix
+/// after a colon. `constraint_attributes` belong to the constraint rather than to a set.
 pub fn read(
     words: &mut Words,
-    part: &'static str,
-    own: &[&str],
+    qualifier: &'static str,
+    constraint_attributes: &[&str],
     until: Option<&str>,
 ) -> Result<Sets, Syntax> {
-    let mut found = Sets { sets: Vec::new(), part, attributes: Vec::new() };
+    let mut parsed = Sets { sets: Vec::new(), qualifier, attributes: Vec::new() };
     let mut open: Option<char> = None;
     while let Some(word) = words.peek() {
         if Some(word) == until && open.is_none() {
@@ -51,24 +52,26 @@ pub fn read(
             "(" | "[" if open.is_some() => return Err(words.fail("There cannot be a set in a set")),
             "(" | "[" => {
                 open = word.chars().next();
-                found.sets.push(Set { bracket: open, ..Set::default() });
+                parsed.sets.push(Set { bracket: open, ..Set::default() });
             }
             ")" | "]" => {
-                let wanted = if word == ")" { '(' } else { '[' };
-                if open != Some(wanted) {
+                let opening = if word == ")" { '(' } else { '[' };
+                if open != Some(opening) {
                     return Err(words.fail("Mismatched closing bracket"));
                 }
                 open = None;
-                found.sets.push(Set::default());
+                parsed.sets.push(Set::default());
             }
             _ => match word.split_once('=') {
-                Some((name, text)) => found.attribute(words, own, open.is_some(), name, text)?,
+                Some((name, text)) => {
+                    parsed.add_attribute(words, constraint_attributes, open.is_some(), name, text)?
+                }
                 None => {
-                    let member = found.member(words, word)?;
-                    if found.sets.is_empty() {
-                        found.sets.push(Set::default());
+                    let member = parsed.parse_member(words, word)?;
+                    if parsed.sets.is_empty() {
+                        parsed.sets.push(Set::default());
                     }
-                    if let Some(set) = found.sets.last_mut() {
+                    if let Some(set) = parsed.sets.last_mut() {
                         set.members.push(member);
                     }
                 }
@@ -79,16 +82,17 @@ pub fn read(
     if open.is_some() {
         return Err(words.fail_before("Unmatched opening bracket"));
     }
-    found.sets.retain(|set| !set.members.is_empty() || set.bracket.is_some());
-    Ok(found)
+    parsed.sets.retain(|set| !set.members.is_empty() || set.bracket.is_some());
+    Ok(parsed)
 }
 
 impl Sets {
-    fn attribute(
+    /// Assigns `name=text` to the constraint, or else to the set that is open or was read last.
+    fn add_attribute(
         &mut self,
         words: &Words,
-        own: &[&str],
-        inside: bool,
+        constraint_attributes: &[&str],
+        in_brackets: bool,
         name: &str,
         text: &str,
     ) -> Result<(), Syntax> {
@@ -97,27 +101,32 @@ impl Sets {
             return Err(words.fail(format!("{name} is true or false, not '{text}'")));
         }
         let pair = (name.to_owned(), text.to_owned());
-        if own.contains(&name) && !inside {
+        if constraint_attributes.contains(&name) && !in_brackets {
             self.attributes.push(pair);
             return Ok(());
         }
-        match self.sets.iter_mut().rev().find(|set| inside || !set.members.is_empty()) {
+        match self.sets.iter_mut().rev().find(|set| in_brackets || !set.members.is_empty()) {
             Some(set) if matches!(name, "sequential" | "require-all") => set.attributes.push(pair),
             _ => return Err(words.fail("Unknown attribute")),
         }
         Ok(())
     }
 
-    fn member(&self, words: &Words, word: &str) -> Result<Member, Syntax> {
-        let Some((id, part)) = word.rsplit_once(':') else {
-            return Ok(Member { id: word.to_owned(), part: None });
+    fn parse_member(&self, words: &Words, word: &str) -> Result<Member, Syntax> {
+        let Some((id, qualifier)) = word.rsplit_once(':') else {
+            return Ok(Member { id: word.to_owned(), qualifier: None });
         };
-        let known: &[&str] = if self.part == "role" { &ROLES } else { &ACTIONS };
-        match known.iter().find(|known| known.eq_ignore_ascii_case(part)) {
-            Some(part) if !id.is_empty() => Ok(Member { id: id.to_owned(), part: Some((*part).to_owned()) }),
+        let known: &[&str] = if self.qualifier == "role" { &ROLES } else { &ACTIONS };
+        match known.iter().find(|known| known.eq_ignore_ascii_case(qualifier)) {
+            Some(qualifier) if !id.is_empty() => {
+                Ok(Member { id: id.to_owned(), qualifier: Some((*qualifier).to_owned()) })
+            }
             _ => {
-                let what = self.part;
-                let text = format!("Invalid {what} '{part}' for '{id}', it is one of {}", known.join(", "));
+                let qualifier_name = self.qualifier;
+                let text = format!(
+                    "Invalid {qualifier_name} '{qualifier}' for '{id}', it is one of {}",
+                    known.join(", ")
+                );
                 Err(words.fail(text))
             }
         }
@@ -138,16 +147,16 @@ impl Sets {
     }
 
     /// Appends the members to the constraint as `resource_set` elements.
-    pub fn put(&self, doc: &mut Document, constraint: Element) {
+    pub fn append_to(&self, doc: &mut Document, constraint: Element) {
         for set in &self.sets {
             let mut last: Option<(Element, Option<&str>)> = None;
             for member in &set.members {
-                let part = member.part.as_deref();
+                let qualifier = member.qualifier.as_deref();
                 let e = match last {
-                    Some((e, same)) if same == part => e,
-                    _ => set.element(doc, constraint, self.part, part),
+                    Some((e, same)) if same == qualifier => e,
+                    _ => set.append_element(doc, constraint, self.qualifier, qualifier),
                 };
-                last = Some((e, part));
+                last = Some((e, qualifier));
                 let reference = doc.append(e, "resource_ref");
                 doc.set_attr(reference, "id", &member.id);
             }
@@ -156,7 +165,13 @@ impl Sets {
 }
 
 impl Set {
-    fn element(&self, doc: &mut Document, constraint: Element, what: &str, part: Option<&str>) -> Element {
+    fn append_element(
+        &self,
+        doc: &mut Document,
+        constraint: Element,
+        qualifier_name: &str,
+        qualifier: Option<&str>,
+    ) -> Element {
         let e = doc.append(constraint, "resource_set");
         if self.bracket == Some('[') {
             doc.set_attr(e, "require-all", "false");
@@ -171,8 +186,8 @@ impl Set {
                 _ => doc.set_attr(e, name, "false"),
             }
         }
-        if let Some(part) = part {
-            doc.set_attr(e, what, part);
+        if let Some(qualifier) = qualifier {
+            doc.set_attr(e, qualifier_name, qualifier);
         }
         e
     }
@@ -180,8 +195,8 @@ impl Set {
 
 // ---- rendering
 
-/// Renders the sets of a constraint. `part` is `role` or `action`.
-pub fn write(context: &RenderContext, constraint: Element, part: &str, line: &mut Line) {
+/// Renders the sets of a constraint. `qualifier` is `role` or `action`.
+pub fn write(context: &RenderContext, constraint: Element, qualifier: &str, line: &mut Line) {
     let doc = context.doc;
     for set in doc.children_named(constraint, "resource_set") {
         let is_off = |name: &str| matches!(doc.attr(set, name), Some("false" | "0"));
@@ -195,7 +210,7 @@ pub fn write(context: &RenderContext, constraint: Element, part: &str, line: &mu
             line.word(open);
         }
         for member in doc.children_named(set, "resource_ref") {
-            write_member(line, doc.attr(member, "id"), doc.attr(set, part));
+            write_member(line, doc.attr(member, "id"), doc.attr(set, qualifier));
         }
         for word in close.split_whitespace() {
             line.word(word);
@@ -203,7 +218,7 @@ pub fn write(context: &RenderContext, constraint: Element, part: &str, line: &mu
     }
 }
 
-pub fn write_member(line: &mut Line, id: Option<&str>, part: Option<&str>) {
+pub fn write_member(line: &mut Line, id: Option<&str>, qualifier: Option<&str>) {
     let id = id.unwrap_or_default();
-    line.word(part.map_or_else(|| id.to_owned(), |part| format!("{id}:{part}")));
+    line.word(qualifier.map_or_else(|| id.to_owned(), |qualifier| format!("{id}:{qualifier}")));
 }

@@ -66,13 +66,14 @@ pub fn read(words: &mut Words, doc: &mut Document, context: &ParseContext) -> Re
     Ok(())
 }
 
-fn target(doc: &Document, level: Element) -> String {
-    let part = |name: &str| doc.attr(level, name);
-    match (part("target"), part("target-pattern"), part("target-attribute")) {
+/// Renders the target of a `fencing-level`.
+fn target_word(doc: &Document, level: Element) -> String {
+    let attr = |name: &str| doc.attr(level, name);
+    match (attr("target"), attr("target-pattern"), attr("target-attribute")) {
         (Some(node), _, _) => format!("{node}:"),
         (_, Some(pattern), _) => format!("pattern:{pattern}"),
         (_, _, name) => {
-            format!("attr:{}={}", name.unwrap_or_default(), part("target-value").unwrap_or_default())
+            format!("attr:{}={}", name.unwrap_or_default(), attr("target-value").unwrap_or_default())
         }
     }
 }
@@ -81,7 +82,7 @@ pub fn write(context: &RenderContext, topology: Element, lines: &mut Vec<Line>) 
     let doc = context.doc;
     let mut targets: Vec<(String, Vec<(u32, &str)>)> = Vec::new();
     for level in doc.children_named(topology, "fencing-level") {
-        let name = target(doc, level);
+        let name = target_word(doc, level);
         let index = doc.attr(level, "index").and_then(|i| i.parse().ok()).unwrap_or(0);
         let devices = (index, doc.attr(level, "devices").unwrap_or_default());
         match targets.iter_mut().find(|(known, _)| *known == name) {
@@ -92,7 +93,7 @@ pub fn write(context: &RenderContext, topology: Element, lines: &mut Vec<Line>) 
     for (_, levels) in &mut targets {
         levels.sort_by_key(|(index, _)| *index);
     }
-    let put = |line: &mut Line, levels: &[(u32, &str)]| {
+    let write_levels = |line: &mut Line, levels: &[(u32, &str)]| {
         for (_, devices) in levels {
             line.word(*devices);
         }
@@ -105,12 +106,12 @@ pub fn write(context: &RenderContext, topology: Element, lines: &mut Vec<Line>) 
         && nodes.iter().eq(names)
         && targets.iter().all(|(_, levels)| levels == first)
     {
-        return put(&mut lines[0], first);
+        return write_levels(&mut lines[0], first);
     }
     for (name, levels) in &targets {
         let mut line = Line::new(1);
         line.word(name.clone());
-        put(&mut line, levels);
+        write_levels(&mut line, levels);
         lines.push(line);
     }
 }

@@ -12,7 +12,7 @@ const KEYWORDS: [&str; 9] =
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Syntax {
     /// The command: `primitive`, `location`, ...
-    pub what: String,
+    pub command: String,
     pub text: String,
     /// The offending word, or `None` at the end of the line.
     pub near: Option<String>,
@@ -22,9 +22,9 @@ pub struct Syntax {
 
 impl fmt::Display for Syntax {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.what.as_str() {
+        match self.command.as_str() {
             "" => write!(out, "syntax: {}", self.text)?,
-            what => write!(out, "syntax in {what}: {}", self.text)?,
+            command => write!(out, "syntax in {command}: {}", self.text)?,
         }
         match &self.near {
             Some(near) if self.at == 0 => {
@@ -36,17 +36,18 @@ impl fmt::Display for Syntax {
     }
 }
 
+/// A cursor over the arguments of one command.
 #[derive(Debug, Clone)]
 pub struct Words<'a> {
     words: &'a [String],
     at: usize,
-    pub what: &'a str,
+    pub command: &'a str,
 }
 
 impl<'a> Words<'a> {
     /// `words` begin with the name of the command.
-    pub fn new(what: &'a str, words: &'a [String]) -> Words<'a> {
-        Words { words, at: 1, what }
+    pub fn new(command: &'a str, words: &'a [String]) -> Words<'a> {
+        Words { words, at: 1, command }
     }
 
     pub fn peek(&self) -> Option<&'a str> {
@@ -59,9 +60,9 @@ impl<'a> Words<'a> {
         Some(word)
     }
 
-    /// Consumes the next word. If there is none, fails with a message that names `wanted`.
-    pub fn expect(&mut self, wanted: &str) -> Result<&'a str, Syntax> {
-        self.next().ok_or_else(|| self.fail(format!("Expected {wanted}, but the line ends")))
+    /// Consumes the next word. If there is none, fails with a message that names `expected`.
+    pub fn expect(&mut self, expected: &str) -> Result<&'a str, Syntax> {
+        self.next().ok_or_else(|| self.fail(format!("Expected {expected}, but the line ends")))
     }
 
     /// Fails unless at least `count` words follow the command's name.
@@ -69,9 +70,9 @@ impl<'a> Words<'a> {
         if self.words.len() > count {
             return Ok(());
         }
-        let s = if count == 1 { "" } else { "s" };
-        let text = format!("Expected at least {count} argument{s}");
-        Err(Syntax { what: self.what.to_owned(), text, near: self.words.first().cloned(), at: 0 })
+        let plural = if count == 1 { "" } else { "s" };
+        let text = format!("Expected at least {count} argument{plural}");
+        Err(Syntax { command: self.command.to_owned(), text, near: self.words.first().cloned(), at: 0 })
     }
 
     /// Whether the next word is `keyword`, ignoring case.
@@ -83,10 +84,11 @@ impl<'a> Words<'a> {
         keywords.iter().any(|keyword| self.is(keyword))
     }
 
+    /// Consumes the next word if it is `keyword`, and returns whether it was.
     pub fn take(&mut self, keyword: &str) -> bool {
-        let is = self.is(keyword);
-        self.at += usize::from(is);
-        is
+        let is_match = self.is(keyword);
+        self.at += usize::from(is_match);
+        is_match
     }
 
     /// Consumes the next word if it is `name=value` or `$name=value`, and returns the value.
@@ -106,9 +108,10 @@ impl<'a> Words<'a> {
         Some(label)
     }
 
+    /// Builds an error that points at the next word.
     pub fn fail(&self, text: impl Into<String>) -> Syntax {
         Syntax {
-            what: self.what.to_owned(),
+            command: self.command.to_owned(),
             text: text.into(),
             near: self.peek().map(str::to_owned),
             at: self.at,
@@ -119,7 +122,7 @@ impl<'a> Words<'a> {
     pub fn fail_before(&self, text: impl Into<String>) -> Syntax {
         let at = self.at.saturating_sub(1);
         let near = self.words.get(at).cloned();
-        Syntax { what: self.what.to_owned(), text: text.into(), near, at }
+        Syntax { command: self.command.to_owned(), text: text.into(), near, at }
     }
 
     /// Fails if any words remain.

@@ -1,9 +1,9 @@
 //! Sets the meta attributes that control a resource: `target-role`, `is-managed` and `maintenance`.
 
 use crate::language::{Kind, is_child};
+use crate::say;
 use crate::shell::{CommandResult, Shell, code};
 use crate::work::{Object, WorkingCopy, did_you_mean, fill_ids, find, name_of, objects};
-use crate::{resource::trace, say};
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 
@@ -15,7 +15,7 @@ pub fn change_live_cib(
     let mut work = WorkingCopy::new(shell.host.read()?);
     change(&mut work)?;
     if work.is_changed() {
-        shell.host.write(&|now| work.onto(now))?;
+        shell.host.write(&|current| work.merge_onto(current))?;
     }
     shell.wait()
 }
@@ -58,14 +58,15 @@ fn clone_or_self(cib: &Cib, object: Object) -> Object {
     }
 }
 
-fn pairs(cib: &Cib, e: Element, name: &str) -> Vec<Element> {
+/// Returns the `nvpair` elements of the meta attribute `name`, from all lists of `e`.
+fn meta_pairs(cib: &Cib, e: Element, name: &str) -> Vec<Element> {
     let lists = cib.children_named(e, "meta_attributes");
     let pairs = lists.flat_map(|list| cib.children_named(list, "nvpair").collect::<Vec<_>>());
     pairs.into_iter().filter(|pair| cib.attr(*pair, "name") == Some(name)).collect()
 }
 
 /// Removes the empty attribute lists of `e`.
-fn drop_empty(cib: &mut Cib, e: Element) {
+fn drop_empty_lists(cib: &mut Cib, e: Element) {
     for list in cib.children(e).collect::<Vec<_>>() {
         let is_list = matches!(cib.name(list), "meta_attributes" | "instance_attributes");
         if is_list && cib.children(list).next().is_none() && !cib.has_attr(list, "id-ref") {
@@ -80,38 +81,38 @@ fn unset_in_children(cib: &mut Cib, object: Object, (name, value): (&str, &str),
     let inside = cib.descendants(object.element).skip(1);
     for child in inside.filter(|e| is_child(cib.name(*e))).collect::<Vec<_>>() {
         let is_member = cib.parent(child).is_some_and(|parent| cib.name(parent) == "group");
-        for pair in pairs(cib, child, name) {
-            let own = cib.attr(pair, "value").unwrap_or_default();
-            if !is_member || (force && !own.eq_ignore_ascii_case(value)) {
+        for pair in meta_pairs(cib, child, name) {
+            let child_value = cib.attr(pair, "value").unwrap_or_default();
+            if !is_member || (force && !child_value.eq_ignore_ascii_case(value)) {
                 cib.remove(pair);
-            } else if !own.eq_ignore_ascii_case(value) {
+            } else if !child_value.eq_ignore_ascii_case(value) {
                 let id = cib.attr(child, "id").unwrap_or_default();
-                say::info(format!("{id} keeps its own {name}={own}; 'crm -F' overrides it"));
+                say::info(format!("{id} keeps its own {name}={child_value}; 'crm -F' overrides it"));
             }
         }
-        drop_empty(cib, child);
+        drop_empty_lists(cib, child);
     }
 }
 
-/// Sets a meta attribute, and removes the conflicting attribute `other`.
-fn set(
+/// Sets a meta attribute on a resource or on its clone, and removes the attribute `conflicting`.
+fn set_meta(
     work: &mut WorkingCopy,
     id: &str,
     (name, value): (&str, &str),
-    other: Option<&str>,
+    conflicting: Option<&str>,
     force: bool,
 ) -> Result<(), String> {
     let object = clone_or_self(&work.cib, resource(&work.cib, id)?);
     let cib = &mut work.cib;
     let id = name_of(cib, object).to_owned();
     unset_in_children(cib, object, (name, value), force);
-    if let Some(other) = other {
-        for pair in pairs(cib, object.element, other) {
-            say::info(format!("'{name}' conflicts with '{other}': that is removed from {id}"));
+    if let Some(conflicting) = conflicting {
+        for pair in meta_pairs(cib, object.element, conflicting) {
+            say::info(format!("'{name}' conflicts with '{conflicting}': that is removed from {id}"));
             cib.remove(pair);
         }
     }
-    let existing = pairs(cib, object.element, name);
+    let existing = meta_pairs(cib, object.element, name);
     for pair in &existing {
         cib.set_attr(*pair, "value", value);
     }
@@ -128,20 +129,23 @@ fn set(
         cib.set_attr(pair, "value", value);
         fill_ids(cib, object.element, &id);
     }
-    drop_empty(cib, object.element);
+    drop_empty_lists(cib, object.element);
     Ok(())
 }
 
+/// Sets a meta attribute on every resource and tag that the arguments name.
 fn set_on_all(
     shell: &mut Shell,
     words: &[String],
     name: &str,
     value: &str,
-    other: Option<&str>,
+    conflicting: Option<&str>,
 ) -> CommandResult {
     let force = shell.settings.force;
     change_live_cib(shell, |work| {
-        untagged(&work.cib, &words[1..]).iter().try_for_each(|id| set(work, id, (name, value), other, force))
+        untagged(&work.cib, &words[1..])
+            .iter()
+            .try_for_each(|id| set_meta(work, id, (name, value), conflicting, force))
     })
 }
 
@@ -170,12 +174,13 @@ pub fn maintenance(shell: &mut Shell, words: &[String]) -> CommandResult {
     set_on_all(shell, &words[..2], "maintenance", value, Some("is-managed"))
 }
 
-fn role(shell: &mut Shell, words: &[String], role: &str) -> CommandResult {
+/// Sets the `target-role` of a promotable clone.
+fn set_promotable_role(shell: &mut Shell, words: &[String], role: &str) -> CommandResult {
     let id = &words[1];
     let cib = shell.host.read()?;
     let clone = clone_or_self(&cib, resource(&cib, id)?);
     let is_promotable = clone.kind == Kind::Ms
-        || pairs(&cib, clone.element, "promotable")
+        || meta_pairs(&cib, clone.element, "promotable")
             .iter()
             .any(|pair| cib.attr(*pair, "value").is_some_and(rhapsody_cib::boolean::is_true));
     if !is_promotable {
@@ -188,14 +193,15 @@ fn role(shell: &mut Shell, words: &[String], role: &str) -> CommandResult {
 }
 
 pub fn promote(shell: &mut Shell, words: &[String]) -> CommandResult {
-    role(shell, words, "Promoted")
+    set_promotable_role(shell, words, "Promoted")
 }
 
 pub fn demote(shell: &mut Shell, words: &[String]) -> CommandResult {
-    role(shell, words, "Unpromoted")
+    set_promotable_role(shell, words, "Unpromoted")
 }
 
-/// Puts a node into maintenance. Resources lose their own `maintenance` only by force: it holds on other nodes too.
+/// Puts a node into maintenance. With `-F`, also removes the `maintenance` meta attribute from all resources. That is
+/// not the default, because the attribute applies on the other nodes too.
 pub fn node_maintenance(shell: &mut Shell, node: &str) -> CommandResult {
     let force = shell.settings.force;
     change_live_cib(shell, |work| {
@@ -203,13 +209,33 @@ pub fn node_maintenance(shell: &mut Shell, node: &str) -> CommandResult {
         let found = nodes.into_iter().find(|object| name_of(&work.cib, *object) == node);
         let Some(found) = found else { return Err(format!("node {node} not found")) };
         for object in objects(&work.cib).into_iter().filter(|object| force && object.kind.is_resource()) {
-            for pair in pairs(&work.cib, object.element, "maintenance") {
+            for pair in meta_pairs(&work.cib, object.element, "maintenance") {
                 say::info(format!("'maintenance' is removed from {}", name_of(&work.cib, object)));
                 work.cib.remove(pair);
-                drop_empty(&mut work.cib, object.element);
+                drop_empty_lists(&mut work.cib, object.element);
             }
         }
-        trace::node_attribute(&mut work.cib, found.element, "maintenance", "true");
+        set_node_attribute(&mut work.cib, found.element, "maintenance", "true");
         Ok(())
     })
+}
+
+/// Sets a node attribute, in the list that Pacemaker's tools would use.
+fn set_node_attribute(cib: &mut Cib, node: Element, name: &str, value: &str) {
+    let lists: Vec<Element> = cib.children_named(node, "instance_attributes").collect();
+    let pairs = lists.iter().flat_map(|list| cib.children_named(*list, "nvpair").collect::<Vec<_>>());
+    let existing = pairs.into_iter().find(|pair| cib.attr(*pair, "name") == Some(name));
+    if let Some(pair) = existing {
+        return cib.set_attr(pair, "value", value);
+    }
+    let id = format!("nodes-{}", cib.attr(node, "id").unwrap_or_default());
+    let list = lists.first().copied().unwrap_or_else(|| {
+        let list = cib.append(node, "instance_attributes");
+        cib.set_attr(list, "id", &id);
+        list
+    });
+    let pair = cib.append(list, "nvpair");
+    cib.set_attr(pair, "name", name);
+    cib.set_attr(pair, "value", value);
+    fill_ids(cib, list, &id);
 }

@@ -4,16 +4,16 @@ use super::control::resource;
 use crate::shell::{CommandResult, Shell, code};
 use rhapsody_cib::{Cib, Score, duration};
 
-const EXPECTED: &str = "resource.failcount: Expected <rsc> set <node> <value> [<operation> [<interval>]], \
+const USAGE_ERROR: &str = "resource.failcount: Expected <rsc> set <node> <value> [<operation> [<interval>]], \
                         delete <node> or show <node>";
 
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let [_, id, verb, node, rest @ ..] = words else { return Err(EXPECTED.into()) };
+    let [_, id, verb, node, rest @ ..] = words else { return Err(USAGE_ERROR.into()) };
     let action = match (verb.as_str(), rest) {
         ("set", [value, operation @ ..]) => return set(shell, id, node, value, operation),
         ("show", [] | [_] | [_, _]) => "--query",
         ("delete", [] | [_] | [_, _]) => "--delete",
-        _ => return Err(EXPECTED.into()),
+        _ => return Err(USAGE_ERROR.into()),
     };
     let mut options = vec![action, "--resource", id, "--node", node];
     for (option, word) in ["--operation", "--interval"].into_iter().zip(rest) {
@@ -22,7 +22,8 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     code(shell.host.tool("crm_failcount", &options))
 }
 
-/// `operation` is empty, a name, or a name and an interval.
+/// Sets a fail count. A count above 0 must identify exactly one operation; 0 resets all that match. `operation` is
+/// empty, a name, or a name and an interval.
 fn set(shell: &mut Shell, id: &str, node: &str, value: &str, operation: &[String]) -> CommandResult {
     let count = Score::parse(value).filter(|count| count.0 >= 0);
     let count = count.ok_or_else(|| format!("resource.failcount: {value} is not a number of failures"))?;
@@ -34,7 +35,7 @@ fn set(shell: &mut Shell, id: &str, node: &str, value: &str, operation: &[String
         duration::parse_exact_ms(text).ok_or_else(|| format!("resource.failcount: {text} is not an interval"))
     });
     let interval_ms = interval.transpose()?;
-    let mut names = counts(&cib, id, node)?;
+    let mut names = fail_count_names(&cib, id, node)?;
     if let Some(name) = operation.first() {
         let suffix = |ms: u64| format!("#{name}_{ms}");
         names.retain(|known| match interval_ms {
@@ -62,7 +63,7 @@ fn set(shell: &mut Shell, id: &str, node: &str, value: &str, operation: &[String
 }
 
 /// The names of the fail counts that a resource, or its members and instances, have on a node.
-fn counts(cib: &Cib, id: &str, node: &str) -> Result<Vec<String>, String> {
+fn fail_count_names(cib: &Cib, id: &str, node: &str) -> Result<Vec<String>, String> {
     let members = cib.descendants(resource(cib, id)?.element).filter(|e| cib.name(*e) == "primitive");
     let members: Vec<&str> = members.filter_map(|e| cib.attr(e, "id")).collect();
     let is_count = |name: &&str| {

@@ -183,14 +183,15 @@ fn relocate(shell: &mut Shell, words: &[String]) -> CommandResult {
     let nodes = crate::work::node_names(&cib);
     let id = &words[1];
     let mut options = vec![if name == "move" { "--move" } else { "--ban" }, "--resource", id];
-    let (mut to, mut force) = (None, shell.settings.force);
+    let (mut target, mut force) = (None, shell.settings.force);
     for word in &words[2..] {
         if word == "force" {
             force = true;
-        } else if to.is_none() && nodes.iter().any(|node| node == word) {
-            to = Some(word);
+        } else if target.is_none() && nodes.iter().any(|node| node == word) {
+            target = Some(word);
             options.extend(["--node", word]);
         } else if word.starts_with('P') {
+            // An ISO 8601 duration.
             options.extend(["--lifetime", word]);
         } else {
             let text = format!(
@@ -200,21 +201,21 @@ fn relocate(shell: &mut Shell, words: &[String]) -> CommandResult {
             return Err(text.into());
         }
     }
-    if name == "move" && to.is_none() && !force {
+    if name == "move" && target.is_none() && !force {
         return Err("resource.move: No target node: Move requires either a target node or 'force'".into());
     }
     if force {
         options.push("--force");
     }
     // Keep the tool's warning about the effect of a ban. The creation of the constraint is reported below.
-    let done = match name {
+    let exit = match name {
         "move" => shell.host.quietly("crm_resource", &options),
         _ => shell.host.tool("crm_resource", &options),
     };
-    code(done)?;
-    let to = to.map(|node| format!(" to {node}")).unwrap_or_default();
+    code(exit)?;
+    let target = target.map(|node| format!(" to {node}")).unwrap_or_default();
     let kind = if name == "move" { "Move" } else { "Ban" };
-    crate::say::info(format!("{kind} constraint created for {id}{to}"));
+    crate::say::info(format!("{kind} constraint created for {id}{target}"));
     crate::say::info(format!("Use `crm resource clear {id}` to remove this constraint"));
     shell.wait()
 }
@@ -269,7 +270,8 @@ fn cleanup_or_refresh(shell: &mut Shell, words: &[String]) -> CommandResult {
     let node = given.get(1).map(|node| format!("node={node}"));
     line.extend(node.as_deref());
     // Without `--strict`, the command applies to the resource's whole group or clone.
-    line.extend((given.len() + 1 < words.len()).then_some("--strict"));
+    let is_forced = words[1..].iter().any(|word| word == "force");
+    line.extend(is_forced.then_some("--strict"));
     code(shell.host.command(&line))
 }
 

@@ -10,8 +10,8 @@ mod remove;
 mod rename;
 
 pub use ids::fill as fill_ids;
-pub use put::name_in;
-pub use references::named as named_by;
+pub use put::{Existing, name_in};
+pub use references::named_by;
 
 use crate::language::{Kind, RenderContext, Shown, is_child, show};
 use rhapsody_cib::merge::merge;
@@ -19,6 +19,7 @@ use rhapsody_cib::{Cib, patch};
 use rhapsody_xml::Element;
 use rustc_hash::FxHashSet;
 
+/// An element of the configuration that has its own command, such as a primitive or a constraint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Object {
     pub kind: Kind,
@@ -30,6 +31,7 @@ pub struct WorkingCopy {
     pub before: Cib,
     /// `before` in normalized form: the baseline for detecting and merging changes.
     baseline: Cib,
+    /// The CIB with the uncommitted changes.
     pub cib: Cib,
     /// Names of objects that were made or changed since the last commit.
     pub touched: FxHashSet<(Kind, String)>,
@@ -114,12 +116,12 @@ impl WorkingCopy {
         patch::diff(&self.baseline, &self.cib).is_some()
     }
 
-    /// Merges the changes of the working copy into `now`, the cluster's current CIB. Fails on a conflict.
-    pub fn onto(&self, now: &Cib) -> Result<Cib, String> {
-        if now.version() == self.before.version() {
+    /// Merges the changes of the working copy into `current`, the cluster's current CIB. Fails on a conflict.
+    pub fn merge_onto(&self, current: &Cib) -> Result<Cib, String> {
+        if current.version() == self.before.version() {
             return Ok(self.cib.clone());
         }
-        let mut theirs = now.clone();
+        let mut theirs = current.clone();
         normalize(&mut theirs);
         merge(&self.baseline, &self.cib, &theirs).map_err(|clashes| {
             format!(
@@ -134,6 +136,7 @@ impl WorkingCopy {
         find(&self.cib, name)
     }
 
+    /// Records that an object has changed, so that the next commit checks it.
     pub fn touch(&mut self, kind: Kind, name: &str) {
         self.touched.insert((kind, name.to_owned()));
     }
@@ -179,6 +182,7 @@ const DEFAULTS: [(&str, &str, &str); 5] = [
     ("resource_set", "require-all", "true"),
 ];
 
+/// Removes attributes that have their default value, and moves each container's members after its attribute lists.
 fn normalize(cib: &mut Cib) {
     for e in cib.configuration().into_iter().flat_map(|top| cib.descendants(top)).collect::<Vec<_>>() {
         let defaults = DEFAULTS

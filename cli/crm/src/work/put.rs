@@ -9,6 +9,14 @@ use rhapsody_cib::ids::invalid_character;
 use rhapsody_xml::{Document, Element};
 use rustc_hash::FxHashSet;
 
+/// How [`WorkingCopy::update`] treats a node or a set of options that already exists. Other objects are always
+/// replaced.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Existing {
+    Replace,
+    Extend,
+}
+
 /// The default id of a set of options.
 fn default_id(kind: Kind) -> Option<&'static str> {
     match kind {
@@ -21,16 +29,16 @@ fn default_id(kind: Kind) -> Option<&'static str> {
 
 /// The name of an object that is not in a configuration yet.
 pub fn name_in(fragment: &Fragment) -> String {
-    let part = |name| fragment.doc.attr(fragment.doc.root(), name).unwrap_or_default().to_owned();
+    let attr = |name| fragment.doc.attr(fragment.doc.root(), name).unwrap_or_default().to_owned();
     match fragment.kind {
-        Kind::Node => part("uname"),
+        Kind::Node => attr("uname"),
         Kind::Topology => "fencing_topology".to_owned(),
-        _ => part("id"),
+        _ => attr("id"),
     }
 }
 
 /// Renders an object's opening tag, to identify it in an error message.
-fn opening(fragment: &Fragment) -> String {
+fn opening_tag(fragment: &Fragment) -> String {
     let attributes =
         fragment.doc.attrs(fragment.doc.root()).map(|(name, value)| format!(" {name}=\"{value}\""));
     format!("<{}{}>", fragment.kind.tag(), attributes.collect::<String>())
@@ -46,7 +54,7 @@ impl WorkingCopy {
         if kind != Kind::Node && kind != Kind::Topology && invalid_character(&name).is_some() {
             return Err(format!(
                 "{name}: invalid object id in {}; it is made of letters, digits, '-', '_' and '.', a letter first",
-                opening(&fragment)
+                opening_tag(&fragment)
             ));
         }
         let existing = match kind {
@@ -56,9 +64,9 @@ impl WorkingCopy {
         match existing {
             Some(existing) if existing.kind == kind && (kind == Kind::Node || kind.is_options()) => {
                 let has_rule = |doc: &Document, e: Element| doc.child(e, "rule").is_some();
-                let is_new =
+                let adds_rule =
                     has_rule(&fragment.doc, fragment.doc.root()) && !has_rule(&self.cib, existing.element);
-                if kind.is_options() && is_new && self.cib.children(existing.element).next().is_some() {
+                if kind.is_options() && adds_rule && self.cib.children(existing.element).next().is_some() {
                     let command = kind.command();
                     return Err(format!(
                         "the rule would hold for all that is in {name}; make a set of its own: {command} <set>: rule ..."
@@ -101,6 +109,7 @@ impl WorkingCopy {
         Ok(())
     }
 
+    /// Returns an error message for each member of a container that does not exist.
     fn missing_members(&self, fragment: &Fragment, name: &str) -> Vec<String> {
         let (doc, root) = (&fragment.doc, fragment.doc.root());
         let ids = doc.children_named(root, CHILD).filter_map(|child| doc.attr(child, "id"));
@@ -112,32 +121,32 @@ impl WorkingCopy {
 
     /// Finds the existing node with the same name or id as `fragment`.
     fn same_node(&self, fragment: &Fragment) -> Option<Object> {
-        let part = |name| fragment.doc.attr(fragment.doc.root(), name);
+        let attr = |name| fragment.doc.attr(fragment.doc.root(), name);
         let nodes = self.cib.children_named(self.cib.nodes()?, "node");
         nodes.map(|element| Object { kind: Kind::Node, element }).find(|node| {
-            let is = |name| part(name).is_some() && part(name) == self.cib.attr(node.element, name);
-            is("uname") || is("id")
+            let has_same = |name| attr(name).is_some() && attr(name) == self.cib.attr(node.element, name);
+            has_same("uname") || has_same("id")
         })
     }
 
     fn insert(&mut self, fragment: Fragment, name: &str) -> Result<(), String> {
         let kind = fragment.kind;
-        let e = self.place(&fragment, None);
+        let e = self.copy_into_section(&fragment, None);
         let adopted = self.adopt(kind, e, name)?;
-        resolve(&mut self.cib, e)?;
+        resolve_id_refs(&mut self.cib, e)?;
         ids::fill(&mut self.cib, e, name);
         for child in adopted {
             references::point_to(&mut self.cib, &child, name);
         }
         if kind == Kind::Clone {
-            interleave(&mut self.cib, e, name);
+            default_to_interleave(&mut self.cib, e, name);
         }
         self.touch(kind, name);
         Ok(())
     }
 
     /// Copies the object into its section, before `next` or at the end.
-    fn place(&mut self, fragment: &Fragment, next: Option<Element>) -> Element {
+    fn copy_into_section(&mut self, fragment: &Fragment, next: Option<Element>) -> Element {
         let (doc, root) = (&fragment.doc, fragment.doc.root());
         let parent = match (next, fragment.kind.section()) {
             (Some(next), _) => self.cib.parent(next).unwrap_or_else(|| self.cib.root()),
@@ -150,27 +159,27 @@ impl WorkingCopy {
     /// Moves the resources that a container refers to into it, and returns their ids.
     fn adopt(&mut self, kind: Kind, container: Element, name: &str) -> Result<Vec<String>, String> {
         let mut adopted = Vec::new();
-        let places: Vec<Element> = self.cib.children_named(container, CHILD).collect();
-        for place in places {
-            let id = self.cib.attr(place, "id").unwrap_or_default().to_owned();
+        let placeholders: Vec<Element> = self.cib.children_named(container, CHILD).collect();
+        for placeholder in placeholders {
+            let id = self.cib.attr(placeholder, "id").unwrap_or_default().to_owned();
             let Some(child) = find(&self.cib, &id).filter(|child| child.kind != Kind::Node) else {
                 return Err(format!(
                     "{name} refers to missing object {id}{}",
                     super::did_you_mean(&self.cib, &id)
                 ));
             };
-            let fits = match kind {
+            let is_allowed = match kind {
                 Kind::Group | Kind::Bundle => child.kind == Kind::Primitive,
                 _ => matches!(child.kind, Kind::Primitive | Kind::Group),
             };
-            if !fits {
-                let may = if kind == Kind::Group || kind == Kind::Bundle {
+            if !is_allowed {
+                let allowed = if kind == Kind::Group || kind == Kind::Bundle {
                     "primitives"
                 } else {
                     "a primitive or group"
                 };
                 let (command, other) = (kind.command(), child.kind.command());
-                return Err(format!("a {command} may contain only {may}; {id} is {other}"));
+                return Err(format!("a {command} may contain only {allowed}; {id} is {other}"));
             }
             let parent = self.cib.parent(child.element);
             if let Some(other) = parent.filter(|parent| *parent != container).and_then(|p| self.container(p))
@@ -183,8 +192,8 @@ impl WorkingCopy {
                     name_of(&self.cib, other)
                 ));
             }
-            self.cib.move_before(child.element, container, Some(place));
-            self.cib.remove(place);
+            self.cib.move_before(child.element, container, Some(placeholder));
+            self.cib.remove(placeholder);
             adopted.push(id);
         }
         Ok(adopted)
@@ -199,17 +208,17 @@ impl WorkingCopy {
     /// Merges `doc` into an existing object: new pairs are added, and existing ones are updated in place.
     fn extend(&mut self, existing: Object, doc: &Document) {
         let name = name_of(&self.cib, existing).to_owned();
-        let parts: Vec<Element> = doc.children(doc.root()).collect();
+        let entries: Vec<Element> = doc.children(doc.root()).collect();
         if existing.kind.is_options() {
-            parts.into_iter().for_each(|part| set_part(&mut self.cib, existing.element, doc, part));
+            entries.into_iter().for_each(|entry| merge_entry(&mut self.cib, existing.element, doc, entry));
         } else {
-            for list in parts {
+            for list in entries {
                 let id = doc.attr(list, "id");
                 let is_same = |existing: &Element| id.is_none() || self.cib.attr(*existing, "id") == id;
                 let same = self.cib.children_named(existing.element, doc.name(list)).find(is_same);
                 match same {
                     Some(same) => {
-                        doc.children(list).for_each(|part| set_part(&mut self.cib, same, doc, part));
+                        doc.children(list).for_each(|entry| merge_entry(&mut self.cib, same, doc, entry));
                     }
                     None => _ = self.cib.copy_before(existing.element, None, doc, list),
                 }
@@ -221,9 +230,8 @@ impl WorkingCopy {
         ids::fill(&mut self.cib, existing.element, &name);
     }
 
-    /// Adds or replaces the objects of a loaded or edited text. Existing nodes and sets of options are replaced if
-    /// `whole` is set, and extended otherwise.
-    pub fn update(&mut self, mut fragments: Vec<Fragment>, whole: bool) -> Result<(), String> {
+    /// Adds or replaces the objects of a loaded or edited text.
+    pub fn update(&mut self, mut fragments: Vec<Fragment>, mode: Existing) -> Result<(), String> {
         for fragment in &mut fragments {
             set_default_id(fragment);
             self.restore_secrets(fragment)?;
@@ -263,7 +271,10 @@ impl WorkingCopy {
             .collect();
         for fragment in fragments {
             match existing(self, &fragment) {
-                Some(object) if whole || !(object.kind == Kind::Node || object.kind.is_options()) => {
+                Some(object)
+                    if mode == Existing::Replace
+                        || !(object.kind == Kind::Node || object.kind.is_options()) =>
+                {
                     self.replace(object, fragment)?;
                 }
                 _ => self.define(fragment)?,
@@ -273,7 +284,7 @@ impl WorkingCopy {
             let Some(constraint) = find(&self.cib, &name).filter(|object| object.kind == kind) else {
                 continue;
             };
-            let named = references::named(&self.cib, constraint.element);
+            let named = references::named_by(&self.cib, constraint.element);
             if let Some(missing) =
                 named.into_iter().find(|id| find(&self.cib, id).is_none_or(|o| o.kind == Kind::Node))
             {
@@ -294,17 +305,18 @@ impl WorkingCopy {
         children.into_iter().filter_map(|child| self.cib.attr(child, "id")).map(str::to_owned).collect()
     }
 
+    /// Replaces an existing object in place. The ids of its lists, pairs and operations are kept where they match.
     fn replace(&mut self, object: Object, mut fragment: Fragment) -> Result<(), String> {
         let name = name_of(&self.cib, object).to_owned();
         let root = fragment.doc.root();
         if let (Kind::Node, Some(id)) = (object.kind, self.cib.attr(object.element, "id")) {
             fragment.doc.set_attr(root, "id", id);
         }
-        let e = self.place(&fragment, Some(object.element));
+        let e = self.copy_into_section(&fragment, Some(object.element));
         ids::inherit(&mut self.cib, object.element, e);
         self.cib.remove(object.element);
         self.adopt(object.kind, e, &name)?;
-        resolve(&mut self.cib, e)?;
+        resolve_id_refs(&mut self.cib, e)?;
         ids::fill(&mut self.cib, e, &name);
         self.touch(object.kind, &name);
         Ok(())
@@ -326,15 +338,15 @@ fn refer_to_children(doc: &mut Document, defined: &FxHashSet<(Kind, String)>) {
     }
 }
 
-/// Updates the pair of the same name in `list`, or else appends `part`.
-fn set_part(cib: &mut Cib, list: Element, doc: &Document, part: Element) {
-    let name = doc.attr(part, "name").filter(|_| doc.name(part) == "nvpair");
+/// Updates the pair of the same name in `list`, or else appends `entry`.
+fn merge_entry(cib: &mut Cib, list: Element, doc: &Document, entry: Element) {
+    let name = doc.attr(entry, "name").filter(|_| doc.name(entry) == "nvpair");
     let same = name.and_then(|name| {
         cib.children_named(list, "nvpair").find(|existing| cib.attr(*existing, "name") == Some(name))
     });
-    match (same, doc.attr(part, "value")) {
+    match (same, doc.attr(entry, "value")) {
         (Some(same), Some(value)) => cib.set_attr(same, "value", value),
-        _ => _ = cib.copy_before(list, None, doc, part),
+        _ => _ = cib.copy_before(list, None, doc, entry),
     }
 }
 
@@ -353,7 +365,7 @@ fn set_default_id(fragment: &mut Fragment) {
 }
 
 /// Resolves each `id-ref` that names an object to the list or rule within that object.
-fn resolve(cib: &mut Cib, top: Element) -> Result<(), String> {
+fn resolve_id_refs(cib: &mut Cib, top: Element) -> Result<(), String> {
     for e in cib.descendants(top).collect::<Vec<_>>() {
         let Some(id) = cib.attr(e, "id-ref").map(str::to_owned) else { continue };
         let Some(target) = rhapsody_cib::ids::find(cib, &id) else {
@@ -363,9 +375,10 @@ fn resolve(cib: &mut Cib, top: Element) -> Result<(), String> {
         if cib.name(target) == tag || tag == "nvpair" {
             continue;
         }
-        let part = cib.children_named(target, tag).find_map(|part| cib.attr(part, "id")).map(str::to_owned);
-        match part {
-            Some(part) => cib.set_attr(e, "id-ref", &part),
+        let entry =
+            cib.children_named(target, tag).find_map(|entry| cib.attr(entry, "id")).map(str::to_owned);
+        match entry {
+            Some(entry) => cib.set_attr(e, "id-ref", &entry),
             None => return Err(format!("Reference not found: {id} has no {tag} with an id")),
         }
     }
@@ -373,7 +386,7 @@ fn resolve(cib: &mut Cib, top: Element) -> Result<(), String> {
 }
 
 /// Defaults a clone of a primitive to `interleave=true`. Most users want instances to wait only for their own node.
-fn interleave(cib: &mut Cib, clone: Element, name: &str) {
+fn default_to_interleave(cib: &mut Cib, clone: Element, name: &str) {
     if cib.child(clone, "primitive").is_none() {
         return;
     }

@@ -11,11 +11,12 @@ const RESOURCE_ATTRIBUTES: [(&str, &str); 4] =
 /// The constraints that name a resource, in the order of the document.
 fn constraints_of(cib: &Cib, id: &str) -> Vec<Element> {
     let Some(section) = cib.constraints() else { return Vec::new() };
+    // Most resources are in no constraint, which a lookup by attribute shows without visiting each constraint.
     let names = RESOURCE_ATTRIBUTES.into_iter().map(|(name, _)| name).chain(["id"]);
     if !names.into_iter().any(|name| cib.with_attr(section, name, id, |_| true).next().is_some()) {
         return Vec::new();
     }
-    cib.children(section).filter(|constraint| named(cib, *constraint).contains(&id)).collect()
+    cib.children(section).filter(|constraint| named_by(cib, *constraint).contains(&id)).collect()
 }
 
 /// A constraint's name in messages, such as `location:loc1`.
@@ -25,15 +26,17 @@ fn label(cib: &Cib, constraint: Element) -> String {
     format!("{kind}:{}", cib.attr(constraint, "id").unwrap_or_default())
 }
 
-fn members(cib: &Cib, constraint: Element) -> Vec<Element> {
+fn set_members(cib: &Cib, constraint: Element) -> Vec<Element> {
     let sets = cib.children_named(constraint, "resource_set");
     sets.flat_map(|set| cib.children_named(set, "resource_ref").collect::<Vec<_>>()).collect()
 }
 
 /// The resources that a constraint names.
-pub fn named(cib: &Cib, constraint: Element) -> Vec<&str> {
-    let own = RESOURCE_ATTRIBUTES.into_iter().filter_map(|(name, _)| cib.attr(constraint, name));
-    own.chain(members(cib, constraint).into_iter().filter_map(|member| cib.attr(member, "id"))).collect()
+pub fn named_by(cib: &Cib, constraint: Element) -> Vec<&str> {
+    let direct = RESOURCE_ATTRIBUTES.into_iter().filter_map(|(name, _)| cib.attr(constraint, name));
+    direct
+        .chain(set_members(cib, constraint).into_iter().filter_map(|member| cib.attr(member, "id")))
+        .collect()
 }
 
 /// Makes the constraints that refer to `from` refer to `to`.
@@ -46,16 +49,18 @@ pub fn point_to(cib: &mut Cib, from: &str, to: &str) {
                 changed = true;
             }
         }
-        let is_there = members(cib, constraint).iter().any(|member| cib.attr(*member, "id") == Some(to));
-        for member in members(cib, constraint) {
+        let already_lists_target =
+            set_members(cib, constraint).iter().any(|member| cib.attr(*member, "id") == Some(to));
+        for member in set_members(cib, constraint) {
             if cib.attr(member, "id") != Some(from) {
                 continue;
             }
             changed = true;
             // A constraint must not list a resource twice.
-            match is_there {
-                true => cib.remove(member),
-                false => cib.set_attr(member, "id", to),
+            if already_lists_target {
+                cib.remove(member);
+            } else {
+                cib.set_attr(member, "id", to);
             }
         }
         let same = |one: &str, other: &str| {
@@ -74,7 +79,7 @@ pub fn point_to(cib: &mut Cib, from: &str, to: &str) {
 /// Updates all references to a renamed object.
 pub fn rename(cib: &mut Cib, from: &str, to: &str) {
     point_to(cib, from, to);
-    let named = |cib: &Cib, section: Option<Element>, tag: &str, attribute: &str| -> Vec<Element> {
+    let referring = |cib: &Cib, section: Option<Element>, tag: &str, attribute: &str| -> Vec<Element> {
         let all = section.map(|section| cib.descendants(section).collect::<Vec<_>>()).unwrap_or_default();
         all.into_iter().filter(|e| cib.name(*e) == tag && cib.attr(*e, attribute) == Some(from)).collect()
     };
@@ -84,7 +89,7 @@ pub fn rename(cib: &mut Cib, from: &str, to: &str) {
         (cib.acls(), "role", "id"),
         (cib.resources(), "primitive", "template"),
     ] {
-        for e in named(cib, section, tag, attribute) {
+        for e in referring(cib, section, tag, attribute) {
             cib.set_attr(e, attribute, to);
         }
     }
@@ -111,17 +116,17 @@ fn drop_empty_sets(cib: &mut Cib, constraint: Element) {
 pub fn forget(cib: &mut Cib, id: &str) {
     for constraint in constraints_of(cib, id) {
         let is_named = RESOURCE_ATTRIBUTES.iter().any(|(name, _)| cib.attr(constraint, name) == Some(id));
-        let mut members = members(cib, constraint);
-        let gone: Vec<Element> =
+        let mut members = set_members(cib, constraint);
+        let removed: Vec<Element> =
             members.iter().copied().filter(|member| cib.attr(*member, "id") == Some(id)).collect();
-        members.retain(|member| !gone.contains(member));
-        if is_named || (!gone.is_empty() && members.is_empty()) {
+        members.retain(|member| !removed.contains(member));
+        if is_named || (!removed.is_empty() && members.is_empty()) {
             say::info(format!("hanging {} deleted", label(cib, constraint)));
             cib.remove(constraint);
-        } else if !gone.is_empty() {
-            gone.into_iter().for_each(|member| cib.remove(member));
+        } else if !removed.is_empty() {
+            removed.into_iter().for_each(|member| cib.remove(member));
             drop_empty_sets(cib, constraint);
-            as_pair(cib, constraint);
+            rewrite_as_pair(cib, constraint);
             say::info(format!("constraint {} updated", label(cib, constraint)));
         }
     }
@@ -149,20 +154,20 @@ fn forget_in_tags(cib: &mut Cib, id: &str) {
 }
 
 /// Rewrites a constraint whose sets have only two resources left as a plain pair.
-fn as_pair(cib: &mut Cib, constraint: Element) {
+fn rewrite_as_pair(cib: &mut Cib, constraint: Element) {
     let (one, other) = match cib.name(constraint) {
         "rsc_colocation" => (RESOURCE_ATTRIBUTES[0], RESOURCE_ATTRIBUTES[1]),
         "rsc_order" => (RESOURCE_ATTRIBUTES[2], RESOURCE_ATTRIBUTES[3]),
         _ => return,
     };
     let sets: Vec<Element> = cib.children_named(constraint, "resource_set").collect();
-    let part = if cib.name(constraint) == "rsc_order" { "action" } else { "role" };
+    let qualifier = if cib.name(constraint) == "rsc_order" { "action" } else { "role" };
     let mut pair: Vec<(String, Option<String>)> = Vec::new();
     for set in &sets {
         let in_order = sets.len() == 2 || cib.attr(*set, "sequential") != Some("false");
         for member in cib.children(*set) {
             let id = cib.attr(member, "id").unwrap_or_default().to_owned();
-            pair.push((id, cib.attr(*set, part).map(str::to_owned)));
+            pair.push((id, cib.attr(*set, qualifier).map(str::to_owned)));
         }
         if !in_order {
             return;
@@ -175,10 +180,10 @@ fn as_pair(cib: &mut Cib, constraint: Element) {
     if sets.len() == 1 && cib.name(constraint) == "rsc_colocation" {
         pair.reverse();
     }
-    for ((id, part), (id_name, part_name)) in pair.into_iter().zip([one, other]) {
+    for ((id, qualifier), (id_name, qualifier_name)) in pair.into_iter().zip([one, other]) {
         cib.set_attr(constraint, id_name, &id);
-        if let Some(part) = part {
-            cib.set_attr(constraint, part_name, &part);
+        if let Some(qualifier) = qualifier {
+            cib.set_attr(constraint, qualifier_name, &qualifier);
         }
     }
     sets.into_iter().for_each(|set| cib.remove(set));
