@@ -12,8 +12,8 @@ use rustix::process::{Pid, PidfdFlags, pidfd_open};
 /// The timeout of the short commands that build the lab, such as `ip` and `nft`.
 const TOOL_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Runs a command with `input` on its stdin and collects its output. Kills it and fails after `limit`.
-pub fn output(command: &mut Command, input: &[u8], limit: Duration) -> Result<Output> {
+/// Runs a command with `input` on its stdin and collects its output. Kills it and fails after `timeout`.
+pub fn output(command: &mut Command, input: &[u8], timeout: Duration) -> Result<Output> {
     let name = command.get_program().to_string_lossy().into_owned();
     let mut child = command
         .stdin(Stdio::piped())
@@ -22,34 +22,27 @@ pub fn output(command: &mut Command, input: &[u8], limit: Duration) -> Result<Ou
         .spawn()
         .with_context(|| format!("cannot run {name}"))?;
     let stdin = child.stdin.take();
-    let (out, err) = (child.stdout.take(), child.stderr.take());
+    let (stdout_pipe, stderr_pipe) = (child.stdout.take(), child.stderr.take());
     thread::scope(|scope| {
-        let input = scope.spawn(move || {
+        let writer = scope.spawn(move || {
             if let Some(mut stdin) = stdin {
                 let _ = stdin.write_all(input);
             }
         });
-        let read = |pipe: Option<Box<dyn Read + Send>>| {
-            let mut bytes = Vec::new();
-            if let Some(mut pipe) = pipe {
-                let _ = pipe.read_to_end(&mut bytes);
-            }
-            bytes
-        };
-        let out = scope.spawn(move || read(out.map(|p| Box::new(p) as _)));
-        let err = scope.spawn(move || read(err.map(|p| Box::new(p) as _)));
-        let ended = ended_within(&child, limit);
+        let stdout_reader = scope.spawn(move || read_all(stdout_pipe));
+        let stderr_reader = scope.spawn(move || read_all(stderr_pipe));
+        let ended = exits_within(&child, timeout);
         if !ended {
             let _ = child.kill();
         }
         let status = child.wait()?;
-        let _ = input.join();
-        let stdout = out.join().unwrap_or_default();
-        let stderr = err.join().unwrap_or_default();
+        let _ = writer.join();
+        let stdout = stdout_reader.join().unwrap_or_default();
+        let stderr = stderr_reader.join().unwrap_or_default();
         if !ended {
             bail!(
                 "{name} did not end within {} s and was killed; it had said: {}",
-                limit.as_secs(),
+                timeout.as_secs(),
                 String::from_utf8_lossy(&stderr).trim()
             );
         }
@@ -57,11 +50,20 @@ pub fn output(command: &mut Command, input: &[u8], limit: Duration) -> Result<Ou
     })
 }
 
+fn read_all(pipe: Option<impl Read>) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    if let Some(mut pipe) = pipe {
+        let _ = pipe.read_to_end(&mut bytes);
+    }
+    bytes
+}
+
 /// Runs a tool that must succeed. On failure, the error includes its stderr.
 pub fn tool(command: &mut Command) -> Result<()> {
     tool_with_input(command, b"")
 }
 
+/// Like [`tool`], with `input` on its stdin.
 pub fn tool_with_input(command: &mut Command, input: &[u8]) -> Result<()> {
     let out = output(command, input, TOOL_TIMEOUT)?;
     if !out.status.success() {
@@ -74,7 +76,9 @@ pub fn tool_with_input(command: &mut Command, input: &[u8]) -> Result<()> {
     Ok(())
 }
 
-fn ended_within(child: &Child, limit: Duration) -> bool {
+/// Waits for the child to exit, without reaping it. Returns false only after `timeout`; if the child cannot be watched,
+/// returns true so that the caller waits without a limit.
+fn exits_within(child: &Child, timeout: Duration) -> bool {
     let Some(pid) = Pid::from_raw(child.id() as i32) else {
         return true;
     };
@@ -82,10 +86,10 @@ fn ended_within(child: &Child, limit: Duration) -> bool {
     let Ok(fd) = pidfd_open(pid, PidfdFlags::empty()) else {
         return true;
     };
-    let limit = Timespec { tv_sec: limit.as_secs() as i64, tv_nsec: i64::from(limit.subsec_nanos()) };
+    let timeout = Timespec { tv_sec: timeout.as_secs() as i64, tv_nsec: i64::from(timeout.subsec_nanos()) };
     let mut fds = [PollFd::new(&fd, PollFlags::IN)];
     loop {
-        match poll(&mut fds, Some(&limit)) {
+        match poll(&mut fds, Some(&timeout)) {
             Ok(n) => return n > 0,
             Err(rustix::io::Errno::INTR) => {}
             Err(_) => return true,

@@ -14,34 +14,36 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Returns the mount point of the host's cgroup v2 hierarchy.
 fn root() -> Result<PathBuf> {
     let mounts = fs::read_to_string("/proc/mounts").context("cannot read the mounts")?;
-    let found = mounts.lines().find_map(|line| {
+    let mount_point = mounts.lines().find_map(|line| {
         let mut words = line.split(' ');
-        let at = words.nth(1)?;
-        (words.next()? == "cgroup2").then(|| PathBuf::from(at))
+        let path = words.nth(1)?;
+        (words.next()? == "cgroup2").then(|| PathBuf::from(path))
     });
-    found.context("nodes with a systemd need control groups of version 2, and none are mounted here")
+    mount_point.context("nodes with a systemd need control groups of version 2, and none are mounted here")
 }
 
-pub fn of_lab(lab: &str) -> Result<PathBuf> {
+/// Returns the path of the group that contains the groups of a lab's nodes.
+pub fn lab_group(lab: &str) -> Result<PathBuf> {
     Ok(root()?.join("rhapsody-lab").join(lab))
 }
 
-/// Creates a node's group and moves this process into it. Later children inherit the group.
+/// Creates a node's group and moves this process, which `0` stands for in `cgroup.procs`, into it. Later children
+/// inherit the group.
 pub fn enter(lab: &str, node: &str) -> Result<()> {
-    let group = of_lab(lab)?.join(node);
+    let group = lab_group(lab)?.join(node);
     fs::create_dir_all(&group)
         .and_then(|()| fs::write(group.join("cgroup.procs"), "0"))
         .with_context(|| format!("cannot use the control group {}", group.display()))
 }
 
 /// Kills all processes in the group of a lab or node, and removes it with its subgroups.
-pub fn end(group: &Path) -> Result<()> {
+pub fn destroy(group: &Path) -> Result<()> {
     if !group.is_dir() {
         return Ok(());
     }
     let _ = fs::write(group.join("cgroup.kill"), "1");
     let deadline = Instant::now() + KILL_TIMEOUT;
-    while !remove(group) {
+    while !remove_tree(group) {
         if Instant::now() >= deadline {
             bail!("the processes in {} do not end", group.display());
         }
@@ -52,10 +54,11 @@ pub fn end(group: &Path) -> Result<()> {
     Ok(())
 }
 
-fn remove(group: &Path) -> bool {
+/// Removes a group and its subgroups. Returns false while one of them still has processes.
+fn remove_tree(group: &Path) -> bool {
     for entry in fs::read_dir(group).into_iter().flatten().flatten() {
         if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            remove(&entry.path());
+            remove_tree(&entry.path());
         }
     }
     fs::remove_dir(group).is_ok() || !group.exists()

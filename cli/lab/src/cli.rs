@@ -173,23 +173,26 @@ enum LabCommand {
 }
 
 const DEFAULT_NAME: &str = "lab";
+/// How long an address must respond without an outage before `probe --crash` cuts the power.
+const STEADY_FOR: Duration = Duration::from_secs(1);
+const STEADY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The entry point of `rhapsody lab`. `args` begins with the program's name; a following `lab` is skipped.
 ///
 /// Call it before starting any thread: some internal subcommands create user namespaces, which needs a single thread.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    ExitCode::from(code(args))
+    ExitCode::from(exit_code(args))
 }
 
-fn code(args: impl IntoIterator<Item = OsString>) -> u8 {
+fn exit_code(args: impl IntoIterator<Item = OsString>) -> u8 {
     let mut args: Vec<OsString> = args.into_iter().collect();
     if args.get(1).is_some_and(|a| a == "lab") {
         args.remove(1);
     }
-    let done = match args.get(1).map(|a| a.to_string_lossy().into_owned()) {
+    let result = match args.get(1).map(|a| a.to_string_lossy().into_owned()) {
         Some(word) if word.starts_with("__") => {
             let rest: Vec<String> = args.drain(2..).map(|a| a.to_string_lossy().into_owned()).collect();
-            internal(&word, &rest)
+            run_internal(&word, &rest)
         }
         _ => match Cli::try_parse_from(args) {
             Ok(cli) => run(cli.command, &cli.selector),
@@ -204,14 +207,14 @@ fn code(args: impl IntoIterator<Item = OsString>) -> u8 {
             }
         },
     };
-    done.unwrap_or_else(|e| {
+    result.unwrap_or_else(|e| {
         eprintln!("Error: {e:#}");
         1
     })
 }
 
-fn run(words: LabCommand, selector: &LabSelector) -> Result<u8> {
-    match words {
+fn run(subcommand: LabCommand, selector: &LabSelector) -> Result<u8> {
+    match subcommand {
         LabCommand::Up { nodes, token, cluster, systemd, watchdog, bare, private } => {
             let name = selector.name.as_deref().unwrap_or(DEFAULT_NAME);
             let options =
@@ -266,7 +269,7 @@ fn run(words: LabCommand, selector: &LabSelector) -> Result<u8> {
             };
             let lab = selector.lab()?;
             return match crash {
-                Some(node) => probe_a_crash(&lab, &address, &node, options),
+                Some(node) => probe_during_crash(&lab, &address, &node, options),
                 None => probe_in_foreground(&lab, &address, &options),
             };
         }
@@ -287,7 +290,7 @@ fn run(words: LabCommand, selector: &LabSelector) -> Result<u8> {
 
 /// Runs an internal subcommand, such as `__init` (PID 1 of a node) or `__supervise`. These are hidden from clap so that
 /// its help and suggestions never offer them.
-fn internal(word: &str, args: &[String]) -> Result<u8> {
+fn run_internal(word: &str, args: &[String]) -> Result<u8> {
     let dir = |text: &String| Dir::at(PathBuf::from(text));
     match (word, args) {
         ("__spawn", [path, kind, name]) => {
@@ -359,7 +362,7 @@ fn up(options: &Options, cluster: bool) -> Result<()> {
     }
     lab.keep();
     let name = lab.name();
-    let of_lab = match name {
+    let name_option = match name {
         DEFAULT_NAME => String::new(),
         name => format!(" --name {name}"),
     };
@@ -368,8 +371,8 @@ fn up(options: &Options, cluster: bool) -> Result<()> {
         began.elapsed().as_secs_f64(),
         state.nodes.iter().map(|(name, n)| format!("{name} {}", n.address)).collect::<Vec<_>>().join(", ")
     );
-    println!("look inside:  rhapsody lab shell n1{of_lab}");
-    println!("end it:       rhapsody lab down{of_lab}");
+    println!("look inside:  rhapsody lab shell n1{name_option}");
+    println!("end it:       rhapsody lab down{name_option}");
     Ok(())
 }
 
@@ -404,9 +407,10 @@ fn list(only: Option<&str>) {
             println!("{name}: its state is damaged; end it with: rhapsody lab down --name {name}");
             continue;
         };
-        let supervisor = match state.supervisor.is_some_and(|p| p.is_alive()) {
-            true => "",
-            false => " (supervisor dead: nodes cannot be fenced)",
+        let supervisor = if state.supervisor.is_some_and(|p| p.is_alive()) {
+            ""
+        } else {
+            " (supervisor dead: nodes cannot be fenced)"
         };
         println!("{name}{supervisor}");
         for (node, n) in &state.nodes {
@@ -428,7 +432,7 @@ fn probe_in_foreground(lab: &Lab, address: &str, options: &ProbeOptions) -> Resu
     let state = lab.state()?;
     state.holder(CLIENT)?;
     let dir = Dir::of(lab.name());
-    let (mut command, log) = probe::command(&dir, &state, address, options, true)?;
+    let (mut command, log) = probe::command(&dir, &state, address, options, probe::Mode::PrintOutages)?;
     println!("raw log: {}", log.display());
     let status = command.stdin(Stdio::null()).status().context("cannot start the probe")?;
     if !status.success() {
@@ -444,19 +448,19 @@ fn probe_in_foreground(lab: &Lab, address: &str, options: &ProbeOptions) -> Resu
 }
 
 /// Cuts a node's power and measures how long an address is unreachable.
-fn probe_a_crash(lab: &Lab, address: &str, node: &str, mut options: ProbeOptions) -> Result<u8> {
-    let after = options.duration.take().unwrap_or_default();
+fn probe_during_crash(lab: &Lab, address: &str, node: &str, mut options: ProbeOptions) -> Result<u8> {
+    let duration = options.duration.take().unwrap_or_default();
     lab.state()?.holder(node)?;
     let probe = lab.probe(address, &options)?;
     println!("raw log: {}", probe.log().display());
-    probe.wait_steady(Duration::from_secs(1), Duration::from_secs(30))?;
-    let crash = lab.crash(node)?;
+    probe.wait_steady(STEADY_FOR, STEADY_TIMEOUT)?;
+    let crash_us = lab.crash(node)?;
     println!("power of {node} cut");
-    std::thread::sleep(after.saturating_sub(Duration::from_micros(monotonic_us() - crash)));
+    std::thread::sleep(duration.saturating_sub(Duration::from_micros(monotonic_us() - crash_us)));
     let report = probe.stop()?;
     let mut is_ongoing = false;
-    for outage in report.outages.iter().filter(|o| o.to_us.is_none_or(|to| to > crash)) {
-        let ms = |us: u64| (us as f64 - crash as f64) / 1000.0;
+    for outage in report.outages.iter().filter(|o| o.to_us.is_none_or(|to| to > crash_us)) {
+        let ms_since_crash = |us: u64| (us as f64 - crash_us as f64) / 1000.0;
         let to = outage.to_us.unwrap_or(report.ended_us);
         let late = match outage.late_us {
             0 => String::new(),
@@ -466,8 +470,8 @@ fn probe_a_crash(lab: &Lab, address: &str, node: &str, mut options: ProbeOptions
         println!(
             "outage {:.0} ms (no answer from {:+.0} ms to {:+.0} ms{}{late})",
             (to - outage.from_us) as f64 / 1000.0,
-            ms(outage.from_us),
-            ms(to),
+            ms_since_crash(outage.from_us),
+            ms_since_crash(to),
             if is_ongoing { ", the end of the probe" } else { "" },
         );
     }

@@ -18,10 +18,11 @@ pub fn populate(dir: &Dir, state: &State, node: &str, dev: &Path) -> Result<()> 
     for name in ["pts", "shm", "mqueue"] {
         make_dir(&dev.join(name))?;
     }
-    let options = match state.rootless {
-        // The group tty is not mapped.
-        true => c"newinstance,ptmxmode=666,mode=620",
-        false => c"newinstance,ptmxmode=666,mode=620,gid=5",
+    // Group 5 is `tty`, which is not mapped in the user namespace of a rootless lab.
+    let options = if state.rootless {
+        c"newinstance,ptmxmode=666,mode=620"
+    } else {
+        c"newinstance,ptmxmode=666,mode=620,gid=5"
     };
     mount("devpts", dev.join("pts"), "devpts", MountFlags::NOSUID | MountFlags::NOEXEC, Some(options))
         .context("cannot mount terminals")?;
@@ -46,7 +47,7 @@ pub fn populate(dir: &Dir, state: &State, node: &str, dev: &Path) -> Result<()> 
 }
 
 /// Gives a node without systemd the host's devices, except for the host's watchdogs.
-pub fn share_with_machine(dir: &Dir, state: &State, node: &str) -> Result<()> {
+pub fn share_host_devices(dir: &Dir, state: &State, node: &str) -> Result<()> {
     let is_watchdog = |entry: &DirEntry| entry.file_name().to_string_lossy().starts_with("watchdog");
     let (watchdogs, others): (Vec<_>, Vec<_>) = fs::read_dir("/dev")?.flatten().partition(is_watchdog);
     if watchdogs.is_empty() && !state.watchdog {

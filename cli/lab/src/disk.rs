@@ -17,9 +17,10 @@ use crate::overlay::{self, copy_owner_and_mode, copy_skeleton, make_dir};
 use crate::paths::Dir;
 use crate::state::State;
 
-/// Directories that are private to each node and persist across boots.
-pub const OWN_ETC: &[&str] = &["corosync", "pacemaker", "rhapsody", "booth", "sysconfig"];
-pub const OWN_LIB: &[&str] =
+/// The directories in /etc that are private to each node and persist across boots.
+pub const PRIVATE_ETC: &[&str] = &["corosync", "pacemaker", "rhapsody", "booth", "sysconfig"];
+/// The same for /var/lib.
+pub const PRIVATE_LIB: &[&str] =
     &["corosync", "heartbeat", "pacemaker", "pcsd", "pcs", "redis", "rhapsody", "booth"];
 
 /// The depth to which /etc is copied, which is more than any real /etc has.
@@ -30,8 +31,8 @@ pub fn mount_all(dir: &Dir, state: &State, node: &str) -> Result<()> {
     mount_change("/", MountPropagationFlags::REC | MountPropagationFlags::PRIVATE)
         .context("cannot detach from the host's mounts")?;
     let disk = state.disks.join(node);
-    etc(&disk, state)?;
-    devices::share_with_machine(dir, state, node)?;
+    prepare_etc(&disk, state)?;
+    devices::share_host_devices(dir, state, node)?;
     populate_var_lib(&path_on_disk(&disk, "/var/lib"), &state.private)?;
     let log = path_on_disk(&disk, "/var/log");
     if !log.exists() {
@@ -68,6 +69,7 @@ pub fn mount_all(dir: &Dir, state: &State, node: &str) -> Result<()> {
     Ok(())
 }
 
+/// Returns the directory on a node's disk that replaces the host's path `host`, such as `var-lib` for /var/lib.
 fn path_on_disk(disk: &Path, host: &str) -> PathBuf {
     disk.join(host.trim_start_matches('/').replace('/', "-"))
 }
@@ -94,34 +96,34 @@ pub fn check_private(directories: &[PathBuf]) -> Result<()> {
 }
 
 /// Prepares a node's /etc: the host's, with the cluster's directories emptied.
-fn etc(disk: &Path, state: &State) -> Result<()> {
-    let machine = Path::new("/etc");
+fn prepare_etc(disk: &Path, state: &State) -> Result<()> {
+    let host_dir = Path::new("/etc");
     let node_path = path_on_disk(disk, "/etc");
-    let first = !node_path.exists();
+    let is_first_boot = !node_path.exists();
     // Fall back to a slower copy if an overlay is not possible: an ordinary user cannot write to other users' files
     // through one, and some file systems, such as a container's, cannot hold one.
     let has_overlay = !state.rootless
-        && overlay::mount_over(machine, &path_on_disk(disk, "/etc-layer"), &node_path).is_ok();
-    if !first {
+        && overlay::mount_over(host_dir, &path_on_disk(disk, "/etc-layer"), &node_path).is_ok();
+    if !is_first_boot {
         return Ok(());
     }
     if !has_overlay {
         make_dir(&node_path)?;
-        overlay::copy(machine, &node_path, ETC_DEPTH_MAX, true);
+        overlay::copy(host_dir, &node_path, ETC_DEPTH_MAX, overlay::Entries::All);
     }
-    for name in OWN_ETC {
-        copy_skeleton(&machine.join(name), &node_path.join(name))?;
+    for name in PRIVATE_ETC {
+        copy_skeleton(&host_dir.join(name), &node_path.join(name))?;
     }
-    for path in state.private.iter().filter_map(|p| p.strip_prefix(machine).ok()) {
+    for path in state.private.iter().filter_map(|p| p.strip_prefix(host_dir).ok()) {
         make_dir(&node_path.join(path))?;
     }
     // If Rhapsody is installed on the host, its PAM service would make pcsd ignore the node's own accounts.
     let _ = fs::remove_file(node_path.join("pam.d/rhapsody"));
-    settings(&node_path, state)
+    write_pcsd_settings(&node_path, state)
 }
 
 /// Writes the token timeout of `lab up` into a node's pcsd.toml, as the default for `cluster setup`.
-pub fn settings(etc: &Path, state: &State) -> Result<()> {
+pub fn write_pcsd_settings(etc: &Path, state: &State) -> Result<()> {
     let Some(ms) = state.token_ms else { return Ok(()) };
     replace(&etc.join("rhapsody/pcsd.toml"), &format!("[setup]\ntoken_ms = {ms}\n"))
 }
@@ -130,15 +132,15 @@ pub fn settings(etc: &Path, state: &State) -> Result<()> {
 /// for the private ones.
 fn populate_var_lib(to: &Path, private: &[PathBuf]) -> Result<()> {
     let from = Path::new("/var/lib");
-    let first = !to.exists();
-    let own: Vec<PathBuf> = OWN_LIB
+    let is_first_boot = !to.exists();
+    let private_dirs: Vec<PathBuf> = PRIVATE_LIB
         .iter()
         .map(|name| from.join(name))
         .chain(private.iter().filter(|p| p.parent() == Some(from)).cloned())
         .collect();
-    if first {
-        for machine in &own {
-            copy_skeleton(machine, &to.join(machine.file_name().unwrap_or_default()))?;
+    if is_first_boot {
+        for host_dir in &private_dirs {
+            copy_skeleton(host_dir, &to.join(host_dir.file_name().unwrap_or_default()))?;
         }
     }
     let entries = fs::read_dir(from).with_context(|| format!("cannot read {}", from.display()))?;
@@ -147,17 +149,17 @@ fn populate_var_lib(to: &Path, private: &[PathBuf]) -> Result<()> {
         let Ok(kind) = entry.file_type() else {
             continue;
         };
-        if own.contains(&host) {
+        if private_dirs.contains(&host) {
             continue;
         }
         if kind.is_dir() {
             make_dir(&node_path)?;
             bind(&host, &node_path)?;
-        } else if first && kind.is_symlink() {
+        } else if is_first_boot && kind.is_symlink() {
             if let Ok(target) = fs::read_link(&host) {
                 let _ = symlink(target, &node_path);
             }
-        } else if first && kind.is_file() {
+        } else if is_first_boot && kind.is_file() {
             // Files that the user cannot read are skipped.
             if fs::copy(&host, &node_path).is_ok() {
                 copy_owner_and_mode(&host, &node_path);

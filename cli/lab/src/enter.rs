@@ -13,22 +13,23 @@ pub fn command(state: &State, name: &str) -> Result<Command> {
     let mut command = raw(state, name)?;
     if !state.rootless {
         // The clock and the kernel's modules are shared with the host, so a node must not change them.
-        let inside = std::mem::replace(&mut command, Command::new("setpriv"));
+        let nsenter = std::mem::replace(&mut command, Command::new("setpriv"));
         command.args(["--bounding-set=-sys_time,-sys_module", "--"]);
-        command.arg(inside.get_program()).args(inside.get_args());
+        command.arg(nsenter.get_program()).args(nsenter.get_args());
     }
     if state.systemd && state.nodes.contains_key(name) {
         // Join the node's control group, so that systemd and other tools see the command as a process of the node.
-        let group = cgroup::of_lab(&state.name)?.join(name);
-        let outside = std::mem::replace(&mut command, Command::new("sh"));
+        let group = cgroup::lab_group(&state.name)?.join(name);
+        let wrapped = std::mem::replace(&mut command, Command::new("sh"));
+        // Once systemd runs, it has moved its processes into `init.scope`, and the parent group accepts none.
         let script = "{ echo 0 > \"$0/init.scope/cgroup.procs\" || echo 0 > \"$0/cgroup.procs\"; } 2> /dev/null; exec \"$@\"";
         command.args(["-c", script]).arg(group);
-        command.arg(outside.get_program()).args(outside.get_args());
+        command.arg(wrapped.get_program()).args(wrapped.get_args());
     }
     command.env_clear();
-    for keep in ["TERM", "LANG", "LC_ALL", "COLUMNS", "LINES"] {
-        if let Some(value) = std::env::var_os(keep) {
-            command.env(keep, value);
+    for variable in ["TERM", "LANG", "LC_ALL", "COLUMNS", "LINES"] {
+        if let Some(value) = std::env::var_os(variable) {
+            command.env(variable, value);
         }
     }
     for (name, value) in std::env::vars_os() {

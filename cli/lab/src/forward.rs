@@ -16,7 +16,7 @@ use crate::lab::Lab;
 use crate::state::CLIENT;
 
 const PCSD_PORT: u16 = 2224;
-const CONNECT_TIME: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Starts a forwarder to `node`, and returns the address that it listens on. Port 0 selects a free port.
 pub fn start(lab: &Lab, node: &str, port: u16) -> Result<SocketAddr> {
@@ -52,7 +52,7 @@ pub fn run(address: &str) -> Result<()> {
 }
 
 fn relay(browser: &TcpStream, target: SocketAddr) -> io::Result<()> {
-    let node = TcpStream::connect_timeout(&target, CONNECT_TIME)?;
+    let node = TcpStream::connect_timeout(&target, CONNECT_TIMEOUT)?;
     // Closes both directions, because a node without power never closes its own.
     let copy = |mut from: &TcpStream, mut to: &TcpStream| {
         let _ = to.set_nodelay(true);

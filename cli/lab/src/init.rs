@@ -16,9 +16,12 @@ use crate::systemd;
 /// instead.
 pub fn init(dir: &Dir, node: &str) -> Result<()> {
     let _ = rustix::process::setsid();
-    let mounted = State::load(dir).and_then(|mut state| match state.systemd {
-        true => systemd::become_init(dir, &mut state, node),
-        false => disk::mount_all(dir, &state, node),
+    let mounted = State::load(dir).and_then(|mut state| {
+        if state.systemd {
+            systemd::become_init(dir, &mut state, node)
+        } else {
+            disk::mount_all(dir, &state, node)
+        }
     });
     if let Err(e) = mounted {
         notify_parent(&format!("error {e:#}"));
@@ -35,6 +38,7 @@ pub fn init(dir: &Dir, node: &str) -> Result<()> {
     }
 }
 
+/// Prints `ready`, and sleeps until it is killed.
 pub fn hold() -> ! {
     let _ = rustix::process::setsid();
     notify_parent("ready");

@@ -18,7 +18,7 @@ use crate::state::State;
 /// host, and leaves it mounted until the end of a shutdown.
 pub const PROGRAMS: &str = "/run/host/rhapsody";
 
-const FILES: [(&str, &str); 5] = [
+const PACKAGED_FILES: [(&str, &str); 5] = [
     (
         "usr/lib/systemd/system/rhapsody-core.service",
         include_str!("../../../packaging/systemd/rhapsody-core.service"),
@@ -43,6 +43,7 @@ const GENERATOR: (&str, &str) = (
     include_str!("../../../packaging/systemd/rhapsody-sbd-generator"),
 );
 
+/// Each program, with the directory in which the packages install it.
 const INSTALL_DIRS: [(&str, &str); 4] = [
     ("rhapsody", "/usr/bin"),
     ("rhapsody-pcsd", "/usr/sbin"),
@@ -50,7 +51,7 @@ const INSTALL_DIRS: [(&str, &str); 4] = [
     ("rhapsody-agent", "/usr/sbin"),
 ];
 
-/// Directories with links to `rhapsody-agent`. Pacemaker runs only what is a file.
+/// The agents that are links to `rhapsody-agent`, by directory. Pacemaker can run an agent only if it exists as a file.
 const AGENT_LINKS: [(&str, &[&str]); 2] = [
     ("usr/lib/ocf/resource.d/rhapsody", &["ServiceCheck", "NodeCheck", "Hook"]),
     ("usr/lib/rhapsody/alerts", &["webhook", "mail"]),
@@ -58,22 +59,20 @@ const AGENT_LINKS: [(&str, &[&str]); 2] = [
 
 /// Installs the files into the node's root directory `root`.
 pub fn files(root: &Path, state: &State) -> Result<()> {
-    for (path, text) in FILES.into_iter().chain([GENERATOR]) {
+    for (path, text) in PACKAGED_FILES.into_iter().chain([GENERATOR]) {
         let path = root.join(path);
         path.parent().map_or(Ok(()), make_dir)?;
         replace(&path, text)?;
     }
     fs::set_permissions(root.join(GENERATOR.0), fs::Permissions::from_mode(0o755))?;
     let program_dir = programs::directory(&state.program);
-    for (name, place) in INSTALL_DIRS {
-        let Some(found) = programs::beside(&state.program, name) else { continue };
-        let target = match found.parent() == program_dir {
-            true => Path::new(PROGRAMS).join(name),
-            false => found, // installed on the machine, so it is in the node as well
-        };
-        let place = Path::new(place).join(name);
-        if target != place {
-            let link = root.join(place.strip_prefix("/")?);
+    for (name, install_dir) in INSTALL_DIRS {
+        let Some(program) = programs::find(&state.program, name) else { continue };
+        // A program that is installed on the host has the same path in the node.
+        let target = if program.parent() == program_dir { Path::new(PROGRAMS).join(name) } else { program };
+        let installed_path = Path::new(install_dir).join(name);
+        if target != installed_path {
+            let link = root.join(installed_path.strip_prefix("/")?);
             let _ = fs::remove_file(&link);
             symlink(target, link)?;
         }
@@ -85,9 +84,9 @@ pub fn files(root: &Path, state: &State) -> Result<()> {
             symlink("/usr/sbin/rhapsody-agent", link)?;
         }
     }
-    let wanted = root.join("etc/systemd/system/multi-user.target.wants");
-    make_dir(&wanted)?;
-    symlink("/lib/systemd/system/rhapsody-pcsd.service", wanted.join("rhapsody-pcsd.service"))?;
+    let wants_dir = root.join("etc/systemd/system/multi-user.target.wants");
+    make_dir(&wants_dir)?;
+    symlink("/lib/systemd/system/rhapsody-pcsd.service", wants_dir.join("rhapsody-pcsd.service"))?;
     Ok(())
 }
 

@@ -28,12 +28,17 @@ use rhapsody_host::Process;
 /// The default timeout of a command in a node.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(120);
 
+/// The time allowed for a killed process to exit.
+const KILL_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// The internal subcommands by which `down` recognises the lab's processes.
 const INTERNAL_COMMANDS: &[&str] = &["__spawn", "__init", "__hold", "__supervise", "__machine", "__probe"];
 
+/// The settings of a new lab.
 #[derive(Debug, Clone)]
 pub struct Options {
     pub name: String,
+    /// The number of nodes, which are named n1, n2 and so on.
     pub nodes: u8,
     /// Namespaces only, no daemons.
     pub bare: bool,
@@ -63,6 +68,7 @@ impl Options {
         }
     }
 
+    /// Options for a lab without daemons.
     pub fn bare(name: &str, nodes: u8) -> Self {
         Options { bare: true, ..Self::new(name, nodes) }
     }
@@ -73,6 +79,7 @@ impl Options {
 pub struct Lab {
     dir: Dir,
     name: String,
+    /// Whether dropping this value removes the lab.
     owned: bool,
 }
 
@@ -97,14 +104,14 @@ impl Lab {
         }
         let program = match &options.program {
             Some(path) => path.clone(),
-            None => programs::own()?,
+            None => programs::current()?,
         };
         let lab = Lab { dir, name: options.name.clone(), owned: true };
-        lab.make(options, program)?;
+        lab.create(options, program)?;
         Ok(lab)
     }
 
-    fn make(&self, options: &Options, program: PathBuf) -> Result<()> {
+    fn create(&self, options: &Options, program: PathBuf) -> Result<()> {
         let disks = paths::disks(&self.name);
         disk::remove(&disks)?; // left over if the host rebooted while a lab was up
         for directory in [self.dir.path(), &self.dir.shared(), &disks] {
@@ -194,6 +201,7 @@ impl Lab {
         &self.name
     }
 
+    /// Reads the lab's current state from its file.
     pub fn state(&self) -> Result<State> {
         State::load(&self.dir)
     }
@@ -203,6 +211,7 @@ impl Lab {
         self.dir.path()
     }
 
+    /// Returns a node's IPv4 address.
     pub fn address(&self, node: &str) -> Result<String> {
         Ok(self.state()?.node(node)?.address.clone())
     }
@@ -223,6 +232,7 @@ impl Lab {
         self.exec_within(node, words, b"", EXEC_TIMEOUT)
     }
 
+    /// Like [`Lab::exec`], with `input` on the command's stdin. Kills the command and fails after `limit`.
     pub fn exec_within(&self, node: &str, words: &[&str], input: &[u8], limit: Duration) -> Result<Output> {
         let mut command = self.command(node)?;
         command.args(words);
@@ -260,7 +270,7 @@ impl Lab {
 
     /// Drops frames between groups such as `n1,n2 / n3`, while the links stay up. Replaces any earlier partition.
     pub fn partition(&self, groups: &str) -> Result<()> {
-        self.set_cuts(|state| net::partition(state, &[groups.to_owned()]))
+        self.set_cuts(|state| net::partition(state, groups))
     }
 
     /// Drops frames from `from` to `to`, in that direction only. Existing cuts remain.
@@ -288,8 +298,9 @@ impl Lab {
         state.save(&self.dir)
     }
 
+    /// Stops a node's processes and drops its frames, like a suspended virtual machine. Its watchdog keeps running.
     pub fn pause(&self, node: &str) -> Result<()> {
-        power::pause(&self.dir, node, true)
+        power::pause(&self.dir, node)
     }
 
     /// Pauses a node together with the timer of its watchdog, as happens to a software watchdog.
@@ -301,8 +312,9 @@ impl Lab {
         fs::write(watchdog::stop_marker(&self.dir, node), "").context("cannot stop the watchdog")
     }
 
+    /// Ends [`Lab::pause`] or [`Lab::pause_with_watchdog`].
     pub fn resume(&self, node: &str) -> Result<()> {
-        power::pause(&self.dir, node, false)?;
+        power::resume(&self.dir, node)?;
         let _ = fs::remove_file(watchdog::stop_marker(&self.dir, node));
         Ok(())
     }
@@ -344,8 +356,8 @@ impl Lab {
         }
         to_kill.extend(holders);
         kill_all(to_kill)?;
-        if let Ok(group) = cgroup::of_lab(name) {
-            cgroup::end(&group)?;
+        if let Ok(group) = cgroup::lab_group(name) {
+            cgroup::destroy(&group)?;
         }
         disk::remove(&paths::disks(name))?;
         fs::remove_dir_all(dir.path()).with_context(|| format!("cannot remove {}", dir.path().display()))?;
@@ -363,7 +375,7 @@ fn kill_all(processes: Vec<Process>) -> Result<()> {
         process.signal(Signal::KILL);
     }
     for process in processes {
-        if !process.wait_dead(Duration::from_secs(10)) {
+        if !process.wait_dead(KILL_TIMEOUT) {
             bail!("process {} does not die; try again later", process.pid);
         }
     }

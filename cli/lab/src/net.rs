@@ -11,8 +11,10 @@ use crate::enter;
 use crate::programs;
 use crate::state::{BRIDGE, CLIENT, State};
 
+/// The last byte of the client's address.
 pub const CLIENT_HOST: u8 = 250;
-const FIRST_HOST: u8 = 10;
+/// The last byte of a node's address is this plus the node's number.
+const NODE_HOST_BASE: u8 = 10;
 /// Nodes use host parts up to 42, which leaves the rest of the segment for service addresses.
 pub const NODES_MAX: u8 = 32;
 
@@ -21,11 +23,11 @@ pub fn address(host: u8) -> String {
 }
 
 pub fn host_of(number: u8) -> u8 {
-    FIRST_HOST + number
+    NODE_HOST_BASE + number
 }
 
 pub fn make_bridge(state: &State) -> Result<()> {
-    batch(
+    run_ip(
         state,
         BRIDGE,
         "link set lo up\n\
@@ -50,7 +52,7 @@ pub fn wire(state: &State, name: &str) -> Result<()> {
     unplug(state, name);
     let up = if link { "up" } else { "down" };
     // The MAC address is fixed, so that the neighbours' caches remain valid across a reboot.
-    batch(
+    run_ip(
         state,
         BRIDGE,
         &format!(
@@ -60,7 +62,7 @@ pub fn wire(state: &State, name: &str) -> Result<()> {
         ),
     )
     .with_context(|| format!("cannot connect {name}"))?;
-    batch(
+    run_ip(
         state,
         name,
         &format!(
@@ -72,20 +74,20 @@ pub fn wire(state: &State, name: &str) -> Result<()> {
     )
     .with_context(|| format!("cannot give {name} its address"))?;
     // Ignore errors, because the kernel may lack IPv6.
-    let _ = batch(state, name, &format!("addr add fd00:77::{host}/64 dev eth0 nodad\n"));
+    let _ = run_ip(state, name, &format!("addr add fd00:77::{host}/64 dev eth0 nodad\n"));
     Ok(())
 }
 
 /// Sets the bridge's end of a link up or down, so that the node's interface gains or loses its carrier.
 pub fn set_link(state: &State, name: &str, up: bool) -> Result<()> {
     let to = if up { "up" } else { "down" };
-    batch(state, BRIDGE, &format!("link set {} {to}\n", port(name)))
+    run_ip(state, BRIDGE, &format!("link set {} {to}\n", port(name)))
         .with_context(|| format!("cannot take the link of {name} {to}"))
 }
 
 /// Deletes a node's bridge port now. The kernel would remove it only some time after the node's last process exits.
 pub fn unplug(state: &State, name: &str) {
-    let _ = batch(state, BRIDGE, &format!("link del {}\n", port(name)));
+    let _ = run_ip(state, BRIDGE, &format!("link del {}\n", port(name)));
 }
 
 fn port(name: &str) -> String {
@@ -123,8 +125,7 @@ fn rules(state: &State) -> String {
 
 /// Translates a partition such as `n1,n2 / n3` into directed cuts between all members of different groups. A name that
 /// is in no group, such as the client, stays connected to all.
-pub fn partition(state: &State, words: &[String]) -> Result<Vec<(String, String)>> {
-    let text = words.join(" ");
+pub fn partition(state: &State, text: &str) -> Result<Vec<(String, String)>> {
     let mut group_of: BTreeMap<&str, usize> = BTreeMap::new();
     let groups: Vec<&str> = text.split('/').collect();
     if groups.len() < 2 {
@@ -156,7 +157,8 @@ pub fn partition(state: &State, words: &[String]) -> Result<Vec<(String, String)
     Ok(cuts)
 }
 
-fn batch(state: &State, name: &str, lines: &str) -> Result<()> {
+/// Runs `ip` commands, one on each line, in the namespace of `name`.
+fn run_ip(state: &State, name: &str, lines: &str) -> Result<()> {
     let mut command: Command = enter::raw(state, name)?;
     command.args(["ip", "-batch", "-"]);
     match lines.trim_end().split_once('\n') {
@@ -207,8 +209,7 @@ mod tests {
     }
 
     fn check(words: &str) -> Result<String> {
-        let words: Vec<String> = words.split(' ').map(str::to_owned).collect();
-        let cuts = partition(&state(4), &words)?;
+        let cuts = partition(&state(4), words)?;
         Ok(cuts.iter().map(|(a, b)| format!("{a}>{b}")).collect::<Vec<_>>().join(" "))
     }
 

@@ -11,17 +11,17 @@ use rustix::mount::{MountFlags, mount};
 /// The depth to which `copy_skeleton` copies directories. It covers those that programs expect in logs and state.
 const SKELETON_DEPTH: u32 = 4;
 
-/// Mounts an overlay of the host's directory `machine` on `at`. Writes go to `layer`.
-pub fn mount_over(machine: &Path, layer: &Path, at: &Path) -> Result<()> {
+/// Mounts an overlay of the host's directory `host_dir` on `at`. Writes go to `layer`.
+pub fn mount_over(host_dir: &Path, layer: &Path, at: &Path) -> Result<()> {
     let (upper, work) = (layer.join("files"), layer.join("work"));
     make_dir(&upper)?;
     make_dir(&work)?;
     make_dir(at)?;
-    copy_owner_and_mode(machine, &upper);
+    copy_owner_and_mode(host_dir, &upper);
     let data =
-        format!("lowerdir={},upperdir={},workdir={}", machine.display(), upper.display(), work.display());
+        format!("lowerdir={},upperdir={},workdir={}", host_dir.display(), upper.display(), work.display());
     mount("overlay", at, "overlay", MountFlags::empty(), Some(&*CString::new(data)?))
-        .with_context(|| format!("cannot put an overlay of {} into a node", machine.display()))
+        .with_context(|| format!("cannot put an overlay of {} into a node", host_dir.display()))
 }
 
 /// Lists the mount points of this process.
@@ -30,34 +30,42 @@ pub fn mount_points() -> Result<Vec<PathBuf>> {
     Ok(mounts.lines().filter_map(|line| line.split(' ').nth(4)).map(PathBuf::from).collect())
 }
 
-/// Recreates `private` with the subdirectories of `machine` but none of its files.
-pub fn copy_skeleton(machine: &Path, private: &Path) -> Result<()> {
-    let _ = fs::remove_dir_all(private);
-    make_dir(private)?;
-    copy_owner_and_mode(machine, private);
-    copy(machine, private, SKELETON_DEPTH, false);
+/// Recreates `target` with the subdirectories of `host_dir` but none of its files.
+pub fn copy_skeleton(host_dir: &Path, target: &Path) -> Result<()> {
+    let _ = fs::remove_dir_all(target);
+    make_dir(target)?;
+    copy_owner_and_mode(host_dir, target);
+    copy(host_dir, target, SKELETON_DEPTH, Entries::Directories);
     Ok(())
 }
 
-/// Copies the directories under `from` to a depth of `levels`, and their files too if `files` is set. Entries that the
-/// user cannot read are skipped.
-pub fn copy(from: &Path, to: &Path, levels: u32, files: bool) {
+/// The kinds of directory entries to copy.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Entries {
+    Directories,
+    /// Directories, regular files and symlinks.
+    All,
+}
+
+/// Copies the entries under `from` to a depth of `levels`. Those that the user cannot read are skipped.
+pub fn copy(from: &Path, to: &Path, levels: u32, entries: Entries) {
+    let with_files = entries == Entries::All;
     for entry in fs::read_dir(from).into_iter().flatten().flatten() {
-        let (source, private) = (entry.path(), to.join(entry.file_name()));
+        let (source, target) = (entry.path(), to.join(entry.file_name()));
         let Ok(kind) = entry.file_type() else { continue };
         if kind.is_dir() {
-            if fs::create_dir_all(&private).is_ok() {
-                copy_owner_and_mode(&source, &private);
+            if fs::create_dir_all(&target).is_ok() {
+                copy_owner_and_mode(&source, &target);
                 if levels > 1 {
-                    copy(&source, &private, levels - 1, files);
+                    copy(&source, &target, levels - 1, entries);
                 }
             }
-        } else if files && kind.is_symlink() {
-            if let Ok(target) = fs::read_link(&source) {
-                let _ = symlink(target, &private);
+        } else if with_files && kind.is_symlink() {
+            if let Ok(link_text) = fs::read_link(&source) {
+                let _ = symlink(link_text, &target);
             }
-        } else if files && kind.is_file() && fs::copy(&source, &private).is_ok() {
-            copy_owner_and_mode(&source, &private);
+        } else if with_files && kind.is_file() && fs::copy(&source, &target).is_ok() {
+            copy_owner_and_mode(&source, &target);
         }
     }
 }
@@ -66,10 +74,10 @@ pub fn make_dir(path: &Path) -> Result<()> {
     fs::create_dir_all(path).with_context(|| format!("cannot make {}", path.display()))
 }
 
-/// Copies the owner and mode of `source` to `private`, as far as permitted.
-pub fn copy_owner_and_mode(source: &Path, private: &Path) {
-    if let Ok(m) = fs::metadata(source) {
-        let _ = chown(private, Some(m.uid()), Some(m.gid()));
-        let _ = fs::set_permissions(private, fs::Permissions::from_mode(m.mode() & 0o7777));
+/// Copies the owner and mode of `source` to `target`, as far as permitted.
+pub fn copy_owner_and_mode(source: &Path, target: &Path) {
+    if let Ok(metadata) = fs::metadata(source) {
+        let _ = chown(target, Some(metadata.uid()), Some(metadata.gid()));
+        let _ = fs::set_permissions(target, fs::Permissions::from_mode(metadata.mode() & 0o7777));
     }
 }

@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 
-/// This also keeps the socket's path within the kernel's limit of 107 bytes.
+/// The maximum length of a lab's name. It keeps the path of the supervisor's socket within the kernel's 107 bytes.
 const NAME_CHARS_MAX: usize = 32;
 
 pub fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
 
-/// The directory with one subdirectory for each running lab. `down` removes that, and so does a reboot.
+/// The directory with one subdirectory for each running lab. `down` removes a lab's subdirectory, and so does a reboot.
 pub fn base() -> PathBuf {
     if is_root() {
         return PathBuf::from("/run/rhapsody-lab");
@@ -32,8 +32,8 @@ fn uid() -> u32 {
 }
 
 pub fn check_name(name: &str) -> Result<()> {
-    let good = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_';
-    if name.is_empty() || name.len() > NAME_CHARS_MAX || !name.chars().all(good) {
+    let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_';
+    if name.is_empty() || name.len() > NAME_CHARS_MAX || !name.chars().all(is_allowed) {
         bail!(
             "{name:?} is no name for a lab; use up to {NAME_CHARS_MAX} of a-z, 0-9, - and _, for example demo"
         );
@@ -70,11 +70,11 @@ impl Dir {
         self.0.join("lock")
     }
 
-    pub fn log(&self, of: &str) -> PathBuf {
-        self.0.join(format!("{of}.log"))
+    pub fn log(&self, name: &str) -> PathBuf {
+        self.0.join(format!("{name}.log"))
     }
 
-    /// Bound into every node as /run/rhapsody-lab.
+    /// The directory that every node sees as /run/rhapsody-lab.
     pub fn shared(&self) -> PathBuf {
         self.0.join("shared")
     }

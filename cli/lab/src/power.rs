@@ -26,7 +26,13 @@ use rhapsody_host::Process;
 /// The time allowed for the kernel to kill all processes of a node.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 const PCSD_START_TIMEOUT: Duration = Duration::from_secs(10);
+/// The password of `hacluster` in every node.
 pub const PASSWORD: &str = "rhapsody";
+/// How often `pause` looks for processes that were forked while it stopped the others.
+const PAUSE_SCANS_MAX: usize = 100;
+/// Limits for the excerpt of a log in an error message.
+const TAIL_LINES: usize = 5;
+const TAIL_READ_BYTES_MAX: u64 = 1 << 20;
 
 /// Creates a set of namespaces, and returns its first process.
 pub fn spawn(dir: &Dir, state: &State, kind: Kind, name: &str) -> Result<Process> {
@@ -38,13 +44,14 @@ pub fn spawn(dir: &Dir, state: &State, kind: Kind, name: &str) -> Result<Process
 
 /// Creates a node's namespaces, mounts and link. Call [`start_daemons`] afterwards.
 pub fn boot(dir: &Dir, node: &str) -> Result<()> {
-    let _lock = lock(dir)?;
+    let guard = lock(dir)?;
     let mut state = State::load(dir)?;
     if state.node(node)?.is_on() {
         bail!("node {node} is on already");
     }
     if state.systemd {
-        drop(_lock);
+        // `__machine` takes the lock itself.
+        drop(guard);
         let words = ["__machine", &dir.path().to_string_lossy(), node];
         return background::start(dir, &state, &words, node)
             .map(drop)
@@ -86,14 +93,14 @@ fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
         state.save(dir)?;
         return Ok(monotonic_us());
     };
-    let cut = net::set_link(&state, node, false);
+    let link_result = net::set_link(&state, node, false);
     let at = monotonic_us();
     init.signal(Signal::KILL);
     process::visitors(init).into_iter().for_each(|nsenter| nsenter.signal(Signal::KILL));
     if !init.wait_dead(KILL_TIMEOUT) {
         bail!("node {node} still has processes {} s after its power was cut", KILL_TIMEOUT.as_secs());
     }
-    cut?;
+    link_result?;
     net::unplug(&state, node);
     let entry = state.node_mut(node)?;
     entry.init = None;
@@ -103,9 +110,17 @@ fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
     Ok(at)
 }
 
-/// Pauses or resumes a node. As with a suspended virtual machine, its processes stop and its frames are dropped, but
-/// its link stays up.
-pub fn pause(dir: &Dir, node: &str, paused: bool) -> Result<()> {
+/// Pauses a node. As with a suspended virtual machine, its processes stop and its frames are dropped, but its link
+/// stays up.
+pub fn pause(dir: &Dir, node: &str) -> Result<()> {
+    set_paused(dir, node, true)
+}
+
+pub fn resume(dir: &Dir, node: &str) -> Result<()> {
+    set_paused(dir, node, false)
+}
+
+fn set_paused(dir: &Dir, node: &str, paused: bool) -> Result<()> {
     let _lock = lock(dir)?;
     let mut state = State::load(dir)?;
     let init = state.holder(node)?;
@@ -119,7 +134,7 @@ pub fn pause(dir: &Dir, node: &str, paused: bool) -> Result<()> {
         net::apply_rules(&state)?;
         // A process may fork between two scans, so repeat until a scan finds no new one.
         let mut stopped = Vec::new();
-        for _ in 0..100 {
+        for _ in 0..PAUSE_SCANS_MAX {
             let new: Vec<Process> =
                 in_namespace("pid", &namespace).into_iter().filter(|p| !stopped.contains(p)).collect();
             if new.is_empty() {
@@ -143,7 +158,7 @@ pub fn pause(dir: &Dir, node: &str, paused: bool) -> Result<()> {
 
 /// Returns a warning for the user if `rhapsody-pcsd` cannot be found.
 pub fn pcsd_missing(state: &State) -> Option<String> {
-    programs::beside(&state.program, "rhapsody-pcsd").is_none().then(|| {
+    programs::find(&state.program, "rhapsody-pcsd").is_none().then(|| {
         format!(
             "no rhapsody-pcsd beside {}: the nodes run without daemons; build it and boot them again",
             state.program.display()
@@ -153,7 +168,7 @@ pub fn pcsd_missing(state: &State) -> Option<String> {
 
 /// Sets the password of hacluster in a fresh node.
 pub fn set_password(state: &State, node: &str) -> Result<()> {
-    let Some(pcsd) = programs::beside(&state.program, "rhapsody-pcsd") else {
+    let Some(pcsd) = programs::find(&state.program, "rhapsody-pcsd") else {
         return Ok(());
     };
     let mut command = enter::command(state, node)?;
@@ -170,25 +185,25 @@ pub fn start_daemons(dir: &Dir, node: &str) -> Result<()> {
         machine::wait_booted(dir, node)?;
     }
     let init = state.holder(node)?;
-    let Some(pcsd) = programs::beside(&state.program, "rhapsody-pcsd").filter(|_| !state.bare) else {
+    let Some(pcsd) = programs::find(&state.program, "rhapsody-pcsd").filter(|_| !state.bare) else {
         return Ok(());
     };
     if state.systemd {
-        let wanted = "etc/systemd/system/multi-user.target.wants/rhapsody-pcsd.service";
-        if fs::symlink_metadata(format!("/proc/{}/root/{wanted}", init.pid)).is_err() {
+        let enable_link = "etc/systemd/system/multi-user.target.wants/rhapsody-pcsd.service";
+        if fs::symlink_metadata(format!("/proc/{}/root/{enable_link}", init.pid)).is_err() {
             return Ok(());
         }
     } else {
-        let (keeper, pcsd) = (state.program.to_string_lossy(), pcsd.to_string_lossy());
-        spawn_daemon(&state, node, &[&*keeper, "lab", "__keep", &*pcsd], "pcsd.out")?;
+        let (lab_program, pcsd) = (state.program.to_string_lossy(), pcsd.to_string_lossy());
+        spawn_daemon(&state, node, &[&*lab_program, "lab", "__keep", &*pcsd], "pcsd.out")?;
     }
     let socket = format!("/proc/{}/root/run/rhapsody/pcsd.sock", init.pid);
-    let end = Instant::now() + PCSD_START_TIMEOUT;
+    let deadline = Instant::now() + PCSD_START_TIMEOUT;
     while UnixStream::connect(&socket).is_err() {
         if !init.is_alive() {
             bail!("node {node} went off while its pcsd started");
         }
-        if Instant::now() >= end {
+        if Instant::now() >= deadline {
             bail!(
                 "rhapsody-pcsd on {node} takes no connections after {} s; it said: {}",
                 PCSD_START_TIMEOUT.as_secs(),
@@ -203,7 +218,7 @@ pub fn start_daemons(dir: &Dir, node: &str) -> Result<()> {
 /// Links `pcs`, `crm`, `crm_mon` and the other tools to Rhapsody, as the packages do. Otherwise a user who follows a
 /// guide in a node would find none, or the host's.
 fn link_tools(state: &State, node: &str) -> Result<()> {
-    if programs::beside(&state.program, "rhapsody").is_none() {
+    if programs::find(&state.program, "rhapsody").is_none() {
         return Ok(());
     }
     // Only a systemd node has a private /usr. It needs persistent links, because it reboots without running this code.
@@ -238,8 +253,8 @@ fn log_file(init: Process, name: &str) -> PathBuf {
 fn tail(path: &Path) -> String {
     let mut text = String::new();
     if let Ok(file) = File::open(path) {
-        let _ = file.take(1 << 20).read_to_string(&mut text);
+        let _ = file.take(TAIL_READ_BYTES_MAX).read_to_string(&mut text);
     }
     let lines: Vec<&str> = text.lines().collect();
-    lines[lines.len().saturating_sub(5)..].join(" | ")
+    lines[lines.len().saturating_sub(TAIL_LINES)..].join(" | ")
 }

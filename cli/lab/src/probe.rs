@@ -22,10 +22,14 @@ use crate::monotonic_us;
 use crate::paths::Dir;
 use crate::state::{CLIENT, State};
 
+/// The settings of a probe. Without `count` and `duration`, it runs until it is stopped.
 #[derive(Debug, Clone)]
 pub struct ProbeOptions {
+    /// The time between two pings, at least 1 ms.
     pub interval: Duration,
+    /// Stop after this many pings.
     pub count: Option<u64>,
+    /// Stop after this time.
     pub duration: Option<Duration>,
     /// The path of the raw log. The default is a new file in the lab's directory, which is deleted with the lab.
     pub log: Option<PathBuf>,
@@ -40,6 +44,9 @@ impl Default for ProbeOptions {
 /// The default threshold above which the time between two replies is an outage.
 pub const GAP: Duration = Duration::from_millis(25);
 
+/// How long to wait for outstanding replies after the last ping.
+const LAST_REPLY_TIMEOUT_US: u64 = 1_000_000;
+
 /// A probe that runs in the background. Dropping it stops the probe and keeps its log.
 #[derive(Debug)]
 pub struct Probe {
@@ -49,7 +56,7 @@ pub struct Probe {
 
 impl Probe {
     pub(crate) fn start(dir: &Dir, state: &State, address: &str, options: &ProbeOptions) -> Result<Probe> {
-        let (mut command, log) = command(dir, state, address, options, false)?;
+        let (mut command, log) = command(dir, state, address, options, Mode::Quiet)?;
         let child = command
             .stdin(Stdio::null())
             .stdout(Stdio::null())
@@ -59,6 +66,7 @@ impl Probe {
         Ok(Probe { child, log })
     }
 
+    /// The path of the raw log.
     pub fn log(&self) -> &Path {
         &self.log
     }
@@ -92,7 +100,7 @@ impl Probe {
         let end = Instant::now() + limit;
         loop {
             let text = fs::read_to_string(&self.log).unwrap_or_default();
-            let found = text.lines().filter_map(answer_line).find(|(sent, _)| *sent >= since_us);
+            let found = text.lines().filter_map(parse_reply_line).find(|(sent, _)| *sent >= since_us);
             if let Some((_, received)) = found {
                 return Ok(received);
             }
@@ -105,11 +113,11 @@ impl Probe {
 
     /// Stops the probe and returns its results.
     pub fn stop(mut self) -> Result<Report> {
-        self.end();
+        self.kill();
         Report::read(&self.log, GAP, None)
     }
 
-    fn end(&mut self) {
+    fn kill(&mut self) {
         if let Ok(None) = self.child.try_wait() {
             let _ = self.child.kill();
             let _ = self.child.wait();
@@ -122,18 +130,24 @@ impl Probe {
 
 impl Drop for Probe {
     fn drop(&mut self) {
-        self.end();
+        self.kill();
     }
 }
 
-/// Builds the command that runs a probe in the client's namespace, and returns it with the path of its log. With
-/// `talk`, the probe prints outages as they end.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Mode {
+    Quiet,
+    /// Print each outage when it ends.
+    PrintOutages,
+}
+
+/// Builds the command that runs a probe in the client's namespace, and returns it with the path of its log.
 pub fn command(
     dir: &Dir,
     state: &State,
     address: &str,
     options: &ProbeOptions,
-    talk: bool,
+    mode: Mode,
 ) -> Result<(std::process::Command, PathBuf)> {
     let ip: IpAddr =
         address.parse().with_context(|| format!("{address:?} is not an IPv4 or IPv6 address"))?;
@@ -156,7 +170,7 @@ pub fn command(
         .arg(options.interval.as_micros().to_string())
         .arg(options.count.map_or(none.clone(), |c| c.to_string()))
         .arg(options.duration.map_or(none, |d| d.as_micros().to_string()))
-        .arg(if talk { "talk" } else { "quiet" });
+        .arg(if mode == Mode::PrintOutages { "talk" } else { "quiet" });
     Ok((command, log))
 }
 
@@ -182,11 +196,11 @@ pub fn run(args: &[String]) -> Result<()> {
 
     let mut tracker = (talk == "talk").then(|| Tracker::new(GAP));
     let end = began.saturating_add(duration);
-    let (mut due, mut sent, mut answered) = (began, 0, 0);
+    let (mut due, mut sent, mut replies) = (began, 0, 0);
     'probing: loop {
         let now = monotonic_us();
-        let complete = sent >= count && answered >= count;
-        if complete || now >= end || (sent >= count && now >= due.saturating_add(1_000_000)) {
+        let complete = sent >= count && replies >= count;
+        if complete || now >= end || (sent >= count && now >= due.saturating_add(LAST_REPLY_TIMEOUT_US)) {
             break;
         }
         if now >= due && sent < count {
@@ -198,14 +212,13 @@ pub fn run(args: &[String]) -> Result<()> {
             sent += 1;
             due += interval;
         }
-        // After the last ping, wait one second for outstanding replies.
-        let until = if sent < count { due } else { due + 1_000_000 };
+        let until = if sent < count { due } else { due + LAST_REPLY_TIMEOUT_US };
         echo.wait(until.min(end).saturating_sub(monotonic_us()));
         while let Some((sequence, at)) = echo.receive() {
             let received = monotonic_us();
-            answered += 1;
+            replies += 1;
             writeln!(log, "{sequence} {at} {received}")?;
-            if let Some(outage) = tracker.as_mut().and_then(|t| t.answer(received))
+            if let Some(outage) = tracker.as_mut().and_then(|t| t.record_reply(received))
                 && writeln!(std::io::stdout(), "{outage}").is_err()
             {
                 break 'probing; // stdout was closed
@@ -221,6 +234,7 @@ pub fn run(args: &[String]) -> Result<()> {
 /// An interval without replies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outage {
+    /// The arrival of the last reply before the outage, or the start of the probe, on the monotonic clock.
     pub from_us: u64,
     /// `None` if the outage had not ended when the probe stopped.
     pub to_us: Option<u64>,
@@ -266,7 +280,7 @@ impl Tracker {
         Tracker { gap_us: gap.as_micros() as u64, last: None }
     }
 
-    fn answer(&mut self, at: u64) -> Option<Outage> {
+    fn record_reply(&mut self, at: u64) -> Option<Outage> {
         let last = self.last.replace(at)?;
         (at.saturating_sub(last) > self.gap_us).then_some(Outage {
             from_us: last,
@@ -281,7 +295,9 @@ impl Tracker {
 pub struct Report {
     pub began_us: u64,
     pub ended_us: u64,
+    /// The number of replies.
     pub answers: u64,
+    /// The arrival of the first reply.
     pub first_us: Option<u64>,
     pub outages: Vec<Outage>,
 }
@@ -290,10 +306,10 @@ impl Report {
     /// Reads a raw log. For one that is still being written, `now` is used as its end.
     pub fn read(log: &Path, gap: Duration, now: Option<u64>) -> Result<Report> {
         let text = fs::read_to_string(log).with_context(|| format!("cannot read {}", log.display()))?;
-        Ok(Report::of(&text, gap, now))
+        Ok(Report::parse(&text, gap, now))
     }
 
-    fn of(text: &str, gap: Duration, now: Option<u64>) -> Report {
+    fn parse(text: &str, gap: Duration, now: Option<u64>) -> Report {
         let mut report = Report::default();
         let mut tracker = Tracker::new(gap);
         let mut late = Vec::new();
@@ -308,12 +324,12 @@ impl Report {
                     }
                 }
                 _ => {
-                    let Some((_, received)) = answer_line(line) else {
+                    let Some((_, received)) = parse_reply_line(line) else {
                         continue;
                     };
                     report.answers += 1;
                     report.first_us.get_or_insert(received);
-                    report.outages.extend(tracker.answer(received));
+                    report.outages.extend(tracker.record_reply(received));
                 }
             }
         }
@@ -365,11 +381,19 @@ impl std::fmt::Display for Report {
 }
 
 /// Parses a reply's line into the times of sending and arrival. Returns `None` for a line with too few fields.
-fn answer_line(line: &str) -> Option<(u64, u64)> {
+fn parse_reply_line(line: &str) -> Option<(u64, u64)> {
     let mut words = line.split(' ');
     let (_, sent, received) = (words.next()?, words.next()?, words.next()?);
     Some((sent.parse().ok()?, received.parse().ok()?))
 }
+
+const ECHO_REQUEST_V4: u8 = 8;
+const ECHO_REPLY_V4: u8 = 0;
+const ECHO_REQUEST_V6: u8 = 128;
+const ECHO_REPLY_V6: u8 = 129;
+/// The ICMP header (type, code, checksum, id and 16-bit sequence number), followed by the full sequence number and the
+/// time of sending, with 8 bytes each.
+const PACKET_BYTES: usize = 24;
 
 /// A raw ICMP socket for one address.
 struct Echo {
@@ -396,16 +420,17 @@ impl Echo {
 
     /// Sends one echo request. Errors are ignored, because an unreachable address is what the probe measures.
     fn send(&self, sequence: u64, at: u64) {
-        let mut packet = [0_u8; 24];
-        packet[0] = if self.to.is_ipv4() { 8 } else { 128 };
+        let mut packet = [0_u8; PACKET_BYTES];
+        packet[0] = if self.to.is_ipv4() { ECHO_REQUEST_V4 } else { ECHO_REQUEST_V6 };
         packet[4..6].copy_from_slice(&self.id.to_be_bytes());
         packet[6..8].copy_from_slice(&(sequence as u16).to_be_bytes());
         packet[8..16].copy_from_slice(&sequence.to_be_bytes());
         packet[16..24].copy_from_slice(&at.to_be_bytes());
+        // The kernel computes the checksum only for ICMPv6.
         if self.to.is_ipv4() {
             let sum = checksum(&packet);
             packet[2..4].copy_from_slice(&sum.to_be_bytes());
-        } // the kernel fills in that of ICMPv6
+        }
         let _ = rustix::net::sendto(&self.socket, &packet, SendFlags::empty(), &self.to);
     }
 
@@ -427,14 +452,14 @@ impl Echo {
             }
             let packet = &buffer[..length.min(buffer.len())];
             // IPv4 raw sockets deliver the IP header too.
-            let (skip, answer) = match self.to {
-                SocketAddr::V4(_) => (usize::from(packet.first()? & 0xf) * 4, 0),
-                SocketAddr::V6(_) => (0, 129),
+            let (header_bytes, reply_type) = match self.to {
+                SocketAddr::V4(_) => (usize::from(packet.first()? & 0xf) * 4, ECHO_REPLY_V4),
+                SocketAddr::V6(_) => (0, ECHO_REPLY_V6),
             };
-            let Some(echo) = packet.get(skip..).filter(|e| e.len() >= 24) else {
+            let Some(echo) = packet.get(header_bytes..).filter(|e| e.len() >= PACKET_BYTES) else {
                 continue;
             };
-            if echo[0] == answer && echo[4..6] == self.id.to_be_bytes() {
+            if echo[0] == reply_type && echo[4..6] == self.id.to_be_bytes() {
                 let number = |b: &[u8]| b.iter().fold(0_u64, |n, b| n << 8 | u64::from(*b));
                 return Some((number(&echo[8..16]), number(&echo[16..24])));
             }
@@ -442,6 +467,7 @@ impl Echo {
     }
 }
 
+/// The Internet checksum of RFC 1071.
 fn checksum(bytes: &[u8]) -> u16 {
     let mut sum: u32 =
         bytes.chunks(2).map(|c| u32::from(c[0]) << 8 | u32::from(*c.get(1).unwrap_or(&0))).sum();
@@ -466,7 +492,7 @@ mod tests {
     #[test]
     fn outages_come_out_of_the_raw_log() {
         let text = log(&[5_000, 10_000, 510_000, 515_000], "# late 300000 200000\n# end 520000\n");
-        let report = Report::of(&text, GAP, None);
+        let report = Report::parse(&text, GAP, None);
         assert_eq!(report.answers, 4);
         assert_eq!(report.outages.len(), 1);
         assert_eq!(report.outages[0].ms(), Some(500.0));
@@ -479,13 +505,13 @@ mod tests {
     #[test]
     fn an_outage_without_an_end_is_seen() {
         let text = log(&[5_000, 10_000], "# end 900000\n");
-        let report = Report::of(&text, GAP, None);
+        let report = Report::parse(&text, GAP, None);
         assert_eq!(report.outages.len(), 1);
         assert_eq!((report.outages[0].from_us, report.outages[0].to_us), (10_000, None));
-        let silent = Report::of(&log(&[], ""), GAP, Some(900_000));
+        let silent = Report::parse(&log(&[], ""), GAP, Some(900_000));
         assert_eq!(silent.outages[0].from_us, 1000);
         assert_eq!(silent.answers, 0);
-        let cut = Report::of(&log(&[5_000], "1 99"), GAP, None);
+        let cut = Report::parse(&log(&[5_000], "1 99"), GAP, None);
         assert_eq!(cut.answers, 1, "half a line is no answer");
     }
 }

@@ -9,7 +9,7 @@ use crate::state::State;
 
 /// Finds the program that calls [`crate::main`]. The lab runs it again for each node's PID 1, the supervisor and
 /// probes.
-pub fn own() -> Result<PathBuf> {
+pub fn current() -> Result<PathBuf> {
     let exe = std::env::current_exe().context("cannot find my own program")?;
     let named = |p: &Path, n: &str| p.file_name() == Some(OsStr::new(n));
     if named(&exe, "rhapsody") || named(&exe, "lab") {
@@ -19,8 +19,8 @@ pub fn own() -> Result<PathBuf> {
         return Ok(PathBuf::from(dir).join("rhapsody"));
     }
     // A test executable lies in target/debug/deps.
-    let beside = exe.parent().into_iter().chain(exe.parent().and_then(Path::parent));
-    for dir in beside {
+    let directories = exe.parent().into_iter().chain(exe.parent().and_then(Path::parent));
+    for dir in directories {
         for name in ["rhapsody", "examples/lab"] {
             let path = dir.join(name);
             if path.is_file() {
@@ -35,14 +35,14 @@ pub fn own() -> Result<PathBuf> {
 }
 
 /// Returns the directory of Rhapsody's programs. A cargo example is one level below it.
-pub fn directory(own: &Path) -> Option<&Path> {
-    own.parent().and_then(|dir| if dir.ends_with("examples") { dir.parent() } else { Some(dir) })
+pub fn directory(lab_program: &Path) -> Option<&Path> {
+    lab_program.parent().and_then(|dir| if dir.ends_with("examples") { dir.parent() } else { Some(dir) })
 }
 
-/// Finds one of Rhapsody's programs, next to `own` or else where packages install it.
-pub fn beside(own: &Path, name: &str) -> Option<PathBuf> {
+/// Finds one of Rhapsody's programs, next to `lab_program` or else where packages install it.
+pub fn find(lab_program: &Path, name: &str) -> Option<PathBuf> {
     let dirs = [
-        directory(own),
+        directory(lab_program),
         Some(Path::new("/usr/sbin")),
         Some(Path::new("/usr/local/sbin")),
         Some(Path::new("/usr/lib/rhapsody")),

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::paths::Dir;
 use rhapsody_host::{Process, files};
 
+/// The settings of a lab, and the processes that hold its namespaces.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct State {
     pub name: String,
@@ -32,16 +33,20 @@ pub struct State {
     pub token_ms: Option<u32>,
     /// Additional directories that are private to each node.
     pub private: Vec<PathBuf>,
+    /// The directory with one subdirectory for each node's persistent files.
     pub disks: PathBuf,
+    /// The process that serves the fence agent and the watchdogs.
     pub supervisor: Option<Process>,
-    /// The process that keeps the bridge's namespaces alive. `client` does the same for the client.
+    /// The process that keeps the bridge's namespaces alive.
     pub bridge: Option<Process>,
+    /// The process that keeps the client's namespaces alive.
     pub client: Option<Process>,
     pub nodes: BTreeMap<String, NodeState>,
     /// Pairs of names: frames from the first to the second are dropped.
     pub cuts: Vec<(String, String)>,
 }
 
+/// The address of a node, and the state of its power and link.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct NodeState {
     /// The node's number, from 1, which determines its address.
@@ -63,7 +68,9 @@ impl NodeState {
     }
 }
 
+/// The name of the namespace from which the cluster is seen as by its users.
 pub const CLIENT: &str = "client";
+/// The name of the namespace that holds the network segment.
 pub const BRIDGE: &str = "bridge";
 
 impl State {
@@ -89,15 +96,15 @@ impl State {
     }
 
     pub fn node(&self, name: &str) -> Result<&NodeState> {
-        self.nodes.get(name).ok_or_else(|| self.unknown(name))
+        self.nodes.get(name).ok_or_else(|| self.unknown_node(name))
     }
 
     pub fn node_mut(&mut self, name: &str) -> Result<&mut NodeState> {
-        let unknown = self.unknown(name);
-        self.nodes.get_mut(name).ok_or(unknown)
+        let error = self.unknown_node(name);
+        self.nodes.get_mut(name).ok_or(error)
     }
 
-    fn unknown(&self, name: &str) -> anyhow::Error {
+    fn unknown_node(&self, name: &str) -> anyhow::Error {
         let names: Vec<&str> = self.nodes.keys().map(String::as_str).collect();
         anyhow::anyhow!("lab {} has no node {name}; it has {}", self.name, names.join(", "))
     }
@@ -122,6 +129,7 @@ impl State {
 /// The lab's lock, which keeps the fence agent and a user from changing a node at the same time.
 pub struct Locked(#[allow(dead_code)] File);
 
+/// Blocks until the lab's lock is free, and takes it. It is released on drop.
 pub fn lock(dir: &Dir) -> Result<Locked> {
     let file = File::options()
         .create(true)

@@ -26,6 +26,7 @@ use crate::watchdog;
 
 const CONNECTIONS_MAX: usize = 64;
 const REQUEST_BYTES_MAX: u64 = 256;
+const IO_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub fn run(dir: Dir) -> Result<()> {
     let _ = rustix::process::setsid();
@@ -36,27 +37,28 @@ pub fn run(dir: Dir) -> Result<()> {
     println!("ready");
     std::io::stdout().flush()?;
     let dir = Arc::new(dir);
-    let open = Arc::new(AtomicUsize::new(0));
+    let connections = Arc::new(AtomicUsize::new(0));
     for stream in listener.incoming() {
         let Ok(stream) = stream else { continue };
-        if open.fetch_add(1, Ordering::SeqCst) >= CONNECTIONS_MAX {
-            open.fetch_sub(1, Ordering::SeqCst);
+        if connections.fetch_add(1, Ordering::SeqCst) >= CONNECTIONS_MAX {
+            connections.fetch_sub(1, Ordering::SeqCst);
             continue; // dropping the stream closes the connection
         }
-        let (dir, open) = (dir.clone(), open.clone());
+        let (dir, connections) = (dir.clone(), connections.clone());
         std::thread::spawn(move || {
             if let Err(e) = serve(&dir, &stream) {
                 eprintln!("{e:#}");
             }
-            open.fetch_sub(1, Ordering::SeqCst);
+            connections.fetch_sub(1, Ordering::SeqCst);
         });
     }
     Ok(())
 }
 
+/// Serves one connection: either a request of the fence agent, or the handover of a node's watchdog.
 fn serve(dir: &Dir, stream: &UnixStream) -> Result<()> {
-    stream.set_read_timeout(Some(Duration::from_secs(5)))?;
-    stream.set_write_timeout(Some(Duration::from_secs(5)))?;
+    stream.set_read_timeout(Some(IO_TIMEOUT))?;
+    stream.set_write_timeout(Some(IO_TIMEOUT))?;
     let fuse = peek_descriptor(stream)?;
     let mut line = String::new();
     BufReader::new(stream.take(REQUEST_BYTES_MAX)).read_line(&mut line)?;

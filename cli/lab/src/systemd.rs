@@ -17,7 +17,7 @@ use rustix::mount::{
 use rustix::process::pivot_root;
 use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
 
-use crate::disk::{self, OWN_ETC, OWN_LIB, bind, replace, tmpfs};
+use crate::disk::{self, PRIVATE_ETC, PRIVATE_LIB, bind, replace, tmpfs};
 use crate::install;
 use crate::overlay::{self, copy_skeleton, make_dir};
 use crate::paths::{self, Dir};
@@ -31,7 +31,7 @@ const SHARED: &str = "/run/host/rhapsody-lab";
 /// Directories that may be separate mounts on the host, and then need their own overlays.
 const SEPARATE_MOUNTS: [&str; 7] = ["usr", "usr/local", "var", "home", "opt", "srv", "root"];
 /// Units that mount kernel file systems which are shared with the host.
-const MASKED: [&str; 5] = [
+const MASKED_UNITS: [&str; 5] = [
     "dev-hugepages.mount",
     "sys-kernel-debug.mount",
     "sys-kernel-tracing.mount",
@@ -47,7 +47,7 @@ pub fn check() -> Result<()> {
     if !Path::new(SYSTEMD).exists() {
         bail!("there is no {SYSTEMD} on this machine; install systemd, or leave --systemd out");
     }
-    cgroup::of_lab("").map(drop)
+    cgroup::lab_group("").map(drop)
 }
 
 /// The host's path to the node's `NOTIFY_SOCKET`, on which systemd reports the end of its boot.
@@ -63,12 +63,12 @@ pub fn become_init(dir: &Dir, state: &mut State, node: &str) -> Result<()> {
     net::wire(state, node)?;
     rustix::system::sethostname(node.as_bytes()).context("cannot set the host name")?;
     cgroup::enter(&state.name, node)?;
-    unshare::own_cgroups()?;
+    unshare::new_cgroup_namespace()?;
 
     let log = File::options().append(true).create(true).open(dir.log(node))?;
-    let first = make_root(dir, state, node)?;
+    let is_first_boot = make_root(dir, state, node)?;
     mount_kernel_interfaces()?;
-    if first && !state.bare {
+    if is_first_boot && !state.bare {
         install::account().context("cannot make the account hacluster")?;
     }
     for capability in [CapabilitySet::SYS_TIME, CapabilitySet::SYS_MODULE] {
@@ -95,14 +95,14 @@ fn make_root(dir: &Dir, state: &State, node: &str) -> Result<bool> {
         .context("cannot detach from the machine's mounts")?;
     let disk = state.disks.join(node);
     let root = disk.join("root");
-    let first = !root.exists();
+    let is_first_boot = !root.exists();
     overlay::mount_over(Path::new("/"), &disk.join("layer"), &root)?;
     let mounts = overlay::mount_points()?;
-    for part in SEPARATE_MOUNTS {
-        let machine = Path::new("/").join(part);
-        if mounts.contains(&machine) {
-            let layer = disk.join(format!("layer-{}", part.replace('/', "-")));
-            overlay::mount_over(&machine, &layer, &root.join(part))?;
+    for mount_point in SEPARATE_MOUNTS {
+        let host_dir = Path::new("/").join(mount_point);
+        if mounts.contains(&host_dir) {
+            let layer = disk.join(format!("layer-{}", mount_point.replace('/', "-")));
+            overlay::mount_over(&host_dir, &layer, &root.join(mount_point))?;
         }
     }
     // The host's /var/tmp holds the disks of all nodes, so hide it.
@@ -114,35 +114,35 @@ fn make_root(dir: &Dir, state: &State, node: &str) -> Result<bool> {
         tmpfs(&root.join(name), options)?;
     }
     devices::populate(dir, state, node, &root.join("dev"))?;
-    for (machine, target) in [
+    for (host_dir, target) in [
         (dir.shared().as_path(), SHARED),
         (programs::directory(&state.program).unwrap_or(Path::new("/usr/bin")), install::PROGRAMS),
     ] {
         let target = root.join(target.trim_start_matches('/'));
         make_dir(&target)?;
-        bind(machine, &target)?;
+        bind(host_dir, &target)?;
         if target.ends_with(install::PROGRAMS.trim_start_matches('/')) {
             mount_remount(&target, MountFlags::BIND | MountFlags::RDONLY, "")?;
         }
     }
     symlink(SHARED, root.join("run/rhapsody-lab"))?;
-    if first {
+    if is_first_boot {
         prepare_first_boot(&root, state).context("cannot prepare the node's disk")?;
     }
     disk::write_host_names(&root.join("etc"), state, node)?;
-    let outside = root.join("run/host/outside");
-    make_dir(&outside)?;
+    let old_root = root.join("run/host/outside");
+    make_dir(&old_root)?;
     std::env::set_current_dir(&root)?;
     pivot_root(".", "run/host/outside").context("cannot change the root")?;
     std::env::set_current_dir("/")?;
-    Ok(first)
+    Ok(is_first_boot)
 }
 
 /// Prepares a root file system for its first boot, by removing the host's state and identity.
 fn prepare_first_boot(root: &Path, state: &State) -> Result<()> {
-    for (directory, own) in [("/etc", OWN_ETC), ("/var/lib", OWN_LIB)] {
-        for machine in own.iter().map(|name| Path::new(directory).join(name)) {
-            copy_skeleton(&machine, &root.join(machine.strip_prefix("/")?))?;
+    for (directory, names) in [("/etc", PRIVATE_ETC), ("/var/lib", PRIVATE_LIB)] {
+        for host_dir in names.iter().map(|name| Path::new(directory).join(name)) {
+            copy_skeleton(&host_dir, &root.join(host_dir.strip_prefix("/")?))?;
         }
     }
     copy_skeleton(Path::new("/var/log"), &root.join("var/log"))?;
@@ -155,7 +155,7 @@ fn prepare_first_boot(root: &Path, state: &State) -> Result<()> {
         }
     }
     make_dir(&units)?;
-    for unit in MASKED {
+    for unit in MASKED_UNITS {
         let _ = fs::remove_file(units.join(unit));
         symlink("/dev/null", units.join(unit))?;
     }
@@ -163,7 +163,7 @@ fn prepare_first_boot(root: &Path, state: &State) -> Result<()> {
     let _ = fs::remove_file(root.join("usr/sbin/policy-rc.d"));
     replace(&etc.join("fstab"), "")?;
     replace(&etc.join("machine-id"), &format!("{}\n", random_id()?.replace('-', "")))?;
-    disk::settings(&etc, state)?;
+    disk::write_pcsd_settings(&etc, state)?;
     if !state.bare {
         install::files(root, state)?;
     }
@@ -180,6 +180,7 @@ fn mount_kernel_interfaces() -> Result<()> {
     mount("proc", "/proc", "proc", MountFlags::empty(), None).context("cannot mount the node's /proc")?;
     let boot_id = Path::new("/run/host/boot_id");
     fs::write(boot_id, format!("{}\n", random_id()?))?;
+    // Separate mounts let /proc/sys become read-only, while the node's own network settings stay writable.
     for path in ["/proc/sys", "/proc/sys/net"] {
         mount_bind(path, path).with_context(|| format!("cannot mount {path}"))?;
     }

@@ -11,18 +11,25 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use rustix::thread::UnshareFlags;
 
 use crate::paths::is_root;
 
+const SPAWN_TIMEOUT: Duration = Duration::from_secs(30);
+/// The limit on the first line of the child's output, which is `ready` or an error.
+const STATUS_LINE_BYTES_MAX: u64 = 4096;
+
 /// The role of a new process, which determines the namespaces that it gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// Network and host name. Without root, also the user namespace that contains all other namespaces of the lab.
     Bridge,
+    /// Network and host name.
     Client,
+    /// Network, host name, mounts, IPC and process ids.
     Node,
 }
 
@@ -83,7 +90,7 @@ pub fn spawn(kind: Kind, mut child: Command, log: &Path) -> Result<()> {
     std::io::stdout().flush()?;
     let mut line = String::new();
     if let Some(out) = child.stdout.take() {
-        BufReader::new(out.take(4096)).read_line(&mut line)?;
+        BufReader::new(out.take(STATUS_LINE_BYTES_MAX)).read_line(&mut line)?;
     }
     match line.trim_end() {
         "" => println!("error it ended at once"),
@@ -93,7 +100,7 @@ pub fn spawn(kind: Kind, mut child: Command, log: &Path) -> Result<()> {
 }
 
 /// Creates a cgroup namespace whose root is this process's current control group.
-pub fn own_cgroups() -> Result<()> {
+pub fn new_cgroup_namespace() -> Result<()> {
     // SAFETY: no file descriptors are unshared.
     unsafe { rustix::thread::unshare_unsafe(UnshareFlags::NEWCGROUP) }
         .context("cannot make a namespace for control groups")
@@ -101,7 +108,7 @@ pub fn own_cgroups() -> Result<()> {
 
 /// Runs the intermediate process, and returns the pid of its child.
 pub fn run(command: &mut Command) -> Result<u32> {
-    let out = crate::bounded::output(command, b"", std::time::Duration::from_secs(30))?;
+    let out = crate::bounded::output(command, b"", SPAWN_TIMEOUT)?;
     let text = String::from_utf8_lossy(&out.stdout);
     let mut pid = None;
     for line in text.lines() {

@@ -16,6 +16,8 @@ const GETTIMELEFT: u16 = 0x570a;
 const FEATURES: u32 = 0x8180;
 /// The size of `struct watchdog_info`.
 const INFO_BYTES: usize = 40;
+const DEFAULT_TIMEOUT_S: u32 = 60;
+const TIMEOUT_S_MAX: u32 = 65_535;
 
 pub struct Device {
     timeout_s: u32,
@@ -28,7 +30,7 @@ pub struct Device {
 
 impl Default for Device {
     fn default() -> Device {
-        Device { timeout_s: 60, remaining: None, is_open: false, may_disarm: false }
+        Device { timeout_s: DEFAULT_TIMEOUT_S, remaining: None, is_open: false, may_disarm: false }
     }
 }
 
@@ -37,8 +39,8 @@ impl Device {
         self.remaining
     }
 
-    /// Advances the timer. True once, when it runs out.
-    pub fn expires_within(&mut self, elapsed: Duration) -> bool {
+    /// Advances the timer. Returns true if it expires, which also disarms it.
+    pub fn advance(&mut self, elapsed: Duration) -> bool {
         self.remaining = self.remaining.map(|remaining| remaining.saturating_sub(elapsed));
         self.remaining.take_if(|remaining| remaining.is_zero()).is_some()
     }
@@ -62,10 +64,12 @@ impl Device {
         if self.may_disarm { self.remaining = None } else { self.feed() }
     }
 
-    /// `WDIOC_SETOPTIONS` is missing: it is declared as a read, so FUSE does not pass its argument.
+    /// Handles a `WDIOC_*` request, and returns the data for the caller. `WDIOC_SETOPTIONS` is not supported: it is
+    /// declared as a read, so FUSE does not pass its argument.
     pub fn ioctl(&mut self, request: u16, argument: Option<u32>) -> Result<Vec<u8>> {
         let value = match request {
             GETSUPPORT => {
+                // The fields are `options`, `firmware_version` and `identity`.
                 let mut info = [&FEATURES.to_ne_bytes()[..], &[0; 4], b"Rhapsody lab watchdog"].concat();
                 info.resize(INFO_BYTES, 0);
                 return Ok(info);
@@ -77,7 +81,7 @@ impl Device {
                 return Ok(Vec::new());
             }
             SETTIMEOUT => {
-                self.timeout_s = argument.filter(|s| (1..=65_535).contains(s)).ok_or(Errno::INVAL)?;
+                self.timeout_s = argument.filter(|s| (1..=TIMEOUT_S_MAX).contains(s)).ok_or(Errno::INVAL)?;
                 self.feed();
                 self.timeout_s
             }
@@ -105,7 +109,7 @@ mod tests {
             assert_eq!(device.open(), Err(Errno::BUSY));
             writes.iter().for_each(|text| device.write(text.as_bytes()));
             device.close();
-            assert_eq!(device.expires_within(Duration::from_secs(60)), expires, "{writes:?}");
+            assert_eq!(device.advance(Duration::from_secs(60)), expires, "{writes:?}");
         }
     }
 
@@ -116,8 +120,8 @@ mod tests {
         device.ioctl(SETTIMEOUT, Some(3)).unwrap();
         assert_eq!(device.ioctl(SETTIMEOUT, Some(0)), Err(Errno::INVAL));
         assert_eq!(device.ioctl(GETTIMEOUT, None).unwrap(), 3_u32.to_ne_bytes());
-        assert!(!device.expires_within(two));
+        assert!(!device.advance(two));
         device.ioctl(KEEPALIVE, None).unwrap();
-        assert_eq!([(); 3].map(|()| device.expires_within(two)), [false, true, false]);
+        assert_eq!([(); 3].map(|()| device.advance(two)), [false, true, false]);
     }
 }

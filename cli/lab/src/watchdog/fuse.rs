@@ -10,9 +10,13 @@ pub const REQUEST_BYTES_MAX: usize = 8192;
 const WRITE_BYTES_MAX: u32 = 4096;
 const REQUEST_HEADER_BYTES: usize = 40;
 const REPLY_HEADER_BYTES: usize = 16;
+/// The sizes of `fuse_write_in` and `fuse_ioctl_in`, which the request's data follow.
+const WRITE_IN_BYTES: usize = 40;
+const IOCTL_IN_BYTES: usize = 32;
 /// `FOPEN_DIRECT_IO | FOPEN_NONSEEKABLE`
 const OPEN_FLAGS: u32 = 5;
 
+// The opcodes of `enum fuse_opcode`.
 const FORGET: u32 = 2;
 const GETATTR: u32 = 3;
 const SETATTR: u32 = 4;
@@ -26,9 +30,10 @@ const INTERRUPT: u32 = 36;
 const IOCTL: u32 = 39;
 const BATCH_FORGET: u32 = 42;
 
-/// `None` for a request that takes no reply.
+/// Handles one request from the kernel, and returns the reply. Returns `None` for a request that takes no reply.
 pub fn reply(device: &mut Device, request: &[u8]) -> Option<Vec<u8>> {
     let (header, body) = request.split_at_checked(REQUEST_HEADER_BYTES)?;
+    // fuse_in_header: len, opcode, unique
     let opcode = field(header, 4).filter(|opcode| ![FORGET, INTERRUPT, BATCH_FORGET].contains(opcode))?;
     let (error, body) = match handle(device, opcode, body) {
         Ok(body) => (0, body),
@@ -44,13 +49,15 @@ fn handle(device: &mut Device, opcode: u32, body: &[u8]) -> Result<Vec<u8>> {
         INIT => record(64, &[(0, 7), (4, 31), (20, WRITE_BYTES_MAX)]),
         // fuse_attr_out: ino, mode, nlink
         GETATTR | SETATTR => record(104, &[(16, 1), (76, 0o100_600), (80, 1)]),
+        // fuse_statfs_out
         STATFS => record(80, &[]),
+        // fuse_open_out: open_flags
         OPEN => device.open().map(|()| record(16, &[(8, OPEN_FLAGS)]))?,
         READ => return Err(Errno::INVAL),
         WRITE => {
-            // The data follow fuse_write_in.
-            let data = body.get(40..).ok_or(Errno::INVAL)?;
+            let data = body.get(WRITE_IN_BYTES..).ok_or(Errno::INVAL)?;
             device.write(data);
+            // fuse_write_out: size
             record(8, &[(0, data.len() as u32)])
         }
         RELEASE => {
@@ -58,14 +65,16 @@ fn handle(device: &mut Device, opcode: u32, body: &[u8]) -> Result<Vec<u8>> {
             Vec::new()
         }
         IOCTL => {
-            // fuse_ioctl_in: cmd; the argument follows it.
+            // fuse_ioctl_in: cmd
             let request = field(body, 12).ok_or(Errno::INVAL)?;
-            [record(16, &[]), device.ioctl(request as u16, field(body, 32))?].concat()
+            // fuse_ioctl_out, and the returned data
+            [record(16, &[]), device.ioctl(request as u16, field(body, IOCTL_IN_BYTES))?].concat()
         }
         _ => return Err(Errno::NOSYS),
     })
 }
 
+/// Reads the 32-bit field at this byte offset.
 fn field(bytes: &[u8], offset: usize) -> Option<u32> {
     Some(u32::from_ne_bytes(*bytes.get(offset..)?.first_chunk()?))
 }

@@ -61,7 +61,7 @@ pub fn serve(dir: &Dir, node: &str, init: Process, fuse: File) {
         let wait = device.remaining().map_or(TICK, |remaining| remaining.min(TICK));
         let mut fds: Vec<_> = fuse.iter().map(|fuse| PollFd::new(fuse, PollFlags::IN)).collect();
         let _ = poll(&mut fds, Some(&Timespec::try_from(wait).unwrap_or_default()));
-        if !marker.exists() && device.expires_within(began.elapsed()) {
+        if !marker.exists() && device.advance(began.elapsed()) {
             eprintln!("{} us the watchdog of {node} has expired", crate::monotonic_us());
             // On another thread, because a process that dies with the file open waits for a reply.
             let (dir, node) = (dir.clone(), node.to_owned());
