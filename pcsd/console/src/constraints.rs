@@ -11,6 +11,7 @@ pub struct Constraint<'a> {
     pub spec: ConstraintSpec,
 }
 
+/// Reads all constraints of a configuration. One whose spec cannot be parsed is left out.
 pub fn all(cib: &Cib) -> Vec<Constraint<'_>> {
     let read = |(id, element)| {
         Some(Constraint { id, spec: serde_json::from_value(Kind::Constraint.spec(cib, element)).ok()? })
@@ -43,10 +44,14 @@ impl Constraint<'_> {
         self.spec.resource.as_deref().or(self.spec.then.as_deref())
     }
 
+    /// The phrase between the subject and the object, such as `never runs on`.
     pub fn verb(&self) -> String {
         let score = self.spec.score.as_deref().unwrap_or_default();
-        let verb = match (self.spec.kind, score.starts_with('-'), score.ends_with("INFINITY")) {
-            _ if self.spec.sets.is_some() => return format!("{} set", self.kind().to_lowercase()),
+        if self.spec.sets.is_some() {
+            return format!("{} set", self.kind().to_lowercase());
+        }
+        let (is_negative, is_mandatory) = (score.starts_with('-'), score.ends_with("INFINITY"));
+        let verb = match (self.spec.kind, is_negative, is_mandatory) {
             (ConstraintType::Order, ..) => {
                 return format!("{}s after", self.spec.then_action.as_deref().unwrap_or("start"));
             }
@@ -104,7 +109,7 @@ pub fn table(context: &Context, constraints: &[Constraint]) -> Markup {
     widgets::table("Constraints", &["Constraint", "Type", "Score and options", ""], rows)
 }
 
-/// `resource` is preselected in the forms.
+/// Renders a button for each kind of new constraint. `resource` is preselected in the forms.
 pub fn add_buttons(context: &Context, resource: &str) -> Markup {
     html! {
         @for (kind, field) in [("location", "resource"), ("colocation", "resource"), ("order", "then"), ("ticket", "resource")] {

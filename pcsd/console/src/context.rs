@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 
 /// Runs commands with the permissions of the session's user. Its calls block.
 pub trait Backend {
+    /// Runs a command of the API, with `params` as its request.
     fn run(&self, command: &'static str, params: Value, mode: Mode) -> Result<Outcome, Error>;
 
     /// Lists the failovers, newest first.
@@ -30,13 +31,16 @@ pub trait Backend {
     }
 }
 
+/// How a [`Backend`] runs a command.
 pub enum Mode {
+    /// Computes the change and its effects, without making it.
     DryRun,
     Run,
     /// Fails with status 412 unless the configuration still has this version.
     RunIfVersion(String),
 }
 
+/// The result and reports of a command that succeeded.
 #[derive(Default)]
 pub struct Outcome {
     pub result: Value,
@@ -47,6 +51,7 @@ pub struct Outcome {
     pub actions: Vec<String>,
 }
 
+/// A failed request: an HTTP status, and the reports that explain it.
 #[derive(Debug, Clone)]
 pub struct Error {
     pub status: u16,
@@ -67,10 +72,13 @@ impl Error {
     }
 }
 
+/// The recovery of resources after the loss of a node or the failure of a resource.
 pub struct Failover {
+    /// The node that was lost, or on which the resource failed.
     pub node: String,
     /// The resource that failed, if that is the cause.
     pub resource: Option<String>,
+    /// Milliseconds since 1970.
     pub started_ms: u64,
     /// `None` while it is in progress.
     pub duration_ms: Option<u64>,
@@ -79,8 +87,10 @@ pub struct Failover {
     pub recovered: BTreeMap<String, String>,
 }
 
+/// One stage of a failover, drawn as a bar of its timeline.
 pub struct Phase {
     pub name: &'static str,
+    /// The offset from the start of the failover.
     pub start_ms: u64,
     pub duration_ms: u64,
 }
@@ -96,6 +106,7 @@ pub struct Cluster<'a> {
     pub version: &'a str,
 }
 
+/// The logged-in user and their permissions.
 #[derive(Default)]
 pub struct Session {
     pub user: String,
@@ -104,6 +115,7 @@ pub struct Session {
     pub may_manage_tokens: bool,
 }
 
+/// Everything that a page or dialog is rendered from.
 pub struct Context<'a> {
     pub backend: &'a dyn Backend,
     pub session: Session,

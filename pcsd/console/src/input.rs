@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+/// Decoded form fields, by name.
 pub struct Input(BTreeMap<String, String>);
 
 impl Input {
+    /// Decodes `application/x-www-form-urlencoded` data.
     pub fn parse(encoded: &[u8]) -> Input {
         Input(form_urlencoded::parse(encoded).into_owned().collect())
     }
@@ -13,7 +15,7 @@ impl Input {
         self.0.get(name).map(String::as_str)
     }
 
-    /// Empty if the field is absent.
+    /// Returns a field's value, or an empty string if the field is absent.
     pub fn text(&self, name: &str) -> &str {
         self.get(name).unwrap_or_default()
     }
@@ -23,8 +25,8 @@ impl Input {
     }
 
     pub(crate) fn filter(&self, keep: impl Fn(&str, &str) -> bool) -> Input {
-        let kept = self.iter().filter(|(name, value)| keep(name, value));
-        Input(kept.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+        let remaining = self.iter().filter(|(name, value)| keep(name, value));
+        Input(remaining.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {

@@ -39,7 +39,7 @@ fn document(title: &str, head: Markup, body: Markup) -> Markup {
     }
 }
 
-/// `section` is the entry of the navigation that the page belongs to.
+/// Renders a whole page around `content`. `section` is the navigation entry that the page belongs to.
 pub fn frame(context: &Context, section: &str, title: &str, content: Markup) -> Markup {
     let session = &context.session;
     let name = context
@@ -84,7 +84,7 @@ pub fn frame(context: &Context, section: &str, title: &str, content: Markup) -> 
     document(&format!("{title} · {name}"), head, body)
 }
 
-/// `next` is the address to open after the login.
+/// Renders the login page. `next` is the address to open after the login.
 pub fn login(next: &str, user: &str, error: Option<&str>) -> String {
     let body = html! {
         main.login {

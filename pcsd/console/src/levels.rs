@@ -3,6 +3,7 @@
 use rhapsody_cib::Cib;
 use rhapsody_ops::stonith::level::Target;
 
+/// A `fencing-level` element.
 pub struct Level {
     pub id: String,
     pub target: Target,
@@ -12,7 +13,9 @@ pub struct Level {
 
 /// Returns all levels, sorted by target and then in the order in which they are tried.
 pub fn all(cib: &Cib) -> Vec<Level> {
-    let section = cib.child(cib.root(), "configuration").and_then(|all| cib.child(all, "fencing-topology"));
+    let section = cib
+        .child(cib.root(), "configuration")
+        .and_then(|configuration| cib.child(configuration, "fencing-topology"));
     let read = |element| {
         let get = |name| cib.attr(element, name).map(str::to_owned);
         let by_attribute = || Some(Target::Attribute(get("target-attribute")?, get("target-value")?));

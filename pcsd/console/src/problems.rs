@@ -9,11 +9,14 @@ use rhapsody_ops::objects::Kind;
 use rhapsody_readiness::{Readiness, text};
 use rhapsody_status::{Entry, Failure, Health, Node, Warning};
 
-const MINORITY: &str = "It may be the minority: the other nodes may be healthy and run the services.";
+const MINORITY_NOTE: &str = "It may be the minority: the other nodes may be healthy and run the services.";
+
+const PCSD_PORT: u16 = 2224;
 
 pub struct Problem {
     pub tone: Tone,
     text: String,
+    /// The buttons and links for the next step.
     next: Markup,
 }
 
@@ -26,36 +29,39 @@ impl Render for Problem {
 /// Collects all problems, the most urgent first.
 pub fn all(context: &Context, cluster: Cluster, readiness: Option<&Readiness>) -> Vec<Problem> {
     let status = cluster.status;
-    let mut all: Vec<_> =
-        status.warnings.iter().filter_map(|warning| of_warning(context, cluster, warning)).collect();
+    let mut problems: Vec<_> =
+        status.warnings.iter().filter_map(|warning| warning_problem(context, cluster, warning)).collect();
     if !cluster.quorum.quorate && status.warnings.iter().all(|warning| warning.code != "NO_QUORUM") {
-        let text = format!("This partition has no quorum. {MINORITY}");
-        all.push(Problem { tone: Tone::Bad, text, next: other_consoles(context, cluster) });
+        let text = format!("This partition has no quorum. {MINORITY_NOTE}");
+        problems.push(Problem { tone: Tone::Bad, text, next: other_consoles(context, cluster) });
     }
     if status.summary.maintenance_mode {
         let text = "The cluster is in maintenance mode: nothing is monitored or recovered.".into();
-        all.push(Problem {
+        problems.push(Problem {
             tone: Tone::Warn,
             text,
             next: button(context, "End maintenance", "end-cluster-maintenance", &[]),
         });
     }
-    all.extend(status.nodes.iter().filter_map(|node| of_node(context, cluster, node)));
-    all.extend(status.resources.iter().filter_map(|entry| of_resource(context, entry)));
-    all.extend(status.failures.iter().map(|failure| of_failure(context, failure)));
-    all.extend(
-        readiness.filter(|_| cluster.quorum.quorate).and_then(|readiness| of_readiness(cluster, readiness)),
+    problems.extend(status.nodes.iter().filter_map(|node| node_problem(context, cluster, node)));
+    problems.extend(status.resources.iter().filter_map(|entry| resource_problem(context, entry)));
+    problems.extend(status.failures.iter().map(|failure| failure_problem(context, failure)));
+    problems.extend(
+        readiness
+            .filter(|_| cluster.quorum.quorate)
+            .and_then(|readiness| readiness_problem(cluster, readiness)),
     );
-    all.sort_by_key(|problem| problem.tone);
-    all
+    problems.sort_by_key(|problem| problem.tone);
+    problems
 }
 
 /// Links to the consoles of the nodes that this one does not reach.
 fn other_consoles(context: &Context, cluster: Cluster) -> Markup {
-    let known = context.query(rhapsody_rest::HOST_LIST, &rhapsody_rest::Nothing {}).unwrap_or_default();
+    let known_hosts = context.query(rhapsody_rest::HOST_LIST, &rhapsody_rest::Nothing {}).unwrap_or_default();
     let url = |name: &String| {
-        let known = known.get(name).and_then(|host| host.dest_list.first());
-        let (host, port) = known.map_or((name.as_str(), 2224), |it| (it.addr.as_str(), it.port));
+        let first_destination = known_hosts.get(name).and_then(|host| host.dest_list.first());
+        let (host, port) = first_destination
+            .map_or((name.as_str(), PCSD_PORT), |destination| (destination.addr.as_str(), destination.port));
         if host.contains(':') {
             format!("https://[{host}]:{port}/")
         } else {
@@ -72,7 +78,7 @@ fn other_consoles(context: &Context, cluster: Cluster) -> Markup {
 
 /// Summarizes the readiness check in one line; its card has the details. A one-node cluster is not reported for being
 /// unable to survive the loss of its node.
-fn of_readiness(cluster: Cluster, readiness: &Readiness) -> Option<Problem> {
+fn readiness_problem(cluster: Cluster, readiness: &Readiness) -> Option<Problem> {
     let mut findings = readiness.findings.iter().filter(|finding| finding.acknowledged.is_none());
     // Other error findings are already reported as problems of a node or of the status.
     let finding = findings.find(|finding| {
@@ -89,12 +95,14 @@ fn log_link() -> Markup {
     html! { a href="/ui/log" { "Read the log" } }
 }
 
-fn of_warning(context: &Context, cluster: Cluster, warning: &Warning) -> Option<Problem> {
+fn warning_problem(context: &Context, cluster: Cluster, warning: &Warning) -> Option<Problem> {
     let add_device = || button(context, "Add fence device", "fence-device", &[]);
     let mut text = format!("{}.", warning.text.trim_end_matches('.'));
     let (tone, next) = match warning.code {
         // The problems of nodes and resources already report these.
-        "NOTHING_STARTS" | "WAITING_FOR_FENCING" | "LINK_DOWN" if !is_only_report(cluster, warning) => {
+        "NOTHING_STARTS" | "WAITING_FOR_FENCING" | "LINK_DOWN"
+            if !is_unreported_link_failure(cluster, warning) =>
+        {
             return None;
         }
         "SEEN_IN_PART" => (Tone::Idle, html! {}),
@@ -105,10 +113,10 @@ fn of_warning(context: &Context, cluster: Cluster, warning: &Warning) -> Option<
         "FENCING_OFF" if Kind::FenceDevice.elements(cluster.cib).is_empty() => (Tone::Warn, add_device()),
         "FENCING_OFF" => (Tone::Warn, button(context, "Turn fencing on", "enable-fencing", &[])),
         "NO_QUORUM" => {
-            text = format!("{text} {MINORITY}");
+            text = format!("{text} {MINORITY_NOTE}");
             (Tone::Bad, other_consoles(context, cluster))
         }
-        // `of_readiness` reports these from the full result of the check.
+        // `readiness_problem` reports these from the full result of the check.
         "NOT_READY" | "NOT_PROVEN" => return None,
         _ => (Tone::Warn, log_link()),
     };
@@ -116,7 +124,7 @@ fn of_warning(context: &Context, cluster: Cluster, warning: &Warning) -> Option<
 }
 
 /// Whether this is a `LINK_DOWN` that no node's problem reports, because the link is between two other nodes.
-fn is_only_report(cluster: Cluster, warning: &Warning) -> bool {
+fn is_unreported_link_failure(cluster: Cluster, warning: &Warning) -> bool {
     warning.code == "LINK_DOWN" && !cluster.status.nodes.iter().any(|node| has_dead_link(cluster, node))
 }
 
@@ -128,7 +136,8 @@ fn has_dead_link(cluster: Cluster, node: &Node) -> bool {
         .any(|member| member.name == node.name && member.online && member.links.contains(&false))
 }
 
-fn of_node(context: &Context, cluster: Cluster, node: &Node) -> Option<Problem> {
+/// Returns the most serious problem of a node, if it has any.
+fn node_problem(context: &Context, cluster: Cluster, node: &Node) -> Option<Problem> {
     let name = node.name.as_str();
     let action = |label, dialog| button(context, label, dialog, &[("id", name)]);
     let details = || html! { a href=(node_url(name)) { "Details" } };
@@ -136,9 +145,10 @@ fn of_node(context: &Context, cluster: Cluster, node: &Node) -> Option<Problem> 
     let (tone, text, next) = if node.unclean && !cluster.quorum.quorate {
         (Tone::Bad, "cannot be reached from here. Look at its own console before you act.", details())
     } else if node.unclean {
-        let text = match fencing.is_some_and(|event| event.state == FenceState::Failed) {
-            true => "could not be fenced. Its resources cannot start elsewhere.",
-            false => "is in an unknown state. Its resources wait until it is fenced.",
+        let text = if fencing.is_some_and(|event| event.state == FenceState::Failed) {
+            "could not be fenced. Its resources cannot start elsewhere."
+        } else {
+            "is in an unknown state. Its resources wait until it is fenced."
         };
         (
             Tone::Bad,
@@ -175,14 +185,14 @@ fn of_node(context: &Context, cluster: Cluster, node: &Node) -> Option<Problem> 
     Some(Problem { tone, text: format!("Node {name} {text}"), next })
 }
 
-fn of_resource(context: &Context, entry: &Entry) -> Option<Problem> {
+fn resource_problem(context: &Context, entry: &Entry) -> Option<Problem> {
     let (id, instances) = (entry.id(), entry.primitives());
     if instances.iter().all(|instance| instance.orphaned && !instance.active) {
         return None;
     }
     let why = || html! { a href=(resource_url(id)) { "See why" } };
-    let wants_promotion =
-        matches!(entry, Entry::Clone(clone) if clone.promotable) && !instances.iter().any(|one| one.capped);
+    let wants_promotion = matches!(entry, Entry::Clone(clone) if clone.promotable)
+        && !instances.iter().any(|instance| instance.capped);
     let (tone, text, next) = match State::of_all(&instances).label {
         "Blocked" => (Tone::Bad, "is blocked: the cluster cannot recover it.", why()),
         "Failed" => (Tone::Bad, "has failed.", why()),
@@ -199,7 +209,7 @@ fn of_resource(context: &Context, entry: &Entry) -> Option<Problem> {
     Some(Problem { tone, text: format!("Resource {id} {text}"), next })
 }
 
-fn of_failure(context: &Context, failure: &Failure) -> Problem {
+fn failure_problem(context: &Context, failure: &Failure) -> Problem {
     let id = failure.resource();
     let next = html! {
         a href=(resource_url(id)) { "Details" }

@@ -14,6 +14,7 @@ pub fn get(context: &Context) -> Option<Readiness> {
     context.query(rhapsody_rest::CLUSTER_CHECK, &Check { cached: true, ..Check::default() }).ok()
 }
 
+/// Renders the predicted outcome of a failure. Losses that have all been acknowledged are shown as neutral.
 fn outcome(failure: &PredictedFailure) -> Markup {
     let tone = match (text::unacknowledged(failure).is_empty(), failure.lost.is_empty()) {
         (false, _) => Tone::Bad,
@@ -29,6 +30,7 @@ fn outcome(failure: &PredictedFailure) -> Markup {
     }
 }
 
+/// Renders the overview's card. It omits resource failures that lose no service, and failures equivalent to another.
 pub fn card(readiness: &Readiness) -> Markup {
     let is_shown = |failure: &&PredictedFailure| match failure.kind {
         FailureKind::Resource => !failure.lost.is_empty(),
@@ -73,12 +75,16 @@ pub fn vitals(readiness: &Readiness) -> Vec<(&'static str, (Tone, String))> {
         0 => ("Witness", (Tone::Good, format!("{} votes", witness.host))),
         nodes => ("Witness", (Tone::Warn, format!("No vote for {}", count(nodes, "node")))),
     });
-    let all = &readiness.watchdogs;
-    let armed = all.iter().filter(|watchdog| watchdog.timeout_s.is_some()).count();
-    let has_disks = all.iter().all(|watchdog| watchdog.readable_disks == watchdog.disks);
-    let tone = if armed == all.len() && has_disks { Tone::Good } else { Tone::Warn };
-    let text = format!("{armed} of {} armed{}", all.len(), if has_disks { "" } else { ", a disk is lost" });
-    witness.chain((!all.is_empty()).then_some(("Watchdogs", (tone, text)))).collect()
+    let watchdogs = &readiness.watchdogs;
+    let armed = watchdogs.iter().filter(|watchdog| watchdog.timeout_s.is_some()).count();
+    let disks_are_readable = watchdogs.iter().all(|watchdog| watchdog.readable_disks == watchdog.disks);
+    let tone = if armed == watchdogs.len() && disks_are_readable { Tone::Good } else { Tone::Warn };
+    let text = format!(
+        "{armed} of {} armed{}",
+        watchdogs.len(),
+        if disks_are_readable { "" } else { ", a disk is lost" }
+    );
+    witness.chain((!watchdogs.is_empty()).then_some(("Watchdogs", (tone, text)))).collect()
 }
 
 /// Renders the predicted placement after the loss of this node.
@@ -88,14 +94,17 @@ pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Markup {
     else {
         return html! {};
     };
+    // The services that would run on a node: its current ones that are not placed anew, and those placed on it.
     let services = |node: &str| -> BTreeSet<String> {
         let instances = cluster.status.resources.iter().flat_map(Entry::primitives);
-        let here = instances
-            .filter(|it| !it.agent.starts_with("stonith:") && it.nodes.iter().any(|at| at.name == node));
-        let staying = here
-            .map(|it| crate::widgets::base_id(&it.id).to_owned())
+        let on_node = instances.filter(|instance| {
+            !instance.agent.starts_with("stonith:")
+                && instance.nodes.iter().any(|location| location.name == node)
+        });
+        let staying = on_node
+            .map(|instance| crate::widgets::base_id(&instance.id).to_owned())
             .filter(|id| !failure.placement.contains_key(id));
-        let placed = failure.placement.iter().filter(|(_, nodes)| nodes.iter().any(|at| at == node));
+        let placed = failure.placement.iter().filter(|(_, nodes)| nodes.iter().any(|target| target == node));
         staying.chain(placed.map(|(id, _)| id.clone())).collect()
     };
     let rows = html! {

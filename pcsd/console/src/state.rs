@@ -25,6 +25,7 @@ impl Render for Tone {
     }
 }
 
+/// The badge of a node or resource. States are ordered with the most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct State {
     pub tone: Tone,
@@ -62,12 +63,16 @@ impl State {
 
     /// The combined state of a group or clone. A clone's stopped instances do not count while another instance runs.
     pub fn of_all(instances: &[&Resource]) -> State {
-        let is_spare = |one: &Resource| {
-            one.nodes.is_empty() && instances.iter().any(|other| other.active && other.id == one.id)
+        let is_spare = |instance: &Resource| {
+            instance.nodes.is_empty() && instances.iter().any(|other| other.active && other.id == instance.id)
         };
-        let worst = instances.iter().filter(|one| !is_spare(one)).map(|one| State::of_resource(one)).min();
+        let worst = instances
+            .iter()
+            .filter(|instance| !is_spare(instance))
+            .map(|instance| State::of_resource(instance))
+            .min();
         match worst {
-            Some(State { tone, label: "Stopped" }) if instances.iter().any(|one| one.active) => {
+            Some(State { tone, label: "Stopped" }) if instances.iter().any(|instance| instance.active) => {
                 State { tone, label: "Partly started" }
             }
             _ => worst.unwrap_or(State { tone: Tone::Idle, label: "Stopped" }),

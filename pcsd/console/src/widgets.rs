@@ -60,6 +60,7 @@ pub fn filter(label: &str) -> Markup {
     html! { input id="filter" type="search" aria-label=(label) placeholder=(label); }
 }
 
+/// Renders a table, or a sentence that there are no `label` if `rows` is empty.
 pub fn table(label: &str, columns: &[&str], rows: Markup) -> Markup {
     html! {
         @if rows.0.is_empty() {

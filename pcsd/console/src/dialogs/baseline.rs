@@ -19,35 +19,36 @@ fn hash(value: &str) -> String {
 }
 
 /// Encodes the hashes of the fields' current values.
-pub fn of(fields: &[Field]) -> String {
+pub fn fingerprint(fields: &[Field]) -> String {
     let pairs = fields.iter().map(|field| (&field.name, hash(&field.initial)));
     form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
 }
 
-fn opened(input: &Input) -> Input {
+/// Returns the hash of each field's value at the time when the form was opened.
+fn submitted_hashes(input: &Input) -> Input {
     Input::parse(input.text(FIELD).as_bytes())
 }
 
 /// Removes the unedited fields from `input`, so that they take their current values from the configuration.
 pub fn edits(input: &Input) -> Input {
-    let opened = opened(input);
-    input.filter(|name, value| opened.get(name) != Some(&hash(value)))
+    let hashes = submitted_hashes(input);
+    input.filter(|name, value| hashes.get(name) != Some(&hash(value)))
 }
 
 /// Adds an error for each field that the user and a concurrent change have set to different values. The form that shows
 /// these errors has the current hashes, so submitting it again overwrites the other value.
 pub fn add_conflicts(fields: &[Field], edits: &Input, errors: &mut Errors) {
-    let opened = opened(edits);
+    let hashes = submitted_hashes(edits);
     for field in fields.iter().filter(|field| field.value(edits) != field.initial) {
-        if opened.get(&field.name).is_some_and(|was| was != hash(&field.initial)) {
-            let now = match field.control {
+        if hashes.get(&field.name).is_some_and(|original| original != hash(&field.initial)) {
+            let change = match field.control {
                 _ if field.initial.is_empty() => "removed this".to_owned(),
                 Control::Password => "changed this".to_owned(),
                 _ => format!("changed this to '{}'", field.initial),
             };
             errors.add(
                 &field.name,
-                format!("Somebody {now} while you were editing. Review again to replace it."),
+                format!("Somebody {change} while you were editing. Review again to replace it."),
             );
         }
     }

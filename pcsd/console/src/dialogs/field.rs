@@ -23,6 +23,7 @@ pub struct Field {
     pub help: String,
     /// The value that applies if the field is empty.
     pub default: Option<String>,
+    /// The value that the field has when the form is opened.
     pub initial: String,
     pub required: bool,
     pub control: Control,
@@ -54,6 +55,7 @@ impl Field {
         Field { default: Some(default.to_owned()), ..self }
     }
 
+    /// Puts the field into a section that is collapsed at first.
     pub fn folded(self, section: &'static str) -> Field {
         Field { section: Some(section), ..self }
     }
@@ -63,12 +65,13 @@ impl Field {
         self.name.split_once('.').map_or(&self.name, |(_, key)| key)
     }
 
+    /// Returns the submitted value, or else the initial one.
     pub fn value<'a>(&'a self, input: &'a Input) -> &'a str {
         input.get(&self.name).unwrap_or(&self.initial)
     }
 
     pub fn render(&self, input: &Input, errors: &Errors) -> Markup {
-        let (name, value, errors) = (&self.name, self.value(input), errors.of(&self.name));
+        let (name, value, errors) = (&self.name, self.value(input), errors.for_field(&self.name));
         let (id, notes, list) = (format!("field-{name}"), format!("notes-{name}"), format!("list-{name}"));
         let invalid = (!errors.is_empty()).then_some("true");
         html! {

@@ -10,6 +10,7 @@ use rhapsody_ops::work::ForceFlags;
 use serde::Serialize;
 use serde_json::Value;
 
+/// The API command that a form runs, with its request.
 pub struct Command {
     pub name: &'static str,
     pub params: Value,
@@ -37,9 +38,11 @@ pub struct Form {
     pub errors: Errors,
 }
 
+/// Error messages, each for one field or for the form as a whole.
 #[derive(Default, Clone)]
 pub struct Errors {
     by_field: Vec<(String, String)>,
+    /// Whether every error can be overridden, so that the form offers to do so.
     pub can_be_forced: bool,
 }
 
@@ -55,7 +58,7 @@ impl Errors {
         self.by_field.push((field.to_owned(), text));
     }
 
-    pub fn of(&self, field: &str) -> Vec<&str> {
+    pub fn for_field(&self, field: &str) -> Vec<&str> {
         self.by_field.iter().filter(|(name, _)| name == field).map(|(_, text)| text.as_str()).collect()
     }
 
@@ -64,11 +67,13 @@ impl Errors {
     }
 }
 
-/// The command line only warns when an agent rejects its parameters. A form can ask for a correction.
+/// Whether the report says that an agent rejects its parameters. That is only a warning on the command line, but a form
+/// treats it as an error, because it can ask for a correction.
 pub fn is_agent_objection(report: &Report) -> bool {
     report.message.code == "AGENT_SELF_VALIDATION_RESULT"
 }
 
+/// Returns `FORCE` if the user has chosen to override errors.
 pub fn force_flags(input: &Input) -> ForceFlags {
     Vec::from_iter(input.get("force").map(|_| "FORCE")).into()
 }
@@ -97,14 +102,16 @@ impl Form {
     /// Sets fields whose initial values come from the configuration.
     pub fn editing(mut self, fields: Vec<Field>, input: &Input) -> Form {
         baseline::add_conflicts(&fields, input, &mut self.errors);
-        Form { fingerprint: Some(baseline::of(&fields)), fields, ..self }
+        Form { fingerprint: Some(baseline::fingerprint(&fields)), fields, ..self }
     }
 
+    /// Makes the user confirm the action by typing the object's id.
     pub fn destructive(self) -> Form {
         Form { asks_for_name: true, ..self }
     }
 
-    /// Whether an agent's parameter may be empty is left to the command: it knows the deprecated alternatives.
+    /// Returns the form's errors, plus one for each required field that is empty. An agent's required parameters are
+    /// left to the command, which also accepts their deprecated alternatives.
     pub fn validate(&self, input: &Input) -> Errors {
         let mut errors = self.errors.clone();
         for field in
@@ -117,7 +124,8 @@ impl Form {
         errors
     }
 
-    pub fn assign(&self, reports: &[Report], input: &Input) -> Errors {
+    /// Attaches the errors of a failed command to the fields that they concern.
+    pub fn assign_errors(&self, reports: &[Report], input: &Input) -> Errors {
         let mut errors = Errors { can_be_forced: self.takes_force, ..Errors::default() };
         for report in reports.iter().filter(|report| report.is_error() || is_agent_objection(report)) {
             errors.can_be_forced &= report.severity.force_code.is_some() || is_agent_objection(report);
@@ -159,6 +167,7 @@ impl Form {
             .split(|c: char| c.is_whitespace() || "'\"[](),=".contains(c))
             .filter(|word| !word.is_empty())
             .collect();
+        // In order: the payload has the field's value, the payload has one of its words, the message has its value.
         let guesses = [
             matching(&|field| values.contains(&field.value(input))),
             matching(&|field| field.value(input).split([' ', '\n', '=']).any(|word| values.contains(&word))),

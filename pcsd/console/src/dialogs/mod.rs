@@ -46,6 +46,7 @@ fn build(context: &Context, name: &str, input: &Input) -> Result<Form, Error> {
     }
 }
 
+/// Performs the requested `step`: `edit`, `review` or `apply`. A form without fields begins with the review.
 fn advance(context: &Context, form: &Form, input: &Input) -> Reply {
     let edit = |status, errors: &Errors| Reply::new(status, render::edit(form, input, errors));
     let step = input.non_empty("step").unwrap_or(if form.fields.is_empty() { "review" } else { "edit" });
@@ -61,9 +62,10 @@ fn advance(context: &Context, form: &Form, input: &Input) -> Reply {
     } else {
         review(context, form, command, input, 200, &errors)
     };
-    reply.unwrap_or_else(|error| edit(error.status, &form.assign(&error.reports, input)))
+    reply.unwrap_or_else(|error| edit(error.status, &form.assign_errors(&error.reports, input)))
 }
 
+/// Makes the dry run, and renders the review with this HTTP status and these errors.
 fn review(
     context: &Context,
     form: &Form,
@@ -83,6 +85,7 @@ fn review(
     Ok(Reply::new(status, render::review(form, input, outcome.as_ref(), version, errors)))
 }
 
+/// Runs the command. If the configuration has changed since the review (status 412), shows a new review instead.
 fn apply(context: &Context, form: &Form, command: &Command, input: &Input) -> Result<Reply, Error> {
     if form.asks_for_name && input.text("confirm").trim() != input.text("id") {
         let errors = Errors::at("confirm", format!("This is not '{}'.", input.text("id")));

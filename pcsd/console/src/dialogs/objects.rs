@@ -34,17 +34,17 @@ pub fn add_common(editor: &Editor, fields: &mut Vec<Field>) {
 
 /// The ids of the objects of these kinds that are in no group or clone.
 fn top_level<'a>(cib: &'a Cib, kinds: &[Kind]) -> Vec<&'a str> {
-    let all = kinds.iter().flat_map(|kind| kind.elements(cib));
-    all.filter(|(_, element)| tree::parent(cib, *element).is_none()).map(|(id, _)| id).collect()
+    let elements = kinds.iter().flat_map(|kind| kind.elements(cib));
+    elements.filter(|(_, element)| tree::parent(cib, *element).is_none()).map(|(id, _)| id).collect()
 }
 
 pub fn group(context: &Context, input: &Input) -> Result<Form, Error> {
     const EXAMPLES_MAX: usize = 20;
     let editor = Editor::open(context, Kind::Group, input, json!({}))?;
     let mut help = "One resource on each line, in the order in which they start.".to_owned();
-    let free = top_level(editor.cib, &[Kind::Resource]);
-    if (1..=EXAMPLES_MAX).contains(&free.len()) {
-        help += &format!(" In no group: {}.", free.join(", "));
+    let ungrouped = top_level(editor.cib, &[Kind::Resource]);
+    if (1..=EXAMPLES_MAX).contains(&ungrouped.len()) {
+        help += &format!(" In no group: {}.", ungrouped.join(", "));
     }
     let mut fields = vec![Field::new("members", "Members", &help).lines().required()];
     add_common(&editor, &mut fields);
@@ -69,7 +69,7 @@ pub fn clone(context: &Context, input: &Input) -> Result<Form, Error> {
 }
 
 pub fn constraint(context: &Context, input: &Input) -> Result<Form, Error> {
-    const MORE: &str = "More options";
+    const MORE_OPTIONS: &str = "More options";
     let editor = Editor::open(context, Kind::Constraint, input, json!({"type": input.text("type")}))?;
     let kinds = [Kind::Resource, Kind::Group, Kind::Clone, Kind::FenceDevice];
     let mut resources: Vec<&str> =
@@ -77,10 +77,11 @@ pub fn constraint(context: &Context, input: &Input) -> Result<Form, Error> {
     resources.sort_unstable();
     let nodes: Vec<&str> = context.cluster()?.status.nodes.iter().map(|node| node.name.as_str()).collect();
     let resource = |name, label| Field::new(name, label, "").select(&resources).required();
-    let role =
-        |name, label| Field::new(name, label, "").select(&["Started", "Promoted", "Unpromoted"]).folded(MORE);
+    let role = |name, label| {
+        Field::new(name, label, "").select(&["Started", "Promoted", "Unpromoted"]).folded(MORE_OPTIONS)
+    };
     let action = |name, label| {
-        Field::new(name, label, "").select(&["start", "stop", "promote", "demote"]).folded(MORE)
+        Field::new(name, label, "").select(&["start", "stop", "promote", "demote"]).folded(MORE_OPTIONS)
     };
     let score = Field::new(
         "score",
@@ -91,9 +92,10 @@ pub fn constraint(context: &Context, input: &Input) -> Result<Form, Error> {
     let kind = editor.spec["type"].as_str().unwrap_or_default().to_owned();
     let mut fields = match kind.as_str() {
         "location" => vec![
-            match editor.spec["resource_pattern"].is_string() {
-                true => Field::new("resource_pattern", "Resource pattern", "").required(),
-                false => resource("resource", "Resource"),
+            if editor.spec["resource_pattern"].is_string() {
+                Field::new("resource_pattern", "Resource pattern", "").required()
+            } else {
+                resource("resource", "Resource")
             },
             Field::new("node", "Node", "").select(&nodes),
             Field::new("rule", "Rule", "Instead of a node, such as: pingd lt 1"),
@@ -117,7 +119,7 @@ pub fn constraint(context: &Context, input: &Input) -> Result<Form, Error> {
             action("then_action", "Action of the second"),
             Field::new("options.symmetrical", "Symmetrical", "They stop in the reverse order.")
                 .select(BOOLEAN)
-                .folded(MORE),
+                .folded(MORE_OPTIONS),
         ],
         "ticket" => vec![
             resource("resource", "Resource"),
@@ -129,11 +131,12 @@ pub fn constraint(context: &Context, input: &Input) -> Result<Form, Error> {
         ],
         _ => return Err(Error::not_found("type of constraint", &kind)),
     };
+    // The form cannot edit sets, so it offers only the options of such a constraint.
     if editor.spec["sets"].is_array() {
         fields.retain(|field| {
             matches!(field.name.as_str(), "score" | "ticket") || field.name.starts_with("options.")
         });
     }
-    editor.add_existing(&mut fields, "options", Some(MORE));
+    editor.add_existing(&mut fields, "options", Some(MORE_OPTIONS));
     Ok(editor.form(&format!("{kind} constraint"), fields))
 }

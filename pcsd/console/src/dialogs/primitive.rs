@@ -30,6 +30,7 @@ const COMMON_AGENTS: &[(&str, &str)] = &[
 const COMMON_PARAMETERS: &[&str] =
     &["ip", "cidr_netmask", "username", "password", "pcmk_host_list", "pcmk_host_map"];
 
+/// The differences between the dialogs of resources and of fence devices.
 struct Catalog {
     kind: Kind,
     dialog: &'static str,
@@ -69,7 +70,7 @@ fn form(context: &Context, input: &Input, catalog: &Catalog) -> Result<Form, Err
     let mut fields: Vec<Field> = Vec::new();
     for parameter in parameters.iter().filter(|parameter| !parameter.deprecated) {
         if fields.iter().all(|field| field.key() != parameter.name) {
-            fields.push(field(parameter, editor.spec["parameters"][&parameter.name].is_string()));
+            fields.push(parameter_field(parameter, editor.spec["parameters"][&parameter.name].is_string()));
         }
     }
     editor.add_existing(&mut fields, "parameters", None);
@@ -84,7 +85,8 @@ fn form(context: &Context, input: &Input, catalog: &Catalog) -> Result<Form, Err
     Ok(Form { introduction, ..editor.form(catalog.kind.noun(), fields) })
 }
 
-fn field(parameter: &Parameter, is_set: bool) -> Field {
+/// Builds the field for an agent's parameter. One that is neither required, set nor common is in a folded section.
+fn parameter_field(parameter: &Parameter, is_set: bool) -> Field {
     let name = parameter.name.as_str();
     let control = match &parameter.enum_values {
         Some(values) => Control::Select(values.clone()),
@@ -111,6 +113,7 @@ fn field(parameter: &Parameter, is_set: bool) -> Field {
     }
 }
 
+/// Builds the first form for a new object, which asks for its agent. With `only_units`, it offers only systemd units.
 fn choose_agent(
     context: &Context,
     catalog: &Catalog,

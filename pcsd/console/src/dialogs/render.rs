@@ -21,20 +21,20 @@ fn frame(title: &str, body: Markup, buttons: Markup) -> Markup {
     }
 }
 
-fn close(label: &str) -> Markup {
+fn close_button(label: &str) -> Markup {
     html! { button type="button" data-close { (label) } }
 }
 
 /// Passes the submitted values on to the next step.
-fn hidden(input: &Input, is_shown: impl Fn(&str) -> bool) -> Markup {
-    let kept = input
+fn hidden_fields(input: &Input, is_shown: impl Fn(&str) -> bool) -> Markup {
+    let carried = input
         .iter()
         .filter(|(name, _)| !matches!(*name, "step" | "csrf" | "version" | "confirm") && !is_shown(name));
-    html! { @for (name, value) in kept { input type="hidden" name=(name) value=(value); } }
+    html! { @for (name, value) in carried { input type="hidden" name=(name) value=(value); } }
 }
 
-fn general(errors: &Errors) -> Markup {
-    html! { @for text in errors.of(Errors::GENERAL) { p.notice.bad role="alert" { (text) } } }
+fn general_errors(errors: &Errors) -> Markup {
+    html! { @for text in errors.for_field(Errors::GENERAL) { p.notice.bad role="alert" { (text) } } }
 }
 
 fn warnings(reports: &[Report]) -> Markup {
@@ -47,18 +47,19 @@ fn warnings(reports: &[Report]) -> Markup {
 }
 
 pub fn failure(error: &Error) -> Markup {
-    frame("This cannot be done", widgets::error(error), close("Close"))
+    frame("This cannot be done", widgets::error(error), close_button("Close"))
 }
 
+/// Renders the first step: the fields, with their errors.
 pub fn edit(form: &Form, input: &Input, errors: &Errors) -> Markup {
     let fields = |section| form.fields.iter().filter(move |field| field.section == section);
     let needs_attention =
-        |field: &Field| field.value(input) != field.initial || !errors.of(&field.name).is_empty();
+        |field: &Field| field.value(input) != field.initial || !errors.for_field(&field.name).is_empty();
     let mut seen = BTreeSet::new();
     let body = html! {
-        (general(errors))
+        (general_errors(errors))
         (form.introduction)
-        (hidden(input, |name| matches!(name, "force" | baseline::FIELD) || form.fields.iter().any(|field| field.name == name)))
+        (hidden_fields(input, |name| matches!(name, "force" | baseline::FIELD) || form.fields.iter().any(|field| field.name == name)))
         @if let Some(fingerprint) = &form.fingerprint {
             input type="hidden" name=(baseline::FIELD) value=(fingerprint);
         }
@@ -73,12 +74,13 @@ pub fn edit(form: &Form, input: &Input, errors: &Errors) -> Markup {
     let buttons = html! {
         @if form.command.is_none() { button.primary name="step" value="edit" { "Continue" } }
         @else { button.primary name="step" value="review" { @if form.fields.is_empty() { "Try again" } @else { "Review" } } }
-        (close("Cancel"))
+        (close_button("Cancel"))
         @if errors.can_be_forced { label.check { input type="checkbox" name="force"; "Override these errors" } }
     };
     frame(&form.title, body, buttons)
 }
 
+/// Renders the second step: the result of the dry run, or else the submitted values, and the button that applies them.
 pub fn review(
     form: &Form,
     input: &Input,
@@ -87,8 +89,8 @@ pub fn review(
     errors: &Errors,
 ) -> Markup {
     let body = html! {
-        (general(errors))
-        (hidden(input, |_| false))
+        (general_errors(errors))
+        (hidden_fields(input, |_| false))
         input type="hidden" name="version" value=(version);
         @if input.get(baseline::FIELD).is_some_and(|opened| Some(opened) != form.fingerprint.as_deref()) {
             p.notice.warn { "Somebody changed this while you were editing it. Only the fields that you edited are saved." }
@@ -105,11 +107,12 @@ pub fn review(
     let buttons = html! {
         button.primary.danger[form.asks_for_name] name="step" value="apply" { (form.verb) }
         @if !form.fields.is_empty() { button name="step" value="edit" { "Back" } }
-        (close("Cancel"))
+        (close_button("Cancel"))
     };
     frame(&form.title, body, buttons)
 }
 
+/// Renders the predicted actions and the diff, with passwords removed.
 fn preview(form: &Form, input: &Input, outcome: &Outcome) -> Markup {
     let passwords = form.fields.iter().filter(|field| field.control == Control::Password);
     let passwords = passwords
@@ -133,7 +136,7 @@ fn preview(form: &Form, input: &Input, outcome: &Outcome) -> Markup {
     }
 }
 
-/// A line such as `Move vip ( n1 -> n2 )`.
+/// Renders an action of the transition, such as `Move vip ( n1 -> n2 )`.
 fn action(line: &str) -> Markup {
     let (verb, rest) = line.split_once(' ').unwrap_or((line, ""));
     let tone = match verb {
@@ -146,7 +149,8 @@ fn action(line: &str) -> Markup {
     html! { li { span.badge.(tone) { (verb) } " " span { (rest.replace("( ", "(").replace(" )", ")").replace("->", "→")) } } }
 }
 
-/// The script closes the dialog if it finds `data-done`, and shows that text.
+/// Renders the last step. With nothing more to show, the result has `data-done`, on which the script closes the dialog
+/// and shows the text.
 pub fn done(form: &Form, outcome: &Outcome) -> Markup {
     let body = html! {
         // If there was a dry run, the review has already shown the warnings.
@@ -160,6 +164,6 @@ pub fn done(form: &Form, outcome: &Outcome) -> Markup {
     if body.0.is_empty() {
         html! { p data-done { (title) } }
     } else {
-        frame(&title, body, close("Close"))
+        frame(&title, body, close_button("Close"))
     }
 }

@@ -11,8 +11,12 @@ use rhapsody_ops::stonith::level::{AddRequest, RemoveRequest, Target};
 use rhapsody_ops::table;
 use rhapsody_options::{PROPERTIES, Support};
 
-/// Shown even if they are not set.
-const COMMON: &[&str] = &["stonith-enabled", "stonith-action", "no-quorum-policy"];
+/// The properties that are shown unfolded even if they are not set.
+const COMMON_PROPERTIES: &[&str] = &["stonith-enabled", "stonith-action", "no-quorum-policy"];
+
+// The choices for the kind of a fencing level's target, other than a node.
+const TARGET_PATTERN: &str = "a pattern of node names";
+const TARGET_ATTRIBUTE: &str = "a node attribute, as name=value";
 
 pub fn properties(context: &Context, input: &Input) -> Result<Form, Error> {
     let spec = Kind::Properties.get(context.cluster()?.cib, "").unwrap_or_default();
@@ -21,12 +25,12 @@ pub fn properties(context: &Context, input: &Input) -> Result<Form, Error> {
     let offered =
         PROPERTIES.iter().filter(|setting| setting.support == Support::Honoured && !setting.kind.is_empty());
     let unset = offered.filter(|setting| setting.names().all(|name| spec.get(name).is_none()));
-    // Every version of Pacemaker knows the former name.
+    // Offer a renamed property under its former name, which every version of Pacemaker knows.
     names.extend(unset.map(|setting| setting.former_name.unwrap_or(setting.name)));
     names.retain(|name| !READONLY.contains(name));
     names.sort_unstable();
     let fields: Vec<Field> =
-        names.into_iter().map(|name| property(name, spec[name].as_str().unwrap_or_default())).collect();
+        names.into_iter().map(|name| property_field(name, spec[name].as_str().unwrap_or_default())).collect();
     let edited = fields.iter().filter(|field| field.value(input) != field.initial);
     let request = set::Request {
         cluster_properties: edited
@@ -39,7 +43,7 @@ pub fn properties(context: &Context, input: &Input) -> Result<Form, Error> {
     Ok(form.forceable().editing(fields, input))
 }
 
-fn property(name: &str, value: &str) -> Field {
+fn property_field(name: &str, value: &str) -> Field {
     let setting = rhapsody_options::property(name);
     let help = setting.map_or_else(String::new, |setting| format!("{}.", setting.meaning));
     let field = Field::new(&format!("properties.{name}"), name, &help);
@@ -53,7 +57,7 @@ fn property(name: &str, value: &str) -> Field {
     Field {
         initial: value.to_owned(),
         default: setting.and_then(|setting| setting.default).map(str::to_owned),
-        section: (value.is_empty() && !COMMON.contains(&name)).then_some("Other properties"),
+        section: (value.is_empty() && !COMMON_PROPERTIES.contains(&name)).then_some("Other properties"),
         ..field
     }
 }
@@ -65,9 +69,9 @@ pub fn add_level(context: &Context, input: &Input) -> Result<Form, Error> {
     let (kind, text) = (input.text("target_type"), input.text("target").trim());
     let mut errors = Errors::default();
     let target = match (kind, text.split_once('=')) {
-        (PATTERN, _) => Target::Pattern(text.to_owned()),
-        (ATTRIBUTE, Some((name, value))) => Target::Attribute(name.to_owned(), value.to_owned()),
-        (ATTRIBUTE, None) => {
+        (TARGET_PATTERN, _) => Target::Pattern(text.to_owned()),
+        (TARGET_ATTRIBUTE, Some((name, value))) => Target::Attribute(name.to_owned(), value.to_owned()),
+        (TARGET_ATTRIBUTE, None) => {
             errors.add("target", "A node attribute must have the form name=value.".to_owned());
             Target::default()
         }
@@ -76,7 +80,9 @@ pub fn add_level(context: &Context, input: &Input) -> Result<Form, Error> {
     let help = format!("One on each line; all of them must succeed. Configured: {}.", devices.join(", "));
     let fields = vec![
         Field { control: Control::Suggest(nodes), ..Field::new("target", "Target", "").required() },
-        Field::new("target_type", "The target is", "").select(&[PATTERN, ATTRIBUTE]).default_is("a node"),
+        Field::new("target_type", "The target is", "")
+            .select(&[TARGET_PATTERN, TARGET_ATTRIBUTE])
+            .default_is("a node"),
         Field::new("level", "Level", "Levels are tried in ascending order, until one succeeds.")
             .select(&["1", "2", "3", "4", "5", "6", "7", "8", "9"])
             .required(),
@@ -92,9 +98,6 @@ pub fn add_level(context: &Context, input: &Input) -> Result<Form, Error> {
     let form = Form::new("Add fencing level".to_owned(), "Create", table::STONITH_LEVEL_ADD, &request);
     Ok(Form { fields, errors, ..form.forceable() })
 }
-
-const PATTERN: &str = "a pattern of node names";
-const ATTRIBUTE: &str = "a node attribute, as name=value";
 
 pub fn delete_level(context: &Context, id: &str) -> Result<Form, Error> {
     let found = levels::all(context.cluster()?.cib).into_iter().find(|level| level.id == id);

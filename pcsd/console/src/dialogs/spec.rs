@@ -8,6 +8,7 @@ use rhapsody_ops::objects::{Kind, Request};
 use rhapsody_ops::{ids, table};
 use serde_json::{Map, Value, json};
 
+/// An object that is being created or edited, with the submitted values.
 pub struct Editor<'a> {
     pub cib: &'a Cib,
     pub spec: Value,
@@ -42,6 +43,8 @@ impl<'a> Editor<'a> {
         }
     }
 
+    /// Writes the edited `fields` into the spec, and returns the form that saves it. A new object also gets a name
+    /// field.
     pub fn form(self, noun: &str, mut fields: Vec<Field>) -> Form {
         let Editor { cib, mut spec, id, kind, input } = self;
         let mut errors = Errors::default();
@@ -56,7 +59,7 @@ impl<'a> Editor<'a> {
         let name = id.unwrap_or(input.text("name").trim());
         if id.is_none() {
             fields.insert(0, Field::new("name", "Name", "").required());
-            // The command would replace the other object.
+            // `OBJECT_PUT` would replace the existing object.
             if ids::find(cib, name).is_some() {
                 errors.add("name", format!("'{name}' already exists."));
             }
@@ -68,6 +71,7 @@ impl<'a> Editor<'a> {
     }
 }
 
+/// Returns the value at `path` as a field's text. A list has one line for each item.
 fn read(spec: &Value, path: &str) -> String {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let line = |item: &Value| match item.as_object() {
@@ -89,6 +93,7 @@ fn quoted(value: &str) -> String {
     shlex::try_quote(value).unwrap_or(value.into()).into_owned()
 }
 
+/// Parses a field's text into the value at `path`. An empty text removes the value.
 fn write(spec: &mut Value, path: &str, text: &str) -> Result<(), String> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
     match (path, path.split_once('.')) {

@@ -13,31 +13,33 @@ use std::collections::{BTreeMap, HashMap};
 const CARDS_MAX: usize = 8;
 const TILES_ON_CARD_MAX: usize = 12;
 
-/// The part of a top-level resource that is on one node, or on none.
+/// The instances of a top-level resource that are on one node, or that are stopped.
 struct Tile<'a> {
     entry: &'a Entry,
     instances: Vec<&'a Resource>,
 }
 
+/// Groups the resources by node. The key `None` holds those that are not running.
 fn tiles_by_node(entries: &[Entry]) -> HashMap<Option<&str>, Vec<Tile<'_>>> {
     let mut tiles: HashMap<_, Vec<_>> = HashMap::new();
     for entry in entries {
-        let all = entry.primitives();
-        let mut parts: BTreeMap<_, Vec<&Resource>> = BTreeMap::new();
-        for instance in &all {
+        let primitives = entry.primitives();
+        let mut by_node: BTreeMap<_, Vec<&Resource>> = BTreeMap::new();
+        for instance in &primitives {
             for node in &instance.nodes {
-                parts.entry(Some(node.name.as_str())).or_default().push(instance);
+                by_node.entry(Some(node.name.as_str())).or_default().push(instance);
             }
             // A clone is stopped only if no instance runs, and is then listed once.
-            let is_stopped = || all.iter().all(|other| other.id != instance.id || other.nodes.is_empty());
+            let is_stopped =
+                || primitives.iter().all(|other| other.id != instance.id || other.nodes.is_empty());
             if instance.nodes.is_empty() && !instance.orphaned && is_stopped() {
-                let stopped = parts.entry(None).or_default();
+                let stopped = by_node.entry(None).or_default();
                 if stopped.iter().all(|other| other.id != instance.id) {
                     stopped.push(instance);
                 }
             }
         }
-        for (node, instances) in parts {
+        for (node, instances) in by_node {
             tiles.entry(node).or_default().push(Tile { entry, instances });
         }
     }
@@ -48,13 +50,14 @@ pub fn render(context: &Context, cluster: Cluster) -> Markup {
     let nodes = &cluster.status.nodes;
     let tiles = tiles_by_node(&cluster.status.resources);
     let dense = nodes.len() > CARDS_MAX || tiles.values().any(|tiles| tiles.len() > TILES_ON_CARD_MAX);
-    let list = |tiles: &[Tile]| html! { ul.tiles { @for one in tiles { (tile(context, one, dense)) } } };
+    let tile_list =
+        |tiles: &[Tile]| html! { ul.tiles { @for item in tiles { (tile(context, item, dense)) } } };
     html! {
         div.board.dense[dense] id="board" {
             @for node in nodes {
                 @let state = State::of_node(node);
-                @let accepts = node.online && !(node.standby || node.maintenance || node.unclean);
-                section.node.(state.tone) id={ "node-" (node.name) } data-node=[accepts.then_some(&node.name)] {
+                @let is_drop_target = node.online && !(node.standby || node.maintenance || node.unclean);
+                section.node.(state.tone) id={ "node-" (node.name) } data-node=[is_drop_target.then_some(&node.name)] {
                     header {
                         h3 { (node_link(&node.name)) }
                         @if node.is_dc { abbr.tag title="Designated controller" { "DC" } }
@@ -62,13 +65,13 @@ pub fn render(context: &Context, cluster: Cluster) -> Markup {
                         (state)
                         @if !dense { (node::links(cluster, node)) }
                     }
-                    @if let Some(tiles) = tiles.get(&Some(node.name.as_str())) { (list(tiles)) }
+                    @if let Some(tiles) = tiles.get(&Some(node.name.as_str())) { (tile_list(tiles)) }
                     @else { (empty_node(cluster, node)) }
                     @if !dense { footer.buttons { (node::buttons(context, node)) } }
                 }
             }
             @if let Some(tiles) = tiles.get(&None) {
-                section.node.idle id="stopped" { header { h3 { "Not running" } } (list(tiles)) }
+                section.node.idle id="stopped" { header { h3 { "Not running" } } (tile_list(tiles)) }
             }
         }
     }
@@ -94,7 +97,9 @@ fn empty_node(cluster: Cluster, node: &Node) -> Markup {
 /// Whether the resource can be moved to another node. For a clone, only the promoted role can.
 pub fn is_movable(entry: &Entry, instances: &[&Resource]) -> bool {
     let is_single = matches!(entry, Entry::Resource(_) | Entry::Group(_));
-    instances.iter().any(|one| one.active && one.managed && (is_single || one.role == "Promoted"))
+    instances
+        .iter()
+        .any(|instance| instance.active && instance.managed && (is_single || instance.role == "Promoted"))
 }
 
 fn tile(context: &Context, Tile { entry, instances }: &Tile, dense: bool) -> Markup {

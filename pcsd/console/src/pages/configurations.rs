@@ -12,9 +12,10 @@ use std::cmp::Reverse;
 const CURRENT: &str = "current";
 
 pub fn page(context: &Context, query: &Input) -> Result<Page, Error> {
-    let mut all = context.query(rhapsody_rest::CONFIG_CHECKPOINTS, &Default::default())?.checkpoints;
-    all.sort_by_key(|checkpoint| Reverse((checkpoint.written, checkpoint.number)));
-    let names: Vec<String> = all.iter().map(|checkpoint| checkpoint.number.to_string()).collect();
+    let mut checkpoints = context.query(rhapsody_rest::CONFIG_CHECKPOINTS, &Default::default())?.checkpoints;
+    checkpoints.sort_by_key(|checkpoint| Reverse((checkpoint.written, checkpoint.number)));
+    let names: Vec<String> = checkpoints.iter().map(|checkpoint| checkpoint.number.to_string()).collect();
+    // By default, compare with the second newest checkpoint, to show the latest change.
     let from = query.get("from").or(names.get(1).or(names.first()).map(String::as_str)).unwrap_or(CURRENT);
     let to = query.get("to").unwrap_or(CURRENT);
     let choice = |label: &str, name: &str, chosen: &str| {
@@ -28,7 +29,7 @@ pub fn page(context: &Context, query: &Input) -> Result<Page, Error> {
         }
     };
     let rows = html! {
-        @for (index, (checkpoint, name)) in all.iter().zip(&names).enumerate() {
+        @for (index, (checkpoint, name)) in checkpoints.iter().zip(&names).enumerate() {
             tr data-key=(name) {
                 td { b { (name) } }
                 td { (time(checkpoint.written)) }
@@ -54,6 +55,7 @@ pub fn page(context: &Context, query: &Input) -> Result<Page, Error> {
     Ok(history_page("Configurations", content))
 }
 
+/// Reads a checkpoint by its number, or the current CIB, with its passwords hidden.
 fn load(context: &Context, name: &str) -> Result<Cib, Error> {
     let mut cib = if name == CURRENT {
         context.cluster()?.cib.clone()

@@ -7,6 +7,7 @@ use maud::{Markup, html};
 use rhapsody_ops::resource::tree;
 use rhapsody_story::failover::STAY_UP_MS;
 
+/// The number of recovered resources that are named. Further ones are only counted.
 const RECOVERED_SHOWN: usize = 12;
 
 pub fn page(context: &Context) -> Result<Page, Error> {
@@ -23,17 +24,20 @@ pub fn page(context: &Context) -> Result<Page, Error> {
 /// Whether the failover started a systemd unit so recently that the unit may still turn out to have failed.
 fn is_unproven(context: &Context, failover: &Failover, duration_ms: u64) -> bool {
     let Ok(Cluster { cib, .. }) = context.cluster() else { return false };
-    let is_unit =
-        |id: &String| tree::find(cib, base_id(id)).is_some_and(|it| cib.attr(it, "class") == Some("systemd"));
+    let is_systemd_unit = |id: &String| {
+        tree::find(cib, base_id(id)).is_some_and(|primitive| cib.attr(primitive, "class") == Some("systemd"))
+    };
     context.now * 1000 < failover.started_ms + duration_ms + STAY_UP_MS
-        && failover.recovered.keys().any(is_unit)
+        && failover.recovered.keys().any(is_systemd_unit)
 }
 
+/// Renders one failover. `detected_by` is as in [`crate::Backend::failovers_with_detection`].
 pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Markup {
-    let missing = context.backend.not_recovered(failover.started_ms);
+    let not_recovered = context.backend.not_recovered(failover.started_ms);
     let total_ms = failover.phases.last().map_or(0, |phase| phase.start_ms + phase.duration_ms).max(1);
     // Scale to 99%, so that a very short last phase still has room for a visible bar.
-    let percent = |ms: u64, least: f64| format!("{:.1}%", (ms as f64 * 99.0 / total_ms as f64).max(least));
+    let percent =
+        |ms: u64, minimum: f64| format!("{:.1}%", (ms as f64 * 99.0 / total_ms as f64).max(minimum));
     let recovered = failover.recovered.iter().map(|(id, node)| html! { (resource_link(id)) " on " (node) });
     html! {
         div.heading {
@@ -44,7 +48,7 @@ pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str
             }
             @match failover.duration_ms {
                 None => { span.badge.busy { "In progress" } }
-                Some(_) if !missing.is_empty() => { span.badge.bad { "Not recovered: " (missing.join(", ")) } }
+                Some(_) if !not_recovered.is_empty() => { span.badge.bad { "Not recovered: " (not_recovered.join(", ")) } }
                 Some(ms) if is_unproven(context, failover, ms) => { span.badge.busy { "Started in " (duration(ms)) } }
                 Some(ms) if failover.recovered.is_empty() => { span.badge.idle { "Ended after " (duration(ms)) ", nothing started" } }
                 Some(ms) => { span.badge.good { "Recovered in " (duration(ms)) } }

@@ -27,16 +27,18 @@ pub fn resources(context: &Context) -> Result<Page, Error> {
     Ok(list_page("Resources", buttons, table("Resources", &["Name", "State", "Runs on", "Type"], rows)))
 }
 
+/// Renders links to the nodes that run these instances.
 pub fn nodes_of(instances: &[&Resource]) -> Markup {
     let nodes: BTreeSet<_> = instances
         .iter()
-        .flat_map(|one| one.nodes.iter().map(|node| (&node.name, one.role == "Promoted")))
+        .flat_map(|instance| instance.nodes.iter().map(|node| (&node.name, instance.role == "Promoted")))
         .collect();
     commas(
         nodes.into_iter().map(|(name, promoted)| html! { (node_link(name)) @if promoted { " (promoted)" } }),
     )
 }
 
+/// Renders one row for a group, clone or bundle, and one for each of its primitives.
 fn resource_rows(entry: &Entry) -> Markup {
     let row = |id: &str, kind: &str, description: &Option<String>, instances: &[&Resource]| {
         html! {
@@ -48,18 +50,18 @@ fn resource_rows(entry: &Entry) -> Markup {
             }
         }
     };
-    let all = entry.primitives();
+    let primitives = entry.primitives();
     let mut seen = BTreeSet::new();
     html! {
         @match entry {
             Entry::Resource(_) => {}
-            Entry::Group(group) => { (row(&group.id, "group", &group.description, &all)) }
-            Entry::Clone(clone) => { (row(&clone.id, "clone", &clone.description, &all)) }
-            Entry::Bundle(bundle) => { (row(&bundle.id, "bundle", &bundle.description, &all)) }
+            Entry::Group(group) => { (row(&group.id, "group", &group.description, &primitives)) }
+            Entry::Clone(clone) => { (row(&clone.id, "clone", &clone.description, &primitives)) }
+            Entry::Bundle(bundle) => { (row(&bundle.id, "bundle", &bundle.description, &primitives)) }
         }
-        @for first in all.iter().filter(|one| seen.insert(base_id(&one.id))) {
+        @for first in primitives.iter().filter(|instance| seen.insert(base_id(&instance.id))) {
             @let id = base_id(&first.id);
-            @let instances = all.iter().copied().filter(|one| base_id(&one.id) == id).collect::<Vec<_>>();
+            @let instances = primitives.iter().copied().filter(|instance| base_id(&instance.id) == id).collect::<Vec<_>>();
             (row(id, &first.agent, &first.description, &instances))
         }
     }

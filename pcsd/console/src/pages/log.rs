@@ -12,6 +12,11 @@ use std::cmp::Reverse;
 
 const ENTRIES_MAX: usize = 500;
 const RECENT_ENTRIES: usize = 7;
+/// How far back failures and changes are listed.
+const HISTORY_DAYS: usize = 30;
+const SECONDS_PER_DAY: u64 = 86_400;
+/// Entries with the same text within this time are shown once.
+const DUPLICATE_WINDOW_MS: u64 = 1000;
 
 struct Entry {
     time_ms: u64,
@@ -33,8 +38,11 @@ impl Scope {
 }
 
 fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<Vec<Entry>, Error> {
-    let request =
-        Log { from: context.now.saturating_sub(days as u64 * 86_400), to: context.now + 1, all: all_nodes };
+    let request = Log {
+        from: context.now.saturating_sub(days as u64 * SECONDS_PER_DAY),
+        to: context.now + 1,
+        all: all_nodes,
+    };
     let mut entries = Vec::new();
     for journal in context.query(rhapsody_rest::LOG, &request)? {
         let mut formatter = Story::default();
@@ -53,27 +61,28 @@ fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<Vec<Entry
             })
         }));
     }
+    // The sort is stable, so this puts the later of two entries with the same time first.
     entries.reverse();
     entries.sort_by_key(|entry| Reverse(entry.time_ms));
     Ok(entries)
 }
 
 pub fn page(context: &Context) -> Result<Page, Error> {
-    selection(context, "Log", Scope::TODAY, |_| true)
+    filtered_page(context, "Log", Scope::TODAY, |_| true)
 }
 
 pub fn failures(context: &Context) -> Result<Page, Error> {
-    selection(context, "Failures", Scope { days: 30, all_nodes: false }, |entry| {
+    filtered_page(context, "Failures", Scope { days: HISTORY_DAYS, all_nodes: false }, |entry| {
         entry.priority <= Priority::Warning
     })
 }
 
 pub fn changes(context: &Context) -> Result<Page, Error> {
     // A change is recorded on the node where it was requested.
-    selection(context, "Changes", Scope { days: 30, all_nodes: true }, |entry| entry.is_change)
+    filtered_page(context, "Changes", Scope { days: HISTORY_DAYS, all_nodes: true }, |entry| entry.is_change)
 }
 
-fn selection(
+fn filtered_page(
     context: &Context,
     title: &str,
     scope: Scope,
@@ -82,7 +91,7 @@ fn selection(
     let mut entries = read(context, scope)?;
     entries.retain(is_wanted);
     // With Pacemaker, every node records a change.
-    entries.dedup_by(|a, b| a.lines == b.lines && a.time_ms.abs_diff(b.time_ms) < 1000);
+    entries.dedup_by(|a, b| a.lines == b.lines && a.time_ms.abs_diff(b.time_ms) < DUPLICATE_WINDOW_MS);
     let content = html! {
         div.card {
             div.heading {
@@ -93,7 +102,7 @@ fn selection(
                 }
                 div.buttons { (filter("Filter")) }
             }
-            (list(&entries, ENTRIES_MAX))
+            (render_entries(&entries, ENTRIES_MAX))
         }
     };
     Ok(history_page(title, content))
@@ -105,12 +114,12 @@ pub fn recent(context: &Context) -> Markup {
         |error| widgets::error(&error),
         |mut entries| {
             entries.retain(|entry| !entry.is_progress);
-            list(&entries, RECENT_ENTRIES)
+            render_entries(&entries, RECENT_ENTRIES)
         },
     )
 }
 
-fn list(entries: &[Entry], limit: usize) -> Markup {
+fn render_entries(entries: &[Entry], limit: usize) -> Markup {
     let tone = |priority| match priority {
         Priority::Error => Tone::Bad,
         Priority::Warning => Tone::Warn,

@@ -22,6 +22,7 @@ struct Page {
     content: Markup,
 }
 
+/// Renders the page at `path`, or an error page. `/ui/recent` is only a fragment, which the overview includes.
 pub fn page(context: &Context, path: &str, query: &Input) -> Reply {
     let (section, page) = match path {
         "/" | "/ui" | "/ui/" => ("Overview", overview::page(context)),
@@ -65,6 +66,7 @@ fn error_page(context: &Context, error: &Error) -> Page {
     Page { title, content }
 }
 
+/// Puts `content` under the tabs of the History section. `title` is the current tab.
 fn history_page(title: &str, content: Markup) -> Page {
     let content = html! {
         h1 { "History" }

@@ -12,15 +12,15 @@ pub fn page(context: &Context, name: &str) -> Result<Page, Error> {
     let status = cluster.status;
     let node =
         status.nodes.iter().find(|node| node.name == name).ok_or_else(|| Error::not_found("node", name))?;
-    let all = status.resources.iter().flat_map(Entry::primitives);
+    let instances = status.resources.iter().flat_map(Entry::primitives);
     let resources = html! {
-        @for one in all.filter(|one| one.nodes.iter().any(|place| place.name == name)) {
-            tr { td { (resource_link(&one.id)) } td { (State::of_resource(one)) } td { (one.agent) } }
+        @for instance in instances.filter(|instance| instance.nodes.iter().any(|location| location.name == name)) {
+            tr { td { (resource_link(&instance.id)) } td { (State::of_resource(instance)) } td { (instance.agent) } }
         }
     };
     let attributes = html! {
-        @for one in status.node_attributes.iter().filter(|of| of.node == name).flat_map(|of| &of.attributes) {
-            tr { td { (one.name) } td { (one.value) } }
+        @for attribute in status.node_attributes.iter().filter(|set| set.node == name).flat_map(|set| &set.attributes) {
+            tr { td { (attribute.name) } td { (attribute.value) } }
         }
     };
     let fencing = html! {

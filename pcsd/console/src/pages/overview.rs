@@ -67,47 +67,55 @@ pub fn page(context: &Context) -> Result<Page, Error> {
     Ok(Page { title, content })
 }
 
+/// Renders the key indicators: quorum, nodes, resources, fencing and links.
 fn vitals(cluster: Cluster, readiness: Option<&Readiness>) -> Markup {
     let Cluster { status, quorum, members, .. } = cluster;
-    let share = |all: Vec<bool>, word: &str| match all.iter().filter(|is| **is).count() {
-        _ if all.is_empty() => (Tone::Idle, "None".to_owned()),
-        part => (
-            if part == all.len() { Tone::Good } else { Tone::Warn },
-            format!("{part} of {} {word}", all.len()),
-        ),
-    };
     let votes =
         format!("{} of {} votes, {} needed", quorum.total_votes, quorum.expected_votes, quorum.quorum);
-    let fencing = match Kind::FenceDevice.elements(cluster.cib).len() {
-        _ if status.warnings.iter().any(|warning| warning.code == "SEEN_IN_PART") => {
-            (Tone::Idle, "Hidden".to_owned())
-        }
-        _ if !status.summary.stonith_enabled => (Tone::Warn, "Off".to_owned()),
-        0 if cluster.cib.property("have-watchdog") == Some("true") => (Tone::Good, "Watchdog".to_owned()),
-        0 => (Tone::Bad, "No device".to_owned()),
-        _ if readiness
-            .is_some_and(|it| it.findings.iter().any(|finding| finding.id.starts_with("unfenceable@"))) =>
-        {
-            (Tone::Bad, "Not for every node".to_owned())
-        }
-        devices => (Tone::Good, format!("On, {}", count(devices, "device"))),
-    };
     let states = status
         .resources
         .iter()
         .map(|entry| State::of_all(&entry.primitives()))
         .filter(|state| state.tone != Tone::Idle);
     let peers = members.members.iter().filter(|member| member.name != members.local);
-    let all = [
+    let indicators = [
         ("Quorum", if quorum.quorate { (Tone::Good, votes) } else { (Tone::Bad, format!("Lost: {votes}")) }),
         ("Nodes", share(status.nodes.iter().map(|node| node.online).collect(), "online")),
         ("Resources", share(states.map(|state| state.tone == Tone::Good).collect(), "healthy")),
-        ("Fencing", fencing),
+        ("Fencing", fencing_vital(cluster, readiness)),
         (
             "Links to peers",
             share(peers.flat_map(|peer| peer.links.iter().map(|up| *up && peer.online)).collect(), "up"),
         ),
     ];
-    let all = all.into_iter().chain(readiness.into_iter().flat_map(readiness::vitals));
-    html! { dl.vitals { @for (name, (tone, text)) in all { div { dt { (name) } dd.mark.(tone) { (text) } } } } }
+    let indicators = indicators.into_iter().chain(readiness.into_iter().flat_map(readiness::vitals));
+    html! { dl.vitals { @for (name, (tone, text)) in indicators { div { dt { (name) } dd.mark.(tone) { (text) } } } } }
+}
+
+/// Summarizes one flag for each item as `2 of 3 ADJECTIVE`.
+fn share(flags: Vec<bool>, adjective: &str) -> (Tone, String) {
+    if flags.is_empty() {
+        return (Tone::Idle, "None".to_owned());
+    }
+    let (good, total) = (flags.iter().filter(|flag| **flag).count(), flags.len());
+    (if good == total { Tone::Good } else { Tone::Warn }, format!("{good} of {total} {adjective}"))
+}
+
+fn fencing_vital(Cluster { cib, status, .. }: Cluster, readiness: Option<&Readiness>) -> (Tone, String) {
+    // ACLs hide a part of the CIB from this user, possibly including the devices.
+    if status.warnings.iter().any(|warning| warning.code == "SEEN_IN_PART") {
+        return (Tone::Idle, "Hidden".to_owned());
+    }
+    if !status.summary.stonith_enabled {
+        return (Tone::Warn, "Off".to_owned());
+    }
+    let has_unfenceable_node = readiness.is_some_and(|readiness| {
+        readiness.findings.iter().any(|finding| finding.id.starts_with("unfenceable@"))
+    });
+    match Kind::FenceDevice.elements(cib).len() {
+        0 if cib.property("have-watchdog") == Some("true") => (Tone::Good, "Watchdog".to_owned()),
+        0 => (Tone::Bad, "No device".to_owned()),
+        _ if has_unfenceable_node => (Tone::Bad, "Not for every node".to_owned()),
+        devices => (Tone::Good, format!("On, {}", count(devices, "device"))),
+    }
 }

@@ -7,9 +7,9 @@ use rhapsody_scheduler::explain::{NodeReasons, Part, Reasons};
 use std::cmp::Reverse;
 
 /// One explanation for each member or instance; all but the first are folded.
-pub fn render(all: &[Reasons]) -> Markup {
+pub fn render(explanations: &[Reasons]) -> Markup {
     html! {
-        @for (index, reasons) in all.iter().enumerate() {
+        @for (index, reasons) in explanations.iter().enumerate() {
             details open[index == 0] data-key=(reasons.id) {
                 summary { b { (reasons.id) } " " (verdict(reasons)) }
                 @for condition in &reasons.conditions { p.notice.warn { (condition) } }
@@ -27,6 +27,7 @@ pub fn render(all: &[Reasons]) -> Markup {
     }
 }
 
+/// Completes a sentence about the resource: where it is assigned and why, or why it is stopped.
 fn verdict(reasons: &Reasons) -> String {
     let Some(chosen) = reasons.nodes.iter().find(|node| node.is_chosen) else {
         return match &reasons.role_reason {
@@ -67,6 +68,7 @@ fn scores(reasons: &Reasons) -> Markup {
     table("Scores", &["Node", "Score", "Because"], rows)
 }
 
+/// Renders one term of a node's score, with its cause.
 fn contribution(part: &Part) -> Markup {
     html! {
         p { code.tag { @if part.score >= 0 { "+" } (Score(part.score)) } " " (part.text) }

@@ -18,8 +18,13 @@ pub fn page(context: &Context, id: &str) -> Result<Page, Error> {
     let element = tree::find(cib, id);
     let mut instances = status.find(id);
     if instances.is_empty() {
-        instances
-            .extend(status.resources.iter().flat_map(Entry::primitives).filter(|one| base_id(&one.id) == id));
+        instances.extend(
+            status
+                .resources
+                .iter()
+                .flat_map(Entry::primitives)
+                .filter(|instance| base_id(&instance.id) == id),
+        );
     }
     if element.is_none() && instances.is_empty() {
         return Err(Error::not_found("resource", id));
@@ -27,18 +32,18 @@ pub fn page(context: &Context, id: &str) -> Result<Page, Error> {
     let reasons = explain(cib, context.now as i64, id);
     let family = element.map(|element| family(cluster, element)).unwrap_or_default();
     // The scheduler also names the constraints that match by pattern.
-    let parts = reasons.iter().flatten().flat_map(|one| &one.nodes).flat_map(|node| &node.parts);
+    let parts = reasons.iter().flatten().flat_map(|reasons| &reasons.nodes).flat_map(|node| &node.parts);
     let causes: Vec<&str> = parts.filter_map(|part| part.cause.id()).collect();
     let mut related = constraints::all(cib);
-    related.retain(|one| {
-        one.resources().any(|id| family.contains(&id))
-            || (one.spec.resource_pattern.is_some() && causes.contains(&one.id))
+    related.retain(|constraint| {
+        constraint.resources().any(|id| family.contains(&id))
+            || (constraint.spec.resource_pattern.is_some() && causes.contains(&constraint.id))
     });
     let content = html! {
         div.heading {
             h1 { (id) }
             (State::of_all(&instances))
-            @if instances.iter().any(|one| one.active) { span { "on " (lists::nodes_of(&instances)) } }
+            @if instances.iter().any(|instance| instance.active) { span { "on " (lists::nodes_of(&instances)) } }
             div.buttons id="actions" {
                 @if let Some(element) = element { (buttons(context, cluster, element, &instances)) }
                 @else { (button(context, "Clean up", "cleanup", &[])) }
@@ -49,7 +54,7 @@ pub fn page(context: &Context, id: &str) -> Result<Page, Error> {
         (super::units::failures(context, status, id))
         div.columns.wide-left id="details" {
             section.card id="why" {
-                h2 { @if instances.iter().any(|one| one.active) { "Why it runs here" } @else { "Why it is not running" } }
+                h2 { @if instances.iter().any(|instance| instance.active) { "Why it runs here" } @else { "Why it is not running" } }
                 @match &reasons {
                     Ok(reasons) => { (placement::render(reasons)) }
                     Err(reason) => { p.empty { (reason) } }
@@ -69,8 +74,8 @@ pub fn page(context: &Context, id: &str) -> Result<Page, Error> {
 /// The ids whose constraints apply to a resource: its own, its parents', its members' and their tags.
 fn family(Cluster { cib, status, .. }: Cluster<'_>, element: Element) -> Vec<&str> {
     let upwards = std::iter::successors(Some(element), |child| tree::parent(cib, *child));
-    let all = upwards.chain(cib.descendants(element).filter(|inner| tree::is_resource(cib, *inner)));
-    let ids: Vec<&str> = all.filter_map(|one| cib.attr(one, "id")).collect();
+    let relatives = upwards.chain(cib.descendants(element).filter(|inner| tree::is_resource(cib, *inner)));
+    let ids: Vec<&str> = relatives.filter_map(|relative| cib.attr(relative, "id")).collect();
     let tags = status.tags.iter().filter(|(_, members)| members.iter().any(|id| ids.contains(&id.as_str())));
     tags.map(|(tag, _)| tag.as_str()).chain(ids.iter().copied()).collect()
 }
@@ -87,10 +92,10 @@ fn buttons(
         @if status.resources.iter().any(|entry| entry.id() == top && board::is_movable(entry, instances)) {
             (button(context, "Move", "move", &[("id", &top)]))
         }
-        @if instances.iter().any(|one| one.active) { (action("Restart", "restart")) }
-        @if instances.iter().any(|one| one.disabled) { (action("Enable", "enable")) }
-        @if instances.iter().any(|one| !one.disabled) { (action("Disable", "disable")) }
-        @if instances.iter().all(|one| one.managed) { (action("Unmanage", "unmanage")) } @else { (action("Manage", "manage")) }
+        @if instances.iter().any(|instance| instance.active) { (action("Restart", "restart")) }
+        @if instances.iter().any(|instance| instance.disabled) { (action("Enable", "enable")) }
+        @if instances.iter().any(|instance| !instance.disabled) { (action("Disable", "disable")) }
+        @if instances.iter().all(|instance| instance.managed) { (action("Unmanage", "unmanage")) } @else { (action("Manage", "manage")) }
         (action("Clean up", "cleanup"))
         @match cib.name(element) {
             "primitive" => { (action("Edit", if tree::is_stonith(cib, element) { "fence-device" } else { "resource" })) }
@@ -104,11 +109,11 @@ fn buttons(
 }
 
 fn failures(cluster: Cluster, instances: &[&Resource]) -> Markup {
-    let is_own = |id: &str| instances.iter().any(|one| base_id(&one.id) == base_id(id));
+    let is_own = |id: &str| instances.iter().any(|instance| base_id(&instance.id) == base_id(id));
     let outputs = AgentStderr::all(cluster.cib);
     let stderr =
         |output: &AgentStderr| html! { @if !output.lines.is_empty() { pre { (output.lines.join("\n")) } } };
-    let list = html! {
+    let items = html! {
         @for failure in cluster.status.failures.iter().filter(|failure| is_own(failure.resource())) {
             div.heading {
                 p.mark.bad { (failure_text(failure)) }
@@ -125,7 +130,7 @@ fn failures(cluster: Cluster, instances: &[&Resource]) -> Markup {
             }
         }
     };
-    html! { @if !list.0.is_empty() { section.card id="failures" { h2 { "Failures" } (list) } } }
+    html! { @if !items.0.is_empty() { section.card id="failures" { h2 { "Failures" } (items) } } }
 }
 
 fn settings(cib: &Cib, element: Element) -> Markup {

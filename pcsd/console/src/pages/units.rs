@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use rhapsody_rest::services::UnitFailuresOf;
 use rhapsody_status::Status;
 
+/// Renders the failed units of the resource `id`. The query is skipped if the cluster has no failed action.
 pub fn failures(context: &Context, status: &Status, id: &str) -> Markup {
     let query =
         || context.query(rhapsody_rest::UNIT_FAILURES, &UnitFailuresOf::new(Some(id))).unwrap_or_default();
