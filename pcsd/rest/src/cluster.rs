@@ -9,7 +9,7 @@ use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// pcs sends `null` for options that are not given.
+/// Creates a cluster on these nodes. An option that is `null` counts as not given, as pcs sends it.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Setup {
@@ -19,6 +19,7 @@ pub struct Setup {
     pub transport_type: Option<String>,
     #[serde(default)]
     pub transport_options: Option<Options>,
+    /// The options of each link.
     #[serde(default)]
     pub link_list: Option<Vec<Options>>,
     #[serde(default)]
@@ -29,14 +30,19 @@ pub struct Setup {
     pub totem_options: Option<Options>,
     #[serde(default)]
     pub quorum_options: Option<Options>,
+    /// With `start`, wait until the nodes have started.
     #[serde(default)]
     pub wait: Wait,
+    /// Start the cluster after the setup.
     #[serde(default)]
     pub start: bool,
+    /// Start the cluster when a node boots.
     #[serde(default)]
     pub enable: bool,
+    /// Not supported: a request that sets it is refused.
     #[serde(default)]
     pub no_keys_sync: bool,
+    /// Do not write a `cluster_uuid` into corosync.conf.
     #[serde(default)]
     pub no_cluster_uuid: bool,
     /// The default is the embedded core.
@@ -49,28 +55,31 @@ pub struct Setup {
 impl Setup {
     /// Returns the part of the request that determines corosync.conf.
     pub fn file(&self) -> setup::Request {
-        let of = |options: &Option<Options>| options.clone().unwrap_or_default();
+        let or_empty = |options: &Option<Options>| options.clone().unwrap_or_default();
         setup::Request {
             cluster_name: self.cluster_name.clone(),
             nodes: self.nodes.clone(),
             transport_type: self.transport_type.clone(),
-            transport_options: of(&self.transport_options),
+            transport_options: or_empty(&self.transport_options),
             link_list: self.link_list.clone().unwrap_or_default(),
-            compression_options: of(&self.compression_options),
-            crypto_options: of(&self.crypto_options),
-            totem_options: of(&self.totem_options),
-            quorum_options: of(&self.quorum_options),
+            compression_options: or_empty(&self.compression_options),
+            crypto_options: or_empty(&self.crypto_options),
+            totem_options: or_empty(&self.totem_options),
+            quorum_options: or_empty(&self.quorum_options),
             no_cluster_uuid: self.no_cluster_uuid,
             force_flags: self.force_flags.clone(),
         }
     }
 }
 
+/// The nodes to start, stop, enable, disable or destroy.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Where {
+    /// If this is empty and `all` is false, the command applies to the local node.
     #[serde(default)]
     pub nodes: Vec<String>,
+    /// Apply the command to all nodes of the cluster.
     #[serde(default)]
     pub all: bool,
     #[serde(default)]
@@ -79,16 +88,18 @@ pub struct Where {
     pub force_flags: ForceFlags,
 }
 
+/// A node to add to the cluster.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewNode {
     pub name: String,
+    /// One address for each link.
     #[serde(default)]
     pub addrs: Option<Vec<String>>,
-    /// For sbd. Default: `/dev/watchdog`.
+    /// The watchdog device for sbd. The default is `/dev/watchdog`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watchdog: Option<String>,
-    /// sbd's disks.
+    /// The paths of sbd's shared disks on this node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub devices: Option<Vec<String>>,
 }
@@ -100,14 +111,17 @@ impl NewNode {
     }
 }
 
+/// Adds nodes to the cluster.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddNodes {
     pub nodes: Vec<NewNode>,
     #[serde(default)]
     pub wait: Wait,
+    /// Start the cluster on the new nodes.
     #[serde(default)]
     pub start: bool,
+    /// Start the cluster when a new node boots.
     #[serde(default)]
     pub enable: bool,
     #[serde(default)]
@@ -116,10 +130,12 @@ pub struct AddNodes {
     pub force_flags: ForceFlags,
 }
 
+/// Removes a former node from the cluster's caches.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClearNode {
     pub node_name: String,
+    /// Also accept a node that is still in corosync.conf.
     #[serde(default)]
     pub allow_clear_cluster_node: bool,
     #[serde(default)]

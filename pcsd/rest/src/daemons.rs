@@ -1,4 +1,5 @@
-//! The daemons beside the engine: the quorum device and its server, and sbd. Certificates travel as base64.
+//! Requests for the daemons beside the engine: the quorum device, its server (qnetd), and sbd. Certificates are in
+//! base64.
 
 use indexmap::IndexMap;
 use rhapsody_ops::work::ForceFlags;
@@ -6,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// An action on a system service.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ServiceAction {
@@ -18,7 +20,7 @@ pub enum ServiceAction {
 }
 
 impl ServiceAction {
-    /// The verb and its participle.
+    /// Returns the verb and its past participle, for messages.
     pub fn words(self) -> (&'static str, &'static str) {
         match self {
             ServiceAction::Start => ("start", "started"),
@@ -30,6 +32,7 @@ impl ServiceAction {
     }
 }
 
+/// The state of a system service.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceState {
     pub installed: bool,
@@ -37,6 +40,7 @@ pub struct ServiceState {
     pub running: bool,
 }
 
+/// Sets up the quorum device's server on this host, and optionally enables and starts it.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SetupServer {
@@ -44,12 +48,14 @@ pub struct SetupServer {
     pub start: bool,
 }
 
+/// Stops the quorum device's server on this host, and deletes its configuration.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DestroyServer {
     pub force_flags: ForceFlags,
 }
 
+/// Applies an action to the service of the quorum device's server.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ControlServer {
@@ -58,6 +64,7 @@ pub struct ControlServer {
     pub force_flags: ForceFlags,
 }
 
+/// Requests the status of the quorum device's server.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ServerStatus {
@@ -66,12 +73,14 @@ pub struct ServerStatus {
     pub cluster: Option<String>,
 }
 
+/// Requests the status of the quorum device on this node.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ClientStatus {
     pub verbose: bool,
 }
 
+/// Asks the quorum device's server to sign a cluster's certificate request.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SignRequest {
@@ -80,12 +89,14 @@ pub struct SignRequest {
     pub cluster_name: String,
 }
 
+/// Initializes this node's certificate store for the quorum device, with the CA certificate of its server.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetupClient {
     pub ca_certificate: String,
 }
 
+/// Imports the cluster's signed certificate and key for the quorum device.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ImportCertificate {
@@ -93,6 +104,7 @@ pub struct ImportCertificate {
     pub certificate: String,
 }
 
+/// Identifies the quorum device's certificate that is to be checked or set up on this node.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClientCertificate {
@@ -100,21 +112,26 @@ pub struct ClientCertificate {
     pub cluster_name: String,
 }
 
+/// Configures and enables sbd on all nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct EnableSbd {
-    /// For nodes that `watchdog_dict` does not name. Default: `/dev/watchdog`.
+    /// The watchdog device of nodes that `watchdog_dict` does not name. The default is `/dev/watchdog`.
     pub default_watchdog: Option<String>,
+    /// The watchdog device, by node.
     pub watchdog_dict: IndexMap<String, String>,
+    /// Variables of sbd's configuration file, such as `SBD_WATCHDOG_TIMEOUT`.
     pub sbd_options: IndexMap<String, String>,
-    /// For nodes that `node_device_dict` does not name.
+    /// The shared disks of nodes that `node_device_dict` does not name.
     pub default_device_list: Option<Vec<String>>,
+    /// The shared disks, by node.
     pub node_device_dict: Option<IndexMap<String, Vec<String>>>,
     pub ignore_offline_nodes: bool,
     pub no_watchdog_validation: bool,
     pub force_flags: ForceFlags,
 }
 
+/// Checks whether this node can run sbd with this watchdog and these disks.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct CheckSbd {
@@ -122,6 +139,7 @@ pub struct CheckSbd {
     pub device_list: Option<Vec<String>>,
 }
 
+/// The state of sbd's service, watchdog and disks on one node.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct SbdCheck {
     pub sbd: ServiceState,
@@ -131,6 +149,7 @@ pub struct SbdCheck {
     pub device_list: Vec<DiskCheck>,
 }
 
+/// The result of checking a watchdog device.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct WatchdogCheck {
     pub path: String,
@@ -139,6 +158,7 @@ pub struct WatchdogCheck {
     pub is_supported: bool,
 }
 
+/// The result of checking a shared disk.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct DiskCheck {
     pub path: String,
@@ -146,6 +166,7 @@ pub struct DiskCheck {
     pub block_device: bool,
 }
 
+/// Replaces sbd's configuration file on this node.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SbdConfig {
@@ -153,12 +174,12 @@ pub struct SbdConfig {
     pub config: String,
 }
 
-/// The variables of sbd's configuration file; the last assignment counts.
+/// Parses the variables of sbd's configuration file. The last assignment of a variable counts.
 pub fn sbd_settings(text: &str) -> BTreeMap<String, String> {
     rhapsody_watchdog::sysconfig::variables(text)
 }
 
-/// The disks among those variables.
+/// Returns the disks that `SBD_DEVICE` lists.
 pub fn sbd_devices(settings: &BTreeMap<String, String>) -> Vec<String> {
     let text = settings.get("SBD_DEVICE").map(String::as_str).unwrap_or_default();
     rhapsody_watchdog::sysconfig::disks(text)

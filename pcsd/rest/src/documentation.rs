@@ -3,8 +3,9 @@
 use crate::{Declaration, Effect};
 use rhapsody_ops::conf;
 
-const MARK: &str = "<!-- Written by `make rest` from here on. -->\n";
+const GENERATED_MARKER: &str = "<!-- Written by `make rest` from here on. -->\n";
 
+/// Renders a command's row of a table.
 fn line(command: &Declaration) -> String {
     let blank = (command.signature.blank)();
     let fields: Vec<String> = blank.as_object().unwrap().keys().map(|name| format!("`{name}`")).collect();
@@ -32,11 +33,11 @@ fn tables() -> String {
         .filter(|command| crate::find(command.name).is_none())
         .filter_map(|command| conf::declaration(command.name).filter(|command| !command.file_only))
         .map(line);
-    let own = crate::declared::ALL.iter().map(line);
+    let pcsd_commands = crate::declared::ALL.iter().map(line);
     [
         table("On the CIB", cib.collect()),
         table("On corosync.conf", conf.collect()),
-        table("On hosts and the running cluster", own.collect()),
+        table("On hosts and the running cluster", pcsd_commands.collect()),
     ]
     .concat()
 }
@@ -45,10 +46,10 @@ fn tables() -> String {
 fn the_documentation_is_current() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/rest.md");
     let text = std::fs::read_to_string(path).unwrap();
-    let (introduction, there) = text.split_once(MARK).unwrap();
+    let (introduction, current) = text.split_once(GENERATED_MARKER).unwrap();
     if std::env::var_os("UPDATE").is_some() {
-        std::fs::write(path, [introduction, MARK, &tables()].concat()).unwrap();
+        std::fs::write(path, [introduction, GENERATED_MARKER, &tables()].concat()).unwrap();
     } else {
-        assert!(there == tables(), "docs/rest.md is old; write it with: make rest");
+        assert!(current == tables(), "docs/rest.md is old; write it with: make rest");
     }
 }

@@ -3,29 +3,34 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The disaster recovery configuration of one site, in pcs's format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sites {
     pub local: Local,
     pub remote_sites: Vec<Site>,
 }
 
+/// The site that holds this configuration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Local {
     pub role: Role,
 }
 
+/// Another site, with its nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Site {
     pub role: Role,
     pub nodes: Vec<Node>,
 }
 
+/// A node of another site.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "SiteNode")]
 pub struct Node {
     pub name: String,
 }
 
+/// Whether a site normally runs the services, or takes them over after a disaster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "UPPERCASE")]
 #[schemars(rename = "SiteRole")]
@@ -42,17 +47,21 @@ impl Sites {
         Sites { local: Local { role }, remote_sites: vec![Site { role: other, nodes }] }
     }
 
+    /// Lists the nodes of all other sites.
     pub fn remote_nodes(&self) -> Vec<String> {
         self.remote_sites.iter().flat_map(|site| &site.nodes).map(|node| node.name.clone()).collect()
     }
 }
 
+/// Makes another cluster the recovery site of this one.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetSite {
+    /// Any node of the other cluster.
     pub node: String,
 }
 
+/// The status of every site.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Statuses {
     pub local: SiteStatus,
@@ -62,7 +71,7 @@ pub struct Statuses {
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct SiteStatus {
     pub role: Role,
-    /// `None` if no node of the site responds.
+    /// The site's status as text. Null if none of its nodes responds.
     pub text: Option<String>,
 }
 

@@ -6,14 +6,17 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// Fences a node.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Fence {
     pub node: String,
+    /// The default is `reboot`.
     #[serde(default)]
     pub action: Option<FenceAction>,
 }
 
+/// Declares that a node is off, so that the cluster treats it as fenced.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Confirm {
@@ -23,32 +26,34 @@ pub struct Confirm {
     pub force_flags: ForceFlags,
 }
 
+/// Checks whether nodes can be fenced.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Test {
-    /// `None`: all nodes.
+    /// The node to test. The default is all nodes.
     pub node: Option<String>,
     /// After the checks, reboot `node` by fencing and wait until it has rejoined.
     pub really: bool,
-    /// How long to wait for that. Default: 600.
+    /// With `really`, how long to wait for the node to rejoin. The default is 600.
     pub wait_seconds: Option<u64>,
 }
 
+/// The result of the fencing test for one node.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 pub struct TestedNode {
     pub node: String,
     pub can_be_fenced: bool,
-    /// In the order in which they are tried.
+    /// The fencing levels, in the order in which they are tried.
     pub levels: Vec<TestedLevel>,
-    /// With `really`: from the request until the fencing was confirmed.
+    /// With `really`, the time from the request until the fencing was confirmed.
     pub fenced_after_ms: Option<u64>,
-    /// With `really`: from the request until the node had rejoined.
+    /// With `really`, the time from the request until the node had rejoined.
     pub rejoined_after_ms: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct TestedLevel {
-    /// All of its devices work.
+    /// Whether all devices of the level work.
     pub works: bool,
     pub devices: Vec<TestedDevice>,
 }
@@ -62,20 +67,23 @@ pub struct TestedDevice {
     pub detail: String,
 }
 
+/// Asks one node to query fence devices for the power state of their targets.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ProbeDevices {
-    /// The nodes to ask about, by device.
+    /// The targets to query, by device.
     pub targets: BTreeMap<String, Vec<String>>,
 }
 
+/// The results of one node's queries of fence devices.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Probed {
     pub probes: Vec<DeviceProbe>,
-    /// Changes with each boot of the node.
+    /// The boot id of the node that ran the queries.
     pub boot: Option<String>,
 }
 
+/// The result of querying one fence device about one target.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct DeviceProbe {
     pub device: String,
@@ -84,10 +92,11 @@ pub struct DeviceProbe {
     pub from: String,
     pub result: ProbeResult,
     pub elapsed_ms: u64,
-    /// For an sbd device: the wait after a message, from the header of its disks.
+    /// For an sbd device, the `msgwait` timeout in the header of its disks.
     pub msgwait_s: Option<u32>,
 }
 
+/// The power state of a target, or the reason why it is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ProbeResult {
@@ -95,11 +104,12 @@ pub enum ProbeResult {
     Off,
     /// The device answers, but has no `status` action.
     Reachable,
-    /// The target is not among its machines.
+    /// The device does not list the target.
     NotListed,
     Failed(String),
 }
 
+/// Deletes the fencing history of one target, or of all if no node is given.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CleanHistory {
@@ -107,16 +117,18 @@ pub struct CleanHistory {
     pub node: Option<String>,
 }
 
+/// Makes one node omit earlier fencing actions from its history, up to a point in time.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ForgetHistory {
-    /// `None`: all targets.
+    /// The target whose history is omitted. The default is all targets.
     #[serde(default)]
     pub node: Option<String>,
     /// Milliseconds since 1970.
     pub until_ms: u64,
 }
 
+/// Disables sbd on all nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DisableSbd {
@@ -134,6 +146,7 @@ pub struct SbdState {
     pub running: Option<bool>,
 }
 
+/// Unfences a node on the devices that were added to a `fence_scsi` resource.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UnfenceScsi {
@@ -142,6 +155,7 @@ pub struct UnfenceScsi {
     pub updated_devices: Vec<String>,
 }
 
+/// Registers a node's key on the devices that were added to a `fence_mpath` resource.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UnfenceMpath {

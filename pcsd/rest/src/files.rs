@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 pub use rhapsody_api::engine::Checkpoint;
 
+/// Copies this node's corosync.conf to all nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Everywhere {
@@ -15,12 +16,14 @@ pub struct Everywhere {
     pub force_flags: ForceFlags,
 }
 
+/// Replaces this node's corosync.conf.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetConf {
     pub file_content: String,
 }
 
+/// Replaces Corosync's authentication key on all nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Authkey {
@@ -31,6 +34,7 @@ pub struct Authkey {
     pub force_flags: ForceFlags,
 }
 
+/// Requests the corosync.conf of a node, by default of the local one.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ConfOf {
@@ -38,6 +42,7 @@ pub struct ConfOf {
     pub node: Option<String>,
 }
 
+/// Names a booth instance on another node, whose configuration is to be read or copied.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BoothOf {
@@ -46,12 +51,14 @@ pub struct BoothOf {
     pub instance_name: String,
 }
 
+/// Names a booth ticket.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BoothTicket {
     pub ticket_name: String,
 }
 
+/// Names a booth instance.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BoothInstance {
@@ -59,6 +66,7 @@ pub struct BoothInstance {
     pub instance_name: Option<String>,
 }
 
+/// Copies the configuration of a booth instance to all nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BoothSync {
@@ -72,28 +80,32 @@ fn default_name() -> String {
     DEFAULT_NAME.to_owned()
 }
 
+/// The earlier configurations that this node has stored.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Checkpoints {
     /// Oldest first.
     pub checkpoints: Vec<Checkpoint>,
 }
 
+/// Requests the CIB of a checkpoint.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckpointOf {
     pub number: u64,
 }
 
+/// Restores the configuration files from a backup.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Restore {
-    /// In base64.
+    /// The archive of `config backup`, in base64.
     pub tarball: String,
-    /// On this node alone.
+    /// Restore only this node.
     #[serde(default)]
     pub local: bool,
 }
 
+/// Replaces the cluster's configuration.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PutConfiguration {
@@ -108,6 +120,7 @@ impl From<Configuration> for PutConfiguration {
     }
 }
 
+/// Replaces the cluster's configuration with that of a cluster file.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PutClusterFile {

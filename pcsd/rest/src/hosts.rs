@@ -7,24 +7,28 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// Logs in to hosts with passwords, and stores the tokens that they issue.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Auth {
     pub hosts: BTreeMap<String, Credentials>,
-    /// FORCE: a host may have another certificate than before.
+    /// With `FORCE`, a host is accepted even if its certificate has changed.
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
 
+/// The login for one host.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Credentials {
     pub username: String,
     pub password: String,
+    /// The addresses and ports of the host's pcsd.
     #[serde(default)]
     pub dest_list: Vec<Destination>,
 }
 
+/// Stores an existing token for these hosts.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AuthToken {
@@ -32,6 +36,7 @@ pub struct AuthToken {
     pub token: String,
 }
 
+/// The addresses and ports of a host's pcsd.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Addresses {
@@ -39,6 +44,7 @@ pub struct Addresses {
     pub dest_list: Vec<Destination>,
 }
 
+/// Adds and removes known hosts.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Change {
@@ -48,12 +54,14 @@ pub struct Change {
     pub hosts_to_remove: Vec<String>,
 }
 
+/// Deletes the stored tokens for these hosts.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Deauth {
     pub hosts: Vec<String>,
 }
 
+/// Checks whether pcsd is reachable on these nodes, by default on all nodes of the cluster.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PcsdStatus {
@@ -65,28 +73,33 @@ pub struct PcsdStatus {
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Known {
     pub dest_list: Vec<Destination>,
+    /// The fingerprint of the host's certificate, if it is pinned.
     pub cert_sha256: Option<String>,
 }
 
+/// Revokes tokens that this host has issued.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DropTokens {
-    /// The tokens to revoke. Empty: all.
+    /// The tokens to revoke. An empty list revokes all.
     #[serde(default)]
     pub tokens: Vec<String>,
 }
 
+/// Makes this host accept a token that the caller has chosen.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AcceptToken {
     pub token: String,
 }
 
+/// Replaces the TLS certificate and key of pcsd.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CertKey {
-    /// PEM.
+    /// The certificate in PEM format.
     pub certificate: String,
+    /// The private key in PEM format.
     pub key: String,
     #[serde(default)]
     pub force_flags: ForceFlags,

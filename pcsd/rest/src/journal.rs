@@ -6,15 +6,19 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// Requests a page of this node's recent events.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Events {
+    /// Return the events after the one with this number.
     #[serde(default)]
     pub since: u64,
+    /// The maximum number of events. The server may return fewer.
     #[serde(default)]
     pub limit: Option<usize>,
 }
 
+/// A page of events.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Page {
     pub events: Vec<Event>,
@@ -22,7 +26,7 @@ pub struct Page {
     pub next: u64,
 }
 
-/// In seconds since 1970.
+/// A time span, in seconds since 1970.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Period {
@@ -30,6 +34,7 @@ pub struct Period {
     pub to: u64,
 }
 
+/// Requests a diagnostic report for a time span, in seconds since 1970.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportOf {
@@ -42,6 +47,7 @@ pub struct ReportOf {
 /// One node's files for a report, in base64, by name.
 pub type Files = BTreeMap<String, String>;
 
+/// Requests the journal for a time span, in seconds since 1970.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Log {
@@ -52,20 +58,24 @@ pub struct Log {
     pub all: bool,
 }
 
+/// The events in one node's journal.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct OfNode {
     pub node: String,
     pub events: Vec<Event>,
 }
 
-/// The names of the inputs that one node stores, each with the time when it was stored, in milliseconds since 1970.
+/// The file names of the scheduler inputs on one node, each with the time when it was stored, in milliseconds since
+/// 1970.
 pub type Kept = IndexMap<String, u64>;
 
+/// Requests a stored scheduler input.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct InputOf {
-    /// Default: this node.
+    /// The node that stores it. The default is the local node.
     #[serde(default)]
     pub node: Option<String>,
+    /// The file name, such as `pe-input-1.bz2`.
     pub name: String,
 }

@@ -7,12 +7,15 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "PermissionEntry")]
 pub struct Entry {
+    /// `user` or `group`.
     #[serde(rename = "type")]
     pub kind: String,
     pub name: String,
+    /// The permissions: `read`, `write`, `grant` or `full`.
     pub allow: Vec<String>,
 }
 
+/// The permissions of all users and groups.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Listed {
     pub permissions: Vec<Entry>,
@@ -20,12 +23,14 @@ pub struct Listed {
     pub data_version: Option<u64>,
 }
 
+/// Replaces the permissions of all users and groups.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReplacePermissions {
     pub permissions: Vec<Entry>,
 }
 
+/// Controls the background synchronisation of pcsd's files.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SyncOptions {

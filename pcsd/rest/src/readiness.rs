@@ -4,10 +4,11 @@ pub use rhapsody_api::readiness::{Evidence, NodeEvidence, Readiness};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// Predicts whether the cluster's services survive failures.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Check {
-    /// The failures to simulate together. Empty: each single failure.
+    /// The failures to simulate together. If empty, each possible failure is simulated alone.
     pub fail: Vec<String>,
     /// Probe the nodes first, if the user may change the cluster. Otherwise the last results are used.
     pub probe: bool,
@@ -36,6 +37,7 @@ impl ReadinessAnswer {
     }
 }
 
+/// Checks how a proposed configuration would affect the cluster's readiness.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckChange {
@@ -43,6 +45,7 @@ pub struct CheckChange {
     pub cib: String,
 }
 
+/// Passes the results of probes to another node.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Share {

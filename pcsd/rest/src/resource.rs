@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+/// Deletes the failures of resources from their history. A filter that is not given matches everything.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Cleanup {
@@ -14,12 +15,15 @@ pub struct Cleanup {
     pub node: Option<String>,
     #[serde(default)]
     pub operation: Option<String>,
+    /// The interval of the operation, such as `10s`.
     #[serde(default)]
     pub interval: Option<String>,
+    /// Apply only to this resource, and not to its whole group or clone.
     #[serde(default)]
     pub strict: bool,
 }
 
+/// Deletes the history of resources, so that they are probed again. A filter that is not given matches everything.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Refresh {
@@ -27,6 +31,7 @@ pub struct Refresh {
     pub resource: Option<String>,
     #[serde(default)]
     pub node: Option<String>,
+    /// Apply only to this resource, and not to its whole group or clone.
     #[serde(default)]
     pub strict: bool,
 }
@@ -37,16 +42,18 @@ pub struct Cleaned {
     pub text: String,
 }
 
+/// Moves a resource with a temporary constraint, which is removed afterwards.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Move {
     pub resource_id: String,
+    /// The target. By default the scheduler chooses another node.
     #[serde(default)]
     pub node: Option<String>,
-    /// The older name of `promoted`.
+    /// Move the promoted role of a clone. `promoted` is accepted as another name.
     #[serde(default, alias = "promoted")]
     pub master: bool,
-    /// In seconds; 0 waits as long as it takes.
+    /// The timeout in seconds. 0 waits as long as the move takes.
     #[serde(default)]
     pub wait_timeout: u64,
     /// Fail if any other resource would be affected.
@@ -54,31 +61,36 @@ pub struct Move {
     pub strict: bool,
 }
 
+/// Moves resources to their preferred nodes, ignoring stickiness.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Relocate {
-    /// Empty: all.
+    /// An empty list selects all resources.
     #[serde(default)]
     pub resource_ids: Vec<String>,
 }
 
+/// Stops resources that are about to be removed from the configuration.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Removed {
     pub ids: Vec<String>,
 }
 
+/// Restarts a resource.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Restart {
     pub resource_id: String,
+    /// For a clone or bundle, restart only the instance on this node.
     #[serde(default)]
     pub node: Option<String>,
-    /// Seconds, or text with a unit.
+    /// A number of seconds, or a duration such as `2min`.
     #[serde(default)]
     pub timeout: Option<Value>,
 }
 
+/// Disables resources only if no other resource would stop or be demoted, or simulates disabling them.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Disable {

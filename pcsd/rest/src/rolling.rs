@@ -4,57 +4,64 @@ use rhapsody_ops::work::ForceFlags;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The limit of each step, if the request has none.
+/// The default timeout of each step, in seconds.
 pub const TIMEOUT_S: u64 = 30 * 60;
 
-/// Standby or maintenance with a reason and an end.
+/// Puts nodes into standby or maintenance, optionally with a reason and a time limit.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NodesOut {
-    /// Empty: this node.
+    /// The default is the local node.
     pub nodes: Vec<String>,
+    /// Apply to all nodes.
     pub all: bool,
+    /// A note for other operators, which the status shows.
     pub reason: Option<String>,
-    /// A duration such as `2h`, or a time such as `2030-01-31 18:00` in the node's zone.
+    /// When the state ends: a duration such as `2h`, or a time such as `2030-01-31 18:00` in the node's time zone.
     pub until: Option<String>,
 }
 
+/// Puts a node into standby, and waits until its services run elsewhere. If one does not start, the drain is undone.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NodeDrain {
-    /// Default: this node.
+    /// The default is the local node.
     pub node: Option<String>,
+    /// A note for other operators, which the status shows until the node returns.
     pub reason: Option<String>,
-    /// In seconds; 0 is 30 minutes.
+    /// The timeout in seconds. 0 selects 30 minutes.
     pub wait_timeout: u64,
     pub force_flags: ForceFlags,
 }
 
+/// Ends a node's standby, and waits until its replicas have caught up.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NodeReturn {
-    /// Default: this node.
+    /// The default is the local node.
     pub node: Option<String>,
-    /// In seconds; 0 is 30 minutes.
+    /// The timeout in seconds. 0 selects 30 minutes.
     pub wait_timeout: u64,
     pub force_flags: ForceFlags,
 }
 
+/// Starts a rolling reboot, which drains, reboots and returns one node at a time.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct RebootRequest {
-    /// Empty: all cluster nodes.
+    /// The nodes to reboot. The default is all cluster nodes.
     pub nodes: Vec<String>,
-    /// Each drained node waits until the caller reports that it has run a command there.
+    /// Before rebooting a drained node, wait until the caller reports that it has run a command there.
     pub runs_command: bool,
-    /// The node that goes last, because the caller runs on it.
+    /// The node to reboot last, because the caller runs on it.
     pub last: Option<String>,
-    /// For each step, in seconds; 0 is 30 minutes.
+    /// The timeout of each step in seconds. 0 selects 30 minutes.
     pub wait_timeout: u64,
+    /// Only return the order of the nodes and the predicted moves.
     pub dry_run: bool,
     pub force_flags: ForceFlags,
 }
@@ -64,25 +71,29 @@ pub struct RebootRequest {
 #[non_exhaustive]
 pub struct NodeReboot {
     pub node: String,
-    /// Such as `www moves to n2`.
+    /// One sentence for each move, such as `www moves to n2`.
     pub moves: Vec<String>,
 }
 
-/// The caller's command on a drained node has ended.
+/// Reports that the caller's command on a drained node has ended.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct CommandEnded {
     pub node: String,
-    /// Why it has failed. This stops the rolling reboot.
+    /// The reason, if the command failed. This stops the rolling reboot.
     #[serde(default)]
     pub error: Option<String>,
 }
 
+/// The current step of a rolling reboot. Each node passes through `drain` (its services move away), optionally
+/// `command` (the caller's command runs on it), `reboot`, and `return` (it leaves standby and its replicas catch up).
+/// The rolling reboot is `finished` when all nodes have returned, or `cancelled` if a user ends it early.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum RebootStep {
+    // The variants are described above: doc comments on them would turn the schema's `enum` into a `oneOf`.
     #[default]
     Drain,
     Command,
@@ -92,24 +103,29 @@ pub enum RebootStep {
     Cancelled,
 }
 
-/// The state of a rolling reboot, as the CIB keeps it. Times are in seconds since 1970.
+/// The state of a rolling reboot, which is stored in the CIB. Times are in seconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct RollingReboot {
+    /// The user who started the rolling reboot.
     pub by: String,
-    /// When it was started or last resumed.
+    /// When the rolling reboot was started or last resumed.
     pub since: i64,
-    /// In their order.
+    /// The nodes, in the order in which they are rebooted.
     pub nodes: Vec<String>,
-    /// How many of them have returned.
+    /// The number of nodes that have been rebooted and have returned.
     pub done: usize,
     pub step: RebootStep,
+    /// When the current step began.
     pub step_since: i64,
-    /// The failure at which it has stopped.
+    /// The failure that has stopped the rolling reboot. It must then be resumed or cancelled.
     pub stopped: Option<String>,
+    /// Whether each drained node waits for the caller's command before it reboots.
     pub runs_command: bool,
+    /// The timeout of each step.
     pub timeout_s: u64,
+    /// Whether the request had `FORCE`, which also applies to each drain.
     pub force: bool,
     /// The boot id that the current node had before its reboot.
     pub boot: Option<String>,
@@ -118,13 +134,13 @@ pub struct RollingReboot {
 }
 
 impl RollingReboot {
-    /// The node that is next or under way. `None` once it is finished or cancelled.
+    /// Returns the node that is being rebooted or is next. `None` once the rolling reboot is finished or cancelled.
     pub fn node(&self) -> Option<&str> {
         let has_ended = matches!(self.step, RebootStep::Finished | RebootStep::Cancelled);
         self.nodes.get(self.done).filter(|_| !has_ended).map(String::as_str)
     }
 
-    /// Such as `n2 (1 of 3): draining`.
+    /// Describes the progress in one line, such as `n2 (1 of 3): draining`.
     pub fn progress(&self) -> String {
         let (done, count) = (self.done, self.nodes.len());
         let step = match self.step {
@@ -135,61 +151,69 @@ impl RollingReboot {
             RebootStep::Finished => return format!("finished: {} rebooted", self.nodes.join(", ")),
             RebootStep::Cancelled => return format!("cancelled after {done} of {count} nodes"),
         };
-        let place = format!("{} ({} of {count})", self.node().unwrap_or_default(), done.saturating_add(1));
+        let position = format!("{} ({} of {count})", self.node().unwrap_or_default(), done.saturating_add(1));
         match &self.stopped {
-            Some(reason) => format!("stopped at {place}: {reason}"),
-            None => format!("{place}: {step}"),
+            Some(reason) => format!("stopped at {position}: {reason}"),
+            None => format!("{position}: {step}"),
         }
     }
 }
 
+/// Lists the moves that would prove that services can run on their spare nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct RehearsalRequest {
-    /// Empty: all services.
+    /// The services to rehearse. The default is all services.
     pub resources: Vec<String>,
-    /// Otherwise it first restores what an interrupted rehearsal has left.
+    /// Change nothing. Without it, the changes that an interrupted rehearsal has left are undone first.
     pub dry_run: bool,
 }
 
-/// One service, to one node and back.
+/// Moves one service to a spare node and back, to prove that it can run there.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Rehearse {
     pub resource: String,
+    /// The spare node.
     pub node: String,
-    /// For each direction, in seconds; 0 is 30 minutes.
+    /// The timeout of each of the two moves in seconds. 0 selects 30 minutes.
     #[serde(default)]
     pub wait_timeout: u64,
 }
 
+/// The outcome of one move of a rehearsal: `planned` before it is made, `proved` if the service ran on the spare node,
+/// `returned` if it ran on its original node again, and `failed` if either move failed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum MoveResult {
     #[default]
     Planned,
-    /// It would not be safe, or is known to fail.
+    /// The move is not made, because it would be unsafe or is known to fail.
     Skipped,
     Proved,
     Returned,
     Failed,
 }
 
+/// One planned or completed move of a rehearsal.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct RehearsedMove {
     pub resource: String,
+    /// The node that the service leaves.
     pub from: String,
+    /// The node that the service moves to.
     pub to: String,
-    /// The other resources that it moves or restarts.
+    /// The other resources that the move relocates or restarts.
     pub with: Vec<String>,
-    /// When it began, in seconds since 1970.
+    /// When the move began, in seconds since 1970.
     pub at: Option<i64>,
-    /// From its beginning until all of these resources ran again.
+    /// The time from the start of the move until all affected resources ran again.
     pub outage_ms: Option<u64>,
     pub result: MoveResult,
+    /// Why the move was skipped or failed, or why its result could not be recorded.
     pub reason: Option<String>,
 }

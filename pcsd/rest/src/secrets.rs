@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// Identifies a secret parameter of a resource.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SecretName {
@@ -10,6 +11,7 @@ pub struct SecretName {
     pub parameter: String,
 }
 
+/// Stores a parameter's value on the nodes, and puts a placeholder into the CIB.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetSecret {
@@ -21,6 +23,7 @@ pub struct SetSecret {
     pub files_only: bool,
 }
 
+/// Deletes a secret parameter from the nodes and from the CIB.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DeleteSecret {
@@ -31,17 +34,17 @@ pub struct DeleteSecret {
     pub files_only: bool,
 }
 
-/// Between nodes.
+/// One version of a secret, as nodes exchange it.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 pub struct SecretRecord {
     pub name: SecretName,
-    /// The higher one wins.
+    /// Of two records for the same secret, the one with the higher version wins.
     pub version: u64,
-    /// `None`: it was deleted.
+    /// Null if the secret was deleted.
     pub value: Option<String>,
 }
 
-/// Between nodes.
+/// The secrets of one node, as nodes exchange them.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 pub struct SecretRecords {
     pub records: Vec<SecretRecord>,

@@ -1,13 +1,14 @@
-//! Health checks, the units behind resources, and alerts.
+//! Requests for the failures of systemd units, and for tests of alerts.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// Requests the failures of the systemd units behind resources.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct UnitFailuresOf {
-    /// A resource, group or clone. Default: all.
+    /// A resource, group or clone. The default is all resources.
     pub resource: Option<String>,
 }
 
@@ -28,17 +29,20 @@ pub struct UnitFailure {
     pub unit: String,
     /// How the unit's process ended, such as `exited with status 1`.
     pub exit: Option<String>,
+    /// A description of the failure for the user.
     pub summary: String,
-    /// The unit's last lines before the failure. Empty for a user who may not change the cluster.
+    /// The unit's last log lines before the failure. Empty for a user who may not change the cluster.
     pub log: Vec<String>,
+    /// Suggested commands to investigate or repair the failure.
     pub next_commands: Vec<String>,
 }
 
+/// Sends a test notification through alerts.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct AlertTest {
-    /// Default: all alerts.
+    /// The alert to test. The default is all alerts.
     pub alert_id: Option<String>,
 }
 

@@ -7,16 +7,19 @@ use serde::{Deserialize, Serialize};
 
 pub use rhapsody_api::engine::Members;
 
+/// Requests the cluster's status.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StatusOf {
+    /// Include all details, as `status --full` does.
     #[serde(default)]
     pub full: bool,
+    /// Leave out resources that are not running.
     #[serde(default)]
     pub hide_inactive: bool,
 }
 
-/// pcs's name and parameters for the text.
+/// Requests the status as text, with pcs's parameter names.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Plaintext {
@@ -26,15 +29,17 @@ pub struct Plaintext {
     pub verbose: bool,
 }
 
+/// Sets the expected votes of the running cluster.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Votes {
     pub votes: u32,
 }
 
+/// The state of quorum, as text and as data.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct QuorumStatus {
-    /// As corosync-quorumtool writes it.
+    /// The text in the format of corosync-quorumtool.
     pub text: String,
     pub quorum: Quorum,
 }
@@ -49,9 +54,11 @@ pub struct Shown<S = IgnoredAny> {
     pub status: S,
 }
 
+/// Requests the CIB as XML.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CibOf {
+    /// The section to return, such as `resources`. The default is the whole CIB.
     #[serde(default)]
     pub scope: Option<String>,
 }

@@ -208,19 +208,20 @@ commands! {
     CORE_MEMBERS "rhapsody.core.members" Read: Nothing => state::Members { effect: Read };
 }
 
-/// The declaration of any command. pcsd's own come first: they replace operations of the same name.
+/// Looks up any command by name. pcsd's own commands take precedence over operations of the same name.
 pub fn declaration(name: &str) -> Option<&'static Declaration> {
-    let own = declared::ALL.iter().find(|command| command.name() == name);
-    own.or_else(|| rhapsody_ops::declaration(name)).or_else(|| rhapsody_ops::conf::declaration(name))
+    let pcsd_command = declared::ALL.iter().find(|command| command.name() == name);
+    pcsd_command.or_else(|| rhapsody_ops::declaration(name)).or_else(|| rhapsody_ops::conf::declaration(name))
 }
 
-/// A part of a [`Declaration`].
+/// The signature of one of pcsd's own commands, and the `alone` flag of its [`Declaration`].
 #[derive(Clone, Copy)]
 pub struct Row {
     pub signature: Signature,
     pub alone: bool,
 }
 
+/// One row for each of pcsd's own commands, in the order of their declarations.
 pub static COMMANDS: &[Row] = &{
     const fn row(index: usize) -> Row {
         Row { signature: declared::ALL[index].signature, alone: declared::ALL[index].alone }
@@ -233,6 +234,7 @@ pub static COMMANDS: &[Row] = &{
     rows
 };
 
+/// Looks up one of pcsd's own commands by name.
 pub fn find(name: &str) -> Option<&'static Row> {
     COMMANDS.iter().find(|row| row.signature.name == name)
 }

@@ -4,8 +4,8 @@ use rhapsody_ops::Permission;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// `read` shows state and configuration without passwords, `write` changes them, and `full` adds tokens,
-/// permissions, keys and membership.
+/// The permissions of a token. `read` shows state and configuration without passwords, `write` changes them, and `full`
+/// adds tokens, permissions, keys and membership.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Scope {
@@ -28,6 +28,7 @@ impl Scope {
         [Scope::Read, Scope::Write, Scope::Full].into_iter().find(|scope| scope.as_str() == text)
     }
 
+    /// Whether a token of this scope has `permission`.
     pub fn includes(self, permission: Permission) -> bool {
         let highest = match self {
             Scope::Read => Permission::Read,
@@ -38,6 +39,7 @@ impl Scope {
     }
 }
 
+/// Creates an API token.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Create {
@@ -50,13 +52,15 @@ pub struct Create {
     pub expires: Option<String>,
 }
 
+/// A new token with its secret.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Created {
-    /// For the header `Authorization: Bearer`. It cannot be shown again.
+    /// The value for the header `Authorization: Bearer`. It cannot be shown again.
     pub secret: String,
     pub token: Token,
 }
 
+/// The description of a token, without its secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Token {
     pub name: String,
@@ -68,6 +72,7 @@ pub struct Token {
     pub expires_at: u64,
 }
 
+/// Revokes a token on all nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Revoke {
@@ -77,11 +82,13 @@ pub struct Revoke {
 /// A token as nodes store and exchange it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TokenRecord {
+    /// The hash of the secret.
     pub sha256: String,
     pub revoked: bool,
     pub token: Token,
 }
 
+/// All tokens that one node stores, including revoked ones.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 pub struct Records {
     pub records: Vec<TokenRecord>,

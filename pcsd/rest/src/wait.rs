@@ -5,18 +5,21 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 use std::time::Duration;
 
+/// The longest wait that a request may ask for: one day.
 const SECONDS_MAX: u64 = 86_400;
 
-/// false, true, a number of seconds, or the same as text.
+/// Whether and how long a command waits. In JSON it is a boolean, a number of seconds, or a duration as text.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Wait {
     #[default]
     No,
+    /// Wait up to the command's default timeout.
     AsLongAsUsual,
     For(Duration),
 }
 
 impl Wait {
+    /// Returns the timeout, where `usual` is the command's default, or `None` if the command does not wait.
     pub fn time(self, usual: Duration) -> Option<Duration> {
         match self {
             Wait::No => None,
@@ -30,6 +33,7 @@ impl Wait {
         if seconds == 0 { Wait::AsLongAsUsual } else { Wait::For(Duration::from_secs(seconds)) }
     }
 
+    /// Parses the JSON form. Returns `None` if it is invalid or longer than a day.
     pub fn parse(value: &Value) -> Option<Wait> {
         let seconds = match value {
             Value::Null | Value::Bool(false) => return Some(Wait::No),
@@ -77,14 +81,15 @@ impl Serialize for Wait {
     }
 }
 
+/// Waits until the cluster has no more actions to run.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Idle {
-    #[serde(default = "usual")]
+    #[serde(default = "default_wait")]
     pub wait_value: Wait,
 }
 
-fn usual() -> Wait {
+fn default_wait() -> Wait {
     Wait::AsLongAsUsual
 }
 
@@ -95,15 +100,15 @@ mod tests {
 
     #[test]
     fn all_spellings_of_wait() {
-        let of = |value: Value| serde_json::from_value::<Wait>(value).ok();
-        assert_eq!(of(json!(false)), Some(Wait::No));
-        assert_eq!(of(json!(null)), Some(Wait::No));
-        assert_eq!(of(json!(true)), Some(Wait::AsLongAsUsual));
-        assert_eq!(of(json!(0)), Some(Wait::AsLongAsUsual));
-        assert_eq!(of(json!(7)), Some(Wait::For(Duration::from_secs(7))));
-        assert_eq!(of(json!("2min")), Some(Wait::For(Duration::from_secs(120))));
+        let parse = |value: Value| serde_json::from_value::<Wait>(value).ok();
+        assert_eq!(parse(json!(false)), Some(Wait::No));
+        assert_eq!(parse(json!(null)), Some(Wait::No));
+        assert_eq!(parse(json!(true)), Some(Wait::AsLongAsUsual));
+        assert_eq!(parse(json!(0)), Some(Wait::AsLongAsUsual));
+        assert_eq!(parse(json!(7)), Some(Wait::For(Duration::from_secs(7))));
+        assert_eq!(parse(json!("2min")), Some(Wait::For(Duration::from_secs(120))));
         for bad in [json!(-1), json!("soon"), json!([]), json!(100_000_000)] {
-            assert_eq!(of(bad), None);
+            assert_eq!(parse(bad), None);
         }
     }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 pub use rhapsody_api::engine::EngineKind;
 
+/// The engine that runs the cluster.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct EngineInfo {
     pub engine: EngineKind,
@@ -13,6 +14,7 @@ pub struct EngineInfo {
     pub switching_to: Option<EngineKind>,
 }
 
+/// Switches the cluster to another engine.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct EngineSwitch {
@@ -20,19 +22,21 @@ pub struct EngineSwitch {
     /// Only check whether the switch is possible.
     #[serde(default)]
     pub dry_run: bool,
-    /// Return after the next step; the same request takes the one after it.
+    /// Return after one step. Repeating the request performs the next step.
     #[serde(default)]
     pub one_step: bool,
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
 
+/// The state of an engine switch after a request.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct SwitchProgress {
+    /// Whether all steps are complete.
     pub finished: bool,
 }
 
-/// Between nodes: one node's part of a step. Its format is private to pcsd.
+/// An internal request to one node to perform its share of a step. The format is private to pcsd.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SwitchPart {
