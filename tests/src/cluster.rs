@@ -89,10 +89,12 @@ impl Cluster {
         words.join(" ")
     }
 
+    /// Returns the address of a node. Valid for n1 to n9.
     pub fn address(&self, node: &str) -> String {
         format!("10.77.0.1{}", node.trim_start_matches('n'))
     }
 
+    /// Authenticates n1 to all nodes, with the lab's password.
     pub fn authenticate(&self) {
         self.ok("n1", &format!("rhapsody host auth {} -u hacluster -p rhapsody", self.hosts()));
     }
@@ -108,12 +110,12 @@ impl Cluster {
         self.ok("n1", &format!("rhapsody cluster setup {cluster_name} {} {options}", self.hosts()));
     }
 
-    /// A `rhapsody lab` verb on this lab.
+    /// Runs a subcommand of `rhapsody lab` on this lab.
     pub fn lab(&self, words: &[&str]) -> Output {
         run(Command::new(&self.program).arg("lab").args(words).args(["--name", &self.name]))
     }
 
-    /// A `rhapsody lab` verb that must succeed.
+    /// Like `lab`, and asserts that the command succeeds.
     pub fn must(&self, words: &[&str]) -> Output {
         let out = self.lab(words);
         assert_eq!(out.code, 0, "lab {words:?}: {}", out.all());
@@ -135,9 +137,9 @@ impl Cluster {
     }
 
     fn shell(&self, node: &str, command: &str) -> Command {
-        let mut c = Command::new(&self.program);
-        c.args(["lab", "exec", "--name", &self.name, node, "--", "sh", "-c", command]);
-        c
+        let mut process = Command::new(&self.program);
+        process.args(["lab", "exec", "--name", &self.name, node, "--", "sh", "-c", command]);
+        process
     }
 
     /// Runs a shell command line that must succeed, with `typed` as its standard input.
@@ -226,14 +228,15 @@ impl Cluster {
 
     /// Writes a file in a node.
     pub fn write(&self, node: &str, path: &str, content: impl AsRef<[u8]>) {
-        let mut c = self.shell(node, &format!("cat > {path}"));
-        let mut child = c.stdin(Stdio::piped()).spawn().expect("lab exec starts");
+        let mut process = self.shell(node, &format!("cat > {path}"));
+        let mut child = process.stdin(Stdio::piped()).spawn().expect("lab exec starts");
         std::io::Write::write_all(child.stdin.as_mut().expect("stdin is piped"), content.as_ref())
             .expect("the node takes the file");
         drop(child.stdin.take());
         assert!(child.wait().expect("lab exec ends").success(), "write {path} on {node}");
     }
 
+    /// Returns a path in the host's temporary directory that is unique to this lab.
     pub fn temp(&self, name: &str) -> PathBuf {
         std::env::temp_dir().join(format!("rhapsody-{}-{name}", self.name))
     }

@@ -25,8 +25,9 @@ impl Cluster {
         assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
         self.on_each(|node| {
             // Speed dpkg up: a power cut in the lab loses no writes, and the tests need no index of manual pages.
-            let quick = "echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/test; rm -f /var/lib/man-db/auto-update";
-            self.ok(node, &format!("{quick}; mkdir -p /root/{revision}"));
+            let speed_up =
+                "echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/test; rm -f /var/lib/man-db/auto-update";
+            self.ok(node, &format!("{speed_up}; mkdir -p /root/{revision}"));
             for package in std::fs::read_dir(&directory).expect("the directory of packages") {
                 let package = package.expect("a package");
                 let bytes = std::fs::read(package.path()).expect("a package is read");

@@ -6,12 +6,13 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 100);
-const LIMIT: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// The pause between polls, which take processor time from the cluster.
 const POLL_INTERVAL: Duration = Duration::from_millis(150);
 /// The client's default connect timeout, which determines how precisely the end of an outage is measured.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(5);
 
+/// A web service on a lab of three systemd nodes, whose outages can be measured.
 pub struct Site<'a>(&'a Cluster);
 
 impl<'a> Site<'a> {
@@ -29,14 +30,14 @@ impl<'a> Site<'a> {
 
     /// Creates the resources, and waits until they run.
     pub fn configure(&self) {
-        self.see("all are online", |view| view.all_online(3));
+        self.wait_on_all_nodes("all are online", |view| view.all_online(3));
         self.0.ok("n1", &format!("cibadmin --replace --scope resources --xml-text '{}'", resources()));
         self.settled();
     }
 
     /// Waits until all nodes are online and the cluster is idle. Returns the node that runs the service.
     pub fn settled(&self) -> String {
-        let view = self.see("all are online, and nginx runs", |view| {
+        let view = self.wait_on_all_nodes("all are online, and nginx runs", |view| {
             let is_idle = |dc| self.0.on(dc, &format!("crmadmin --status {dc}")).all().contains("S_IDLE");
             view.all_online(3) && view.running("nginx").len() == 1 && view.dc.as_deref().is_some_and(is_idle)
         });
@@ -83,10 +84,10 @@ impl<'a> Site<'a> {
         if has_service {
             visitor.await_return();
         }
-        until(&format!("{node} has booted"), LIMIT, || {
+        until(&format!("{node} has booted"), TIMEOUT, || {
             std::thread::sleep(POLL_INTERVAL);
-            let seen = self.0.on(node, "test ! -e /run/same-boot && systemctl is-active pacemaker");
-            if seen.code == 0 { Ok(()) } else { Err(seen.all()) }
+            let output = self.0.on(node, "test ! -e /run/same-boot && systemctl is-active pacemaker");
+            if output.code == 0 { Ok(()) } else { Err(output.all()) }
         });
         self.settled();
         visitor.finish()
@@ -97,21 +98,24 @@ impl<'a> Site<'a> {
     }
 
     /// Waits until `check` holds on every node, because a single node may not have noticed a peer's absence yet.
-    fn see(&self, what: &str, check: impl Fn(&View) -> bool) -> View {
+    fn wait_on_all_nodes(&self, what: &str, check: impl Fn(&View) -> bool) -> View {
         let check_node = |node: &str| {
-            let seen = self.0.on(node, "timeout 10 crm_mon -1 --output-as=xml");
+            let output = self.0.on(node, "timeout 10 crm_mon -1 --output-as=xml");
             // Rhapsody shows a node that is detached for an upgrade as in maintenance.
-            let is_whole = seen.code == 0 && !seen.stdout.contains(" maintenance=\"true\"");
-            View::read(&seen.stdout).ok().filter(|view| is_whole && check(view)).ok_or_else(|| seen.all())
+            let is_complete = output.code == 0 && !output.stdout.contains(" maintenance=\"true\"");
+            View::read(&output.stdout)
+                .ok()
+                .filter(|view| is_complete && check(view))
+                .ok_or_else(|| output.all())
         };
-        until(what, LIMIT, || {
+        until(what, TIMEOUT, || {
             std::thread::sleep(POLL_INTERVAL);
             self.0.nodes().iter().try_fold(View::default(), |_, node| check_node(node))
         })
     }
 }
 
-/// Without `token_coefficient: 0` Corosync would add 650 ms to the token for the third node.
+/// Builds corosync.conf. Without `token_coefficient: 0`, Corosync would add 650 ms to the token for the third node.
 fn corosync_conf(lab: &Cluster, token_ms: u32) -> String {
     let node = |(name, id): (&String, u32)| {
         format!("node {{\nring0_addr: {}\nname: {name}\nnodeid: {id}\n}}\n", lab.address(name))
@@ -124,7 +128,7 @@ fn corosync_conf(lab: &Cluster, token_ms: u32) -> String {
     )
 }
 
-/// The group is sticky, so that a node that comes back causes no second outage.
+/// Builds the resources section. The group is sticky, so that a node that comes back causes no second outage.
 fn resources() -> String {
     format!(
         r#"<resources>

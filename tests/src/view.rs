@@ -9,6 +9,7 @@ pub struct View {
     pub dc: Option<String>,
     pub quorate: bool,
     pub online: Vec<String>,
+    /// Includes nodes that are pending or unclean.
     pub offline: Vec<String>,
     /// Instances by resource id (`redis` for `redis:0`), each with its role and node.
     pub active: BTreeMap<String, Vec<(String, String)>>,
@@ -16,6 +17,7 @@ pub struct View {
 }
 
 impl View {
+    /// Parses the XML of `rhapsody status xml` or `crm_mon`.
     pub fn read(xml: &str) -> Result<View, String> {
         let doc = Document::parse(xml).map_err(|e| format!("{e}\n{xml}"))?;
         let mut view = View::default();
@@ -29,7 +31,8 @@ impl View {
                 "node" if doc.parent(e).is_some_and(|p| doc.name(p) == "nodes") => {
                     let up =
                         attr("online") == "true" && attr("pending") != "true" && attr("unclean") != "true";
-                    if up { &mut view.online } else { &mut view.offline }.push(attr("name").to_owned());
+                    let nodes = if up { &mut view.online } else { &mut view.offline };
+                    nodes.push(attr("name").to_owned());
                 }
                 // A resource that is still starting does not count as active.
                 "resource" if attr("role") == "Starting" => {}
@@ -64,6 +67,7 @@ impl View {
         active.filter(|(r, _)| r == role).map(|(_, node)| node.clone()).collect()
     }
 
+    /// Whether exactly `count` nodes exist, all are online, and there is a DC.
     pub fn all_online(&self, count: usize) -> bool {
         self.online.len() == count && self.offline.is_empty() && self.dc.is_some()
     }

@@ -12,13 +12,17 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
-const PAUSE: Duration = Duration::from_millis(5);
-const LIMIT: Duration = Duration::from_secs(120);
+const REQUEST_INTERVAL: Duration = Duration::from_millis(5);
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// The read timeout, as a multiple of the connect timeout.
+const READ_TIMEOUT_FACTOR: u32 = 50;
 
 /// How far a request got.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Reached {
     Nothing,
+    /// The address accepted or refused the connection, but no page arrived.
     Address,
     Page,
 }
@@ -33,7 +37,7 @@ pub struct Outage {
 /// A client that sends requests until it is dropped.
 pub struct Visitor {
     results: Receiver<(Instant, Reached)>,
-    seen: Vec<(Instant, Reached)>,
+    history: Vec<(Instant, Reached)>,
 }
 
 impl Visitor {
@@ -45,10 +49,10 @@ impl Visitor {
             move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network))
                 .expect("root may enter a network");
             while sender.send((Instant::now(), request_page(server, connect_timeout))).is_ok() {
-                std::thread::sleep(PAUSE);
+                std::thread::sleep(REQUEST_INTERVAL);
             }
         });
-        let mut visitor = Visitor { results, seen: Vec::new() };
+        let mut visitor = Visitor { results, history: Vec::new() };
         visitor.wait("a first page", |_, reached| reached == Reached::Page);
         visitor
     }
@@ -63,18 +67,21 @@ impl Visitor {
     pub fn finish(mut self) -> Outage {
         let now = Instant::now();
         self.wait("a last page", |at, reached| at >= now && reached == Reached::Page);
-        Outage { address: outage(&self.seen, Reached::Address), page: outage(&self.seen, Reached::Page) }
+        Outage {
+            address: outage(&self.history, Reached::Address),
+            page: outage(&self.history, Reached::Page),
+        }
     }
 
     fn wait(&mut self, what: &str, is_match: impl Fn(Instant, Reached) -> bool) {
-        let end = Instant::now() + LIMIT;
+        let deadline = Instant::now() + TIMEOUT;
         loop {
             let (at, reached) = self.results.recv().expect("the thread runs as long as its receiver exists");
-            self.seen.push((at, reached));
+            self.history.push((at, reached));
             if is_match(at, reached) {
                 return;
             }
-            assert!(at < end, "not within {LIMIT:?}: {what}");
+            assert!(at < deadline, "not within {TIMEOUT:?}: {what}");
         }
     }
 }
@@ -82,7 +89,7 @@ impl Visitor {
 /// Opens the client's network namespace through one of its processes, because a lab's namespaces have no names.
 fn network_of_client(lab: &Cluster) -> File {
     let name = lab.ok("client", "readlink /proc/self/ns/net");
-    until("a process of the client", LIMIT, || {
+    until("a process of the client", TIMEOUT, || {
         let processes = std::fs::read_dir("/proc").map_err(|error| error.to_string())?;
         let mut networks = processes.flatten().map(|process| process.path().join("ns/net"));
         let found = networks.find(|link| link.read_link().is_ok_and(|to| to == Path::new(name.trim())));
@@ -102,16 +109,20 @@ fn request_page(server: SocketAddr, connect_timeout: Duration) -> Reached {
     let mut page = Vec::new();
     // The kernel accepts a connection at once, but the server must be scheduled to send a page, so allow more time.
     let read = stream
-        .set_read_timeout(Some(connect_timeout * 50))
+        .set_read_timeout(Some(connect_timeout * READ_TIMEOUT_FACTOR))
         .and_then(|()| stream.write_all(b"GET / HTTP/1.0\r\n\r\n"))
         .and_then(|()| stream.read_to_end(&mut page));
     if read.is_ok() && page.starts_with(b"HTTP/1.1 200") { Reached::Page } else { Reached::Address }
 }
 
-/// Sums the intervals between requests that reached `wanted`, wherever a request between them did not.
-fn outage(seen: &[(Instant, Reached)], wanted: Reached) -> Duration {
-    let good: Vec<usize> = (0..seen.len()).filter(|&n| seen[n].1 >= wanted).collect();
-    good.windows(2).filter(|two| two[1] > two[0] + 1).map(|two| seen[two[1]].0 - seen[two[0]].0).sum()
+/// Sums the intervals between requests that reached `level`, wherever a request between them did not.
+fn outage(history: &[(Instant, Reached)], level: Reached) -> Duration {
+    let successes: Vec<usize> = (0..history.len()).filter(|&n| history[n].1 >= level).collect();
+    successes
+        .windows(2)
+        .filter(|pair| pair[1] > pair[0] + 1)
+        .map(|pair| history[pair[1]].0 - history[pair[0]].0)
+        .sum()
 }
 
 #[cfg(test)]
@@ -122,9 +133,9 @@ mod tests {
     #[test]
     fn failed_requests_are_an_outage_and_a_late_one_is_none() {
         let begin = Instant::now();
-        let seen = [(0, Page), (500, Page), (505, Address), (510, Nothing), (600, Address), (700, Page)]
+        let history = [(0, Page), (500, Page), (505, Address), (510, Nothing), (600, Address), (700, Page)]
             .map(|(ms, reached)| (begin + Duration::from_millis(ms), reached));
-        assert_eq!(outage(&seen, Address), Duration::from_millis(95));
-        assert_eq!(outage(&seen, Page), Duration::from_millis(200));
+        assert_eq!(outage(&history, Address), Duration::from_millis(95));
+        assert_eq!(outage(&history, Page), Duration::from_millis(200));
     }
 }

@@ -8,12 +8,13 @@ use rhapsody_scheduler::{Options, schedule_document};
 use rhapsody_transition::{Action, ActionId, ActionKind};
 use rhapsody_xml::Element;
 
+/// The fixed time at which every case is scheduled, in seconds since 1970.
 pub const NOW: i64 = 1_700_000_000;
 
 /// The parameter that no agent can reload.
 pub const FIXED_PARAMETER: &str = "state";
 
-/// Without stickiness, some layouts never come to rest.
+/// The limit for `settle`. Without stickiness, some layouts never become idle.
 const TRANSITIONS_MAX: usize = 6;
 
 pub struct Cluster {
@@ -22,10 +23,12 @@ pub struct Cluster {
     promotion_scores: [&'static str; 2],
     /// The recurring actions that run.
     pub monitors: Vec<Action>,
+    /// The number of recorded operations, which is the last call id.
     calls: i64,
 }
 
-pub fn plan(cib: &Cib) -> Vec<Action> {
+/// Runs our scheduler, and returns the actions of the transition.
+pub fn transition(cib: &Cib) -> Vec<Action> {
     schedule_document(&cib.0, &Options { now: NOW, ..Options::default() }).transition.actions
 }
 
@@ -55,13 +58,14 @@ impl Cluster {
 
     fn set_membership(&mut self, node: &str, [in_ccm, crmd, join, expected]: [&str; 4]) {
         let state = self.state(node);
-        let words =
+        let attributes =
             [("uname", node), ("in_ccm", in_ccm), ("crmd", crmd), ("join", join), ("expected", expected)];
-        self.cib.set(state, &words);
+        self.cib.set(state, &attributes);
         self.cib.remove_where(state, |cib, e| cib.0.name(e) == "transient_attributes");
         self.monitors.retain(|monitor| monitor.node.as_deref() != Some(node));
-        let (online, all) = (self.online(), self.cib.all("node").len());
-        let quorum = if all == 2 || 2 * online.len() > all { "1" } else { "0" };
+        let (online, node_count) = (self.online(), self.cib.all("node").len());
+        // A two-node cluster keeps its quorum, as with `two_node`.
+        let quorum = if node_count == 2 || 2 * online.len() > node_count { "1" } else { "0" };
         let dc = online.first().map_or("", String::as_str);
         self.cib.set(self.cib.0.root(), &[("have-quorum", quorum), ("dc-uuid", dc)]);
     }
@@ -92,15 +96,16 @@ impl Cluster {
         self.cib.child(transient, "instance_attributes", &format!("status-{node}"))
     }
 
-    /// An empty value deletes the attribute.
+    /// Sets a transient node attribute. An empty value deletes it.
     pub fn set_attribute(&mut self, node: &str, name: &str, value: &str) {
         let block = self.attributes(node);
         nvpair::set_or_remove(&mut self.cib.0, block, name, value);
     }
 
+    /// Runs transitions until only pseudo-actions remain.
     pub fn settle(&mut self) {
         for _ in 0..TRANSITIONS_MAX {
-            let actions = plan(&self.cib);
+            let actions = transition(&self.cib);
             if actions.iter().all(|action| action.kind == ActionKind::Pseudo) {
                 return;
             }
@@ -108,7 +113,8 @@ impl Cluster {
         }
     }
 
-    /// Runs a transition. If an action is to fail, only the actions that are ready at the same time still complete.
+    /// Runs a transition. `failure` is an action that fails, with its exit code; only the actions that are ready at the
+    /// same time still complete.
     pub fn run(&mut self, actions: &[Action], failure: Option<(ActionId, i32)>) {
         let mut done: Vec<ActionId> = Vec::new();
         while !failure.is_some_and(|(id, _)| done.contains(&id)) {
@@ -125,6 +131,8 @@ impl Cluster {
         }
     }
 
+    /// Records an action with the exit code `rc`, and applies its effects. An action on a node is a fencing or a
+    /// shutdown.
     pub fn perform(&mut self, action: &Action, rc: i32) {
         let Some(node) = action.node.as_deref().filter(|_| action.kind != ActionKind::Pseudo) else { return };
         let Some(resource) = &action.resource else {
@@ -191,6 +199,7 @@ impl Cluster {
         self.set_attribute(node, &format!("last-failure-{operation}"), &NOW.to_string());
     }
 
+    /// Writes the `lrm_rsc_op` entries of an operation, as the controller would.
     fn record(&mut self, history: Element, action: &Action, rc: i32) {
         self.calls += 1;
         let (id, interval_ms, failed) =
@@ -227,8 +236,9 @@ impl Cluster {
         for side in ["migrate_source", "migrate_target"] {
             values.extend(action.meta(side).map(|node| (side, node.to_owned())));
         }
-        let own = if interval_ms == 0 { Some(format!("{id}_last_0")) } else { (!failed).then_some(key) };
-        for entry in own.into_iter().chain(failed.then(|| format!("{id}_last_failure_0"))) {
+        let regular_entry =
+            if interval_ms == 0 { Some(format!("{id}_last_0")) } else { (!failed).then_some(key) };
+        for entry in regular_entry.into_iter().chain(failed.then(|| format!("{id}_last_failure_0"))) {
             let entry = self.cib.child(history, "lrm_rsc_op", &entry);
             values.iter().for_each(|(name, value)| self.cib.0.set_attr(entry, name, value));
         }

@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub struct Decision {
-    /// `RESOURCE TASK NODE`, each after those that it waits for. The resource is `-` in an action on a node.
+    /// The actions as `RESOURCE TASK NODE`, each after those that it waits for. The resource is `-` in an action on a
+    /// node.
     pub actions: Vec<String>,
-    /// The second waits for the first, directly or by way of others.
+    /// Pairs of actions in which the second waits for the first, directly or indirectly.
     pub orders: BTreeSet<(String, String)>,
     /// Actions that never run, because they wait in a cycle or for one that the graph lacks.
     pub stuck: Vec<String>,
@@ -45,14 +46,14 @@ fn label<'a>(
 }
 
 /// The resource, task and node of an action.
-pub fn parts(action: &str) -> [&str; 3] {
+pub fn fields(action: &str) -> [&str; 3] {
     let mut words = action.split(' ');
     [(); 3].map(|()| words.next().unwrap_or_default())
 }
 
 impl Decision {
     pub fn ours(cib: &Cib) -> Decision {
-        let vertices = cluster::plan(cib).into_iter().map(|action| {
+        let vertices = cluster::transition(cib).into_iter().map(|action| {
             let resource = action.resource.as_ref().map(|resource| resource.id.as_str());
             let node = action.node.as_deref().filter(|_| action.kind != ActionKind::Pseudo);
             Vertex {
@@ -61,9 +62,10 @@ impl Decision {
                 inputs: action.inputs.iter().map(|id| id.0).collect(),
             }
         });
-        Decision::of(vertices.collect())
+        Decision::from_vertices(vertices.collect())
     }
 
+    /// Parses the transition graph that `crm_simulate --save-graph` writes.
     pub fn from_graph(doc: &Document) -> Option<Decision> {
         let id = |action: Element| doc.attr(action, "id")?.parse().ok();
         let vertex = |synapse| {
@@ -80,10 +82,11 @@ impl Decision {
                 inputs: inputs.map(id).collect::<Option<_>>()?,
             })
         };
-        doc.children(doc.root()).map(vertex).collect::<Option<_>>().map(Decision::of)
+        doc.children(doc.root()).map(vertex).collect::<Option<_>>().map(Decision::from_vertices)
     }
 
-    fn of(mut waiting: Vec<Vertex>) -> Decision {
+    /// Sorts the graph topologically, and computes the transitive orders between its real actions.
+    fn from_vertices(mut waiting: Vec<Vertex>) -> Decision {
         let mut decision = Decision::default();
         // For each vertex that has run, the positions of the actions that are done by then.
         let mut done: BTreeMap<u32, BTreeSet<usize>> = BTreeMap::new();
@@ -103,27 +106,25 @@ impl Decision {
         decision
     }
 
-    pub fn does(&self, resource: &str, task: &str, node: &str) -> bool {
-        self.actions.iter().any(|action| parts(action) == [resource, task, node])
+    pub fn contains(&self, resource: &str, task: &str, node: &str) -> bool {
+        self.actions.iter().any(|action| fields(action) == [resource, task, node])
     }
 
-    /// Whether each primitive is promoted, on each node where it is active after the transition.
+    /// Maps each primitive and node on which it is active after the transition to whether it is promoted there.
     pub fn placement(&self, cib: &Cib) -> BTreeMap<(String, String), bool> {
         let cluster = rhapsody_scheduler::unpack(&cib.0, NOW);
         let mut active = BTreeMap::new();
-        for unit in cluster.config.units() {
-            for &node in &cluster.observed[unit].active {
-                let place = (cluster.config[unit].name.to_string(), cluster.config[node].name.to_string());
-                active.insert(place, cluster.observed[unit].role == Role::Promoted);
+        for primitive in cluster.config.units() {
+            for &node in &cluster.observed[primitive].active {
+                let key = (cluster.config[primitive].name.to_string(), cluster.config[node].name.to_string());
+                active.insert(key, cluster.observed[primitive].role == Role::Promoted);
             }
         }
-        for [resource, task, node] in self.actions.iter().map(|action| parts(action)) {
-            let place = (resource.to_owned(), node.to_owned());
+        for [resource, task, node] in self.actions.iter().map(|action| fields(action)) {
+            let key = (resource.to_owned(), node.to_owned());
             match task {
-                "start" | "migrate_from" | "promote" | "demote" => {
-                    _ = active.insert(place, task == "promote")
-                }
-                "stop" => _ = active.remove(&place),
+                "start" | "migrate_from" | "promote" | "demote" => _ = active.insert(key, task == "promote"),
+                "stop" => _ = active.remove(&key),
                 "stonith" => active.retain(|(_, at), _| at != node),
                 _ => {}
             }

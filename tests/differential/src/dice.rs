@@ -22,6 +22,7 @@ impl Dice {
         choices[self.below(choices.len())].clone()
     }
 
+    /// Like `pick`, but returns `None` if there are no choices.
     pub fn any<T: Clone>(&self, choices: impl IntoIterator<Item = T>) -> Option<T> {
         let choices: Vec<T> = choices.into_iter().collect();
         (!choices.is_empty()).then(|| self.pick(&choices))

@@ -15,6 +15,7 @@ impl Cib {
         Cib(Document::parse(text).expect("the text is well-formed"))
     }
 
+    /// Returns the elements called `name` in the subtree of `parent`.
     pub fn below(&self, parent: Element, name: &str) -> Vec<Element> {
         self.0.descendants(parent).filter(|&e| self.0.name(e) == name).collect()
     }
@@ -30,7 +31,7 @@ impl Cib {
             .expect("every CIB has the section")
     }
 
-    /// Empty if the element lacks it.
+    /// Returns an attribute's value, or an empty string if it is missing.
     pub fn attr(&self, element: Element, name: &str) -> &str {
         self.0.attr(element, name).unwrap_or_default()
     }
@@ -39,14 +40,14 @@ impl Cib {
         self.attr(element, "id").to_owned()
     }
 
-    /// Empty values are left out.
+    /// Sets attributes, skipping those with an empty value.
     pub fn set(&mut self, element: Element, attributes: &[(&str, &str)]) {
         for (name, value) in attributes.iter().filter(|(_, value)| !value.is_empty()) {
             self.0.set_attr(element, name, value);
         }
     }
 
-    /// A new element, whose id is the prefix and a number.
+    /// Appends an element whose id is `prefix` and the lowest free number.
     pub fn add(&mut self, parent: Element, name: &str, prefix: &str, attributes: &[(&str, &str)]) -> Element {
         let id =
             (1..u32::MAX).map(|number| format!("{prefix}{number}")).find(|id| self.0.by_id(id).is_none());
@@ -65,7 +66,7 @@ impl Cib {
         })
     }
 
-    /// Sets a value in the owner's block of that kind.
+    /// Sets a name-value pair in the owner's list of this kind, such as `utilization`.
     pub fn pair(&mut self, owner: Element, kind: &str, name: &str, value: &str) {
         let block = nvpair::block_mut(&mut self.0, owner, kind);
         nvpair::set(&mut self.0, block, name, value);

@@ -8,13 +8,25 @@ use rhapsody_transition::{Action, ActionKind};
 use rhapsody_xml::Element;
 use std::collections::BTreeSet;
 
-/// Its name, its weight, and the function that returns `None` where the event cannot happen.
+/// An event's name, its relative frequency, and the function that applies it. That returns `None` if the event is
+/// impossible in this cluster.
 type Event = (&'static str, usize, fn(&mut Cluster, &Dice) -> Option<()>);
+
+// OCF exit codes.
+const SUCCESS: i32 = 0;
+const ERROR: i32 = 1;
+const NOT_INSTALLED: i32 = 5;
+const NOT_CONFIGURED: i32 = 6;
+const NOT_RUNNING: i32 = 7;
+const FAILED_PROMOTED: i32 = 9;
+
+/// How many events are drawn in search of one that is possible.
+const ATTEMPTS_MAX: usize = 20;
 
 const EVENTS: [Event; 13] = [
     ("failed monitor", 5, fail_monitor),
-    ("ban", 3, |cluster, dice| locate(cluster, dice, &busy_node(cluster, dice)?, "-INFINITY")),
-    ("move", 1, |cluster, dice| locate(cluster, dice, &dice.any(cluster.online())?, "INFINITY")),
+    ("ban", 3, |cluster, dice| add_location(cluster, dice, &busy_node(cluster, dice)?, "-INFINITY")),
+    ("move", 1, |cluster, dice| add_location(cluster, dice, &dice.any(cluster.online())?, "INFINITY")),
     ("standby", 2, |cluster, dice| set_on_node(cluster, dice, "standby", "on")),
     ("maintenance", 2, maintenance),
     ("shutdown", 2, |cluster, dice| set_on_node(cluster, dice, "shutdown", &NOW.to_string())),
@@ -50,8 +62,8 @@ pub fn case(seed: u64) -> Case {
     // Some recoveries take a second transition.
     let mut cib = cluster.cib.clone();
     if dice.one_in(3) {
-        cluster.run(&cluster::plan(&cib), None);
-        if cluster::plan(&cluster.cib).iter().any(|action| action.kind == ActionKind::Resource) {
+        cluster.run(&cluster::transition(&cib), None);
+        if cluster::transition(&cluster.cib).iter().any(|action| action.kind == ActionKind::Resource) {
             features.push("second transition");
             cib = cluster.cib;
         }
@@ -61,10 +73,13 @@ pub fn case(seed: u64) -> Case {
 
 fn apply_random_event(cluster: &mut Cluster, dice: &Dice) -> Option<&'static str> {
     let weighted: Vec<Event> = EVENTS.iter().flat_map(|&event| vec![event; event.1]).collect();
-    (0..20).map(|_| dice.pick(&weighted)).find_map(|(name, _, apply)| apply(cluster, dice).map(|()| name))
+    (0..ATTEMPTS_MAX)
+        .map(|_| dice.pick(&weighted))
+        .find_map(|(name, _, apply)| apply(cluster, dice).map(|()| name))
 }
 
-/// The kind of action is chosen first, so that rare ones fail as often as probes do.
+/// Runs the next transition with one action failing. The kind of action is chosen first, so that rare kinds fail as
+/// often as probes do.
 fn fail_action(cluster: &mut Cluster, dice: &Dice) -> Option<&'static str> {
     let name = |action: &Action| match action.task.as_str() {
         _ if action.kind != ActionKind::Resource => None,
@@ -78,27 +93,32 @@ fn fail_action(cluster: &mut Cluster, dice: &Dice) -> Option<&'static str> {
         "reload" | "reload-agent" => Some("failed reload"),
         _ => None,
     };
-    let actions = cluster::plan(&cluster.cib);
+    let actions = cluster::transition(&cluster.cib);
     let kind = dice.any(actions.iter().filter_map(name).collect::<BTreeSet<_>>())?;
     let action = dice.any(actions.iter().filter(|action| name(action) == Some(kind)))?;
-    cluster.run(&actions, Some((action.id, dice.pick(&[1, 1, 1, 1, 1, 1, 5, 6]))));
+    let rc = dice.pick(&[ERROR, ERROR, ERROR, ERROR, ERROR, ERROR, NOT_INSTALLED, NOT_CONFIGURED]);
+    cluster.run(&actions, Some((action.id, rc)));
     Some(kind)
 }
 
 fn fail_monitor(cluster: &mut Cluster, dice: &Dice) -> Option<()> {
     let monitor = dice.any(&cluster.monitors)?.clone();
-    let codes = if monitor.target_rc() == 0 { [7, 7, 1, 1] } else { [7, 1, 9, 0] };
+    let codes = if monitor.target_rc() == SUCCESS {
+        [NOT_RUNNING, NOT_RUNNING, ERROR, ERROR]
+    } else {
+        [NOT_RUNNING, ERROR, FAILED_PROMOTED, SUCCESS]
+    };
     cluster.perform(&monitor, dice.pick(&codes));
     Some(())
 }
 
-/// The more a node runs, the more likely it is chosen.
+/// Chooses a node, weighted by the number of monitors that it runs.
 fn busy_node(cluster: &Cluster, dice: &Dice) -> Option<String> {
     dice.any(cluster.monitors.iter().filter_map(|monitor| monitor.node.clone()).chain(cluster.online()))
 }
 
 /// Chooses a resource that a constraint can name.
-fn resource(cluster: &Cluster, dice: &Dice) -> Option<Element> {
+fn pick_resource(cluster: &Cluster, dice: &Dice) -> Option<Element> {
     let cib = &cluster.cib;
     let top = cib.0.children(cib.section("resources")).filter(|&e| cib.attr(e, "class") != "stonith");
     let top = dice.any(top)?;
@@ -109,8 +129,8 @@ fn resource(cluster: &Cluster, dice: &Dice) -> Option<Element> {
     }
 }
 
-fn locate(cluster: &mut Cluster, dice: &Dice, node: &str, score: &str) -> Option<()> {
-    let (resource, cib) = (resource(cluster, dice)?, &mut cluster.cib);
+fn add_location(cluster: &mut Cluster, dice: &Dice, node: &str, score: &str) -> Option<()> {
+    let (resource, cib) = (pick_resource(cluster, dice)?, &mut cluster.cib);
     let is_promotable = cib.below(resource, "nvpair").iter().any(|&e| cib.attr(e, "name") == "promotable");
     let role = if is_promotable && !dice.one_in(3) { "Promoted" } else { "" };
     cib.constraint(
@@ -126,7 +146,7 @@ fn set_on_node(cluster: &mut Cluster, dice: &Dice, name: &str, value: &str) -> O
 }
 
 fn maintenance(cluster: &mut Cluster, dice: &Dice) -> Option<()> {
-    let resource = resource(cluster, dice)?;
+    let resource = pick_resource(cluster, dice)?;
     match dice.below(4) {
         0 => cluster.cib.property("maintenance-mode", "true"),
         1 => cluster.cib.meta(resource, "maintenance", "true"),
@@ -150,13 +170,13 @@ fn return_node(cluster: &mut Cluster, dice: &Dice) -> Option<()> {
 }
 
 fn change_parameter(cluster: &mut Cluster, dice: &Dice) -> Option<()> {
-    let primitive = dice.any(cluster.cib.below(resource(cluster, dice)?, "primitive"))?;
+    let primitive = dice.any(cluster.cib.below(pick_resource(cluster, dice)?, "primitive"))?;
     cluster.cib.pair(primitive, "instance_attributes", dice.pick(&[FIXED_PARAMETER, "fake"]), "changed");
     Some(())
 }
 
 fn disable(cluster: &mut Cluster, dice: &Dice) -> Option<()> {
-    let resource = resource(cluster, dice)?;
+    let resource = pick_resource(cluster, dice)?;
     cluster.cib.meta(resource, "target-role", "Stopped");
     Some(())
 }

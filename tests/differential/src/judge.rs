@@ -9,6 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+/// One installed version of `crm_simulate`, which serves as a reference.
 pub struct Judge {
     program: PathBuf,
     pub version: String,
@@ -27,24 +28,25 @@ impl Judge {
         Ok(Judge { program: program.to_owned(), version, cache })
     }
 
-    /// `None` if the judge crashes.
+    /// Returns the judge's transition for this CIB, or `None` if the judge crashes.
     pub fn decide(&self, cib: &Cib) -> Result<Option<Decision>> {
         // Validation would take two thirds of the time.
         let mut doc = cib.0.clone();
         doc.set_attr(doc.root(), "validate-with", "none");
         let input = doc.compact(doc.root());
-        let answer = self.cache.join(md5_hex(input.as_bytes()));
-        if !answer.exists() && !self.ask(&input, &answer)? {
+        let graph_file = self.cache.join(md5_hex(input.as_bytes()));
+        if !graph_file.exists() && !self.simulate(&input, &graph_file)? {
             return Ok(None);
         }
-        let graph = Document::from_string(fs::read_to_string(&answer)?).ok();
+        let graph = Document::from_string(fs::read_to_string(&graph_file)?).ok();
         let decision = graph.as_ref().and_then(Decision::from_graph);
-        Ok(Some(decision.ok_or(format!("{} is not a transition graph", answer.display()))?))
+        Ok(Some(decision.ok_or(format!("{} is not a transition graph", graph_file.display()))?))
     }
 
-    fn ask(&self, input: &str, answer: &Path) -> Result<bool> {
+    /// Runs the judge, and saves its graph as `graph_file`. Returns false if a signal killed it.
+    fn simulate(&self, input: &str, graph_file: &Path) -> Result<bool> {
         let [cib, graph] =
-            ["cib", "graph"].map(|kind| answer.with_extension(format!("{}.{kind}", std::process::id())));
+            ["cib", "graph"].map(|kind| graph_file.with_extension(format!("{}.{kind}", std::process::id())));
         fs::write(&cib, input)?;
         let mut command = Command::new(&self.program);
         command.arg("--quiet").arg("--xml-file").arg(&cib).arg("--save-graph").arg(&graph);
@@ -55,7 +57,7 @@ impl Judge {
         }
         fs::remove_file(cib)?;
         if output.status.success() {
-            fs::rename(graph, answer)?;
+            fs::rename(graph, graph_file)?;
         }
         Ok(output.status.success())
     }

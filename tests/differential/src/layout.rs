@@ -4,56 +4,58 @@ use crate::dice::Dice;
 use crate::edit::Cib;
 use rhapsody_xml::Element;
 
-type Layout = (&'static str, fn(&mut Site));
+/// The name of a pattern of resources and constraints, and the function that adds it.
+type Layout = (&'static str, fn(&mut Builder));
 
 const LAYOUTS: [Layout; 9] = [
-    ("group on promoted", |site| site.group_on_promoted()),
-    ("chain on promoted", |site| site.chain_on_promoted()),
-    ("promoted follows group", |site| site.promoted_follows_group()),
-    ("clones below group", |site| site.clones_below_group()),
-    ("machines on dual primary", |site| site.machines_on_dual_primary()),
-    ("pair apart", |site| site.pair_apart()),
-    ("sets", |site| site.sets()),
-    ("address with clone", |site| site.address_with_clone()),
-    ("replica address", |site| site.replica_address()),
+    ("group on promoted", |builder| builder.group_on_promoted()),
+    ("chain on promoted", |builder| builder.chain_on_promoted()),
+    ("promoted follows group", |builder| builder.promoted_follows_group()),
+    ("clones below group", |builder| builder.clones_below_group()),
+    ("machines on dual primary", |builder| builder.machines_on_dual_primary()),
+    ("pair apart", |builder| builder.pair_apart()),
+    ("sets", |builder| builder.sets()),
+    ("address with clone", |builder| builder.address_with_clone()),
+    ("replica address", |builder| builder.replica_address()),
 ];
 
+/// Options that are added to the layouts at random.
 const ADDITIONS: [Layout; 3] = [
-    ("ping rule", |site| site.ping_rule()),
-    ("ticket", |site| site.ticket()),
-    ("utilization", |site| site.utilization()),
+    ("ping rule", |builder| builder.ping_rule()),
+    ("ticket", |builder| builder.ticket()),
+    ("utilization", |builder| builder.utilization()),
 ];
 
-/// A resource in a role; the role is empty for any.
-type Party = (Element, &'static str);
+/// A resource and a role. An empty role stands for any.
+type InRole = (Element, &'static str);
 
 const PROMOTED: &str = "Promoted";
 
-struct Site<'a> {
+struct Builder<'a> {
     cib: Cib,
     dice: &'a Dice,
     nodes: Vec<Element>,
     /// The resources on which an operator would put a location or a ticket.
-    services: Vec<Party>,
+    services: Vec<InRole>,
 }
 
 /// A configuration without a status, and the names of its layouts.
 pub fn generate(dice: &Dice) -> (Cib, Vec<&'static str>) {
-    let mut site = Site { cib: Cib::empty(), dice, nodes: Vec::new(), services: Vec::new() };
-    site.cluster();
-    let mut parts: Vec<Layout> = (0..dice.pick(&[1, 1, 1, 2])).map(|_| dice.pick(&LAYOUTS)).collect();
-    parts.extend(ADDITIONS.into_iter().filter(|_| dice.one_in(6)));
-    parts.iter().for_each(|(_, build)| build(&mut site));
-    for service in site.services.clone().into_iter().filter(|_| dice.one_in(4)) {
-        let (location, node) = (site.location(service), site.cib.id(dice.pick(&site.nodes)));
-        site.cib.set(location, &[("node", &node), ("score", dice.pick(&["50", "50", "500", "INFINITY"]))]);
+    let mut builder = Builder { cib: Cib::empty(), dice, nodes: Vec::new(), services: Vec::new() };
+    builder.cluster();
+    let mut layouts: Vec<Layout> = (0..dice.pick(&[1, 1, 1, 2])).map(|_| dice.pick(&LAYOUTS)).collect();
+    layouts.extend(ADDITIONS.into_iter().filter(|_| dice.one_in(6)));
+    layouts.iter().for_each(|(_, build)| build(&mut builder));
+    for service in builder.services.clone().into_iter().filter(|_| dice.one_in(4)) {
+        let (location, node) = (builder.location(service), builder.cib.id(dice.pick(&builder.nodes)));
+        builder.cib.set(location, &[("node", &node), ("score", dice.pick(&["50", "50", "500", "INFINITY"]))]);
     }
-    (site.cib, parts.into_iter().map(|(name, _)| name).collect())
+    (builder.cib, layouts.into_iter().map(|(name, _)| name).collect())
 }
 
-impl Site<'_> {
+impl Builder<'_> {
     fn cluster(&mut self) {
-        let Site { cib, dice, .. } = self;
+        let Builder { cib, dice, .. } = self;
         for number in 1..=dice.pick(&[2, 2, 3, 3, 4, 5]) {
             self.nodes.push(cib.add(cib.section("nodes"), "node", "n", &[("uname", &format!("n{number}"))]));
         }
@@ -89,11 +91,11 @@ impl Site<'_> {
         primitive
     }
 
-    fn primitive(&mut self, name: &str) -> Party {
+    fn primitive(&mut self, name: &str) -> InRole {
         (self.primitive_in(self.cib.section("resources"), name, "Dummy"), "")
     }
 
-    fn group(&mut self) -> Party {
+    fn group(&mut self) -> InRole {
         let group = self.cib.add(self.cib.section("resources"), "group", "group", &[]);
         for name in &["fs", "ip", "app"][..2 + self.dice.below(2)] {
             self.primitive_in(group, name, "Dummy");
@@ -103,7 +105,7 @@ impl Site<'_> {
     }
 
     /// Adds a clone of a primitive, or of a group if there are several names.
-    fn clone_of(&mut self, names: &[&str], agent: &str) -> Party {
+    fn clone_of(&mut self, names: &[&str], agent: &str) -> InRole {
         let clone = self.cib.add(self.cib.section("resources"), "clone", &format!("{}-clone", names[0]), &[]);
         let parent = if names.len() > 1 { self.cib.add(clone, "group", "base", &[]) } else { clone };
         for name in names {
@@ -115,7 +117,7 @@ impl Site<'_> {
         (clone, "")
     }
 
-    fn promotable(&mut self) -> Party {
+    fn promotable(&mut self) -> InRole {
         let (clone, _) = self.clone_of(&["data"], "Stateful");
         self.cib.meta(clone, "promotable", "true");
         for (name, value) in [("notify", "true"), ("clone-max", "2")] {
@@ -127,27 +129,29 @@ impl Site<'_> {
         (clone, PROMOTED)
     }
 
-    fn location(&mut self, (resource, role): Party) -> Element {
+    fn location(&mut self, (resource, role): InRole) -> Element {
         self.cib.constraint("location", &[("rsc", &self.cib.id(resource)), ("role", role)])
     }
 
-    fn rule(&mut self, party: Party, effect: &[(&str, &str)], tests: &[[&str; 3]]) {
-        let location = self.location((party.0, ""));
+    /// Adds a location rule. `effect` has the rule's attributes, and each of `tests` is an expression's attribute,
+    /// operation and value.
+    fn rule(&mut self, resource: InRole, effect: &[(&str, &str)], tests: &[[&str; 3]]) {
+        let location = self.location((resource.0, ""));
         let rule = self.cib.add(location, "rule", "rule", effect);
-        self.cib.set(rule, &[("role", party.1)]);
+        self.cib.set(rule, &[("role", resource.1)]);
         for [attribute, operation, value] in tests {
             let test = [("attribute", *attribute), ("operation", operation), ("value", value)];
             self.cib.add(rule, "expression", "test", &test);
         }
     }
 
-    fn colocate(&mut self, dependent: Party, primary: Party, score: &str) {
+    fn colocate(&mut self, dependent: InRole, primary: InRole, score: &str) {
         let (rsc, with) = (self.cib.id(dependent.0), self.cib.id(primary.0));
         let colocation = self.cib.constraint("colocation", &[("rsc", &rsc), ("rsc-role", dependent.1)]);
         self.cib.set(colocation, &[("with-rsc", &with), ("with-rsc-role", primary.1), ("score", score)]);
     }
 
-    fn order(&mut self, first: Party, then: Party) -> Element {
+    fn order(&mut self, first: InRole, then: InRole) -> Element {
         let order = self.cib.constraint("order", &[]);
         for (side, (resource, role)) in [("first", first), ("then", then)] {
             let action = if role == PROMOTED { "promote" } else { "start" };
@@ -156,12 +160,14 @@ impl Site<'_> {
         order
     }
 
-    fn stack(&mut self, lower: Party, upper: Party) {
+    /// Makes `upper` run with `lower` and start after it.
+    fn stack(&mut self, lower: InRole, upper: InRole) {
         self.colocate(upper, lower, "INFINITY");
         self.order(lower, upper);
     }
 
-    fn on_promoted(&mut self, service: Party) {
+    /// Stacks `service` on one promotable clone, and sometimes on a second.
+    fn on_promoted(&mut self, service: InRole) {
         let first = self.promotable();
         self.stack(first, service);
         if self.dice.one_in(3) {
@@ -197,8 +203,9 @@ impl Site<'_> {
         }
     }
 
-    /// A lock manager and a cluster file system, as one clone or two: the lowest and the highest.
-    fn shared_storage(&mut self) -> (Party, Party) {
+    /// Adds a lock manager and a cluster file system, as one clone or two. Returns the clones that contain them, in
+    /// that order.
+    fn shared_storage(&mut self) -> (InRole, InRole) {
         if self.dice.one_in(2) {
             let both = self.clone_of(&["dlm", "gfs"], "Dummy");
             return (both, both);
@@ -242,9 +249,9 @@ impl Site<'_> {
         for (&node, room) in self.nodes.iter().zip(rooms.into_iter().cycle()) {
             self.cib.pair(node, "instance_attributes", "room", room);
         }
-        for one in pair {
+        for service in pair {
             let score = self.dice.pick(&["50", "200", "2000", "-INFINITY"]);
-            self.rule(one, &[("score", score)], &[["room", "eq", self.dice.pick(&rooms)]]);
+            self.rule(service, &[("score", score)], &[["room", "eq", self.dice.pick(&rooms)]]);
         }
         // As between SAP's enqueue server and its replica.
         if self.dice.one_in(3) {
@@ -256,19 +263,19 @@ impl Site<'_> {
 
     fn sets(&mut self) {
         let base = vec![if self.dice.one_in(2) { self.promotable() } else { self.primitive("volume") }];
-        let members: Vec<Party> = (0..2 + self.dice.below(2)).map(|_| self.primitive("export")).collect();
+        let members: Vec<InRole> = (0..2 + self.dice.below(2)).map(|_| self.primitive("export")).collect();
         self.services.push(self.dice.pick(&members));
         let sequential = self.dice.pick(&["true", "false"]);
         let order = self.cib.constraint("order", &[]);
         let colocation = self.cib.constraint("colocation", &[("score", "INFINITY")]);
-        for (constraint, parties) in
+        for (constraint, resources) in
             [(order, &base), (order, &members), (colocation, &members), (colocation, &base)]
         {
-            let role = parties[0].1;
+            let role = resources[0].1;
             let action = if role == PROMOTED { "promote" } else { "start" };
             let meaning = if constraint == order { ("action", action) } else { ("role", role) };
             let set = self.cib.add(constraint, "resource_set", "set", &[("sequential", sequential), meaning]);
-            for &(member, _) in parties {
+            for &(member, _) in resources {
                 self.cib.child(set, "resource_ref", &self.cib.id(member));
             }
         }
@@ -319,7 +326,7 @@ impl Site<'_> {
     }
 
     fn utilization(&mut self) {
-        let Site { cib, dice, .. } = self;
+        let Builder { cib, dice, .. } = self;
         cib.property("placement-strategy", dice.pick(&["utilization", "balanced", "balanced", "minimal"]));
         for name in &["cpu", "memory"][dice.below(2)..] {
             for &node in self.nodes.iter().filter(|_| !dice.one_in(6)) {

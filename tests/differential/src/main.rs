@@ -75,6 +75,7 @@ fn main() -> ExitCode {
     }
 }
 
+/// Compares all cases and prints a summary. Returns whether the differences are within the tolerance.
 fn run(arguments: &Arguments) -> Result<bool> {
     let open = |program: &PathBuf| Judge::open(program, &arguments.directory);
     let judges = arguments.judges.iter().map(open).collect::<Result<Vec<_>>>()?;
@@ -115,7 +116,7 @@ fn run(arguments: &Arguments) -> Result<bool> {
     Ok(judged > 0 && harmful == 0 && (judged - same) * 1000 <= judged * TOLERATED_PER_THOUSAND)
 }
 
-/// How many cases we decide like the judges or more safely, and on how many those agree.
+/// Returns the number of cases that we decide like the judges or more safely, and the number on which the judges agree.
 fn agreement(verdicts: &[Verdict]) -> (usize, usize) {
     let judged = verdicts.iter().filter(|&&verdict| verdict != Verdict::Disputed);
     (judged.clone().filter(|verdict| !verdict.is_difference()).count(), judged.count())

@@ -4,8 +4,8 @@ use crate::Result;
 use crate::edit::Cib;
 use rhapsody_xml::Element;
 
-/// The larger ones come first.
-const PARTS: [&str; 11] = [
+/// The elements that are tried for removal, the larger ones first.
+const REMOVABLE_TAGS: [&str; 11] = [
     "clone",
     "group",
     "primitive",
@@ -19,13 +19,13 @@ const PARTS: [&str; 11] = [
     "op",
 ];
 
-/// In the result no single part can be removed.
+/// Returns a CIB for which `still_differs` holds, and from which no single element can be removed.
 pub fn shrink(mut cib: Cib, still_differs: impl Fn(&Cib) -> Result<bool>) -> Result<Cib> {
     let mut has_shrunk = true;
     while std::mem::take(&mut has_shrunk) {
-        for kind in PARTS {
+        for kind in REMOVABLE_TAGS {
             for position in (0..cib.all(kind).len()).rev() {
-                let smaller = cib.all(kind).get(position).and_then(|&part| without(&cib, part));
+                let smaller = cib.all(kind).get(position).and_then(|&element| without(&cib, element));
                 if let Some(smaller) = smaller
                     && still_differs(&smaller)?
                 {
@@ -37,35 +37,40 @@ pub fn shrink(mut cib: Cib, still_differs: impl Fn(&Cib) -> Result<bool>) -> Res
     Ok(cib)
 }
 
-/// Removes the part and all references to it. Returns `None` if the rest would not be a valid cluster.
-fn without(cib: &Cib, part: Element) -> Option<Cib> {
+/// Removes the element and all references to it. Returns `None` if the rest would not be a valid cluster.
+fn without(cib: &Cib, element: Element) -> Option<Cib> {
     let (mut cib, root) = (cib.clone(), cib.0.root());
-    if cib.attr(part, "name") == "promotable" || cib.attr(part, "name") == "stonith-enabled" {
+    if cib.attr(element, "name") == "promotable" || cib.attr(element, "name") == "stonith-enabled" {
         return None;
     }
-    if cib.attr(part, "class") == "stonith" {
+    if cib.attr(element, "class") == "stonith" {
         cib.property("stonith-enabled", "false");
     }
-    let mut gone: Vec<String> =
-        cib.0.descendants(part).map(|e| cib.id(e)).filter(|id| !id.is_empty()).collect();
-    if cib.0.name(part) == "op" {
-        let primitive = cib.id(cib.0.parent(cib.0.parent(part)?)?);
-        gone.push(format!("{primitive}_monitor_{}", cib.attr(part, "interval").replace('s', "000")));
+    let mut removed_ids: Vec<String> =
+        cib.0.descendants(element).map(|e| cib.id(e)).filter(|id| !id.is_empty()).collect();
+    if cib.0.name(element) == "op" {
+        let primitive = cib.id(cib.0.parent(cib.0.parent(element)?)?);
+        // Also remove the monitor's history, whose key has the interval in milliseconds.
+        removed_ids
+            .push(format!("{primitive}_monitor_{}", cib.attr(element, "interval").replace('s', "000")));
     }
     cib.remove_where(root, |cib, e| {
         let references = ["id", "rsc", "with-rsc", "first", "then", "node", "operation_key"];
-        references.iter().filter_map(|name| cib.0.attr(e, name)).any(|id| gone.iter().any(|gone| gone == id))
+        references
+            .iter()
+            .filter_map(|name| cib.0.attr(e, name))
+            .any(|id| removed_ids.iter().any(|removed| removed == id))
     });
     let is_empty = |cib: &Cib, e| cib.0.children(e).next().is_none();
     cib.remove_where(root, |cib, e| {
         ["operations", "resource_set"].contains(&cib.0.name(e)) && is_empty(cib, e)
     });
-    let is_hollow = |e| match cib.0.name(e) {
+    let is_invalid = |e| match cib.0.name(e) {
         "group" | "clone" => cib.below(e, "primitive").is_empty(),
         "rsc_order" | "rsc_colocation" => {
             is_empty(&cib, e) && !cib.0.has_attr(e, "rsc") && !cib.0.has_attr(e, "first")
         }
         _ => false,
     };
-    (!cib.0.descendants(root).any(is_hollow)).then_some(cib)
+    (!cib.0.descendants(root).any(is_invalid)).then_some(cib)
 }

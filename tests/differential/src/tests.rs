@@ -82,7 +82,7 @@ fn each_kind_of_difference_gets_its_verdict() {
 fn shrinking_keeps_only_what_the_difference_needs() {
     let restarts = |cib: &Cib| {
         let decision = Decision::ours(cib);
-        Ok(decision.does("web", "stop", "n2") && decision.does("web", "start", "n2"))
+        Ok(decision.contains("web", "stop", "n2") && decision.contains("web", "start", "n2"))
     };
     let cib = shrink::shrink(example(), restarts).unwrap();
     let counts = ["primitive", "node", "rsc_order", "rsc_location"].map(|name| cib.all(name).len());

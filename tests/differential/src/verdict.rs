@@ -7,9 +7,10 @@ use crate::edit::Cib;
 use crate::judge::Judge;
 use std::collections::BTreeSet;
 
-/// From the best to the worst.
+/// The result of comparing our transition with the judges', ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verdict {
+    /// We have the judges' actions and orders.
     Same,
     /// We differ on purpose.
     Safer(Deviation),
@@ -19,6 +20,7 @@ pub enum Verdict {
     ExtraOrder,
     /// We reach the same placement by other actions.
     Actions,
+    /// A resource ends up on another node or in another role.
     Placement,
     /// Every judge waits where we do not.
     LostOrder,
@@ -26,6 +28,7 @@ pub enum Verdict {
     Down,
 }
 
+/// A verdict, with the actions or orders that differ.
 pub struct Finding {
     pub verdict: Verdict,
     pub details: Vec<String>,
@@ -41,7 +44,8 @@ impl Verdict {
     }
 }
 
-/// If `lazy`, no judge is asked after one that decides as we do. That misses no difference, but some disputes.
+/// Schedules one CIB with our scheduler and the judges, and compares the results. If `lazy`, no judge runs after one
+/// that decides as we do. That misses no difference, but some disputes.
 pub fn try_case(cib: &Cib, judges: &[Judge], lazy: bool) -> Result<Finding> {
     let ours = Decision::ours(cib);
     let mut theirs = Vec::new();
@@ -49,7 +53,7 @@ pub fn try_case(cib: &Cib, judges: &[Judge], lazy: bool) -> Result<Finding> {
         let Some(decision) = judge.decide(cib)? else {
             return Ok(Finding { verdict: Verdict::Disputed, details: Vec::new() });
         };
-        let is_ours = actions(&decision) == actions(&ours) && decision.orders == ours.orders;
+        let is_ours = sorted_actions(&decision) == sorted_actions(&ours) && decision.orders == ours.orders;
         theirs.push(decision);
         if lazy && is_ours {
             break;
@@ -58,20 +62,23 @@ pub fn try_case(cib: &Cib, judges: &[Judge], lazy: bool) -> Result<Finding> {
     Ok(compare(cib, &ours, &theirs))
 }
 
-fn actions(decision: &Decision) -> Vec<&String> {
+fn sorted_actions(decision: &Decision) -> Vec<&String> {
     let mut actions: Vec<&String> = decision.actions.iter().collect();
     actions.sort();
     actions
 }
 
+/// Returns each resource that is active after the transition, paired with `false`, and also with `true` if it is
+/// promoted.
 fn services(cib: &Cib, decision: &Decision) -> BTreeSet<(String, bool)> {
     let active = decision.placement(cib).into_iter();
     active.flat_map(|((resource, _), promoted)| [(resource.clone(), false), (resource, promoted)]).collect()
 }
 
+/// Compares our decision with the judges'. `theirs` must not be empty.
 pub fn compare(cib: &Cib, ours: &Decision, theirs: &[Decision]) -> Finding {
     let first = &theirs[0];
-    let is_disputed = theirs.iter().any(|other| actions(other) != actions(first));
+    let is_disputed = theirs.iter().any(|other| sorted_actions(other) != sorted_actions(first));
     let show = |side: &str, (before, after): &(String, String)| format!("only {side}: {before} -> {after}");
     let lost = first.orders.difference(&ours.orders).filter(|order| {
         ours.actions.contains(&order.0)
@@ -80,7 +87,7 @@ pub fn compare(cib: &Cib, ours: &Decision, theirs: &[Decision]) -> Finding {
     });
     let lost: Vec<String> = lost.map(|order| show("theirs", order)).collect();
 
-    if !is_disputed && actions(ours) == actions(first) {
+    if !is_disputed && sorted_actions(ours) == sorted_actions(first) {
         let extra =
             ours.orders.iter().filter(|order| !theirs.iter().any(|other| other.orders.contains(order)));
         let extra: Vec<String> = extra.map(|order| show("ours", order)).collect();

@@ -26,6 +26,8 @@ mod console;
 mod crm;
 #[path = "bench/detection.rs"]
 mod detection;
+#[path = "bench/empty_cib.rs"]
+mod empty_cib;
 #[path = "bench/engines.rs"]
 mod engines;
 #[path = "bench/http_check.rs"]
@@ -50,8 +52,6 @@ mod start;
 mod table;
 #[path = "bench/witness.rs"]
 mod witness;
-#[path = "bench/words.rs"]
-mod words;
 
 use table::Table;
 
@@ -59,7 +59,7 @@ fn main() {
     let option = |name: &str| std::env::args().skip_while(|a| a != name).nth(1);
     let runs = option("--runs").and_then(|n| n.parse().ok()).unwrap_or(5);
     let only = option("--only");
-    let wanted = |part: &str| only.as_deref().is_none_or(|o| o == part);
+    let is_selected = |part: &str| only.as_deref().is_none_or(|o| o == part);
     let mut table = Table::default();
     let Some(sizes) = start::parse_sizes(option("--sizes").as_deref().unwrap_or(start::SIZES)) else {
         eprintln!("Error: --sizes takes nodes and resources, such as {}", start::SIZES);
@@ -71,24 +71,24 @@ fn main() {
         println!("{table}");
         return;
     }
-    if wanted("files") {
-        words::measure(&mut table, runs * 10);
+    if is_selected("files") {
+        empty_cib::measure(&mut table, runs * 10);
         crm::measure(&mut table, runs * 10);
         commands::measure(&mut table, runs * 10);
     }
-    if wanted("input") {
+    if is_selected("input") {
         large_input::measure(&mut table, runs);
     }
-    if wanted("scheduler") {
+    if is_selected("scheduler") {
         scheduler::measure(&mut table, runs, option("--shared").as_deref());
     }
-    if wanted("check") {
+    if is_selected("check") {
         check::measure(&mut table, runs);
         if rhapsody_tests::can_run_live() {
             check::measure_round(&mut table);
         }
     }
-    if wanted("http") {
+    if is_selected("http") {
         http_check::measure(&mut table, runs);
     }
     if matches!(only.as_deref(), Some("files" | "input" | "scheduler" | "check" | "http"))
@@ -97,43 +97,43 @@ fn main() {
         println!("{table}");
         return;
     }
-    live::measure(&mut table, runs, wanted("ours"), wanted("peer"));
-    if wanted("engines") {
+    live::measure(&mut table, runs, is_selected("ours"), is_selected("peer"));
+    if is_selected("engines") {
         engines::measure(&mut table, runs);
     }
-    if wanted("split") {
+    if is_selected("split") {
         witness::measure_split(&mut table, runs);
     }
-    if wanted("watchdog") {
+    if is_selected("watchdog") {
         witness::measure_watchdog(&mut table, runs);
     }
-    if wanted("recovery") {
+    if is_selected("recovery") {
         recovery::measure(&mut table, runs);
     }
-    if wanted("detection") {
+    if is_selected("detection") {
         detection::measure_failovers(&mut table, runs);
     }
-    if wanted("pauses") {
+    if is_selected("pauses") {
         detection::measure_pauses(&mut table, runs);
     }
-    if wanted("start") {
+    if is_selected("start") {
         start::measure(&mut table, runs, &sizes, older.as_deref().map(std::path::Path::new));
     }
-    if wanted("churn") {
+    if is_selected("churn") {
         churn::measure(&mut table);
     }
-    if wanted("rolling") {
+    if is_selected("rolling") {
         rolling::measure(&mut table, runs);
     }
-    if wanted("api") {
+    if is_selected("api") {
         api::measure(&mut table, runs);
     }
-    if wanted("console") {
+    if is_selected("console") {
         console::measure(&mut table, runs);
     }
-    if wanted("machines") {
+    if is_selected("machines") {
         machines::measure(&mut table, runs);
-    } else if wanted("reboots") {
+    } else if is_selected("reboots") {
         machines::measure_reboots(&mut table, runs);
     }
     println!("{table}");

@@ -8,7 +8,7 @@ const SCORES: [&str; 5] = ["INFINITY", "-INFINITY", "100", "-50", "10"];
 impl Builder {
     pub(super) fn constraints(&mut self) {
         for n in 0..self.dice.roll(6) {
-            let (first, then) = (self.any_top(), self.any_top());
+            let (first, then) = (self.pick_top_level(), self.pick_top_level());
             match self.dice.roll(4) {
                 0 => self.location(n, &first),
                 1 if first != then => self.colocation(n, &first, &then),
@@ -19,8 +19,8 @@ impl Builder {
         }
     }
 
-    fn any_top(&mut self) -> String {
-        self.dice.pick(&self.tops.clone()).clone()
+    fn pick_top_level(&mut self) -> String {
+        self.dice.pick(&self.top_level.clone()).clone()
     }
 
     fn location(&mut self, n: u64, rsc: &str) {
@@ -38,7 +38,7 @@ impl Builder {
         self.constraints.push_str(&xml);
     }
 
-    /// ` NAME="ROLE"` for a promotable clone, sometimes.
+    /// Returns ` NAME="ROLE"` for half of the promotable clones, and otherwise an empty string.
     fn role(&mut self, rsc: &str, name: &str) -> String {
         if !self.promotables.iter().any(|p| p == rsc) || self.dice.one_in(2) {
             return String::new();
@@ -70,7 +70,7 @@ impl Builder {
     fn order(&mut self, n: u64, first: &str, then: &str) {
         self.add_feature("order");
         let kind = *self.dice.pick(&["Mandatory", "Mandatory", "Optional", "Serialize"]);
-        let promotable = |b: &Self, rsc: &str| b.promotables.iter().any(|p| p == rsc);
+        let promotable = |builder: &Self, rsc: &str| builder.promotables.iter().any(|p| p == rsc);
         let mut options = if promotable(self, first) && self.dice.one_in(2) {
             self.add_feature("order-promote");
             r#" first-action="promote" then-action="start""#.to_owned()
@@ -93,17 +93,17 @@ impl Builder {
         );
     }
 
-    /// Two of the resources as a set, and a third as another.
+    /// Adds an order or colocation of two sets, with two resources in the first and one in the second.
     fn sets(&mut self, n: u64) {
-        if self.tops.len() < 3 {
+        if self.top_level.len() < 3 {
             return;
         }
-        let mut left = self.tops.clone();
-        let mut names = (0..3).map(|_| left.remove(self.dice.roll(left.len() as u64) as usize));
+        let mut remaining = self.top_level.clone();
+        let mut names = (0..3).map(|_| remaining.remove(self.dice.roll(remaining.len() as u64) as usize));
         let (Some(a), Some(b), Some(c)) = (names.next(), names.next(), names.next()) else { return };
         drop(names);
         let sequential = self.dice.one_in(2);
-        let all = self.dice.one_in(2);
+        let require_all = self.dice.one_in(2);
         let (open, close) = if self.dice.one_in(2) {
             self.add_feature("colocation set");
             (format!(r#"<rsc_colocation id="s{n}" score="INFINITY">"#), "</rsc_colocation>")
@@ -112,7 +112,7 @@ impl Builder {
             (format!(r#"<rsc_order id="s{n}">"#), "</rsc_order>")
         };
         let require =
-            if close == "</rsc_order>" { format!(r#" require-all="{all}""#) } else { String::new() };
+            if close == "</rsc_order>" { format!(r#" require-all="{require_all}""#) } else { String::new() };
         let _ = write!(
             self.constraints,
             r#"{open}<resource_set id="s{n}-1" sequential="{sequential}"{require}><resource_ref id="{a}"/><resource_ref id="{b}"/></resource_set><resource_set id="s{n}-2" sequential="true"><resource_ref id="{c}"/></resource_set>{close}"#

@@ -27,20 +27,32 @@ impl Dice {
         self.roll(sides) == 0
     }
 
-    fn pick<'a, T>(&mut self, of: &'a [T]) -> &'a T {
-        &of[self.roll(of.len() as u64) as usize]
+    fn pick<'a, T>(&mut self, choices: &'a [T]) -> &'a T {
+        &choices[self.roll(choices.len() as u64) as usize]
     }
 }
 
+// OCF exit codes.
+const SUCCESS: u32 = 0;
+const NOT_RUNNING: u32 = 7;
+
 /// The digest of an operation without parameters, as Pacemaker writes it.
 const NO_PARAMETERS: &str = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
+
+/// The operation history that all nodes of a case have.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum History {
+    Unprobed,
+    Stopped,
+    Running,
+}
 
 struct Builder {
     dice: Dice,
     features: Vec<&'static str>,
     nodes: Vec<String>,
     /// Top-level resources that constraints may name.
-    tops: Vec<String>,
+    top_level: Vec<String>,
     promotables: Vec<String>,
     /// Primitives outside clones, for the history.
     singles: Vec<String>,
@@ -56,11 +68,11 @@ struct Builder {
 pub fn case(seed: u64) -> Case {
     let mut dice = Dice(seed);
     let count = 2 + dice.roll(4);
-    let mut b = Builder {
+    let mut builder = Builder {
         dice,
         features: Vec::new(),
         nodes: (1..=count).map(|n| format!("node{n}")).collect(),
-        tops: Vec::new(),
+        top_level: Vec::new(),
         promotables: Vec::new(),
         singles: Vec::new(),
         cloned: Vec::new(),
@@ -69,17 +81,17 @@ pub fn case(seed: u64) -> Case {
         constraints: String::new(),
         options: String::new(),
     };
-    b.options();
-    b.resources();
-    b.constraints();
-    let (nodes, status) = b.nodes_and_status();
+    builder.options();
+    builder.resources();
+    builder.constraints();
+    let (nodes, status) = builder.nodes_and_status();
     let cib = format!(
         r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="1" admin_epoch="0" have-quorum="1" dc-uuid="1"><configuration><crm_config><cluster_property_set id="cib-bootstrap-options">{}</cluster_property_set></crm_config><nodes>{nodes}</nodes><resources>{}</resources><constraints>{}</constraints></configuration><status>{status}</status></cib>"#,
-        b.options, b.resources, b.constraints
+        builder.options, builder.resources, builder.constraints
     );
-    b.features.sort_unstable();
-    b.features.dedup();
-    Case { cib, features: b.features }
+    builder.features.sort_unstable();
+    builder.features.dedup();
+    Case { cib, features: builder.features }
 }
 
 impl Builder {
@@ -94,10 +106,10 @@ impl Builder {
     fn options(&mut self) {
         if self.dice.one_in(3) {
             self.add_feature("fencing");
-            let all = self.nodes.join(" ");
+            let hosts = self.nodes.join(" ");
             let _ = write!(
                 self.resources,
-                r#"<primitive id="fence" class="stonith" type="fence_xvm"><instance_attributes id="fence-ia"><nvpair id="fence-hosts" name="pcmk_host_list" value="{all}"/></instance_attributes></primitive>"#
+                r#"<primitive id="fence" class="stonith" type="fence_xvm"><instance_attributes id="fence-ia"><nvpair id="fence-hosts" name="pcmk_host_list" value="{hosts}"/></instance_attributes></primitive>"#
             );
         } else {
             self.option("stonith-enabled", "false");
@@ -119,7 +131,7 @@ impl Builder {
     }
 
     /// A primitive's element with random meta attributes.
-    fn primitive(&mut self, id: &str, roles: bool) -> String {
+    fn primitive(&mut self, id: &str, is_promotable: bool) -> String {
         let mut meta = String::new();
         let mut add = |name: &str, value: String| {
             let _ = write!(meta, r#"<nvpair id="{id}-m-{name}" name="{name}" value="{value}"/>"#);
@@ -144,15 +156,15 @@ impl Builder {
             self.features.push("unmanaged");
             add("is-managed", "false".to_owned());
         }
-        let (provider, agent) = if roles { ("pacemaker", "Stateful") } else { ("pacemaker", "Dummy") };
-        let monitor = if roles {
+        let agent = if is_promotable { "Stateful" } else { "Dummy" };
+        let monitor = if is_promotable {
             format!(
                 r#"<op id="{id}-m1" name="monitor" interval="10s" role="Promoted"/><op id="{id}-m2" name="monitor" interval="11s" role="Unpromoted"/>"#
             )
         } else {
             format!(r#"<op id="{id}-m1" name="monitor" interval="10s"/>"#)
         };
-        let needs = if self.utilization && !self.dice.one_in(3) {
+        let utilization = if self.utilization && !self.dice.one_in(3) {
             let amount = 1 + self.dice.roll(3);
             format!(
                 r#"<utilization id="{id}-util"><nvpair id="{id}-util-cpu" name="cpu" value="{amount}"/></utilization>"#
@@ -161,21 +173,21 @@ impl Builder {
             String::new()
         };
         format!(
-            r#"<primitive id="{id}" class="ocf" provider="{provider}" type="{agent}"><meta_attributes id="{id}-meta">{meta}</meta_attributes>{needs}<operations>{monitor}</operations></primitive>"#
+            r#"<primitive id="{id}" class="ocf" provider="pacemaker" type="{agent}"><meta_attributes id="{id}-meta">{meta}</meta_attributes>{utilization}<operations>{monitor}</operations></primitive>"#
         )
     }
 
     /// Generates the child of a clone: a primitive, or a group of two.
-    fn cloned_part(&mut self, id: &str, group: &str, roles: bool) -> String {
-        let agent = if roles { "Stateful" } else { "Dummy" };
+    fn clone_child(&mut self, id: &str, group: &str, is_promotable: bool) -> String {
+        let agent = if is_promotable { "Stateful" } else { "Dummy" };
         self.cloned.push((id.to_owned(), agent));
-        let first = self.primitive(id, roles);
+        let first = self.primitive(id, is_promotable);
         if !self.dice.one_in(3) {
             return first;
         }
         self.add_feature("cloned group");
         let id = format!("{id}2");
-        let second = self.primitive(&id, roles);
+        let second = self.primitive(&id, is_promotable);
         self.cloned.push((id, agent));
         format!(r#"<group id="{group}">{first}{second}</group>"#)
     }
@@ -185,7 +197,7 @@ impl Builder {
             let id = format!("p{n}");
             let xml = self.primitive(&id, false);
             self.resources.push_str(&xml);
-            self.tops.push(id.clone());
+            self.top_level.push(id.clone());
             self.singles.push(id);
         }
         if self.dice.one_in(2) {
@@ -197,21 +209,21 @@ impl Builder {
                 self.singles.push(id);
             }
             let _ = write!(self.resources, r#"<group id="g">{members}</group>"#);
-            self.tops.push("g".to_owned());
+            self.top_level.push("g".to_owned());
         }
         if self.dice.one_in(2) {
             self.add_feature("clone");
-            let inner = self.cloned_part("ca", "cg", false);
+            let inner = self.clone_child("ca", "cg", false);
             let interleave = self.dice.one_in(2);
             let _ = write!(
                 self.resources,
                 r#"<clone id="c"><meta_attributes id="c-meta"><nvpair id="c-il" name="interleave" value="{interleave}"/></meta_attributes>{inner}</clone>"#
             );
-            self.tops.push("c".to_owned());
+            self.top_level.push("c".to_owned());
         }
         if self.dice.one_in(3) {
             self.add_feature("promotable");
-            let inner = self.cloned_part("ma", "mg", true);
+            let inner = self.clone_child("ma", "mg", true);
             let notify = self.dice.one_in(2);
             if notify {
                 self.add_feature("notify");
@@ -220,22 +232,23 @@ impl Builder {
                 self.resources,
                 r#"<clone id="m"><meta_attributes id="m-meta"><nvpair id="m-p" name="promotable" value="true"/><nvpair id="m-n" name="notify" value="{notify}"/></meta_attributes>{inner}</clone>"#
             );
-            self.tops.push("m".to_owned());
+            self.top_level.push("m".to_owned());
             self.promotables.push("m".to_owned());
         }
     }
 
     /// The nodes, and a status in which each primitive outside clones runs on one node at most.
     fn nodes_and_status(&mut self) -> (String, String) {
-        let history = self.dice.roll(3);
-        let homes: Vec<(String, usize)> = self
+        let history = *self.dice.pick(&[History::Unprobed, History::Stopped, History::Running]);
+        // The index of each primitive's node. One past the last node means stopped.
+        let placements: Vec<(String, usize)> = self
             .singles
             .clone()
             .into_iter()
             .map(|id| (id, self.dice.roll(self.nodes.len() as u64 + 1) as usize))
             .collect();
         // A group runs as a whole, so its members share the node of the first.
-        let group_home = homes.iter().find(|(id, _)| id == "g-0").map(|(_, home)| *home);
+        let group_placement = placements.iter().find(|(id, _)| id == "g-0").map(|(_, placement)| *placement);
         let (mut nodes, mut status) = (String::new(), String::new());
         for (n, name) in self.nodes.clone().into_iter().enumerate() {
             let id = n + 1;
@@ -246,7 +259,7 @@ impl Builder {
             }
             let site = *self.dice.pick(&["a", "b"]);
             let _ = write!(attributes, r#"<nvpair id="n{id}-site" name="site" value="{site}"/>"#);
-            let room = if self.utilization {
+            let capacity = if self.utilization {
                 let amount = 2 + self.dice.roll(7);
                 format!(
                     r#"<utilization id="n{id}-util"><nvpair id="n{id}-util-cpu" name="cpu" value="{amount}"/></utilization>"#
@@ -256,7 +269,7 @@ impl Builder {
             };
             let _ = write!(
                 nodes,
-                r#"<node id="{id}" uname="{name}"><instance_attributes id="n{id}-ia">{attributes}</instance_attributes>{room}</node>"#
+                r#"<node id="{id}" uname="{name}"><instance_attributes id="n{id}-ia">{attributes}</instance_attributes>{capacity}</node>"#
             );
             // The first node is the DC and stays up.
             if n > 0 && self.dice.one_in(8) {
@@ -272,14 +285,23 @@ impl Builder {
                 );
             }
             let mut lrm = String::new();
-            if history > 0 {
-                self.add_feature(if history == 1 { "stopped" } else { "running" });
-                for (rsc, home) in &homes {
-                    let home = if rsc.starts_with("g-") { group_home.unwrap_or(*home) } else { *home };
-                    self.history(&mut lrm, (rsc, "Dummy"), &name, history == 2 && home == n);
+            if history != History::Unprobed {
+                self.add_feature(if history == History::Stopped { "stopped" } else { "running" });
+                for (rsc, placement) in &placements {
+                    let placement = if rsc.starts_with("g-") {
+                        group_placement.unwrap_or(*placement)
+                    } else {
+                        *placement
+                    };
+                    self.history(
+                        &mut lrm,
+                        (rsc, "Dummy"),
+                        &name,
+                        history == History::Running && placement == n,
+                    );
                 }
                 for (rsc, agent) in self.cloned.clone() {
-                    let running = history == 2 && !self.dice.one_in(3);
+                    let running = history == History::Running && !self.dice.one_in(3);
                     self.history(&mut lrm, (&rsc, agent), &name, running);
                 }
             } else {
@@ -309,19 +331,25 @@ impl Builder {
         )
     }
 
+    /// Appends a resource's history on one node: a probe that found it stopped, or a start and sometimes a failed
+    /// monitor.
     fn history(&mut self, lrm: &mut String, (rsc, agent): (&str, &str), node: &str, running: bool) {
         let op = |name: &str, interval: u32, call: u32, rc: u32, target: u32| {
             format!(
                 r#"<lrm_rsc_op id="{rsc}_{kind}_{interval}" operation_key="{rsc}_{name}_{interval}" operation="{name}" crm-debug-origin="gen" crm_feature_set="3.16.1" transition-key="{call}:1:{target}:11111111-2222-3333-4444-555555555555" transition-magic="0:{rc};{call}:1:{target}:11111111-2222-3333-4444-555555555555" exit-reason="" on_node="{node}" call-id="{call}" rc-code="{rc}" op-status="0" interval="{interval}" last-rc-change="1700000000" exec-time="10" queue-time="0" op-digest="{NO_PARAMETERS}"/>"#,
-                kind = if name == "monitor" && rc == 7 && target == 0 { "last_failure" } else { "last" },
+                kind = if name == "monitor" && rc == NOT_RUNNING && target == SUCCESS {
+                    "last_failure"
+                } else {
+                    "last"
+                },
             )
         };
-        let mut ops = op("monitor", 0, 1, 7, 7);
+        let mut ops = op("monitor", 0, 1, NOT_RUNNING, NOT_RUNNING);
         if running {
-            ops = op("start", 0, 2, 0, 0);
+            ops = op("start", 0, 2, SUCCESS, SUCCESS);
             if self.dice.one_in(6) {
                 self.add_feature("failed monitor");
-                ops.push_str(&op("monitor", 10000, 4, 7, 0));
+                ops.push_str(&op("monitor", 10000, 4, NOT_RUNNING, SUCCESS));
             }
         }
         let _ = write!(

@@ -6,11 +6,14 @@ use std::path::Path;
 use std::process::Command;
 
 const URL: &str = "https://10.77.0.11:2224";
+/// The number of event streams that are open while pcsd's memory is measured.
 const LISTENERS: usize = 1000;
 /// One curl makes at most 300 transfers at once.
 const LISTENERS_PER_CURL: usize = 250;
+/// The number of requests after which pcsd's memory is measured.
 const REQUESTS: f64 = 100_000.0;
 
+/// The summary of one run of wrk.
 struct Load {
     requests: f64,
     rate: f64,
@@ -122,18 +125,18 @@ pub fn measure(table: &mut Table, runs: usize) {
         })
         .unwrap_or_default();
     let ours = Server::ours();
-    for (what, path, wanted, peer) in [
+    for (what, path, target, peer) in [
         ("API: /remote/check_auth", "/remote/check_auth", ">= 15", reads.clone()),
         ("API: one resource (pcsd: check_auth)", "/v1/resources/r1", ">= 15", reads),
         ("API: cluster status (pcsd: /remote/status)", "/v1/cluster", ">= 500", status),
     ] {
-        table.add(what, "/s", wanted, ours.rates(path, 8, 3, runs), peer);
+        table.add(what, "/s", target, ours.rates(path, 8, 3, runs), peer);
     }
     // The first requests wait while the other connections are set up, which decides the p99 of a short run.
-    for (seconds, wanted) in [(30, "< 10 ms"), (3, "")] {
+    for (seconds, target) in [(30, "< 10 ms"), (3, "")] {
         let p99 = (0..runs).map(|_| ours.load("/v1/cluster", 64, seconds).p99_ms).collect();
         let what = format!("API: p99 of cluster status at 64 connections, over {seconds} s");
-        table.add(&what, "ms", wanted, p99, Vec::new());
+        table.add(&what, "ms", target, p99, Vec::new());
     }
     table.add(
         "API: pcsd after 100,000 requests with 1000 listeners",

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 /// predictions.
 const FIRST_ROUND_OVER: Duration = Duration::from_secs(170);
 
-/// Wall time, because pcs does its work in child processes.
+/// Returns a command's wall time, or `None` if it fails. Processor time would miss the child processes of pcs.
 fn wall_ms(program: &Path, words: &[&str]) -> Option<f64> {
     let began = Instant::now();
     let status =
@@ -20,7 +20,7 @@ fn wall_ms(program: &Path, words: &[&str]) -> Option<f64> {
     status.success().then(|| began.elapsed().as_secs_f64() * 1000.0)
 }
 
-fn unrelated(count: usize) -> String {
+fn cib_of_unrelated_resources(count: usize) -> String {
     let primitive = |n| {
         format!(
             "<primitive id='r{n}' class='ocf' provider='heartbeat' type='Dummy'><operations>\
@@ -32,23 +32,23 @@ fn unrelated(count: usize) -> String {
 }
 
 pub fn measure(table: &mut Table, runs: usize) {
-    let ours = bin_dir().join("rhapsody");
+    let program = bin_dir().join("rhapsody");
     let file = std::env::temp_dir().join(format!("rhapsody-bench-check-{}.xml", std::process::id()));
     let path: &str = &file.to_string_lossy();
     let start = |size| {
         std::fs::write(&file, cib(size, true)).expect("the temporary directory can be written");
-        wall_ms(&ours, &["simulate", "-x", path, "--in-place"]).expect("the resources start");
+        wall_ms(&program, &["simulate", "-x", path, "--in-place"]).expect("the resources start");
     };
     let check = ["-f", path, "cluster", "check"];
 
     start(Size { nodes: 16, primitives: 1000 });
-    let mine = (0..runs).filter_map(|_| processor_ms(&ours, &check)).collect();
+    let ours = (0..runs).filter_map(|_| processor_ms(&program, &check)).collect();
     let peer = processor_ms(Path::new("crm_simulate"), &["-S", "-x", path, "--node-fail", "node01"]);
     let what = "cluster check, each of 16 nodes with 1000 resources; crm_simulate, one node";
-    table.add(what, "ms", "ratio 1", mine, Vec::from_iter(peer));
+    table.add(what, "ms", "ratio 1", ours, Vec::from_iter(peer));
 
     start(Size { nodes: 3, primitives: 30 });
-    let mine = (0..runs).filter_map(|_| wall_ms(&ours, &check)).collect();
+    let ours = (0..runs).filter_map(|_| wall_ms(&program, &check)).collect();
     // pcs refuses a CIB file without a corosync.conf.
     let conf = file.with_extension("conf");
     std::fs::write(&conf, "totem {\n  cluster_name: bench\n}\n")
@@ -60,19 +60,20 @@ pub fn measure(table: &mut Table, runs: usize) {
         "cluster check, all failures of 3 nodes with 30 resources; pcs status",
         "ms",
         "ratio 0.1",
-        mine,
+        ours,
         peer,
     );
 
     let [few, many] = [30, 300].map(|count| {
-        std::fs::write(&file, unrelated(count)).expect("the temporary directory can be written");
-        (0..runs).filter_map(|_| processor_ms(&ours, &check)).collect()
+        std::fs::write(&file, cib_of_unrelated_resources(count))
+            .expect("the temporary directory can be written");
+        (0..runs).filter_map(|_| processor_ms(&program, &check)).collect()
     });
     table.add("cluster check, 300 unrelated resources on 3 nodes; 30 of them", "ms", "ratio 15", many, few);
     let _ = std::fs::remove_file(&file);
 }
 
-/// The processor time that a node's pcsd and its children have used so far.
+/// The processor time that a node's pcsd and its children have used so far: fields 14 to 17 of its `stat` file.
 fn pcsd_ms(cluster: &Cluster, node: &str) -> f64 {
     let script = "awk -v hz=$(getconf CLK_TCK) '{ print ($14 + $15 + $16 + $17) * 1000 / hz }' \
                   /proc/$(pidof -s rhapsody-pcsd)/stat";
@@ -82,8 +83,8 @@ fn pcsd_ms(cluster: &Cluster, node: &str) -> f64 {
 /// Measures one of pcsd's background rounds of probes, comparisons and predictions. Each resource has a process.
 pub fn measure_round(table: &mut Table) {
     let began = Instant::now();
-    let c = Cluster::start("round", 3, &[]);
-    c.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2 n3'");
+    let lab = Cluster::start("round", 3, &[]);
+    lab.ok("n1", "rhapsody stonith create power fence_rhapsody_lab pcmk_host_list='n1 n2 n3'");
     let primitive = |n: u32| {
         format!(
             "<primitive id='r{n}' class='ocf' provider='heartbeat' type='anything'><instance_attributes id='a{n}'>\
@@ -93,15 +94,15 @@ pub fn measure_round(table: &mut Table) {
         )
     };
     let resources: String = (0..30).map(primitive).collect();
-    c.write("n1", "/run/new.xml", format!("<resources>{resources}</resources>"));
-    c.ok("n1", "cibadmin --modify --allow-create --xml-file /run/new.xml && rhapsody status wait 90");
-    let was_probed = || !c.ok("n1", "rhapsody cluster check --no-probes").contains("were not probed");
+    lab.write("n1", "/run/new.xml", format!("<resources>{resources}</resources>"));
+    lab.ok("n1", "cibadmin --modify --allow-create --xml-file /run/new.xml && rhapsody status wait 90");
+    let was_probed = || !lab.ok("n1", "rhapsody cluster check --no-probes").contains("were not probed");
     // The prediction after this change is not part of the round.
     std::thread::sleep(Duration::from_secs(15));
     assert!(!was_probed(), "the setup took so long that the round is over");
-    let before: Vec<f64> = c.nodes().iter().map(|node| pcsd_ms(&c, node)).collect();
+    let before: Vec<f64> = lab.nodes().iter().map(|node| pcsd_ms(&lab, node)).collect();
     std::thread::sleep(FIRST_ROUND_OVER.saturating_sub(began.elapsed()));
-    let used = c.nodes().iter().zip(before).map(|(node, before)| pcsd_ms(&c, node) - before).collect();
+    let used = lab.nodes().iter().zip(before).map(|(node, before)| pcsd_ms(&lab, node) - before).collect();
     assert!(was_probed(), "no round has run");
     let what = "one background round of the check, 3 nodes with 30 resources, processor time on each node";
     table.add(what, "ms", "1000 ms", used, Vec::new());

@@ -13,10 +13,10 @@ const PROCESSES: [(&str, &str); 2] =
 
 /// Builds the configuration for one curl, which sends all its requests over one connection.
 fn requests(token: &str, first: usize) -> String {
-    let mut all = Vec::new();
+    let mut requests = Vec::new();
     for batch in (first..first + CHANGES_PER_CURL / 2).step_by(BATCH_SIZE) {
         for options in ["request = PUT\njson = {\"agent\":\"ocf:rhapsody:Dummy\"}", "request = DELETE"] {
-            all.extend((batch..batch + BATCH_SIZE).map(|number| {
+            requests.extend((batch..batch + BATCH_SIZE).map(|number| {
                 format!(
                     "url = https://localhost:2224/v1/resources/resource-{number}\n{options}\n\
                      oauth2-bearer = {token}\ninsecure\nfail\noutput = /dev/null\n"
@@ -24,7 +24,7 @@ fn requests(token: &str, first: usize) -> String {
             }));
         }
     }
-    all.join("next\n")
+    requests.join("next\n")
 }
 
 /// Resident anonymous memory on n1, in MiB. The kernel drops and reloads pages of code, which would hide a leak.
@@ -65,6 +65,6 @@ pub fn measure(table: &mut Table) {
     }
     for (index, ((name, _), last)) in PROCESSES.into_iter().zip(memory(&lab)).enumerate() {
         let what = format!("memory of the {name} after {changes} changes (peer: itself after a fifth)");
-        table.add(&what, "MiB", "<= 1.1", vec![last], earlier.iter().map(|all| all[index]).collect());
+        table.add(&what, "MiB", "<= 1.1", vec![last], earlier.iter().map(|figures| figures[index]).collect());
     }
 }

@@ -9,7 +9,7 @@ pub struct Size {
     pub primitives: usize,
 }
 
-/// A linear congruential generator.
+/// A linear congruential generator, with Knuth's MMIX constants.
 struct Lcg(u64);
 
 impl Lcg {
@@ -34,33 +34,33 @@ pub fn cib(size: Size, probed: bool) -> String {
     }
     out += "</nodes><resources>";
     let groups = primitives / 10;
-    let mut tops = Vec::new();
+    let mut top_level = Vec::new();
     for g in 0..groups {
         let _ = write!(out, "<group id=\"g{g}\">");
         (g * 5..g * 5 + 5).for_each(|p| primitive(&mut out, p));
         out += "</group>";
-        tops.push(format!("g{g}"));
+        top_level.push(format!("g{g}"));
     }
     for p in groups * 5..primitives {
         primitive(&mut out, p);
-        tops.push(format!("p{p}"));
+        top_level.push(format!("p{p}"));
     }
     out += "</resources><constraints>";
     // Each dependent follows one resource that comes earlier in the list, so there are no cycles.
-    let count = (primitives / 10).max(1).min(tops.len().saturating_sub(1));
+    let count = (primitives / 10).max(1).min(top_level.len().saturating_sub(1));
     for k in 0..count {
-        let at = 1 + k * (tops.len() - 1) / count;
-        let (then, first) = (&tops[at], &tops[at - 1 - random.below(at.min(10))]);
+        let at = 1 + k * (top_level.len() - 1) / count;
+        let (then, first) = (&top_level[at], &top_level[at - 1 - random.below(at.min(10))]);
         let score =
             if random.below(2) == 0 { "INFINITY".to_owned() } else { (100 + random.below(900)).to_string() };
         let kind = if random.below(10) < 7 { "Mandatory" } else { "Optional" };
-        let (liked, node) = (&tops[random.below(tops.len())], 1 + random.below(nodes));
+        let (preferring, node) = (&top_level[random.below(top_level.len())], 1 + random.below(nodes));
         let weight = ["-1000", "50", "100", "500"][random.below(4)];
         let _ = write!(
             out,
             "<rsc_colocation id=\"c{k}\" rsc=\"{then}\" with-rsc=\"{first}\" score=\"{score}\"/>\
              <rsc_order id=\"o{k}\" first=\"{first}\" then=\"{then}\" kind=\"{kind}\"/>\
-             <rsc_location id=\"l{k}\" rsc=\"{liked}\" node=\"node{node:02}\" score=\"{weight}\"/>"
+             <rsc_location id=\"l{k}\" rsc=\"{preferring}\" node=\"node{node:02}\" score=\"{weight}\"/>"
         );
     }
     out += "</constraints></configuration><status>";
@@ -87,6 +87,7 @@ fn primitive(out: &mut String, p: usize) {
     );
 }
 
+/// Appends the history of a probe that found the primitive stopped (exit code 7).
 fn history(out: &mut String, p: usize) {
     let _ = write!(
         out,

@@ -95,9 +95,9 @@ fn time(program: &Path, file: &Path, cib: &str, words: &[&str], runs: usize) -> 
             .stdin(Stdio::null())
             .stdout(Stdio::null())
             .stderr(Stdio::null());
-        let done = command.status().is_ok_and(|status| status.success());
+        let succeeded = command.status().is_ok_and(|status| status.success());
         let ms = begin.elapsed().as_secs_f64() * 1000.0;
-        if !done {
+        if !succeeded {
             println!("{} -f FILE {} does not succeed", program.display(), words.join(" "));
             return Vec::new();
         }
@@ -118,11 +118,17 @@ pub fn measure(table: &mut Table, runs: usize) {
     let cib = cib();
     for line in COMMANDS {
         let words: Vec<&str> = line.split(' ').collect();
-        let mine = time(&ours, &file, &cib, &words, runs);
-        assert!(!mine.is_empty(), "{line}");
-        let theirs =
+        let our_times = time(&ours, &file, &cib, &words, runs);
+        assert!(!our_times.is_empty(), "{line}");
+        let peer_times =
             if pcs.exists() { time(pcs, &file, &cib, &words, (runs / 20).max(2)) } else { Vec::new() };
-        table.add(&format!("-f FILE {line}, {RESOURCES} resources"), "ms", "10 ms, 0.025", mine, theirs);
+        table.add(
+            &format!("-f FILE {line}, {RESOURCES} resources"),
+            "ms",
+            "10 ms, 0.025",
+            our_times,
+            peer_times,
+        );
     }
     let _ = std::fs::remove_file(file);
 }

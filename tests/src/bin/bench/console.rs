@@ -31,27 +31,27 @@ pub fn measure(table: &mut Table, runs: usize) {
     let figures: Value = serde_json::from_slice(&output.stdout).expect("the browser has measured");
     let figure = |name: &str| from_value::<Vec<f64>>(figures[name].clone()).expect("a list of numbers");
     let painted = rendering.iter().zip(figure("paint")).map(|(server, browser)| server + browser).collect();
-    for (what, unit, wanted, values) in [
+    for (what, unit, target, values) in [
         ("console: first view, with all its files", "kB", "< 100 kB", figure("size")),
         ("console: from an event to the page", "ms", "< 100 ms", figure("event")),
         ("console, 32 nodes and 1000 resources: CIB to status", "ms", "", reading),
         ("console, the same: status to HTML", "ms", "", rendering),
         ("console, the same: status to painted overview", "ms", "< 200 ms", painted),
     ] {
-        table.add(what, unit, wanted, values, Vec::new());
+        table.add(what, unit, target, values, Vec::new());
     }
 }
 
 /// Generates a CIB in which each primitive was probed everywhere and runs on one node, in blocks of five.
 fn running_cluster() -> String {
-    let start = |(index, history): (usize, &str)| match index % LARGE.primitives / 5 % LARGE.nodes
-        == index / LARGE.primitives
-    {
-        true => history
-            .replace("1:0:7:", "1:0:0:")
-            .replace("0:7;", "0:0;")
-            .replace("rc-code=\"7\"", "rc-code=\"0\""),
-        false => history.to_owned(),
+    // The histories are ordered by node, and then by primitive.
+    let start = |(index, history): (usize, &str)| {
+        let (node, primitive) = (index / LARGE.primitives, index % LARGE.primitives);
+        if primitive / 5 % LARGE.nodes != node {
+            return history.to_owned();
+        }
+        // Change the probe's expected and actual result from 7 (not running) to 0 (running).
+        history.replace("1:0:7:", "1:0:0:").replace("0:7;", "0:0;").replace("rc-code=\"7\"", "rc-code=\"0\"")
     };
     clusters::cib(LARGE, true).split_inclusive("</lrm_resource>").enumerate().map(start).collect()
 }

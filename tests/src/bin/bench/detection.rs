@@ -8,13 +8,13 @@ use std::time::{Duration, SystemTime};
 /// Longer than either stack waits for a node.
 const PAUSE_MS_MAX: u64 = 12_000;
 /// Dummy creates this file when it starts.
-const STATE: &str = "/run/service.state";
+const STATE_FILE: &str = "/run/service.state";
 /// The number of bisection steps in the search for the longest pause, which gives a resolution of 188 ms.
 const BISECTIONS: usize = 6;
 
 pub fn measure_failovers(table: &mut Table, runs: usize) {
     let series = |lab: &Lab, fault| (0..runs).map(|_| lab.failover_ms(fault)).collect::<Vec<_>>();
-    let (ours, peer) = both(|lab| [series(lab, "crash"), series(lab, "pause")]);
+    let (ours, peer) = on_both_engines(|lab| [series(lab, "crash"), series(lab, "pause")]);
     let ([our_cut, our_hang], [peer_cut, peer_hang]) = (ours, peer);
     let long_token = series(&Lab::start("embedded", "totem token=30000"), "crash");
     table.add("power cut that the device can see: failover", "ms", "0.1", our_cut.clone(), peer_cut);
@@ -23,11 +23,11 @@ pub fn measure_failovers(table: &mut Table, runs: usize) {
 }
 
 pub fn measure_pauses(table: &mut Table, runs: usize) {
-    let (ours, peer) = both(|lab| (0..runs).map(|_| lab.longest_pause_ms() as f64).collect());
+    let (ours, peer) = on_both_engines(|lab| (0..runs).map(|_| lab.longest_pause_ms() as f64).collect());
     table.add("longest pause that fences nobody", "ms", "at least 1", ours, peer);
 }
 
-fn both<T: Default>(measure: impl Fn(&Lab) -> T) -> (T, T) {
+fn on_both_engines<T: Default>(measure: impl Fn(&Lab) -> T) -> (T, T) {
     let ours = measure(&Lab::start("embedded", ""));
     (ours, if has("pacemakerd") { measure(&Lab::start("pacemaker", "")) } else { T::default() })
 }
@@ -43,7 +43,7 @@ impl Lab {
         for command in [
             &format!("cluster setup bench n1 n2 n3 {options} --engine {engine} --enable --start --wait=180"),
             "stonith create switch fence_rhapsody_lab pcmk_host_list=n1,n2,n3 pcmk_reboot_action=off",
-            &format!("resource create service ocf:heartbeat:Dummy state={STATE} --disabled"),
+            &format!("resource create service ocf:heartbeat:Dummy state={STATE_FILE} --disabled"),
             "constraint location service prefers n3=100 n2=50",
             "resource enable service",
         ] {
@@ -69,12 +69,13 @@ impl Lab {
 
     /// Waits until the service runs on `node`, and returns its start time in seconds since 1970.
     fn await_service(&self, node: &str) -> f64 {
-        let wait =
-            format!("timeout 120 sh -c 'until test -e {STATE}; do sleep 0.2; done' && stat -c %.3Y {STATE}");
+        let wait = format!(
+            "timeout 120 sh -c 'until test -e {STATE_FILE}; do sleep 0.2; done' && stat -c %.3Y {STATE_FILE}"
+        );
         self.0.ok(node, &wait).trim().parse().expect("stat prints seconds")
     }
 
-    /// `fault` is a verb of `rhapsody lab`.
+    /// Measures from the fault until the service has started on n2. `fault` is a subcommand of `rhapsody lab`.
     fn failover_ms(&self, fault: &str) -> f64 {
         self.restore();
         let began = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970");
@@ -84,6 +85,7 @@ impl Lab {
         (started - began.as_secs_f64()) * 1000.0
     }
 
+    /// Finds the longest pause of n3 after which no node is fenced, by bisection.
     fn longest_pause_ms(&self) -> u64 {
         let (mut survived, mut fenced) = (0, PAUSE_MS_MAX);
         for _ in 0..BISECTIONS {

@@ -20,7 +20,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     lab.set_up("bench", &["--engine pacemaker --start --wait=180"]);
     lab.ok("n1", "rhapsody property set stonith-enabled=false load-threshold=10000% node-action-limit=8");
     lab.ok("n1", "rhapsody resource op defaults update record-pending=false timeout=300s");
-    for (first, count, wanted) in [(0, 30, "0.1"), (30, 1000, "0.25")] {
+    for (first, count, target) in [(0, 30, "0.1"), (30, 1000, "0.25")] {
         let primitive = |n| {
             format!(
                 "<primitive id='r{n}' class='ocf' provider='pacemaker' type='Dummy'><operations><op id='r{n}-m' name='monitor' interval='1h'/></operations></primitive>"
@@ -40,7 +40,7 @@ pub fn measure(table: &mut Table, runs: usize) {
                 table.add(
                     &format!("{name} on Pacemaker, {count} resources, {mode}"),
                     "ms",
-                    wanted,
+                    target,
                     ours,
                     peer.clone(),
                 );
@@ -50,11 +50,11 @@ pub fn measure(table: &mut Table, runs: usize) {
             "n1",
             "awk '/^VmHWM/ { print $2 / 1024 }' /proc/$(systemctl show -P MainPID rhapsody-pcsd)/status",
         );
-        let wanted = if count == 30 { "30 MiB" } else { "-" };
+        let target = if count == 30 { "30 MiB" } else { "-" };
         table.add(
             &format!("peak memory of pcsd on Pacemaker, {count} resources"),
             "MiB",
-            wanted,
+            target,
             peak.trim().parse().into_iter().collect(),
             Vec::new(),
         );

@@ -12,11 +12,14 @@ const SHELL_AGENT: &str = r#"case $1 in monitor) exec curl -fsS -m 5 -o /dev/nul
 /// Processor time is counted in ticks of 10 ms, so each figure is the mean of this many monitors.
 const MONITORS: u32 = 300;
 
+const TICK_MS: f64 = 10.0;
+
 /// The processor time of all children that have ended, in ms.
 fn children_ms() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").expect("/proc is mounted");
     let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');
-    fields.skip(13).take(2).filter_map(|ticks| ticks.parse::<f64>().ok()).sum::<f64>() * 10.0
+    // `cutime` and `cstime` are the 14th and 15th fields after the program's name.
+    fields.skip(13).take(2).filter_map(|ticks| ticks.parse::<f64>().ok()).sum::<f64>() * TICK_MS
 }
 
 pub fn measure(table: &mut Table, runs: usize) {

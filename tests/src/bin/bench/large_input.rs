@@ -11,8 +11,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
 
-const TIME: &str = "/usr/bin/time";
-const EMPTY: &str = r#"<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0">
+const GNU_TIME: &str = "/usr/bin/time";
+const EMPTY_CIB: &str = r#"<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0">
   <configuration><crm_config/><nodes><node id="1" uname="node01"/></nodes><resources/><constraints/></configuration>
   <status/>
 </cib>"#;
@@ -25,8 +25,8 @@ const COMMANDS: [(&str, &str); 4] = [
 ];
 
 pub fn measure(table: &mut Table, runs: usize) {
-    if !Path::new(TIME).exists() {
-        println!("{TIME} is not installed: large inputs are not measured");
+    if !Path::new(GNU_TIME).exists() {
+        println!("{GNU_TIME} is not installed: large inputs are not measured");
         return;
     }
     let dir = std::env::temp_dir().join(format!("rhapsody-bench-input-{}", std::process::id()));
@@ -75,8 +75,8 @@ fn write_inputs(dir: &Path, resources: usize) {
 
 /// Seconds and megabytes of one run on a CIB without resources.
 fn run(dir: &Path, line: &str, input: &str) -> (f64, f64) {
-    fs::write(dir.join("cib.xml"), EMPTY).expect("the CIB can be written");
-    let mut command = Command::new(TIME);
+    fs::write(dir.join("cib.xml"), EMPTY_CIB).expect("the CIB can be written");
+    let mut command = Command::new(GNU_TIME);
     command.current_dir(dir).args(["-f", "%M", "-o", "memory"]).arg(bin_dir().join("rhapsody"));
     command.args(["-f", "cib.xml"]).args(line.split(' '));
     command.stdin(fs::File::open(dir.join(input)).expect("the input was written"));

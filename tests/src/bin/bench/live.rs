@@ -28,15 +28,16 @@ pub trait Stack {
     fn daemons(&self) -> &'static [&'static str];
 }
 
+/// Rhapsody with its embedded engine.
 pub struct Ours(Cluster);
 
 impl Ours {
     fn new() -> Ours {
-        let c = Cluster::boot("bench", 3);
-        c.authenticate();
+        let lab = Cluster::boot("bench", 3);
+        lab.authenticate();
         // Use the default `consensus` of `cluster setup`, which `set_up` would otherwise shorten.
-        c.set_up("bench", &["totem consensus=1200"]);
-        Ours(c)
+        lab.set_up("bench", &["totem consensus=1200"]);
+        Ours(lab)
     }
 }
 
@@ -98,7 +99,7 @@ struct Figures {
 }
 
 fn figures(stack: &dyn Stack, runs: usize) -> Figures {
-    let mut f = Figures::default();
+    let mut samples = Figures::default();
     let lab = stack.lab();
     stack.start();
     stack.settle();
@@ -109,25 +110,25 @@ fn figures(stack: &dyn Stack, runs: usize) -> Figures {
         let holder = stack.holder();
         let probe = lab.probe(VIP, 4);
         stack.standby(&holder, true);
-        f.move_ms.extend(longest_outage(&probe.finish().stdout));
+        samples.move_ms.extend(longest_outage(&probe.finish().stdout));
         stack.standby(&holder, false);
         // A power cut of the holder.
         stack.settle();
         let holder = stack.holder();
         let cut = lab.must(&["probe", VIP, "--duration", "8", "--crash", &holder]);
-        f.crash_ms.extend(longest_outage(&cut.stdout));
+        samples.crash_ms.extend(longest_outage(&cut.stdout));
         stack.boot(&holder);
         // A cold start of the whole cluster.
         stack.settle();
         stack.stop();
-        f.start_ms.push(start_ms(stack));
+        samples.start_ms.push(start_ms(stack));
         stack.settle();
         for _ in 0..5 {
-            f.status_ms.extend(time_inside(lab, "n1", stack.status()));
+            samples.status_ms.extend(time_inside(lab, "n1", stack.status()));
         }
-        f.memory_mib.push(memory_mib(lab, "n1", stack.daemons()));
+        samples.memory_mib.push(memory_mib(lab, "n1", stack.daemons()));
     }
-    f
+    samples
 }
 
 /// Measures from the start of the cluster until a node's kernel has the address. It waits for netlink events, because
@@ -193,6 +194,7 @@ fn memory_mib(lab: &Cluster, node: &str, daemons: &[&str]) -> f64 {
     lab.ok(node, &script).lines().filter_map(|l| l.trim().parse::<f64>().ok()).sum::<f64>() / 1024.0
 }
 
+/// Measures the stacks that `ours` and `peer` select.
 pub fn measure(table: &mut Table, runs: usize, ours: bool, peer: bool) {
     if !ours && !peer {
         return;

@@ -44,10 +44,10 @@ pub fn measure(table: &mut Table, runs: usize) {
     });
     // Alternate between upgrade and downgrade, which do the same work.
     let ours = figures("ours", &start_ours(&lab), runs, |node, run| lab.upgrade(node, 2 - run % 2));
-    rows(table, "planned reboot of the holder", "nobody fenced", &ours.reboots, &peer.reboots);
-    rows(table, "upgrade of all three in turn", "0 ms", &ours.upgrades, &peer.upgrades);
+    add_rows(table, "planned reboot of the holder", "nobody fenced", &ours.reboots, &peer.reboots);
+    add_rows(table, "upgrade of all three in turn", "0 ms", &ours.upgrades, &peer.upgrades);
     let cut = format!("power cut of the holder, token {TOKEN_MS}, with its fencing");
-    rows(table, &cut, "-", &ours.power_cuts, &peer.power_cuts);
+    add_rows(table, &cut, "-", &ours.power_cuts, &peer.power_cuts);
 }
 
 /// Measures only our planned reboots, to allow many runs.
@@ -55,7 +55,7 @@ pub fn measure_reboots(table: &mut Table, runs: usize) {
     let Some(lab) = boot() else { return };
     lab.give_packages(1);
     let ours = reboots("ours", &start_ours(&lab), runs);
-    rows(table, "planned reboot of the holder", "nobody fenced", &ours, &[]);
+    add_rows(table, "planned reboot of the holder", "nobody fenced", &ours, &[]);
 }
 
 fn boot() -> Option<Cluster> {
@@ -106,7 +106,7 @@ fn reboots(stack: &str, site: &Site, runs: usize) -> Vec<Outage> {
 
 /// Runs `step` repeatedly and prints each result at once, because the table appears only minutes later.
 fn repeat(what: &str, runs: usize, step: impl Fn(usize) -> Outage) -> Vec<Outage> {
-    let one = |run| {
+    let run_once = |run| {
         let begin = Instant::now();
         let outage = step(run);
         let (page, address) = (outage.page.as_millis(), outage.address.as_millis());
@@ -116,13 +116,13 @@ fn repeat(what: &str, runs: usize, step: impl Fn(usize) -> Outage) -> Vec<Outage
         );
         outage
     };
-    (0..runs).map(one).collect()
+    (0..runs).map(run_once).collect()
 }
 
-fn rows(table: &mut Table, what: &str, wanted: &'static str, ours: &[Outage], peer: &[Outage]) {
-    let mut row = |name: &str, part: fn(&Outage) -> Duration| {
-        let ms = |outages: &[Outage]| outages.iter().map(|o| part(o).as_secs_f64() * 1000.0).collect();
-        table.add(&format!("{what}: outage of {name}"), "ms", wanted, ms(ours), ms(peer));
+fn add_rows(table: &mut Table, what: &str, target: &'static str, ours: &[Outage], peer: &[Outage]) {
+    let mut row = |name: &str, select: fn(&Outage) -> Duration| {
+        let ms = |outages: &[Outage]| outages.iter().map(|o| select(o).as_secs_f64() * 1000.0).collect();
+        table.add(&format!("{what}: outage of {name}"), "ms", target, ms(ours), ms(peer));
     };
     row("nginx", |outage| outage.page);
     row("the address", |outage| outage.address);

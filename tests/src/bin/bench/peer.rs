@@ -31,7 +31,7 @@ impl Peer {
         for directory in PRIVATE.iter().filter(|f| std::path::Path::new(f).exists()) {
             options.extend(["--private", directory]);
         }
-        let c = Cluster::boot_with("bench-peer", 3, &options);
+        let lab = Cluster::boot_with("bench-peer", 3, &options);
         let nodes: String = (1..=3)
             .map(|n| {
                 format!("  node {{\n    ring0_addr: 10.77.0.1{n}\n    name: n{n}\n    nodeid: {n}\n  }}\n")
@@ -40,32 +40,32 @@ impl Peer {
         let conf = format!(
             "totem {{\n  version: 2\n  cluster_name: bench\n  transport: knet\n  crypto_cipher: aes256\n  crypto_hash: sha256\n  token: 1000\n  token_coefficient: 0\n}}\nnodelist {{\n{nodes}}}\nquorum {{\n  provider: corosync_votequorum\n}}\nlogging {{\n  to_syslog: no\n  to_stderr: no\n  to_logfile: yes\n  logfile: /var/log/corosync/corosync.log\n}}\n"
         );
-        c.ok("n1", "head -c 256 /dev/urandom | base64 -w0 > /tmp/bench-authkey");
-        for node in c.nodes() {
-            c.write(node, "/etc/corosync/corosync.conf", &conf);
-            c.ok(node, "cp /tmp/bench-authkey /etc/corosync/authkey && chmod 400 /etc/corosync/authkey");
+        lab.ok("n1", "head -c 256 /dev/urandom | base64 -w0 > /tmp/bench-authkey");
+        for node in lab.nodes() {
+            lab.write(node, "/etc/corosync/corosync.conf", &conf);
+            lab.ok(node, "cp /tmp/bench-authkey /etc/corosync/authkey && chmod 400 /etc/corosync/authkey");
         }
-        c.ok("n1", "rm -f /tmp/bench-authkey");
-        Some(Peer(c))
+        lab.ok("n1", "rm -f /tmp/bench-authkey");
+        Some(Peer(lab))
     }
 
     fn view(&self) -> Result<View, String> {
         // Use the first node that reports a DC.
-        let mut last = "no node answers".to_owned();
+        let mut last_error = "no node answers".to_owned();
         for node in self.0.nodes() {
             let out = self.0.on(node, "timeout 10 crm_mon -1 --output-as=xml");
             if out.code == 0 {
                 match View::read(&out.stdout) {
                     Ok(view) if view.dc.is_some() => return Ok(view),
-                    Ok(_) => last = format!("{node} sees no DC"),
-                    Err(e) => last = e,
+                    Ok(_) => last_error = format!("{node} sees no DC"),
+                    Err(e) => last_error = e,
                 }
             }
         }
-        Err(last)
+        Err(last_error)
     }
 
-    fn see(&self, what: &str, check: impl Fn(&View) -> bool) -> View {
+    fn wait_for(&self, what: &str, check: impl Fn(&View) -> bool) -> View {
         until(what, Duration::from_secs(120), || {
             let view = self.view()?;
             if check(&view) { Ok(view) } else { Err(format!("{view:?}")) }
@@ -85,7 +85,7 @@ impl Stack for Peer {
     }
 
     fn settle(&self) {
-        self.see("all online", |v| v.online.len() == 3);
+        self.wait_for("all online", |v| v.online.len() == 3);
         self.0.ok("n1", "crm_resource --wait --timeout=60s");
     }
 
@@ -99,8 +99,8 @@ impl Stack for Peer {
             self.0.on(node, "pid=$(pgrep -x pacemakerd); kill $pid 2>/dev/null");
         }
         until("pacemaker has stopped", Duration::from_secs(120), || {
-            let left = |n: &&String| self.0.on(n, "pgrep -x pacemakerd").code == 0;
-            self.0.nodes().iter().find(left).map_or(Ok(()), |n| Err(format!("still on {n}")))
+            let still_runs = |n: &&String| self.0.on(n, "pgrep -x pacemakerd").code == 0;
+            self.0.nodes().iter().find(still_runs).map_or(Ok(()), |n| Err(format!("still on {n}")))
         });
         for node in self.0.nodes() {
             self.0.on(node, "kill $(pgrep -x corosync); for i in $(seq 200); do pgrep -x corosync >/dev/null || break; sleep 0.05; done");
@@ -108,7 +108,7 @@ impl Stack for Peer {
     }
 
     fn holder(&self) -> String {
-        let view = self.see("the address is up", |v| {
+        let view = self.wait_for("the address is up", |v| {
             v.running("vip").len() == 1 && v.online.contains(&v.running("vip")[0])
         });
         view.running("vip")[0].clone()

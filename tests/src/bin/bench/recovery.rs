@@ -33,6 +33,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     }
 }
 
+/// Kills each service once for each phase, which is a point within the monitor interval, and once for its mirror image.
 fn figures(engine: &str, phases: &[u64]) -> [Figures; 2] {
     let lab = Cluster::boot_with("bench-recovery", 1, &["--systemd"]);
     lab.authenticate();

@@ -77,7 +77,8 @@ pub fn processor_ms(program: &Path, words: &[&str]) -> Option<f64> {
     run(program, words).map(|run| run.ms)
 }
 
-fn wanted(size: Size, probed: bool, flag: &str) -> &'static str {
+/// Returns the performance target of a row, or an empty string if it has none.
+fn target(size: Size, probed: bool, flag: &str) -> &'static str {
     match (size.nodes, size.primitives, probed, flag) {
         (16, 1000, false, "-R") => "250 ms",
         (32, 1000, false, "-R") => "500 ms",
@@ -95,7 +96,7 @@ pub fn measure(table: &mut Table, runs: usize, shared: Option<&str>) {
             series(table, runs, &ours, peer.as_deref(), flag, probed);
         }
     }
-    cases(table, &ours, peer.as_deref(), shared.map(Path::new));
+    measure_cases(table, &ours, peer.as_deref(), shared.map(Path::new));
 }
 
 /// Measures `simulate -R` at two sizes, alternating with an older `rhapsody`, and compares it with crm_simulate.
@@ -109,21 +110,21 @@ pub fn measure_beside_older(table: &mut Table, runs: usize, older: &Path) {
     for (size, probed) in [SIZES[2], SIZES[4]].into_iter().flat_map(|size| [(size, false), (size, true)]) {
         std::fs::write(&file, cib(size, probed)).expect("the temporary directory can be written");
         let what = format!("{} {}x{}", if probed { "probed" } else { "fresh" }, size.nodes, size.primitives);
-        let (mut mine, mut before) = (Vec::new(), Vec::new());
+        let (mut our_runs, mut before) = (Vec::new(), Vec::new());
         for _ in 0..runs {
-            mine.extend(run(&ours, &words));
+            our_runs.extend(run(&ours, &words));
             before.extend(run(older, &words));
         }
-        table.add(&format!("{what}, beside the older"), "ms", "ratio 1", ms(&mine), ms(&before));
+        table.add(&format!("{what}, beside the older"), "ms", "ratio 1", ms(&our_runs), ms(&before));
         table.add(
             &format!("{what}, beside the older: peak memory"),
             "MiB",
             "ratio 1",
-            mib(&mine),
+            mib(&our_runs),
             mib(&before),
         );
         if let Some(peer) = run(Path::new("crm_simulate"), &words[1..]) {
-            table.add(&format!("{what}, beside crm_simulate"), "ms", "", ms(&mine), vec![peer.ms]);
+            table.add(&format!("{what}, beside crm_simulate"), "ms", "", ms(&our_runs), vec![peer.ms]);
             if peer.stopped {
                 table.peer_was_stopped();
             }
@@ -144,9 +145,9 @@ fn series(table: &mut Table, runs: usize, ours: &Path, peer: Option<&Path>, flag
         let what = format!("simulate {flag}, {state} {}x{}", size.nodes, size.primitives);
         eprintln!("{what}");
         // If the peer timed out on a smaller input, reuse that result instead of running it.
-        let (mut mine, mut theirs) = (Vec::new(), Vec::from_iter(timed_out));
+        let (mut our_runs, mut theirs) = (Vec::new(), Vec::from_iter(timed_out));
         for _ in 0..runs {
-            mine.extend(run(ours, &["simulate", flag, "-x", &path]));
+            our_runs.extend(run(ours, &["simulate", flag, "-x", &path]));
             let spent_ms: f64 = theirs.iter().map(|run| run.ms).sum();
             if let Some(peer) = peer.filter(|_| spent_ms < PEER_BUDGET_MS) {
                 theirs.extend(run(peer, &[flag, "-x", &path]));
@@ -155,16 +156,16 @@ fn series(table: &mut Table, runs: usize, ours: &Path, peer: Option<&Path>, flag
         timed_out = theirs.iter().find(|r| r.stopped).copied();
         let ms = |runs: &[Run]| runs.iter().map(|r| r.ms).collect::<Vec<f64>>();
         // A run that ended before the first sample has no memory figure.
-        let seen = |runs: &[Run]| runs.iter().map(|r| r.peak_mib).filter(|mib| *mib > 0.0).collect();
-        if let Some(middle) = median(&ms(&mine)) {
+        let peaks = |runs: &[Run]| runs.iter().map(|r| r.peak_mib).filter(|mib| *mib > 0.0).collect();
+        if let Some(middle) = median(&ms(&our_runs)) {
             points.push((((size.nodes * size.primitives) as f64).ln(), middle.ln()));
         }
         let memory = format!("{what}: peak memory");
-        for (what, unit, wanted, ours, peer) in [
-            (&what, "ms", wanted(size, probed, flag), ms(&mine), ms(&theirs)),
-            (&memory, "MiB", "a tenth", seen(&mine), seen(&theirs)),
+        for (what, unit, target_text, ours, peer) in [
+            (&what, "ms", target(size, probed, flag), ms(&our_runs), ms(&theirs)),
+            (&memory, "MiB", "a tenth", peaks(&our_runs), peaks(&theirs)),
         ] {
-            table.add(what, unit, wanted, ours, peer);
+            table.add(what, unit, target_text, ours, peer);
             if timed_out.is_some() {
                 table.peer_was_stopped();
             }
@@ -191,30 +192,32 @@ fn slope(points: &[(f64, f64)]) -> Option<f64> {
 }
 
 /// Measures the project's own cases, and the recorded ones if they are available.
-fn cases(table: &mut Table, ours: &Path, peer: Option<&Path>, shared: Option<&Path>) {
-    let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-core/scheduler/testdata");
+fn measure_cases(table: &mut Table, ours: &Path, peer: Option<&Path>, shared: Option<&Path>) {
+    let project_cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-core/scheduler/testdata");
     let recorded = shared.map(|directory| directory.join("conformance/scheduler/xml"));
-    for (what, directory) in [("the project's own cases", Some(own)), ("the recorded cases", recorded)] {
+    for (what, directory) in
+        [("the project's own cases", Some(project_cases)), ("the recorded cases", recorded)]
+    {
         let Some(directory) = directory else { continue };
         let mut files = Vec::new();
-        collect(&directory, &mut files);
+        collect_xml_files(&directory, &mut files);
         if files.is_empty() {
             continue;
         }
-        let (mut mine, mut theirs) = (Vec::new(), Vec::new());
+        let (mut our_runs, mut theirs) = (Vec::new(), Vec::new());
         for file in &files {
-            mine.extend(run(ours, &["simulate", "-S", "-x", file]).map(|r| r.ms));
+            our_runs.extend(run(ours, &["simulate", "-S", "-x", file]).map(|r| r.ms));
             theirs.extend(peer.and_then(|p| run(p, &["-S", "-x", file])).map(|r| r.ms));
         }
-        table.add(&format!("simulate -S, {what} ({})", files.len()), "ms", "5 ms", mine, theirs);
+        table.add(&format!("simulate -S, {what} ({})", files.len()), "ms", "5 ms", our_runs, theirs);
     }
 }
 
-fn collect(directory: &Path, files: &mut Vec<String>) {
+fn collect_xml_files(directory: &Path, files: &mut Vec<String>) {
     for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
         let path = entry.path();
         if path.is_dir() {
-            collect(&path, files);
+            collect_xml_files(&path, files);
         } else if path.extension().is_some_and(|e| e == "xml") {
             files.push(path.to_string_lossy().into_owned());
         }

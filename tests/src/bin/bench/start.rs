@@ -23,7 +23,9 @@ const TICKS: &str = "for p in $(pgrep rhapsody-core); do cut -d' ' -f14-17 /proc
 const DATAGRAMS: &str = "awk '/^Udp: [0-9]/ { print $5 }' /proc/net/snmp";
 const MEMORY: &str = "for p in $(pgrep rhapsody-core); do awk '/^Pss_(Anon|Shmem)/ { print $2 }' /proc/$p/smaps_rollup || true; done";
 
-/// Nodes and resources, from `16x300,8x1000`.
+const TICKS_PER_SECOND: f64 = 100.0;
+
+/// Parses the numbers of nodes and resources from a list such as `16x300,8x1000`.
 pub fn parse_sizes(text: &str) -> Option<Vec<(usize, usize)>> {
     let number = |text: &str| text.parse().ok().filter(|number| *number > 0);
     text.split(',')
@@ -45,12 +47,12 @@ pub fn measure(table: &mut Table, runs: usize, sizes: &[(usize, usize)], older: 
             ("datagrams", "k", ""),
             ("data of the largest core", "MiB", "at most 1"),
         ];
-        for (i, (what, unit, wanted)) in rows.into_iter().enumerate() {
+        for (i, (what, unit, target)) in rows.into_iter().enumerate() {
             let column = |runs: &[[f64; 4]]| runs.iter().map(|run| run[i]).collect();
             table.add(
                 &format!("{nodes} x {resources}: {what}"),
                 unit,
-                wanted,
+                target,
                 column(&ours),
                 column(&theirs),
             );
@@ -58,13 +60,15 @@ pub fn measure(table: &mut Table, runs: usize, sizes: &[(usize, usize)], older: 
     }
 }
 
+/// Returns the figures in the order of the rows in `measure`.
 fn run(program: &Path, nodes: usize, resources: usize) -> [f64; 4] {
     let lab = set_up(program, nodes);
     let numbers = |node: &str, script: &str| -> Vec<f64> {
         lab.ok(node, script).split_whitespace().map(|word| word.parse().expect("a number")).collect()
     };
-    let of_all = |script| lab.nodes().iter().flat_map(|node| numbers(node, script)).collect::<Vec<_>>();
-    let counters = || [TICKS, DATAGRAMS].map(|script| of_all(script).iter().sum::<f64>());
+    let from_all_nodes =
+        |script| lab.nodes().iter().flat_map(|node| numbers(node, script)).collect::<Vec<_>>();
+    let counters = || [TICKS, DATAGRAMS].map(|script| from_all_nodes(script).iter().sum::<f64>());
     let create = |i| format!("resource create r{i} ocf:bench:Touch op monitor interval=30s timeout=60s\n");
     lab.write("n1", "/tmp/commands", (0..resources).map(create).collect::<String>());
     let before = counters();
@@ -73,7 +77,7 @@ fn run(program: &Path, nodes: usize, resources: usize) -> [f64; 4] {
     let ended = until("all resources are started", Duration::from_secs(900), || {
         // Poll rarely: polling costs processor time, and the files record the exact start times.
         std::thread::sleep(Duration::from_secs(2));
-        let times = of_all("find /run/touched -type f -printf '%T@ '");
+        let times = from_all_nodes("find /run/touched -type f -printf '%T@ '");
         if times.len() == resources {
             Ok(times.into_iter().fold(0.0, f64::max))
         } else {
@@ -85,7 +89,7 @@ fn run(program: &Path, nodes: usize, resources: usize) -> [f64; 4] {
     let kib = lab.nodes().iter().map(|node| numbers(node, MEMORY).iter().sum()).fold(0.0, f64::max);
     [
         ended - began.as_secs_f64(),
-        (after[0] - before[0]) / 100.0,
+        (after[0] - before[0]) / TICKS_PER_SECOND,
         (after[1] - before[1]) / 1000.0,
         kib / 1024.0,
     ]

@@ -4,13 +4,13 @@ use std::fmt;
 
 /// The samples of one measurement.
 struct Row {
-    what: String,
+    label: String,
     unit: &'static str,
     ours: Vec<f64>,
     peer: Vec<f64>,
     /// Whether the peer was killed at a limit, so that `peer` is only a lower bound.
     stopped: bool,
-    wanted: &'static str,
+    target: &'static str,
 }
 
 #[derive(Default)]
@@ -19,15 +19,16 @@ pub struct Table {
 }
 
 impl Table {
+    /// Adds a row. `target` is the goal as text, and `peer` is empty if there is nothing to compare with.
     pub fn add(
         &mut self,
-        what: &str,
+        label: &str,
         unit: &'static str,
-        wanted: &'static str,
+        target: &'static str,
         ours: Vec<f64>,
         peer: Vec<f64>,
     ) {
-        self.rows.push(Row { what: what.to_owned(), unit, ours, peer, stopped: false, wanted });
+        self.rows.push(Row { label: label.to_owned(), unit, ours, peer, stopped: false, target });
     }
 
     /// Marks the peer's figure in the last row as a lower bound.
@@ -68,8 +69,8 @@ impl fmt::Display for Table {
                 _ => "-".to_owned(),
             };
             let (ours, peer) = (figures(&row.ours, row.unit), figures(&row.peer, row.unit));
-            let more = if row.stopped { "> " } else { "" };
-            writeln!(f, "| {} | {ours} | {more}{peer} | {ratio} | {} |", row.what, row.wanted)?;
+            let bound_sign = if row.stopped { "> " } else { "" };
+            writeln!(f, "| {} | {ours} | {bound_sign}{peer} | {ratio} | {} |", row.label, row.target)?;
         }
         Ok(())
     }

@@ -6,8 +6,9 @@ use rhapsody_tests::{Cluster, has};
 use std::time::{Duration, SystemTime};
 
 /// Dummy creates this file when it starts.
-const STATE: &str = "/run/service.state";
+const STATE_FILE: &str = "/run/service.state";
 
+/// The settings in which the two stacks differ.
 struct Stack {
     engine: &'static str,
     start_witness: &'static str,
@@ -32,7 +33,7 @@ const PEER: Stack = Stack {
 };
 
 pub fn measure_split(table: &mut Table, runs: usize) {
-    let (ours, peer) = both(runs, |stack| {
+    let (ours, peer) = on_both_stacks(runs, |stack| {
         let lab = set_up(stack, &[], "");
         start(
             &lab,
@@ -45,7 +46,7 @@ pub fn measure_split(table: &mut Table, runs: usize) {
 }
 
 pub fn measure_watchdog(table: &mut Table, runs: usize) {
-    let (ours, peer) = both(runs, |stack| {
+    let (ours, peer) = on_both_stacks(runs, |stack| {
         let [device, sbd, wait] = stack.watchdog_settings;
         let lab = set_up(stack, &["--watchdog"], device);
         lab.ok(
@@ -65,13 +66,13 @@ pub fn measure_watchdog(table: &mut Table, runs: usize) {
         ("memory of the survivor's daemons (PSS; the peer without pcsd)", "MiB", "20 MiB"),
         ("memory of the witness (RSS)", "MiB", "10 MiB"),
     ];
-    for (i, (what, unit, wanted)) in rows.into_iter().enumerate() {
+    for (i, (what, unit, target)) in rows.into_iter().enumerate() {
         let column = |runs: &[[f64; 3]]| runs.iter().map(|run| run[i]).collect();
-        table.add(what, unit, wanted, column(&ours), column(&peer));
+        table.add(what, unit, target, column(&ours), column(&peer));
     }
 }
 
-fn both<T>(runs: usize, run: impl Fn(&Stack) -> T) -> (Vec<T>, Vec<T>) {
+fn on_both_stacks<T>(runs: usize, run: impl Fn(&Stack) -> T) -> (Vec<T>, Vec<T>) {
     let has_peer = ["pacemakerd", "corosync-qdevice", "corosync-qnetd", "sbd"].into_iter().all(has);
     ((0..runs).map(|_| run(&OURS)).collect(), (0..runs).filter(|_| has_peer).map(|_| run(&PEER)).collect())
 }
@@ -91,11 +92,12 @@ fn set_up(stack: &Stack, lab_options: &[&str], device_options: &str) -> Cluster 
     lab
 }
 
+/// Starts the cluster, configures fencing with the command `fencing`, and starts the service on `holder`.
 fn start(lab: &Cluster, fencing: &str, holder: &str) {
     for command in [
         "cluster start --all --wait=180",
         fencing,
-        &format!("resource create service ocf:heartbeat:Dummy state={STATE} --disabled"),
+        &format!("resource create service ocf:heartbeat:Dummy state={STATE_FILE} --disabled"),
         &format!("constraint location service prefers {holder}=100"),
         "resource enable service --wait=120",
     ] {
@@ -104,7 +106,7 @@ fn start(lab: &Cluster, fencing: &str, holder: &str) {
     for node in ["n1", "n2"] {
         lab.shows(node, "rhapsody quorum status", &["Total votes: 3"]);
     }
-    lab.ok(holder, &format!("test -e {STATE}"));
+    lab.ok(holder, &format!("test -e {STATE_FILE}"));
     // A vote counts in a split only when its connection is older than a lease.
     std::thread::sleep(Duration::from_secs(3));
 }
@@ -113,8 +115,9 @@ fn start(lab: &Cluster, fencing: &str, holder: &str) {
 fn failover_ms(lab: &Cluster, groups: &str, victim: &str, survivor: &str) -> f64 {
     let began = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970");
     lab.must(&["partition", groups]);
-    let wait =
-        format!("timeout 120 sh -c 'until test -e {STATE}; do sleep 0.1; done' && stat -c %.3Y {STATE}");
+    let wait = format!(
+        "timeout 120 sh -c 'until test -e {STATE_FILE}; do sleep 0.1; done' && stat -c %.3Y {STATE_FILE}"
+    );
     let started: f64 = lab.ok(survivor, &wait).trim().parse().expect("stat prints seconds");
     assert_ne!(lab.on(victim, "true").code, 0, "the service has moved while {victim} has power");
     (started - began.as_secs_f64()) * 1000.0

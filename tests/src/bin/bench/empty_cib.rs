@@ -7,14 +7,14 @@ use std::process::{Command, Stdio};
 use std::time::Instant;
 
 /// An empty CIB that both programs accept.
-const EMPTY: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>"#;
+const EMPTY_CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes/><resources/><constraints/></configuration><status/></cib>"#;
 
 fn time(program: &Path, file: &Path, words: &[&str], runs: usize) -> Vec<f64> {
     let mut times = Vec::new();
     for _ in 0..runs {
-        std::fs::write(file, EMPTY).expect("the temporary directory can be written");
+        std::fs::write(file, EMPTY_CIB).expect("the temporary directory can be written");
         let begin = Instant::now();
-        let done = Command::new(program)
+        let status = Command::new(program)
             .arg("-f")
             .arg(file)
             .args(words)
@@ -22,7 +22,7 @@ fn time(program: &Path, file: &Path, words: &[&str], runs: usize) -> Vec<f64> {
             .stderr(Stdio::null())
             .status();
         let ms = begin.elapsed().as_secs_f64() * 1000.0;
-        assert!(done.is_ok_and(|s| s.success()), "{} -f {} {words:?}", program.display(), file.display());
+        assert!(status.is_ok_and(|s| s.success()), "{} -f {} {words:?}", program.display(), file.display());
         times.push(ms);
     }
     times
