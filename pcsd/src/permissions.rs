@@ -192,6 +192,14 @@ mod tests {
     use Permission::*;
 
     #[test]
+    fn a_file_that_is_no_object_is_replaced() {
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
+        files::write_whole(&path(&paths), b"[]", 0o644).unwrap();
+        assert!(text(&paths).unwrap().contains("local_cluster"));
+    }
+
+    #[test]
     fn the_list_determines_each_users_permissions() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());

@@ -193,3 +193,10 @@ fn a_document_that_changes_for_ever_does_not_grow() {
     assert!(doc.memory() < 4 << 20, "{}", doc.memory());
     assert_eq!(doc.attr(root, "id"), Some("x"));
 }
+
+#[test]
+fn matches_at_different_depths_are_in_document_order() {
+    let doc = Document::parse("<r><a><b id='1'/></a><b id='2'/></r>").unwrap();
+    let found = rhapsody_xml::xpath::select(&doc, "//b").unwrap();
+    assert_eq!(found.iter().map(|e| doc.attr(*e, "id").unwrap()).collect::<Vec<_>>(), ["1", "2"]);
+}

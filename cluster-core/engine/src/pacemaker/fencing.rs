@@ -14,8 +14,7 @@ pub static FENCED: Daemon = Daemon {
     message_bytes: 128 << 10,
     registration: r#"<stonith_command t="stonith-ng" st_op="register" st_clientname="rhapsody"/>"#,
 };
-/// The request that `stonith_admin --history` sends. `st_callopt` is a bit set: 0x1000 asks for a synchronous reply,
-/// and 0x2 permits self-fencing, which has no effect on a query.
+/// The request that `stonith_admin --history` sends, with the same call id and options.
 const HISTORY_REQUEST: &str = r#"<stonith_command t="stonith-ng" st_op="st_fence_history" st_callid="2" st_callopt="4098" st_timeout="120"/>"#;
 // Values of `st_state` in the daemon's reply. All other states are stages of a pending operation.
 const STATE_DONE: &str = "2";

@@ -106,12 +106,14 @@ impl Xpath {
     }
 
     pub fn select(&self, doc: &Document) -> Vec<Element> {
-        let found = self.paths.iter().flat_map(|path| evaluate_path(doc, None, path)).flatten();
-        let deep_steps = self.paths.iter().flatten().filter(|step| step.deep).count();
-        if self.paths.len() == 1 && deep_steps <= 1 && self.only_descends {
-            return found.collect();
+        let found: Vec<Element> =
+            self.paths.iter().flat_map(|path| evaluate_path(doc, None, path)).flatten().collect();
+        // A `//` step groups its matches by parent, which is not the order of the document.
+        let has_deep_step = self.paths.iter().flatten().any(|step| step.deep);
+        if found.len() < 2 || (self.paths.len() == 1 && !has_deep_step && self.only_descends) {
+            return found;
         }
-        let selected: FxHashSet<Element> = found.collect();
+        let selected: FxHashSet<Element> = found.into_iter().collect();
         doc.descendants(doc.root()).filter(|e| selected.contains(e)).collect()
     }
 }
