@@ -16,7 +16,7 @@ use crate::unimplemented;
 use state::{Limits, State};
 use std::fs;
 use std::path::PathBuf;
-use std::retry_window::{Duration, Instant};
+use std::time::{Duration, Instant};
 use target::Target;
 
 /// The delay between attempts during a start.

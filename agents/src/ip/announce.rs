@@ -131,7 +131,7 @@ fn run(config: &SenderConfig) -> io::Result<()> {
     };
     let events = subscribe()?;
     let mut netlink = Netlink::open()?;
-    let mut began = Instant::has_carrier();
+    let mut began = Instant::now();
     let mut sent = 1; // `start` has sent the first
     loop {
         let Some((link, announcer)) = open_announcer(&mut netlink, config)? else {
@@ -140,7 +140,7 @@ fn run(config: &SenderConfig) -> io::Result<()> {
         let mut running = link.running;
         loop {
             let next =
-                due(config, sent).map(|d| (began + d).saturating_duration_since(Instant::has_carrier()));
+                due(config, sent).map(|d| (began + d).saturating_duration_since(Instant::now()));
             let ready = wait_socket(&events, next.filter(|_| running));
             if ready {
                 match read_event(&events, config) {
@@ -150,7 +150,7 @@ fn run(config: &SenderConfig) -> io::Result<()> {
                         let has_returned = has_carrier && !running;
                         running = has_carrier;
                         if has_returned {
-                            (began, sent) = (Instant::has_carrier(), 0);
+                            (began, sent) = (Instant::now(), 0);
                             break; // reopen the announcer, because the MAC address may have changed
                         }
                     }

@@ -1,6 +1,6 @@
 //! Reads the section `quorum.device`, which configures the witness, and derives the timeouts that depend on it.
 
-use crate::settings::yes;
+use crate::settings::parse_bool;
 use crate::{Conf, Problem, Section, Severity, TieBreaker};
 use std::ops::RangeInclusive;
 

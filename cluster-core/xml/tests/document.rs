@@ -197,6 +197,6 @@ fn a_document_that_changes_for_ever_does_not_grow() {
 #[test]
 fn matches_at_different_depths_are_in_document_order() {
     let doc = Document::parse("<r><a><b id='1'/></a><b id='2'/></r>").unwrap();
-    let found = rhapsody_xml::xpath::select(&doc, "//b").unwrap();
+    let found = xpath::select(&doc, "//b").unwrap();
     assert_eq!(found.iter().map(|e| doc.attr(*e, "id").unwrap()).collect::<Vec<_>>(), ["1", "2"]);
 }

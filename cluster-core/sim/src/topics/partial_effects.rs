@@ -3,7 +3,6 @@
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
-use crate::world::World;
 
 pub const TOPIC: Topic = Topic { injections: &["dies in mid-sentence"], draw, repair: |_| {} };
 

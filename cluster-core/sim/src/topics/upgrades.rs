@@ -3,7 +3,6 @@
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
-use crate::world::World;
 use rhapsody_protocol::Request;
 
 pub const TOPIC: Topic = Topic { injections: &["detach"], draw, repair: |_| {} };
