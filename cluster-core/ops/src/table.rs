@@ -50,7 +50,7 @@ macro_rules! reads {
         crate::commands!(READ_SCHEMAS, mod declared_reads; $($id $name $permission: $request => $response { $($declared)* };)*);
         static READS: &[Row] = &[$(Row {
             declaration: declared_reads::$id,
-            run: |work, params| typed::<$request, $response, _>(work, params, $run),
+            run: |work, params| run_with_json::<$request, $response, _>(work, params, $run),
             awaits: |_, _| Vec::new(),
         }),*];
     };
@@ -62,7 +62,7 @@ macro_rules! changes {
         crate::commands!(CHANGE_SCHEMAS, mod declared_changes; $($id $name $permission: $request => $response { $($declared)* };)*);
         static CHANGES: &[Row] = &[$(Row {
             declaration: declared_changes::$id,
-            run: |work, params| typed::<$request, $response, _>(work, params, $run),
+            run: |work, params| run_with_json::<$request, $response, _>(work, params, $run),
             awaits: |params, cib| {
                 let awaits: fn(&$request, &Cib) -> Vec<Awaited> = $awaits;
                 serde_json::from_value(params).map_or_else(|_| Vec::new(), |request| awaits(&request, cib))

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const IO_TIMEOUT: Option<Duration> = Some(Duration::from_secs(2));
-const LINKS_MAX: usize = rhapsody_conf::defaults::LINKS_MAX as usize;
+const LINKS_MAX: usize = rhapsody_conf::defaults::LINKS as usize;
 
 pub type Sockets = Vec<Arc<UdpSocket>>;
 

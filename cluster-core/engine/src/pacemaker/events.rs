@@ -52,13 +52,13 @@ impl CibState {
 
     pub fn new(cib: &Cib) -> CibState {
         let names = |matches: &dyn Fn(Element) -> bool| {
-            node_state::descriptions(cib)
+            node_state::all(cib)
                 .filter(|(_, state)| matches(*state))
                 .map(|(name, _)| name.to_owned())
                 .collect()
         };
         let (mut attributes, mut operations) = (BTreeMap::new(), BTreeSet::new());
-        for (node, state) in node_state::descriptions(cib) {
+        for (node, state) in node_state::all(cib) {
             for (name, value) in node_state::attributes(cib, state) {
                 attributes.insert((node.to_owned(), name.to_owned()), value.to_owned());
             }

@@ -47,7 +47,7 @@ macro_rules! operations {
         crate::commands!(SCHEMAS, mod declared; $($id $name $permission: $request => $response { $($declared)* };)*);
         static OPERATIONS: &[Row] = &[$(Row {
             declaration: declared::$id,
-            run: |work, params| typed::<$request, $response, _>(work, params, $run),
+            run: |work, params| run_with_json::<$request, $response, _>(work, params, $run),
         }),*];
     };
 }
