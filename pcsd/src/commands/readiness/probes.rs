@@ -51,8 +51,11 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let reached: Vec<String> = others.into_iter().filter(|node| evidence.nodes.contains_key(node)).collect();
     let (_, comparisons) =
         tokio::join!(survey::run(&ctx, &mut evidence), spares::run(&ctx, &view.local, &reached));
-    let alike = comparisons.add_to(&layout, &mut evidence);
     crate::commands::rolling::rehearsal::proofs::add_to(&ctx, &mut evidence).await;
+    if let Ok(cib) = crate::commands::cib::whole(&ctx).await {
+        comparisons.add_doubts(&rhapsody_readiness::acknowledged::all(&cib), &mut evidence);
+    }
+    let alike = comparisons.add_to(&layout, &mut evidence);
     let results = Document::new(serde_json::json!([evidence, alike]));
     let responses =
         peers::call_all(app, &reached, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIMEOUT).await;

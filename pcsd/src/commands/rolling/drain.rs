@@ -134,6 +134,11 @@ pub(super) fn check(view: &View, site: &Site, node: &str, force: bool) -> Result
     if let Some(reason) = immovable(view, node) {
         return Err(refuse(reason));
     }
+    let is_drained = records::read::<Drain>(&view.cib, node, DRAIN).is_some();
+    if records::is_on(&view.cib, node, "standby") && !is_drained && !force {
+        let reason = format!("{node} is in standby already, and its return would end that");
+        return Err(Refusal { reason, is_forceable: true });
+    }
     let predicted = rhapsody_readiness::check_combination(&view.cib, site, &[format!("stop:{node}")]);
     let failure = predicted.map_err(refuse)?.failures.pop().unwrap_or_default();
     if !failure.quorate {

@@ -115,6 +115,11 @@ pub(super) fn progress(view: &View, node: &str) -> Progress {
     if !view.is_online(node) {
         return Progress::Waiting("it is offline".to_owned());
     }
+    if view.node(node).is_some_and(|state| state.maintenance) {
+        return Progress::Failed(format!(
+            "it is in maintenance; end that with 'rhapsody node unmaintenance {node}'"
+        ));
+    }
     let Some(record) = record else { return Progress::Reached(Duration::ZERO) };
     let instances: Vec<Instance> = view.instances().collect();
     let runs_here = |id: &str| instances.iter().any(|instance| instance.id == id && instance.node == node);

@@ -97,6 +97,23 @@ fn a_drain_is_refused_if_a_service_or_the_quorum_would_be_lost() {
 }
 
 #[test]
+fn a_standby_or_maintenance_is_not_taken_for_a_drain() {
+    let in_standby = with(&cluster(WEB, ""), "n3", "standby", "on");
+    assert!(refusal(&in_standby, "n3", false).contains("in standby already"));
+    assert!(drain::check(&in_standby, &site(), "n3", true).is_ok());
+    let in_maintenance = with(&cluster(WEB, ""), "n3", "maintenance", "on");
+    assert!(matches!(returning::progress(&in_maintenance, "n3"), Progress::Failed(_)));
+}
+
+#[test]
+fn a_failed_start_refutes_the_proof_on_that_node() {
+    let proved = with(&cluster(WEB, ""), "n2", "rhapsody-proved-web", &proofs::value(1, "same"));
+    assert!(super::rehearsal::proofs::refuted(&proved, "n2").is_empty());
+    let failed = with(&proved, "n2", "fail-count-web#start_0", "INFINITY");
+    assert_eq!(super::rehearsal::proofs::refuted(&failed, "n2"), ["rhapsody-proved-web"]);
+}
+
+#[test]
 fn a_node_is_out_from_its_drain_until_its_return() {
     let view = drained(&cluster(WEB, ""), "n1", false);
     assert_eq!(view.other_node_out("n2", true).unwrap(), "n1 is being drained");

@@ -27,17 +27,26 @@ struct Watch {
     version: Option<(u64, u64)>,
     /// When to check again even if the configuration is unchanged.
     due: Option<i64>,
+    /// Whether that configuration has proofs of a rehearsal.
+    has_proofs: bool,
     history: reboot::History,
     jobs: HashMap<String, JoinHandle<()>>,
 }
 
 pub async fn run(app: Arc<App>) {
     reboot::machine::start_after_reboot(&app).await;
-    let mut watch = Watch::default();
+    let (mut watch, mut last_key) = (Watch::default(), None);
     loop {
         tokio::time::sleep(TICK).await;
         let Ok(key) = app.engine().version().await else { continue };
         start_state::apply(&app).await;
+        let has_changed = key.is_none() || key != last_key;
+        if watch.has_proofs
+            && has_changed
+            && rehearsal::proofs::withdraw_refuted(&background(&app)).await.is_ok()
+        {
+            last_key = key;
+        }
         let version = key.map(|(admin_epoch, epoch, ..)| (admin_epoch, epoch));
         if version.is_some() && version == watch.version && watch.due.is_none_or(|due| due > now()) {
             continue;
@@ -53,6 +62,7 @@ pub async fn run(app: Arc<App>) {
 impl Watch {
     async fn check(&mut self, ctx: &Ctx) -> Done {
         let snapshot = cib::snapshot(ctx).await?;
+        self.has_proofs = snapshot.cib.contains(rhapsody_readiness::proofs::ATTRIBUTE_PREFIX);
         let names = [DRAIN, records::REBOOT, records::REHEARSAL, REASONS[0].1, REASONS[1].1];
         if !names.iter().any(|name| snapshot.cib.contains(name)) {
             self.history = reboot::History::without_reboot(snapshot.key.map_or(0, |key| key.1));

@@ -39,6 +39,7 @@ const CONFIGURATION: [&str; 2] = ["/etc", "/usr/local/etc"];
 /// Other files are assumed to be the service's state.
 const INSTALLED_ENDINGS: &str =
     "conf cnf cfg ini toml yaml yml properties env pem crt key py pl rb js sh jar";
+const SCRIPT_ENDINGS: [&str; 5] = [".py", ".pl", ".rb", ".js", ".sh"];
 const STATE_ENDINGS: [&str; 4] = ["pid", "log", "lock", "state"];
 const NETWORK_FILE_SYSTEMS: [&str; 8] =
     ["nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.glusterfs", "gfs2", "ocfs2"];
@@ -83,7 +84,7 @@ pub fn mounts() -> BTreeMap<String, String> {
 }
 
 /// The unit file and the drop-ins of each resource that is a unit.
-fn unit_files(candidates: &[&Candidate]) -> BTreeMap<String, Vec<String>> {
+pub fn unit_files(candidates: &[&Candidate]) -> BTreeMap<String, Vec<String>> {
     let units: Vec<&&Candidate> =
         candidates.iter().filter(|candidate| candidate.agent.class != "ocf").collect();
     let names: Vec<String> = units.iter().map(|candidate| unit_name(candidate)).collect();
@@ -228,6 +229,8 @@ impl Collector<'_> {
             self.add(&format!("/etc/{name}/{name}.conf"), Need::Warning, None);
             self.add(&format!("/etc/{name}.conf"), Need::Warning, None);
         }
+        // A program's state directory is often compiled in, so that no file names it.
+        self.add(&format!("/var/lib/{name}"), Need::Warning, None);
         let devices = processes::descriptors(pid).into_iter().filter(|path| path.starts_with("/dev/"));
         for path in devices.chain(processes::link(pid, "cwd")) {
             self.add(&path, Need::Warning, None);
@@ -352,7 +355,9 @@ impl Collector<'_> {
         let (Some(text), Some(last)) = (files::comparable(path), self.usage.paths.last_mut()) else { return };
         last.digests = self.host.masks.digests(&text);
         // A file that was found only by listing a directory may be unused, and so may the paths in it.
-        let is_used = last.need == Need::Loss || path.ends_with(".service");
+        // A script may name paths that it creates, or never uses.
+        let is_script = SCRIPT_ENDINGS.iter().any(|ending| path.ends_with(ending));
+        let is_used = (last.need == Need::Loss && !is_script) || path.ends_with(".service");
         for (named, is_optional) in
             files::named_in(&text, Some(parent(path))).into_iter().filter(|_| names_paths)
         {

@@ -31,12 +31,34 @@ pub struct Comparison {
 pub fn all(host: &Host, usages: &Usages) -> BTreeMap<String, Comparison> {
     let foreign = || usages.values().filter(|usage| usage.node != host.name);
     let versions = packages::versions(&foreign().flat_map(|usage| usage.packages.keys().cloned()).collect());
+    let is_foreign =
+        |candidate: &&Candidate| usages.get(&candidate.id).is_some_and(|usage| usage.node != host.name);
+    let unit_files = collect::unit_files(&host.candidates.iter().filter(is_foreign).collect::<Vec<_>>());
     let compare = |candidate: &Candidate| {
         let usage = usages.get(&candidate.id).filter(|usage| usage.node != host.name)?;
         let is_comparable = usage.parameters == collect::parameters_digest(candidate);
-        is_comparable.then(|| (candidate.id.clone(), of_service(host, candidate, usage, versions.as_ref())))
+        let mut comparison = is_comparable.then(|| of_service(host, candidate, usage, versions.as_ref()))?;
+        let local_files = unit_files.get(&candidate.id).map_or(&[][..], Vec::as_slice);
+        comparison.warnings.extend(extra_drop_ins(host, &candidate.id, usage, local_files));
+        Some((candidate.id.clone(), comparison))
     };
     host.candidates.iter().filter_map(compare).collect()
+}
+
+/// Warns of each drop-in of the service's unit that the active node does not have.
+fn extra_drop_ins(host: &Host, id: &str, usage: &Usage, unit_files: &[String]) -> Vec<Finding> {
+    let (here, active_node) = (&host.name, &usage.node);
+    let is_extra = |path: &&String| {
+        path.starts_with("/etc/")
+            && path.ends_with(".conf")
+            && !host.masks.names_a_node(path)
+            && usage.paths.iter().all(|used| used.path != **path)
+    };
+    let finding = |path: &String| {
+        let text = format!("{path} changes the unit of {id} on {here}, and is not on {active_node}");
+        warning(format!("path-extra@{path}@{here}"), text, format!("make {here} and {active_node} alike"))
+    };
+    unit_files.iter().filter(is_extra).map(finding).collect()
 }
 
 fn of_service(
@@ -91,11 +113,11 @@ struct Spare<'a> {
 
 impl Spare<'_> {
     fn warn(&mut self, code: &str, subject: &str, text: String) {
-        let here = &self.host.name;
+        let (here, active_node) = (&self.host.name, &self.usage.node);
         self.result.warnings.push(warning(
             format!("{code}@{subject}@{here}"),
             text,
-            format!("correct that on {here}"),
+            format!("make {here} and {active_node} alike"),
         ));
     }
 
@@ -425,6 +447,14 @@ mod tests {
         assert!(of_service(&spare, &service(&[]), &usage, None).binds_moving_address);
         spare.layout.after_mount.insert("svc".to_owned());
         assert!(of_service(&spare, &service(&[]), &usage, None).losses[0].contains("4711"));
+    }
+
+    #[test]
+    fn a_drop_in_that_only_the_spare_has_gets_a_warning() {
+        let files = ["/lib/systemd/system/a.service", "/run/a.service.d/b.conf", "/etc/a.service.d/c.conf"];
+        let found = extra_drop_ins(&host("n2"), "svc", &Usage::default(), &files.map(str::to_owned));
+        let ids: Vec<&str> = found.iter().map(|finding| finding.id.as_str()).collect();
+        assert_eq!(ids, ["path-extra@/etc/a.service.d/c.conf@n2"]);
     }
 
     #[test]

@@ -19,7 +19,7 @@ use compare::Comparison;
 use firewall::Firewall;
 use processes::Processes;
 use rhapsody_api::messages;
-use rhapsody_readiness::{Candidate, Evidence, Layout, ResourceProblem};
+use rhapsody_readiness::{Candidate, Evidence, Finding, Layout, ResourceProblem, proofs};
 use rhapsody_rest::readiness::Document;
 use rhapsody_rest::{CLUSTER_CHECK_COMPARE, CLUSTER_CHECK_USAGE, Nothing};
 use serde::de::DeserializeOwned;
@@ -35,6 +35,8 @@ use usage::Usage;
 const STEP_TIMEOUT: Duration = Duration::from_secs(15);
 const PEER_TIMEOUT: Duration = Duration::from_secs(20);
 const LOSSES_NAMED_MAX: usize = 3;
+/// The warnings about differences that often keep a service from starting or from answering.
+const DOUBTFUL_DIFFERENCES: [&str; 4] = ["path-missing", "path-extra", "path-access", "path-unwritable"];
 
 /// Limits the reading threads. One that reads from a dead file server never returns, and further rounds must not add
 /// more of them.
@@ -195,6 +197,25 @@ pub fn not_compared(
 }
 
 impl Comparisons {
+    /// Makes each spare with a doubtful difference unknown, and ends its proof, unless the difference is acknowledged.
+    pub fn add_doubts(&self, acknowledged: &BTreeMap<String, String>, evidence: &mut Evidence) {
+        let is_doubtful = |warning: &&Finding| {
+            let code = warning.id.split('@').next().unwrap_or_default();
+            DOUBTFUL_DIFFERENCES.contains(&code)
+                && !acknowledged.contains_key(code)
+                && !acknowledged.contains_key(&warning.id)
+        };
+        for (node, comparisons) in &self.by_node {
+            let Some(probed) = evidence.nodes.get_mut(node) else { continue };
+            for (id, comparison) in comparisons {
+                let Some(warning) = comparison.warnings.iter().find(is_doubtful) else { continue };
+                let text = format!("it differs from the active node; correct or acknowledge {}", warning.id);
+                probed.resources.entry(id.clone()).or_insert(ResourceProblem::Unknown { text });
+                evidence.definitions.remove(&proofs::key(id, node));
+            }
+        }
+    }
+
     /// Adds the losses and warnings to the evidence, in a form that older versions of pcsd understand too.
     pub fn add_to(self, layout: &Layout, evidence: &mut Evidence) -> Alike {
         let (mut alike, mut silent) = (Alike::new(), self.silent);
@@ -233,6 +254,23 @@ impl Comparisons {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_missing_directory_ends_the_proof_unless_it_is_acknowledged() {
+        for (acknowledged, is_doubtful) in
+            [("other", true), ("path-missing", false), ("path-missing@/a@n2", false)]
+        {
+            let warnings = vec![rhapsody_readiness::warning("path-missing@/a@n2", "", "")];
+            let comparisons = [("svc".to_owned(), Comparison { warnings, ..Comparison::default() })].into();
+            let mut evidence = Evidence::default();
+            evidence.nodes.insert("n2".to_owned(), Default::default());
+            evidence.definitions.insert(proofs::key("svc", "n2"), "fingerprint".to_owned());
+            Comparisons { by_node: [("n2".to_owned(), comparisons)].into(), silent: BTreeSet::new() }
+                .add_doubts(&[(acknowledged.to_owned(), String::new())].into(), &mut evidence);
+            assert_eq!(evidence.nodes["n2"].resources.contains_key("svc"), is_doubtful);
+            assert_eq!(evidence.definitions.is_empty(), is_doubtful);
+        }
+    }
 
     #[test]
     fn a_spare_is_unknown_if_it_or_the_active_node_is_silent() {

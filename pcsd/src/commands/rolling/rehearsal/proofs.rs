@@ -29,6 +29,8 @@ const PACKAGE_DATABASES: [&str; 4] = [
 ];
 /// The most files in the fingerprint of one service.
 const FILES_MAX: usize = 500;
+/// The end of the name of a start's fail count.
+const FAILED_START_SUFFIX: &str = "#start_0";
 
 /// The fingerprint of each primitive, by its id.
 type Fingerprints = BTreeMap<String, String>;
@@ -60,6 +62,33 @@ pub(super) async fn record(
         "not recorded for 'cluster check': rhapsody-pcsd on {node} is stopped or older than this one"
     );
     Ok((is_proved && fingerprints.is_none()).then_some(reason))
+}
+
+/// Withdraws this node's proofs for the resources whose start has failed here. The failure itself is gone after a cleanup.
+pub async fn withdraw_refuted(ctx: &Ctx) -> Done {
+    if !cib::snapshot(ctx).await?.cib.contains(FAILED_START_SUFFIX) {
+        return Ok(());
+    }
+    let (view, here) = (View::read(ctx).await?, own_name(&ctx.app).await);
+    let attributes = refuted(&view, &here);
+    if attributes.is_empty() || !view.cluster.observed.quorate {
+        return Ok(());
+    }
+    let edit = |cib: &mut Cib| {
+        attributes.iter().for_each(|name| records::set(cib, &here, name, ""));
+        Ok(())
+    };
+    View::update(ctx, edit).await
+}
+
+/// The attributes of the node's proofs that a failed start contradicts.
+pub(in crate::commands::rolling) fn refuted(view: &View, node: &str) -> Vec<String> {
+    let Some(state) = view.node(node) else { return Vec::new() };
+    let ids = view.services().map(|primitive| &view.cluster.config[primitive].name);
+    ids.filter(|id| state.attr(&format!("fail-count-{id}{FAILED_START_SUFFIX}")).is_some())
+        .map(|id| format!("{}{id}", proofs::ATTRIBUTE_PREFIX))
+        .filter(|name| records::get(&view.cib, node, name).is_some())
+        .collect()
 }
 
 /// Adds the current fingerprints to the evidence, from the nodes that have proofs and responded to the other probes.
