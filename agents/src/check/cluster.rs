@@ -20,6 +20,13 @@ pub fn publish(name: &str, value: &str) -> bool {
         .is_ok()
 }
 
+/// The resource's fail count on this node; `None` if the query fails.
+pub fn fail_count(resource: &str) -> Option<u64> {
+    let output = run_tool("crm_failcount", &["--query", "--resource", resource]).ok()?;
+    // Anything but a number is INFINITY.
+    Some(output.rsplit_once("value=")?.1.trim().parse().unwrap_or(u64::MAX))
+}
+
 /// Whether the resource is unmanaged or in maintenance. False if the query fails.
 pub fn is_unmanaged(resource: &str) -> bool {
     let meta = |name| {

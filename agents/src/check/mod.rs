@@ -146,7 +146,15 @@ impl Check<'_> {
         let limit = self.env.operation_timeout().unwrap_or(DEFAULT_START_TIMEOUT);
         // Stop retrying shortly before the operation's timeout, which would lose the reason for the failure.
         let (began, retry_window) = (Instant::now(), limit - (limit / 4).min(START_MARGIN_MAX));
+        let mut service = ServiceWatch::new(self.env.get("CRM_meta_container"));
         while let Err(reason) = settings.attempt() {
+            // The cluster cannot recover the service while this start is running.
+            if service.has_failed() {
+                self.fail_unless_unmanaged(format!(
+                    "its service has failed before the check passed: {reason}"
+                ))?;
+                break;
+            }
             if began.elapsed() + RETRY_INTERVAL + settings.timeout >= retry_window {
                 self.fail_unless_unmanaged(format!(
                     "the check did not pass within {} s: {reason}",
@@ -200,6 +208,30 @@ impl Check<'_> {
             self.publish_notice("");
         }
         let _ = fs::remove_file(self.file());
+    }
+}
+
+/// Notices that the cluster has counted a failure of the service since the first query.
+struct ServiceWatch<'a> {
+    resource: Option<&'a str>,
+    first_count: Option<u64>,
+    next_query: Instant,
+}
+
+impl<'a> ServiceWatch<'a> {
+    const QUERY_INTERVAL: Duration = Duration::from_secs(2);
+
+    fn new(resource: Option<&'a str>) -> Self {
+        ServiceWatch { resource, first_count: None, next_query: Instant::now() }
+    }
+
+    fn has_failed(&mut self) -> bool {
+        let Some(resource) = self.resource.filter(|_| Instant::now() >= self.next_query) else {
+            return false;
+        };
+        let count = cluster::fail_count(resource);
+        self.next_query = Instant::now() + Self::QUERY_INTERVAL;
+        count.is_some_and(|count| count > *self.first_count.get_or_insert(count))
     }
 }
 

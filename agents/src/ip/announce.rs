@@ -139,8 +139,7 @@ fn run(config: &SenderConfig) -> io::Result<()> {
         };
         let mut running = link.running;
         loop {
-            let next =
-                due(config, sent).map(|d| (began + d).saturating_duration_since(Instant::now()));
+            let next = due(config, sent).map(|d| (began + d).saturating_duration_since(Instant::now()));
             let ready = wait_socket(&events, next.filter(|_| running));
             if ready {
                 match read_event(&events, config) {

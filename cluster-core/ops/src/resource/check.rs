@@ -22,7 +22,7 @@ pub const NODE_CHECK: &str = "ocf:rhapsody:NodeCheck";
 /// location preference either.
 pub const PASSING_SCORE: i64 = 10_000;
 /// A check can fail on every node for an outside cause, and the service must come back when that is over.
-const FAILURE_TIMEOUT: &str = "2min";
+const FAILURE_TIMEOUT: &str = "5min";
 const STICKINESS: &str = "resource-stickiness";
 /// The timeout of one attempt, for a check without a `timeout` option.
 const ATTEMPT_TIMEOUT_DEFAULT_S: u64 = 5;
@@ -160,6 +160,12 @@ pub fn create_service(work: &mut Work<'_>, mut request: CheckRequest) -> Result<
         return work.stop(messages::required_options_are_missing("service", &["unit"]));
     };
     work.check_new_id(&name, "service name");
+    // Two resources for one unit would start it on two nodes.
+    let users = resources_of_unit(&work.cib, &unit);
+    if !users.is_empty() {
+        let option = [("unit".to_owned(), unit.clone())];
+        work.forceable(force, messages::resource_instance_attr_value_not_unique(&option, "systemd", &users));
+    }
     work.check()?;
     let mut create_member = |suffix: &str, agent: &str, instance_attributes| {
         let primitive = create::Request {
@@ -192,6 +198,15 @@ pub fn create_service(work: &mut Work<'_>, mut request: CheckRequest) -> Result<
     }
     request.options.entry("id".to_owned()).or_insert(format!("{name}-check"));
     add(work, CheckRequest { resource_id: format!("{name}-unit"), ..request })
+}
+
+fn resources_of_unit(doc: &Document, unit: &str) -> Vec<String> {
+    let runs_unit = |primitive: &Element| {
+        let name = doc.attr(*primitive, "type").unwrap_or_default();
+        matches!(doc.attr(*primitive, "class"), Some("systemd" | "service"))
+            && name.trim_end_matches(".service") == unit.trim_end_matches(".service")
+    };
+    tree::primitives(doc).into_iter().filter(runs_unit).map(|primitive| tree::id(doc, primitive)).collect()
 }
 
 fn has_default_stickiness(doc: &Document) -> bool {

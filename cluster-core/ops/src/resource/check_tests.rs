@@ -73,7 +73,7 @@ fn a_check_that_could_not_work_is_refused() {
         ("check_add", "web", json!({"prot": "80"}), "prot"),
         ("check_steer", "web", json!({"port": "80", "weight": "-20"}), "weight"),
         ("create_service", "shop", json!({"port": "80"}), "unit"),
-        ("create_service", "g", json!({"unit": "shop"}), "already exists"),
+        ("create_service", "g", json!({"unit": id}), "already exists"),
     ] {
         let error = check(&mut cib(), verb, id, options).unwrap_or_default();
         assert!(error.contains(word), "{verb} {id}: {error}");
@@ -104,4 +104,10 @@ fn a_service_is_sticky_unless_the_cluster_has_a_default() {
     let defaults = sections::make(&mut cib, "rsc_defaults");
     nvset::update(&mut cib, defaults, "meta_attributes", &[(STICKINESS.to_owned(), "1".to_owned())]);
     assert_eq!(stickiness(&mut cib, "second"), None);
+}
+
+#[test]
+fn a_unit_that_has_a_resource_gets_no_second_one() {
+    let error = check(&mut cib(), "create_service", "other", json!({"unit": "mail.service"})).unwrap();
+    assert!(error.contains("'mail'"), "{error}");
 }

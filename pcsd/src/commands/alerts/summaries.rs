@@ -108,11 +108,11 @@ impl Summaries {
 
 fn outcome(failover: &Failover, duration_ms: u64) -> String {
     let mut text = String::new();
-    if !failover.recovered.is_empty() {
-        text += &format!(" Running again after {:.1} s: {}.", duration_ms as f64 / 1000.0, failover.places());
-    }
     if !failover.not_recovered.is_empty() {
         text += &format!(" Not recovered: {}.", Vec::from_iter(failover.not_recovered.clone()).join(", "));
+    }
+    if !failover.recovered.is_empty() {
+        text += &format!(" Running again after {:.1} s: {}.", duration_ms as f64 / 1000.0, failover.places());
     }
     if text.is_empty() { " No resource was started.".to_owned() } else { text }
 }

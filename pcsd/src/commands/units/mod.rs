@@ -67,7 +67,7 @@ pub async fn failures(ctx: &Ctx, request: UnitFailuresOf) -> Done<Vec<UnitFailur
         };
         if let Some(hidden) = &hidden {
             described.log =
-                excerpt.lines.iter().map(|line| secrets::scrub(masked("", line), hidden)).collect();
+                excerpt.lines.iter().map(|line| secrets::scrub(mask_line(line), hidden)).collect();
         }
         described.next_commands = vec![
             format!("journalctl -e -u {unit}    # on {node}"),
@@ -89,4 +89,17 @@ async fn excerpt(ctx: &Ctx, failure: &Failure, unit: &str, is_online: bool) -> E
     let mut responses =
         on_nodes::run(ctx, nodes, rhapsody_rest::UNIT_JOURNAL_PART, query, NODE_TIMEOUT).await;
     responses.pop().and_then(|(_, response)| response.ok()).unwrap_or_default()
+}
+
+/// Masks the passwords in a line of log. [`masked`] finds either one URL's or those of `name=value` pairs, and a line can
+/// have both.
+fn mask_line(line: &str) -> String {
+    let without_pairs = masked("", &line.replace("://", "\0")).replace('\0', "://");
+    without_pairs.split(' ').map(|word| masked("", word)).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_line_with_a_url_and_a_password_shows_neither_secret() {
+    let line = mask_line("cannot reach postgres://app:hunter2@db/notes password='hunter 3' again");
+    assert_eq!(line, "cannot reach postgres://app:****@db/notes password=**** again");
 }
