@@ -62,7 +62,7 @@ async fn check_patch(ctx: &Ctx, patch: &str, base: ConfigVersion) -> Done<Option
     }
     let old = cib::whole(ctx).await?;
     let current = ConfigVersion { admin_epoch: old.version().admin_epoch, epoch: old.version().epoch };
-    if now != base {
+    if current != base {
         return Ok(Some(CoreError::Stale { now: current }));
     }
     let mut new = old.clone();

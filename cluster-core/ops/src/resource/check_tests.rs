@@ -73,7 +73,7 @@ fn a_check_that_could_not_work_is_refused() {
         ("check_add", "web", json!({"prot": "80"}), "prot"),
         ("check_steer", "web", json!({"port": "80", "weight": "-20"}), "weight"),
         ("create_service", "shop", json!({"port": "80"}), "unit"),
-        ("create_service", "g", json!({"unit": id}), "already exists"),
+        ("create_service", "g", json!({"unit": "shop"}), "already exists"),
     ] {
         let error = check(&mut cib(), verb, id, options).unwrap_or_default();
         assert!(error.contains(word), "{verb} {id}: {error}");
@@ -97,7 +97,7 @@ fn deletion_removes_checks_and_their_constraints() {
 fn a_service_is_sticky_unless_the_cluster_has_a_default() {
     let mut cib = cib();
     let stickiness = |cib: &mut Cib, id: &str| {
-        assert_eq!(check(cib, "create_service", id, json!({"unit": "shop"})), None);
+        assert_eq!(check(cib, "create_service", id, json!({"unit": id})), None);
         nvset::value(cib, tree::find(cib, id).unwrap(), "meta_attributes", STICKINESS).map(str::to_owned)
     };
     assert_eq!(stickiness(&mut cib, "first").as_deref(), Some("100"));

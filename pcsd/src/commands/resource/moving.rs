@@ -84,7 +84,7 @@ async fn check(ctx: &Ctx, params: &Move, trial: &Trial) -> Result<String, Stop> 
     let predicted_nodes = nodes_of(&moved, id, params.master);
     let moves = match &params.node {
         Some(node) => predicted_nodes.contains(node),
-        None => then != current_nodes && !predicted_nodes.is_empty(),
+        None => predicted_nodes != current_nodes && !predicted_nodes.is_empty(),
     };
     if !moves {
         return Err(ctx.stop(messages::resource_move_not_affecting_resource(id)));

@@ -133,7 +133,7 @@ impl View {
             _ => None,
         };
         let out = || {
-            self.offline(except).or_else(|| self.members().filter(|name| *it != except).find_map(set_aside))
+            self.offline(except).or_else(|| self.members().filter(|name| *name != except).find_map(set_aside))
         };
         self.work_in_progress(except).or_else(|| (!force).then(out).flatten())
     }

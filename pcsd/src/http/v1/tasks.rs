@@ -120,7 +120,7 @@ pub async fn cancel(call: Call) -> HandlerResult {
             content_type: http::JSON,
             ..PeerRequest::get("api/v2/task/kill", &call.user)
         };
-        request(&call, node, kill).await.map_err(|error| peer_problem(&call, node, &error))?;
+        send_to(&call, node, kill).await.map_err(|error| peer_problem(&call, node, &error))?;
     } else {
         call.app.tasks.kill(&call.user, &call.id);
     }

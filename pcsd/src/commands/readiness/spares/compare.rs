@@ -224,8 +224,10 @@ impl Spare<'_> {
         let is_binary = matches!(used.kind, Kind::Program | Kind::Library) && used.digests.is_empty();
         if is_binary
             && !has_other_version
-            && let Some(bytes) =
-                std::fs::metadata(path).ok().map(|metadata| metadata.len()).filter(|bytes| *it != used.bytes)
+            && let Some(bytes) = std::fs::metadata(path)
+                .ok()
+                .map(|metadata| metadata.len())
+                .filter(|bytes| *bytes != used.bytes)
         {
             let text = format!("{path} has {bytes} bytes on {here}, but {} on {active_node}", used.bytes);
             self.warn("program-differs", path, text);
