@@ -18,6 +18,7 @@ const READ_ONLY: &[(&str, &[&str])] = &[
             "corosync",
             "engine",
             "pcsd-status",
+            "reboot status",
             "status",
             "uidgid",
             "verify",
@@ -196,6 +197,11 @@ const WITHOUT_DRY_RUN: &[(&str, &str)] = &[
     ("stonith refresh", HISTORY),
     ("stonith test", "without --really it changes nothing"),
     ("stonith confirm", "asks for confirmation"),
+    ("alert test", "only sends a message"),
+    ("config import-keepalived", "only prints a cluster file"),
+    ("cluster reboot resume", "'cluster reboot status' shows what is left"),
+    ("cluster reboot cancel", "'cluster reboot status' shows what is left"),
+    ("node return", "'node unstandby --dry-run' shows what would move"),
 ];
 
 const TOKEN: &str = "tokens and permissions are not part of the cluster's configuration";

@@ -31,14 +31,18 @@ pub fn measure(table: &mut Table, runs: usize) {
             let _ = client.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok");
         }
     });
-    let state = std::env::temp_dir().join(format!("rhapsody-bench-http-{}", std::process::id()));
+    let state = tempfile::tempdir().expect("a temporary directory");
+    // Only the start updates an attribute, and it is not measured. If it failed, each monitor would try again.
+    std::os::unix::fs::symlink("/bin/true", state.path().join("attrd_updater"))
+        .expect("the directory is new");
+    let path = format!("{}:/usr/bin:/bin", state.path().display());
     let call = |program: &Path, words: &[&str]| {
         let mut command = Command::new(program);
         command
             .args(words)
             .env_clear()
-            .env("PATH", "/usr/bin:/bin")
-            .env("HA_RSCTMP", &state)
+            .env("PATH", &path)
+            .env("HA_RSCTMP", state.path())
             .stdout(Stdio::null());
         command.env("OCF_RESKEY_url", &url).env("OCF_RESKEY_CRM_meta_interval", "10000");
         assert!(command.status().is_ok_and(|status| status.success()), "{command:?}");
@@ -57,6 +61,5 @@ pub fn measure(table: &mut Table, runs: usize) {
             has_curl.then(|| mean_ms(Path::new("/bin/sh"), &["-c", SHELL_AGENT, "agent", "monitor"])),
         );
     }
-    let _ = std::fs::remove_dir_all(&state);
     table.add("processor time of one HTTP check; a shell agent with curl", "ms", "ratio 0.33", ours, peer);
 }
