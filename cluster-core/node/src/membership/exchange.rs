@@ -3,7 +3,7 @@
 use super::Reads;
 use super::view::ViewId;
 use crate::NodeId;
-use crate::replica::facts::{Facts, Mark};
+use crate::replica::facts::{self, Facts, Mark};
 use crate::replica::status::{Freshness, NodeState, Status};
 use crate::wire::FlushState;
 use serde::{Deserialize, Serialize};
@@ -65,7 +65,7 @@ impl Reads<'_> {
     /// This node's own state and its copy of the whole status, each with a mark.
     pub(super) fn status_to_flush(&self, view: ViewId) -> (NodeState, Status) {
         let me = self.me();
-        let mark = (view, u64::MAX - u64::from(me));
+        let mark = facts::of_incarnation((view, u64::MAX - u64::from(me)), self.config.incarnation);
         let mut others = self.status().clone();
         others.nodes.values_mut().for_each(|state| state.seal(mark));
         let mut state = self.own_state.clone();

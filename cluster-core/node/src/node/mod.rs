@@ -29,7 +29,7 @@ use crate::controller::Controller;
 use crate::fencer::Fencer;
 use crate::heartbeat::Beacon;
 use crate::local::LocalOperations;
-use crate::membership::view::{View, ViewId};
+use crate::membership::view::ViewId;
 use crate::membership::{EarlyMessages, Membership, ViewInstalled};
 use crate::outbox::{self, Outbox};
 use crate::replica::Replica;
@@ -301,13 +301,19 @@ impl Node {
     /// Hands each sequenced entry to all components. The controller is last, so that it sees the entry's full result.
     fn apply_log(&mut self) {
         while let Some((number, entry)) = self.log.next_unapplied() {
-            let Some(&View { id: view, dc, .. }) = self.membership.view() else { continue };
+            let Some(installed) = self.membership.view() else { continue };
+            let (view, dc) = (installed.id, installed.dc);
+            // Only the id of a view without quorum can have been used before.
+            let dc_without_quorum = installed.members.get(&dc).copied().filter(|_| !installed.quorum.quorate);
             self.counters.entries += 1;
             if let Some(event) = self.env.peer_event(view.counter, &entry) {
                 self.output(event);
             }
             self.membership(|m, cx| m.on_entry(cx, &entry));
             self.replica(|r, cx| r.on_entry(cx, (view, number), dc, &entry));
+            if let Some(incarnation) = dc_without_quorum {
+                self.replica.tie_marks_to(incarnation, (view, number));
+            }
             self.local(|l, cx| l.on_entry(cx, &entry));
             self.fencer(|f, cx| f.on_entry(cx, &entry));
             self.clients(|c, cx| c.on_entry(cx, &entry));

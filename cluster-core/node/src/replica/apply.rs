@@ -3,7 +3,7 @@
 use super::attributes::DAMPENED;
 use super::config::{Configuration, Stamp};
 use super::entry::{Change, Entry, Intent, Outcome};
-use super::facts::Mark;
+use super::facts::{self, Mark};
 use super::migration::ARRIVING;
 use super::provisional::PROVISIONAL;
 use super::status::{NodeState, OpRecord};
@@ -15,6 +15,12 @@ use rhapsody_cib::{Version, patch};
 use rhapsody_protocol::{EventData, REPORT_FAILURE};
 
 impl Replica {
+    /// Ties the marks that the entry at `position` has made to the DC's incarnation; see [`facts::of_incarnation`].
+    pub fn tie_marks_to(&mut self, dc_incarnation: Incarnation, position: Mark) {
+        let mark = facts::of_incarnation(position, dc_incarnation);
+        self.status.nodes.values_mut().for_each(|state| state.replace_mark(position, mark));
+    }
+
     pub fn on_entry(&mut self, cx: &mut Context, touched: Mark, dc: NodeId, entry: &Entry) {
         self.updates += 1;
         match entry {

@@ -6,6 +6,7 @@
 
 use super::shared::Shared;
 use super::status::{History, NodeState};
+use crate::Incarnation;
 use crate::membership::view::ViewId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -14,6 +15,13 @@ use std::ops::{Deref, DerefMut};
 /// Identifies a version of a state: a view, and the number of an entry in it. A node marks its local changes with
 /// `u64::MAX` minus its id instead.
 pub type Mark = (ViewId, u64);
+
+/// Makes a mark specific to one incarnation. A node whose disk was erased or restored uses view ids again until it
+/// meets the others, and must not give a different state the mark of one that they still hold.
+pub(crate) fn of_incarnation((view, number): Mark, incarnation: Incarnation) -> Mark {
+    // The top bit tells local marks from the numbers of entries, and the low half holds the node's id or the number.
+    (view, number ^ ((incarnation & 0x7fff_ffff) << 32))
+}
 
 /// A node's operation histories and transient attributes, either whole or as a difference to an earlier version.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -135,6 +143,13 @@ impl NodeState {
         }
     }
 
+    /// Replaces the mark `old`, if the state has it.
+    pub(crate) fn replace_mark(&mut self, old: Mark, new: Mark) {
+        if self.facts.mark == Some(old) {
+            self.facts.mark = Some(new);
+        }
+    }
+
     /// Gives a mark to a state that only this node has.
     pub fn seal(&mut self, mark: Mark) {
         if self.facts.mark.is_none() {
@@ -191,6 +206,14 @@ mod tests {
         assert!(encoded.resources.is_empty());
         assert_eq!(encoded.heard(Some(&now)).unwrap(), now);
         assert_eq!(now.told_to(Some(mark(3))).resources.len(), 2);
+    }
+
+    #[test]
+    fn another_incarnation_at_the_same_position_sends_its_whole_state() {
+        let mut reinstalled = state(&["b"], mark(1));
+        reinstalled.replace_mark(mark(1), of_incarnation(mark(1), 10_397));
+        let held = state(&["a"], mark(1)).facts;
+        assert_eq!(reinstalled.facts.told_to(held.mark).heard(Some(&held)).unwrap(), reinstalled.facts);
     }
 
     #[test]
