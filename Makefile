@@ -26,10 +26,10 @@ build: ## release programs in target/release
 programs:
 	$(CARGO) build -q --workspace --bins
 
-demo: ## boots three nodes on this machine, crashes one, shows the failover
+demo: ## boots three nodes on this machine, finds and fixes a broken spare, and cuts the power
 	@echo "Building takes three to five minutes the first time, the demo itself half a minute."
 	@tests/setup/packages --demo
-	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace --exclude rhapsody-tests --bins
+	CARGO_INCREMENTAL=0 $(CARGO) build --config tests/unoptimised.toml --workspace $(PROGRAM_NAMES:%=--bin %)
 	@tests/demo $(BIN)
 
 .PHONY: test-demo
