@@ -11,7 +11,7 @@ primitive httpd ocf:heartbeat:apache params configfile="/etc/apache2/apache2.con
     op start timeout="60s" op monitor interval="2s" timeout="60s" on-fail="restart"
 group web vip httpd
 primitive ping ocf:pacemaker:ping \
-    params name="default_ping_set" host_list="10.77.0.250" multiplier="100" dampen="0" attempts="1" \
+    params name="default_ping_set" host_list="10.77.0.250" multiplier="100" dampen="0" attempts="1" timeout="5" \
     op monitor interval="1s" timeout="60s"
 clone clone_ping ping
 location connected web rule -inf: not_defined default_ping_set or default_ping_set lt 100
