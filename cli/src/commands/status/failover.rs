@@ -63,7 +63,9 @@ fn last_failover(events: &[Event]) -> Option<(Failover, &[Event])> {
     for (index, event) in events.iter().enumerate() {
         for failover in tracker.observe(event) {
             match &mut last {
-                Some((_, _, end)) if failover.duration_ms.is_some() => {
+                Some((begun, _, end)) if failover.duration_ms.is_some() => {
+                    // Only the ended failover has all its phases.
+                    *begun = failover;
                     *end = index + usize::from(matches!(event.data(), EventData::TransitionEnded { .. }));
                 }
                 _ => last = Some((failover, index, events.len())),
@@ -157,15 +159,12 @@ mod tests {
     use super::*;
     use serde_json::json;
 
+    fn event((ms, code, fields): &(u64, &str, Value)) -> Event {
+        let (code, fields) = ((*code).into(), fields.clone());
+        Event { number: 1, wall_ms: *ms, mono_ms: *ms, code, text: String::new(), fields }
+    }
+
     fn steps(events: &[(u64, &str, Value)]) -> Vec<(u64, String, Option<u64>)> {
-        let event = |(ms, code, fields): &(u64, &str, Value)| Event {
-            number: 1,
-            wall_ms: *ms,
-            mono_ms: *ms,
-            code: (*code).into(),
-            text: String::new(),
-            fields: fields.clone(),
-        };
         let events: Vec<Event> = events.iter().map(event).collect();
         let steps = last_failover(&events).map(|(_, events)| timeline(events)).unwrap_or_default();
         steps.into_iter().map(|step| (step.at_ms, step.code, step.took_ms)).collect()
@@ -210,6 +209,18 @@ mod tests {
         ];
         assert_eq!(steps(&events), expected.map(|(at, code, took)| (at, code.to_owned(), took)));
         assert!(steps(&events[7..]).is_empty());
+    }
+
+    #[test]
+    fn an_ended_failover_has_its_later_phases() {
+        let events = [
+            (10, "view_installed", json!({"before": ["n1", "n2"], "members": ["n1"]})),
+            (20, "transition", json!({"phase": "start"})),
+            (90, "operation", start("done")),
+            (95, "transition", json!({"phase": "end"})),
+        ];
+        let (failover, _) = last_failover(&events.each_ref().map(event)).unwrap();
+        assert_eq!(failover.phases.last().unwrap().name, "recovery");
     }
 
     #[test]
