@@ -7,7 +7,7 @@ fn a_node_is_drained_and_returned_and_a_failover_is_rehearsed() {
     if !can_run_live() {
         return;
     }
-    let c = Cluster::start("rolling", 2, &[]);
+    let c = Cluster::start("drain", 2, &[]);
     c.ok("n1", "rhapsody property set stonith-enabled=false");
     c.ok("n1", "rhapsody resource create job ocf:rhapsody:Dummy");
     c.ok("n1", "rhapsody constraint location job prefers n1=50");
