@@ -77,7 +77,7 @@ ALL_TESTS = MAKEFLAGS= CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
   RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
 SIMULATED := random:: scenarios::
 
-# Labs run one at a time and mostly wait. The simulation has its own clock, so it can take the idle processor time.
+# Labs run one for each core, and mostly wait. The simulation has its own clock, so it can take the idle processor time.
 .PHONY: test-simulated test-in-real-time
 test-all:
 	$(ALL_TESTS) --no-run
