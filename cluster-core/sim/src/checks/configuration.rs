@@ -77,7 +77,9 @@ impl Checks {
             |marker: &String| (0..world.plan.nodes).filter(|m| world.machines[*m].disk.has(marker)).eq([m]);
         if is_lms && world.checks.acknowledged.iter().any(is_only_copy) {
             let checks = &mut world.checks;
-            checks.acknowledged.retain(|marker| !is_only_copy(marker));
+            let lost = checks.acknowledged.extract_if(.., |marker| is_only_copy(marker)).count();
+            // Another disk may have the version of a lost change for one that was never acknowledged.
+            checks.highest_acknowledged.1 = checks.highest_acknowledged.1.saturating_sub(lost as u64);
             let others = world.machines.iter().enumerate().filter(|(other, _)| *other != m);
             let versions = others
                 .filter_map(|(_, machine)| machine.disk.stored.as_ref())

@@ -46,6 +46,7 @@ pub fn random(rng: &mut Rng) -> Plan {
 fn replace_disk(world: &mut World, m: usize, stored: Option<Document>, changes_alone: bool) {
     world.power_off(m, "repair");
     world.checks.mark_disturbed(Some(m), LAST_MS);
+    world.checks.record_fault(world.now, 3500);
     world.later(300, move |world| {
         world.power_off(m, "repair");
         let others = || world.machines.iter().enumerate().filter(|(other, _)| *other != m);
