@@ -9,6 +9,9 @@ use rhapsody_watchdog::format::Command;
 use rhapsody_watchdog::{Announcement, majority, timing};
 use std::collections::BTreeSet;
 
+/// An order to reset reaches its target within this time.
+const RESET_ORDER_MS: u64 = 1000;
+
 const PATHS: [&str; 3] = ["/dev/a", "/dev/b", "/dev/c"];
 
 /// The watchdogs of a run.
@@ -257,8 +260,11 @@ impl World {
         else {
             return (50, FenceResult::Failed { rc: 1, reason: "too few disks".to_owned() });
         };
-        let msgwait_ms = timing::msgwait_ms(plan.timeouts_s.iter().flatten().copied().max().unwrap_or(0));
-        self.checks.fencing_ends_at = self.checks.fencing_ends_at.max(self.now + msgwait_ms);
+        let timeout_s = plan.timeouts_s.iter().flatten().copied().max().unwrap_or(0);
+        let msgwait_ms = timing::msgwait_ms(timeout_s);
+        // The node waits longer than the agent, and then orders a target that is still a member to reset itself.
+        let ordered_at = self.now + msgwait_ms.max(timing::pill_wait_ms(timeout_s)) + RESET_ORDER_MS;
+        self.checks.fencing_ends_at = self.checks.fencing_ends_at.max(ordered_at);
         (msgwait_ms, FenceResult::Ok { stdout: String::new() })
     }
 }
