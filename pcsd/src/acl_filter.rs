@@ -8,26 +8,27 @@ use rhapsody_cib::{Cib, patch, secrets};
 
 /// The part of `cib` that the user may see; `None` if that is nothing.
 pub fn for_user(app: &App, user: &User, cib: Cib) -> Option<Cib> {
-    by_acls(app, user, None, cib)
+    filter(app, user, None, cib)
 }
 
 /// Like [`for_user`] for an earlier CIB, but filters by the ACLs of the current CIB `current` instead of its own.
 pub fn earlier_for_user(app: &App, user: &User, current: &Cib, earlier: Cib) -> Option<Cib> {
-    by_acls(app, user, Some(current), earlier)
+    filter(app, user, Some(current), earlier)
 }
 
-fn by_acls(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib> {
+/// Applies the ACLs of `acls`, or else those of `cib` itself, and hides secrets.
+fn filter(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib> {
     if user.is_superuser() {
         return Some(cib);
     }
-    let mut cib = permitted(app, user, acls, cib)?;
+    let mut cib = readable_part(app, user, acls, cib)?;
     if !knows_secrets(app, user) {
         secrets::hide(&mut cib);
     }
     Some(cib)
 }
 
-/// A user who may change secrets may see them.
+/// Whether the user may see secrets, which takes the same permission as changing them.
 pub fn knows_secrets(app: &App, user: &User) -> bool {
     user.is_superuser() || Access::Needs(Permission::Write).allows(user, &app.paths)
 }
@@ -37,7 +38,8 @@ pub fn elements(cib: &Cib) -> usize {
     cib.descendants(cib.root()).count()
 }
 
-fn permitted(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib> {
+/// The elements of `cib` that the ACLs let the user read, as a well-formed CIB.
+fn readable_part(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib> {
     let acls = acls.unwrap_or(&cib);
     if !acl::concern(acls, &user.name) {
         return Some(cib);
@@ -55,7 +57,7 @@ fn permitted(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option<Cib
     Cib::try_from(visible).ok()
 }
 
-/// Whether the ACLs allow actions that write to the status, such as cleanup and fencing.
+/// Checks that the ACLs allow actions that write to the status, such as cleanup and fencing.
 pub fn may_act(app: &App, user: &User, cib: &Cib) -> Result<(), String> {
     if !acl::concern(cib, &user.name) {
         return Ok(());
@@ -65,7 +67,7 @@ pub fn may_act(app: &App, user: &User, cib: &Cib) -> Result<(), String> {
         .map_err(|denied| denied.to_string())
 }
 
-/// Whether the ACLs allow the change from `old` to `new`, which are filtered views of `cib`. The engine checks
+/// Checks that the ACLs allow the change from `old` to `new`, which are filtered views of `cib`. The engine checks
 /// that too, but a command may have to act before it applies the change.
 pub fn may_change(app: &App, user: &User, cib: &Cib, old: &Cib, new: &Cib) -> Result<(), String> {
     let Some(difference) = patch::diff(old, new).filter(|_| acl::concern(cib, &user.name)) else {

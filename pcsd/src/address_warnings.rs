@@ -13,9 +13,15 @@ use std::time::{Duration, Instant};
 /// How long a lookup is cached, so that a name server that is down delays the status only once in this time.
 const LOOKUP_PERIOD: Duration = Duration::from_secs(60);
 
-type Lookup = (Instant, Vec<(String, IpAddr)>);
+/// The result of resolving the host names of all nodes' links.
+struct Lookup {
+    time: Instant,
+    /// The names that resolve to a loopback address, each with that address.
+    on_loopback: Vec<(String, IpAddr)>,
+}
 
-/// Returns all address warnings. Blocks on name lookups, which it does only while at most one node is online.
+/// Warns of resources that use a link's address, and of this node's link names that resolve to loopback. The second
+/// check blocks on name lookups, and runs only while at most one node is online.
 pub fn all(app: &App, cib: &Cib, status: &Status) -> Vec<Warning> {
     let conflicts = ServiceAddresses::only_in(cib, &Cib::empty()).literal_conflicts(&app.paths).into_iter();
     let mut warnings: Vec<Warning> = conflicts
@@ -30,6 +36,7 @@ pub fn all(app: &App, cib: &Cib, status: &Status) -> Vec<Warning> {
     warnings
 }
 
+/// The host names of this node's links that resolve to a loopback address, at which no peer can reach it.
 fn own_names_on_loopback(app: &App) -> Vec<(String, IpAddr)> {
     static LAST: Mutex<Option<Lookup>> = Mutex::new(None);
     let nodes = corosync::membership(app).unwrap_or_default().nodes;
@@ -37,13 +44,13 @@ fn own_names_on_loopback(app: &App) -> Vec<(String, IpAddr)> {
         return Vec::new();
     }
     let mut last = LAST.lock().unwrap_or_else(PoisonError::into_inner);
-    last.take_if(|(looked_up, _)| looked_up.elapsed() > LOOKUP_PERIOD);
-    let (_, on_loopback) = last.get_or_insert_with(|| {
+    last.take_if(|lookup| lookup.time.elapsed() > LOOKUP_PERIOD);
+    let lookup = last.get_or_insert_with(|| {
         let addresses: Vec<String> = nodes.iter().flat_map(|node| node.addresses.clone()).collect();
-        (Instant::now(), link_addresses::names_on_loopback(&addresses))
+        Lookup { time: Instant::now(), on_loopback: link_addresses::names_on_loopback(&addresses) }
     });
     let local_name = cluster_files::own_name(app);
     let is_own =
         |name: &String| nodes.iter().any(|node| node.name == local_name && node.addresses.contains(name));
-    on_loopback.iter().filter(|(name, _)| is_own(name)).cloned().collect()
+    lookup.on_loopback.iter().filter(|(name, _)| is_own(name)).cloned().collect()
 }

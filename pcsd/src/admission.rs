@@ -18,6 +18,10 @@ const SHORT_COST_MAX: usize = 128 << 10;
 /// After this time a large request releases its memory permit, even if it is still running.
 const PERMIT_TIME_MAX: Duration = Duration::from_secs(60);
 
+/// The HTTP status and the reason with which a request is refused.
+type Rejection = (u16, String);
+
+/// The value of a header. It is empty if the header is present but not ASCII.
 pub fn header_text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
     headers.get(name).map(|value| value.to_str().unwrap_or_default())
 }
@@ -60,6 +64,18 @@ pub async fn authenticate(app: &App, peer: &Peer, headers: &HeaderMap) -> Option
 pub struct MemoryPermit(Option<OwnedSemaphorePermit>);
 
 impl MemoryPermit {
+    /// Waits until the memory budget has room for `bytes`. A short body needs no permit.
+    async fn acquire(app: &App, bytes: usize, timeout: Duration) -> Result<MemoryPermit, Rejection> {
+        if bytes <= SHORT_BYTES_MAX {
+            return Ok(MemoryPermit(None));
+        }
+        let acquiring = app.body_memory.clone().acquire_many_owned(kib(bytes));
+        match tokio::time::timeout(timeout, acquiring).await {
+            Ok(Ok(permit)) => Ok(MemoryPermit(Some(permit))),
+            _ => Err((503, "Too many long requests are in progress; try again later".to_owned())),
+        }
+    }
+
     /// Runs `work`, and holds the permit until it ends or [`PERMIT_TIME_MAX`] has passed.
     pub async fn hold_during<F: Future + Unpin>(self, mut work: F) -> F::Output {
         if let Some(_permit) = self.0
@@ -71,13 +87,13 @@ impl MemoryPermit {
     }
 }
 
-/// Reads the body within the caller's limits. The error is an HTTP status and its reason.
+/// Reads the body within the caller's limits. Only a user who may write can send a long one.
 pub async fn read_body(
     app: &App,
     user: Option<&User>,
     headers: &HeaderMap,
     body: Body,
-) -> Result<(Bytes, MemoryPermit), (u16, String)> {
+) -> Result<(Bytes, MemoryPermit), Rejection> {
     if body.is_end_stream() {
         return Ok((Bytes::new(), MemoryPermit(None)));
     }
@@ -89,16 +105,8 @@ pub async fn read_body(
         return Err((413, format!("The request body is longer than {bytes_max} bytes")));
     }
     let timeout = Duration::from_secs(limits.body_seconds);
-    let bytes = declared.map_or(bytes_max, |length| length as usize);
-    let permit = match bytes > SHORT_BYTES_MAX {
-        false => None,
-        true => match tokio::time::timeout(timeout, app.body_memory.clone().acquire_many_owned(kib(bytes)))
-            .await
-        {
-            Ok(Ok(permit)) => Some(permit),
-            _ => return Err((503, "Too many long requests are in progress; try again later".to_owned())),
-        },
-    };
+    let expected_bytes = declared.map_or(bytes_max, |length| length as usize);
+    let permit = MemoryPermit::acquire(app, expected_bytes, timeout).await?;
     let body = match tokio::time::timeout(timeout, axum::body::to_bytes(body, bytes_max)).await {
         Ok(Ok(body)) => body,
         Ok(Err(_)) => {
@@ -109,5 +117,5 @@ pub async fn read_body(
     if is_too_costly(&body) || (bytes_max <= SHORT_BYTES_MAX && cost(&body) > SHORT_COST_MAX) {
         return Err((413, "The request has too many parts for its length".to_owned()));
     }
-    Ok((body, MemoryPermit(permit)))
+    Ok((body, permit))
 }

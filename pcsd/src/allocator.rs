@@ -4,7 +4,7 @@
 //! from its heaps. The 9 MiB of each password hash would then stay in the process.
 #![allow(unsafe_code)]
 
-/// Sets the allocator's limits. Call this before the first thread is started.
+/// Fixes the mmap and trim thresholds at 1 MiB, and limits the arenas. Call this before the first thread is started.
 pub fn limit() {
     #[cfg(target_env = "gnu")]
     // SAFETY: these calls only set limits of the allocator.

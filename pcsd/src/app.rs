@@ -12,6 +12,7 @@ use crate::tls::Tls;
 use anyhow::Context;
 use rhapsody_engine::{Engine, Engines};
 use rhapsody_host::Paths;
+use std::fs::{DirBuilder, Permissions};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -22,9 +23,11 @@ pub struct App {
     /// The name of this host, as from `uname -n`.
     pub host: String,
     pub tls: Tls,
+    /// The tokens that logins have produced, for users and for other hosts.
     pub tokens: Tokens,
     pub api_tokens: ApiTokens,
     pub secrets: crate::secrets::Secrets,
+    /// The state of the `/v1` API.
     pub v1: crate::http::v1::State,
     pub logins: Logins,
     pub known_hosts: KnownHosts,
@@ -40,8 +43,10 @@ pub struct App {
     pub lease: cluster_lock::Lease,
     /// Serializes the retries of configuration changes that conflicted with another change.
     pub retry_lock: Arc<tokio::sync::Mutex<()>>,
+    /// The rate-limited log of refused logins.
     pub refusals: Refusals,
     pub status: crate::status::Cache,
+    /// The cached results of `cluster check`.
     pub readiness: crate::commands::readiness::Cache,
     /// The agents installed on this host, and their metadata.
     pub agents: Arc<rhapsody_agents_run::installed::Installed>,
@@ -55,19 +60,7 @@ impl App {
 
     pub fn new(paths: Paths, settings: Settings) -> anyhow::Result<Arc<App>> {
         rhapsody_host::format::check_directories(&paths)?;
-        // This directory holds keys, tokens and hashes, so other users may not even list it.
-        let pcsd_directory = paths.pcsd("");
-        std::fs::DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(&pcsd_directory)
-            .and_then(|()| std::fs::set_permissions(&pcsd_directory, std::fs::Permissions::from_mode(0o700)))
-            .with_context(|| format!("cannot make {}", pcsd_directory.display()))?;
-        // The logs are not world-readable either, because the output of agents may be sensitive.
-        let logs = paths.log();
-        std::fs::create_dir_all(&logs)
-            .and_then(|()| std::fs::set_permissions(&logs, std::fs::Permissions::from_mode(0o750)))
-            .with_context(|| format!("cannot make {}", logs.display()))?;
+        create_directories(&paths)?;
         rhapsody_host::format::mark_directories(&paths);
         let known_hosts = KnownHosts::new(paths.pcsd("known-hosts"));
         let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
@@ -96,4 +89,21 @@ impl App {
             settings,
         }))
     }
+}
+
+/// Creates the directories of pcsd's files and of the logs, and restricts access to them.
+fn create_directories(paths: &Paths) -> anyhow::Result<()> {
+    // This directory holds keys, tokens and hashes, so other users may not even list it.
+    let pcsd_directory = paths.pcsd("");
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(&pcsd_directory)
+        .and_then(|()| std::fs::set_permissions(&pcsd_directory, Permissions::from_mode(0o700)))
+        .with_context(|| format!("cannot make {}", pcsd_directory.display()))?;
+    // The logs are not world-readable either, because the output of agents may be sensitive.
+    let logs = paths.log();
+    std::fs::create_dir_all(&logs)
+        .and_then(|()| std::fs::set_permissions(&logs, Permissions::from_mode(0o750)))
+        .with_context(|| format!("cannot make {}", logs.display()))
 }

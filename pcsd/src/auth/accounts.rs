@@ -5,7 +5,9 @@
 
 use std::ffi::{CStr, CString, c_char};
 
+/// The room for the strings of one passwd or group entry.
 const BUFFER_BYTES: usize = 64 << 10;
+/// A user with more groups is treated as having none.
 const GROUPS_MAX: usize = 1024;
 
 /// Returns the user name for a user id.

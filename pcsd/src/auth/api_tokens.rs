@@ -3,7 +3,7 @@
 //! Nodes merge their lists, so they need no leader and tokens work while the cluster is down. A revoked token stays in
 //! the list until it has expired: otherwise a node that was off would bring it back.
 
-use super::User;
+use super::{SECONDS_PER_DAY, User};
 use anyhow::Context;
 use rhapsody_host::{Paths, files, format, unix_seconds};
 use rhapsody_rest::tokens::{Token, TokenRecord};
@@ -11,18 +11,39 @@ use rhapsody_tls::fingerprint;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{Notify, watch};
 
 /// Distinguishes these secrets from login tokens, also for secret scanners.
 pub const PREFIX: &str = "rhp_";
 /// An expired token is listed for this long, which also covers nodes whose clocks differ.
-const RETENTION_SECONDS: u64 = 7 * 86_400;
+const RETENTION_SECONDS: u64 = 7 * SECONDS_PER_DAY;
 
+/// The records, by the SHA-256 of their secret.
 type ByHash = BTreeMap<String, TokenRecord>;
-/// The inode and modification time of the file; `None` if there is none.
-type Stamp = Option<(u64, i64, i64)>;
+
+/// Identifies one version of the file.
+#[derive(PartialEq)]
+struct FileStamp {
+    inode: u64,
+    mtime_s: i64,
+    mtime_ns: i64,
+}
+
+impl FileStamp {
+    /// Returns `None` if there is no such file.
+    fn read(path: &Path) -> Option<FileStamp> {
+        let file = path.metadata().ok()?;
+        Some(FileStamp { inode: file.ino(), mtime_s: file.mtime(), mtime_ns: file.mtime_nsec() })
+    }
+}
+
+/// The records as they were last read. They are current while the file has the same stamp.
+struct Cache {
+    stamp: Option<FileStamp>,
+    by_hash: Arc<ByHash>,
+}
 
 #[derive(Serialize, Deserialize)]
 struct OnDisk {
@@ -32,7 +53,8 @@ struct OnDisk {
 
 pub struct ApiTokens {
     path: PathBuf,
-    cached: Mutex<Option<(Stamp, Arc<ByHash>)>>,
+    cached: Mutex<Option<Cache>>,
+    /// Held from the read to the write of a merge.
     writing: Mutex<()>,
     /// True once this node has asked the others for the revocations that it missed while it was off.
     pub synchronized: watch::Sender<bool>,
@@ -60,7 +82,7 @@ impl ApiTokens {
         self.exchange_due.notify_one();
     }
 
-    /// The user that a valid secret stands for.
+    /// The user that a valid secret stands for. Waits for the first exchange, which may bring a revocation.
     pub async fn user(&self, secret: &str) -> Option<User> {
         if !*self.synchronized.borrow() {
             self.synchronized.subscribe().wait_for(|done| *done).await.ok()?;
@@ -81,7 +103,7 @@ impl ApiTokens {
 
     /// Stores a new token and returns its secret.
     pub fn create(&self, token: Token) -> anyhow::Result<String> {
-        let secret = format!("{PREFIX}{}", super::tokens::random()?);
+        let secret = format!("{PREFIX}{}", super::tokens::random_hex()?);
         self.merge(vec![TokenRecord { sha256: fingerprint(secret.as_bytes()), revoked: false, token }])?;
         Ok(secret)
     }
@@ -100,8 +122,7 @@ impl ApiTokens {
         if by_hash == *old {
             return Ok(());
         }
-        let count = |records: &ByHash| records.values().filter(|record| is_revoked(record)).count();
-        if count(&by_hash) > count(&old) {
+        if revoked_count(&by_hash) > revoked_count(&old) {
             // Exchange at once, so that this node's status also names the nodes that lack the revocation.
             self.exchange_due.notify_one();
         }
@@ -111,19 +132,21 @@ impl ApiTokens {
         written.with_context(|| format!("cannot write {}", self.path.display()))
     }
 
+    /// Returns the records, from the cache if the file is unchanged.
     fn load(&self) -> anyhow::Result<Arc<ByHash>> {
-        let stamp = self.path.metadata().ok().map(|file| (file.ino(), file.mtime(), file.mtime_nsec()));
+        let stamp = FileStamp::read(&self.path);
         let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, by_hash)) = cached.as_ref().filter(|(cached_stamp, _)| *cached_stamp == stamp) {
-            return Ok(by_hash.clone());
+        if let Some(cache) = cached.as_ref().filter(|cache| cache.stamp == stamp) {
+            return Ok(cache.by_hash.clone());
         }
         let records = self.read().with_context(|| format!("cannot use {}", self.path.display()))?;
         let by_hash: Arc<ByHash> =
             Arc::new(records.into_iter().map(|record| (record.sha256.clone(), record)).collect());
-        *cached = Some((stamp, by_hash.clone()));
+        *cached = Some(Cache { stamp, by_hash: by_hash.clone() });
         Ok(by_hash)
     }
 
+    /// Reads the file. A damaged one is set aside, and counts as empty.
     fn read(&self) -> anyhow::Result<Vec<TokenRecord>> {
         let Some(bytes) = files::read_optional(&self.path)? else { return Ok(Vec::new()) };
         format::check_json(&bytes, format::CURRENT)?;
@@ -138,6 +161,11 @@ impl ApiTokens {
     }
 }
 
+fn revoked_count(records: &ByHash) -> usize {
+    records.values().filter(|record| is_revoked(record)).count()
+}
+
+/// Whether the token is neither revoked nor expired.
 pub fn is_valid(record: &TokenRecord) -> bool {
     !record.revoked && record.token.expires_at > unix_seconds()
 }

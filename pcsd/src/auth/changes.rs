@@ -5,6 +5,7 @@ use crate::permissions::{Access, Permission};
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, acl};
 use rhapsody_host::Paths;
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, HashSet};
 
 /// Refuses a change of the ACLs, or of whether they apply, unless the user has `grant`.
@@ -19,60 +20,98 @@ pub fn authorize(paths: &Paths, user: &User, old: &Cib, new: &Cib) -> Result<(),
 fn changes_acls(old: &Cib, new: &Cib) -> bool {
     acl::enabled(old) != acl::enabled(new)
         || enable_acl_values(old) != enable_acl_values(new)
-        || rules(old, new) != rules(new, new)
+        || acl_elements(old, new) != acl_elements(new, new)
 }
 
-fn section(cib: &Cib, name: &str) -> impl Iterator<Item = Element> + use<> {
-    let element =
-        cib.child(cib.root(), "configuration").and_then(|configuration| cib.child(configuration, name));
-    let below = element.map(|section| cib.descendants(section).filter(|e| *e != section).collect::<Vec<_>>());
-    below.into_iter().flatten()
+/// All elements below one section of the configuration.
+fn elements_in(cib: &Cib, section_name: &str) -> Vec<Element> {
+    let configuration = cib.child(cib.root(), "configuration");
+    let Some(section) = configuration.and_then(|configuration| cib.child(configuration, section_name)) else {
+        return Vec::new();
+    };
+    cib.descendants(section).filter(|element| *element != section).collect()
 }
 
 /// The values of `enable-acl`. They are compared too, because the ACLs may hide the one in force from the user.
 fn enable_acl_values(cib: &Cib) -> Vec<Option<&str>> {
-    let pairs = section(cib, "crm_config").filter(|pair| cib.attr(*pair, "name") == Some("enable-acl"));
+    let is_enable_acl = |pair: &Element| cib.attr(*pair, "name") == Some("enable-acl");
+    let pairs = elements_in(cib, "crm_config").into_iter().filter(is_enable_acl);
     pairs.map(|pair| cib.attr(pair, "value")).collect()
 }
 
-/// Lists each element of the ACLs with its parent's id. A rule that gives access to an element may be removed with that
-/// element, so it is left out if `after` lacks the element. A deny rule always counts, because the element could be
-/// created again.
-fn rules<'a>(cib: &'a Cib, after: &Cib) -> Vec<(Option<&'a str>, &'a str, BTreeMap<&'a str, &'a str>)> {
-    let ids = std::cell::LazyCell::new(|| {
-        after.descendants(after.root()).filter_map(|e| after.attr(e, "id")).collect::<HashSet<_>>()
-    });
-    let is_void = |rule: &Element| {
-        cib.attr(*rule, "kind") != Some("deny")
-            && cib.attr(*rule, "reference").is_some_and(|id| !ids.contains(id))
-    };
-    let describe =
-        |e| (cib.parent(e).and_then(|parent| cib.attr(parent, "id")), cib.name(e), cib.attrs(e).collect());
-    section(cib, "acls").filter(|rule| !is_void(rule)).map(describe).collect()
+/// An element of the `acls` section, in a form that can be compared between two CIBs.
+#[derive(PartialEq)]
+struct AclElement<'a> {
+    parent_id: Option<&'a str>,
+    name: &'a str,
+    attributes: BTreeMap<&'a str, &'a str>,
 }
 
-#[test]
-fn only_changes_of_rules_and_of_their_switch_need_grant() {
-    const SWITCH: &str = "<nvpair id='o-a' name='enable-acl' value='true'/>";
-    const READ: &str = "<acl_permission id='read' kind='read' reference='a'/>";
-    const DENY: &str = "<acl_permission id='deny' kind='deny' reference='b'/>";
-    let text = format!(
-        "<cib><configuration><crm_config><cluster_property_set id='o'>{SWITCH}</cluster_property_set></crm_config>\
-         <resources><primitive id='a'/><primitive id='b'/></resources>\
-         <acls><acl_role id='r'>{READ}{DENY}</acl_role><acl_target id='ann'><role id='r'/></acl_target></acls>\
-         </configuration></cib>"
-    );
-    let changes = |edits: &[(&str, &str)]| {
-        let new = edits.iter().fold(text.clone(), |text, (from, to)| text.replace(from, to));
-        assert_ne!(new, text);
-        changes_acls(&Cib::parse(&text).unwrap(), &Cib::parse(&new).unwrap())
+/// Lists the elements of the ACLs in `cib`. A permission that gives access to an element may be removed with that
+/// element, so it is left out if `after` lacks the element. A `deny` always counts, because the element could be
+/// created again.
+fn acl_elements<'a>(cib: &'a Cib, after: &Cib) -> Vec<AclElement<'a>> {
+    let remaining_ids = LazyCell::new(|| {
+        after
+            .descendants(after.root())
+            .filter_map(|element| after.attr(element, "id"))
+            .collect::<HashSet<_>>()
+    });
+    let grants_removed_element = |element: &Element| {
+        cib.attr(*element, "kind") != Some("deny")
+            && cib.attr(*element, "reference").is_some_and(|id| !remaining_ids.contains(id))
     };
-    assert!(!changes(&[("</resources>", "<primitive id='c'/></resources>")]));
-    assert!(!changes(&[("<primitive id='a'/>", ""), (READ, "")]));
-    assert!(changes(&[("<primitive id='b'/>", ""), (DENY, "")]));
-    for edit in
-        [(READ, ""), (SWITCH, ""), ("'true'", "'false'"), ("'deny' ref", "'read' ref"), ("'ann'", "'joe'")]
-    {
-        assert!(changes(&[edit]), "{edit:?}");
+    elements_in(cib, "acls")
+        .into_iter()
+        .filter(|element| !grants_removed_element(element))
+        .map(|element| AclElement {
+            parent_id: cib.parent(element).and_then(|parent| cib.attr(parent, "id")),
+            name: cib.name(element),
+            attributes: cib.attrs(element).collect(),
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ENABLE_ACL: &str = "<nvpair id='o-a' name='enable-acl' value='true'/>";
+    const READ_A: &str = "<acl_permission id='read' kind='read' reference='a'/>";
+    const DENY_B: &str = "<acl_permission id='deny' kind='deny' reference='b'/>";
+
+    /// Whether these text replacements, applied to a CIB with ACLs, count as a change of the ACLs.
+    fn needs_grant(replacements: &[(&str, &str)]) -> bool {
+        let old = format!(
+            "<cib><configuration>\
+             <crm_config><cluster_property_set id='o'>{ENABLE_ACL}</cluster_property_set></crm_config>\
+             <resources><primitive id='a'/><primitive id='b'/></resources>\
+             <acls><acl_role id='r'>{READ_A}{DENY_B}</acl_role>\
+             <acl_target id='ann'><role id='r'/></acl_target></acls>\
+             </configuration></cib>"
+        );
+        let new = replacements.iter().fold(old.clone(), |text, (from, to)| text.replace(from, to));
+        assert_ne!(new, old);
+        changes_acls(&Cib::parse(&old).unwrap(), &Cib::parse(&new).unwrap())
+    }
+
+    #[test]
+    fn only_changes_of_the_acls_and_of_enable_acl_need_grant() {
+        assert!(!needs_grant(&[("</resources>", "<primitive id='c'/></resources>")]));
+        for replacement in [
+            (READ_A, ""),
+            (ENABLE_ACL, ""),
+            ("'true'", "'false'"),
+            ("'deny' ref", "'read' ref"),
+            ("'ann'", "'joe'"),
+        ] {
+            assert!(needs_grant(&[replacement]), "{replacement:?}");
+        }
+    }
+
+    #[test]
+    fn a_permission_may_be_removed_with_its_element_unless_it_denies() {
+        assert!(!needs_grant(&[("<primitive id='a'/>", ""), (READ_A, "")]));
+        assert!(needs_grant(&[("<primitive id='b'/>", ""), (DENY_B, "")]));
     }
 }

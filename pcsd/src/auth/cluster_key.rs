@@ -19,14 +19,16 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// A request must fit the limit for bodies from clients without a token.
+/// The most revocations in one request, which must fit the limit for bodies from clients without a token.
 pub const RECORDS_MAX: usize = 64;
+/// A shorter cluster key is not used for these messages.
 const KEY_BYTES_MIN: usize = 32;
-const REQUEST: &str = "request";
+/// The signing context of a request. That of a response is the request's nonce.
+const REQUEST_CONTEXT: &str = "request";
 
 #[derive(Serialize, Deserialize)]
 struct Request {
-    /// Keeps one node from answering for another.
+    /// The recipient's name, which keeps one node from responding for another.
     to: String,
     nonce: String,
     revoked: Vec<TokenRecord>,
@@ -42,7 +44,7 @@ pub struct Response {
 struct Key(hmac::Key);
 
 impl Key {
-    /// Returns `None` if this host is no node, or its key is too short.
+    /// Returns `None` if this host is not in a cluster, or its key is too short.
     fn load(app: &App) -> Option<Key> {
         let bytes = files::read_optional(&Target::CorosyncAuthkey.path(app)).ok()??;
         (bytes.len() >= KEY_BYTES_MIN && app.paths.corosync_conf().exists()).then(|| Key::derive(&bytes))
@@ -54,8 +56,7 @@ impl Key {
         Key(hmac::Key::new(hmac::HMAC_SHA256, derived.as_ref()))
     }
 
-    /// Returns the MAC, a line break, and the message as JSON. `context` is [`REQUEST`] for a request, and the
-    /// request's nonce for a response.
+    /// Returns the MAC, a line break, and the message as JSON. The MAC also covers `context`.
     fn sign(&self, context: &str, message: &impl Serialize) -> Option<String> {
         let json = serde_json::to_string(message).ok()?;
         let mac = hmac::sign(&self.0, format!("{context}\n{json}").as_bytes());
@@ -78,43 +79,51 @@ pub async fn call(
     timeout: Duration,
 ) -> Option<Response> {
     let key = Key::load(app).filter(|_| cluster_files::node_names(app).iter().any(|name| name == node))?;
-    let request = Request { to: node.to_owned(), nonce: super::tokens::random().ok()?, revoked };
-    let body = key.sign(REQUEST, &request)?;
+    let request = Request { to: node.to_owned(), nonce: super::tokens::random_hex().ok()?, revoked };
+    let body = key.sign(REQUEST_CONTEXT, &request)?;
     let response = peers::post_unverified(destination, "remote/node_proof", body, timeout).await.ok()?;
     key.verify(&request.nonce, response.as_bytes())
 }
 
 /// Handles `/remote/node_proof`.
 pub async fn respond(call: Call) -> Reply {
-    let app = &call.app;
-    let signed = || {
-        let key = Key::load(app)?;
-        let request: Request = key.verify(REQUEST, &call.body)?;
-        // A node that has never run may not know which entry of the node list it is.
-        let local_name = cluster_files::own_name(app);
-        if request.to != local_name && cluster_files::node_names(app).contains(&local_name) {
-            return None;
-        }
-        let merged = app.api_tokens.merge(request.revoked.into_iter().filter(is_revoked).collect());
-        let records = merged.and_then(|()| app.api_tokens.records());
-        let records =
-            records.inspect_err(|error| tracing::error!("cannot store revocations: {error:#}")).ok()?;
-        let revoked = records.into_iter().filter(is_revoked).collect();
-        key.sign(&request.nonce, &Response { certificate: app.tls.fingerprint(), revoked })
-    };
-    signed().map_or_else(|| Reply::new(403, http::HTML, "Permission denied"), Reply::text)
+    match signed_response(&call.app, &call.body) {
+        Some(response) => Reply::text(response),
+        None => Reply::new(403, http::HTML, "Permission denied"),
+    }
 }
 
-#[test]
-fn a_message_is_valid_only_unchanged_and_with_its_key_and_context() {
-    let (key, other) = (Key::derive(&[1; 256]), Key::derive(&[2; 256]));
-    let signed = key.sign("nonce", &["text"]).unwrap().into_bytes();
-    let verify = |key: &Key, context, signed: &[u8]| key.verify::<Vec<String>>(context, signed);
-    assert_eq!(verify(&key, "nonce", &signed).unwrap(), ["text"]);
-    assert_eq!((verify(&other, "nonce", &signed), verify(&key, REQUEST, &signed)), (None, None));
-    for at in 0..signed.len() {
-        let mut changed = signed.clone();
-        changed[at] ^= 1;
-        assert_eq!((verify(&key, "nonce", &changed), verify(&key, "nonce", &signed[..at])), (None, None));
+/// Verifies a request and stores its revocations. Returns `None` if it is refused or cannot be stored.
+fn signed_response(app: &App, body: &[u8]) -> Option<String> {
+    let key = Key::load(app)?;
+    let request: Request = key.verify(REQUEST_CONTEXT, body)?;
+    // A node that has never run may not know which entry of the node list it is.
+    let local_name = cluster_files::own_name(app);
+    if request.to != local_name && cluster_files::node_names(app).contains(&local_name) {
+        return None;
+    }
+    let merged = app.api_tokens.merge(request.revoked.into_iter().filter(is_revoked).collect());
+    let records = merged.and_then(|()| app.api_tokens.records());
+    let records = records.inspect_err(|error| tracing::error!("cannot store revocations: {error:#}")).ok()?;
+    let revoked = records.into_iter().filter(is_revoked).collect();
+    key.sign(&request.nonce, &Response { certificate: app.tls.fingerprint(), revoked })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_is_valid_only_unchanged_and_with_its_key_and_context() {
+        let (key, other) = (Key::derive(&[1; 256]), Key::derive(&[2; 256]));
+        let signed = key.sign("nonce", &["text"]).unwrap().into_bytes();
+        let verify = |key: &Key, context, signed: &[u8]| key.verify::<Vec<String>>(context, signed);
+        assert_eq!(verify(&key, "nonce", &signed).unwrap(), ["text"]);
+        assert_eq!((verify(&other, "nonce", &signed), verify(&key, REQUEST_CONTEXT, &signed)), (None, None));
+        for at in 0..signed.len() {
+            let mut changed = signed.clone();
+            changed[at] ^= 1;
+            assert_eq!((verify(&key, "nonce", &changed), verify(&key, "nonce", &signed[..at])), (None, None));
+        }
     }
 }

@@ -8,10 +8,13 @@ use base64::Engine as _;
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Cookies<'a> {
     pub token: Option<&'a str>,
+    /// `CIB_user`: the user for whom a superuser acts.
     pub user: Option<&'a str>,
+    /// `CIB_user_groups`: that user's groups, separated by spaces and encoded in base64.
     groups: Option<&'a str>,
 }
 
+/// Extracts pcs's cookies. If one is repeated, the first value that is not empty counts.
 pub fn parse(header: &str) -> Cookies<'_> {
     let mut cookies = Cookies::default();
     for part in header.split(';') {
@@ -45,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_known_spellings_are_read() {
+    fn the_token_is_found_in_the_header_of_every_known_client() {
         for header in [
             "token=abc",
             "token=abc;CIB_user=joe;CIB_user_groups=YSBi",
@@ -54,14 +57,22 @@ mod tests {
         ] {
             assert_eq!(parse(header).token, Some("abc"), "{header}");
         }
+    }
+
+    #[test]
+    fn groups_are_decoded_only_together_with_a_user() {
         let ruby = parse("CIB_user=hacluster; path=;CIB_user_groups=; path=;token=t");
         assert_eq!((ruby.user, ruby.groups()), (Some("hacluster"), None));
         let full = parse("CIB_user=joe; CIB_user_groups=YSBi");
         assert_eq!(full.groups().unwrap(), ["a", "b"]);
         assert_eq!(parse("CIB_user_groups=YSBi").groups(), None);
-        for rubbish in ["", ";;;=;=;", "token", "token=", "CIB_user=j;CIB_user_groups=%%%"] {
-            assert_eq!(parse(rubbish).token, None);
-            assert_eq!(parse(rubbish).groups(), None);
+    }
+
+    #[test]
+    fn malformed_headers_yield_nothing() {
+        for header in ["", ";;;=;=;", "token", "token=", "CIB_user=j;CIB_user_groups=%%%"] {
+            assert_eq!(parse(header).token, None);
+            assert_eq!(parse(header).groups(), None);
         }
     }
 }

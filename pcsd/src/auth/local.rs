@@ -9,9 +9,12 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use subtle::ConstantTimeEq;
 
+const FILE_NAME: &str = "users.json";
+
 /// One of the parameter sets OWASP recommends; the smaller memory suits a cluster node.
 const MEMORY_KIB: u32 = 9216;
 const PASSES: u32 = 4;
+const LANES: u32 = 1;
 const HASH_BYTES: usize = 32;
 const SALT_BYTES: usize = 16;
 
@@ -22,6 +25,7 @@ struct Users {
     users: BTreeMap<String, Account>,
 }
 
+/// A password hash with the parameters that produced it. The salt and the hash are in base64.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Account {
     salt: String,
@@ -33,7 +37,7 @@ struct Account {
 }
 
 fn load(paths: &Paths) -> anyhow::Result<Users> {
-    let path = paths.pcsd("users.json");
+    let path = paths.pcsd(FILE_NAME);
     match files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))? {
         None => Ok(Users::default()),
         Some(bytes) => {
@@ -49,7 +53,7 @@ pub fn exists(paths: &Paths, user: &str) -> bool {
 }
 
 /// Returns a value that changes with the password, or `None` if the account is unknown or locked.
-pub fn secret_of(paths: &Paths, user: &str) -> Option<String> {
+pub fn salted_hash(paths: &Paths, user: &str) -> Option<String> {
     let account = load(paths).ok()?.users.remove(user).filter(|account| !account.locked)?;
     Some(account.salt + &account.hash)
 }
@@ -78,7 +82,7 @@ pub fn check(paths: &Paths, user: &str, password: &str) -> bool {
 
 fn hash_with(account: &Account, password: &str) -> Option<[u8; HASH_BYTES]> {
     let salt = STANDARD_NO_PAD.decode(&account.salt).ok()?;
-    let params = Params::new(account.memory_kib, account.passes, 1, Some(HASH_BYTES)).ok()?;
+    let params = Params::new(account.memory_kib, account.passes, LANES, Some(HASH_BYTES)).ok()?;
     let mut hash = [0; HASH_BYTES];
     Argon2::new(Algorithm::Argon2id, Version::V0x13, params)
         .hash_password_into(password.as_bytes(), &salt, &mut hash)
@@ -91,7 +95,7 @@ pub fn set_password(paths: &Paths, user: &str, password: &str) -> anyhow::Result
     if password.is_empty() {
         bail!("the password is empty");
     }
-    if password.len() > super::CREDENTIAL_BYTES_MAX || password.contains('\0') {
+    if !super::is_acceptable(password) {
         bail!("the password is longer than {} bytes", super::CREDENTIAL_BYTES_MAX);
     }
     let mut salt = [0; SALT_BYTES];
@@ -105,7 +109,7 @@ pub fn set_password(paths: &Paths, user: &str, password: &str) -> anyhow::Result
     };
     let hash = hash_with(&account, password).context("cannot hash the password")?;
     account.hash = STANDARD_NO_PAD.encode(hash);
-    change(paths, |users| {
+    edit_users(paths, |users| {
         users.users.insert(user.to_owned(), account);
         Ok(())
     })
@@ -113,7 +117,7 @@ pub fn set_password(paths: &Paths, user: &str, password: &str) -> anyhow::Result
 
 /// Locks an account. It keeps its password, but cannot log in.
 pub fn lock(paths: &Paths, user: &str) -> anyhow::Result<()> {
-    change(paths, |users| match users.users.get_mut(user) {
+    edit_users(paths, |users| match users.users.get_mut(user) {
         Some(account) => {
             account.locked = true;
             Ok(())
@@ -122,11 +126,12 @@ pub fn lock(paths: &Paths, user: &str) -> anyhow::Result<()> {
     })
 }
 
-fn change(paths: &Paths, edit: impl FnOnce(&mut Users) -> anyhow::Result<()>) -> anyhow::Result<()> {
+/// Loads the accounts, applies `edit`, and writes them back.
+fn edit_users(paths: &Paths, edit: impl FnOnce(&mut Users) -> anyhow::Result<()>) -> anyhow::Result<()> {
     let mut users = load(paths)?;
     edit(&mut users)?;
     users.format_version = format::CURRENT;
-    let path = paths.pcsd("users.json");
+    let path = paths.pcsd(FILE_NAME);
     let bytes = serde_json::to_vec_pretty(&users)?;
     files::write_whole(&path, &bytes, 0o600).with_context(|| format!("cannot write {}", path.display()))
 }
@@ -136,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn passwords_are_hashed_checked_and_locked() {
+    fn only_the_right_password_is_accepted_and_it_is_not_stored() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
         assert!(!check(&paths, "joe", "secret"));
@@ -144,14 +149,21 @@ mod tests {
         assert!(check(&paths, "joe", "secret"));
         assert!(!check(&paths, "joe", "Secret"));
         assert!(!check(&paths, "ann", "secret"));
-        let text = std::fs::read_to_string(paths.pcsd("users.json")).unwrap();
+        let text = std::fs::read_to_string(paths.pcsd(FILE_NAME)).unwrap();
         assert!(!text.contains("secret"));
+        assert!(set_password(&paths, "joe", "").is_err());
+    }
+
+    #[test]
+    fn a_locked_account_is_refused_until_it_gets_a_new_password() {
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
+        set_password(&paths, "joe", "secret").unwrap();
         lock(&paths, "joe").unwrap();
         assert!(!check(&paths, "joe", "secret"));
         set_password(&paths, "joe", "again").unwrap();
         assert!(check(&paths, "joe", "again"));
         assert!(lock(&paths, "nobody").is_err());
-        assert!(set_password(&paths, "joe", "").is_err());
     }
 
     #[test]
@@ -159,7 +171,7 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
         set_password(&paths, "joe", "secret").unwrap();
-        std::fs::write(paths.pcsd("users.json"), "{").unwrap();
+        std::fs::write(paths.pcsd(FILE_NAME), "{").unwrap();
         assert!(!check(&paths, "joe", "secret"));
         assert!(set_password(&paths, "joe", "new").is_err(), "nothing is overwritten");
     }

@@ -27,11 +27,16 @@ pub const SUPERUSER: &str = "hacluster";
 /// The group whose members may log in.
 pub const GROUP: &str = "haclient";
 
+pub const SECONDS_PER_DAY: u64 = 86_400;
+
 /// Longer names and passwords are refused without being checked.
 const CREDENTIAL_BYTES_MAX: usize = 512;
 /// A refused login is answered after at least this long, and at whole multiples of it.
 const REFUSAL_STEP: Duration = Duration::from_millis(1000);
+/// The most password checks at a time. They are slow on purpose, and more at once would only take memory.
+const CONCURRENT_CHECKS_MAX: usize = 2;
 
+/// The identity under which a request runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct User {
     pub name: String,
@@ -109,10 +114,11 @@ pub fn uses_pam(paths: &Paths) -> bool {
 pub struct Logins {
     paths: Paths,
     throttle: throttle::Throttle,
-    /// Limits concurrent password checks. They are slow on purpose, and more at once would only take memory.
+    /// One permit for each password check that may run.
     slots: tokio::sync::Semaphore,
 }
 
+/// The result of a login attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Login {
     Accepted,
@@ -123,9 +129,14 @@ pub enum Login {
 
 impl Logins {
     pub fn new(paths: Paths) -> Self {
-        Logins { paths, throttle: throttle::Throttle::default(), slots: tokio::sync::Semaphore::new(2) }
+        Logins {
+            paths,
+            throttle: throttle::Throttle::default(),
+            slots: tokio::sync::Semaphore::new(CONCURRENT_CHECKS_MAX),
+        }
     }
 
+    /// Checks a password from the client at `address`. The response is delayed after earlier failures, and on refusal.
     pub async fn login(&self, address: &str, user: &str, password: &str) -> Login {
         let started = Instant::now();
         let Some(attempt) = self.throttle.enter(address, user) else {
@@ -133,7 +144,7 @@ impl Logins {
         };
         tokio::time::sleep(attempt.delay()).await;
         let accepted = self.check(user, password).await;
-        attempt.done(accepted);
+        attempt.finish(accepted);
         if accepted {
             return Login::Accepted;
         }
@@ -143,25 +154,27 @@ impl Logins {
     }
 
     async fn check(&self, user: &str, password: &str) -> bool {
-        // Check invalid credentials as empty ones, so that they take as long as valid ones.
-        let is_well_formed = !user.is_empty()
-            && user.len() <= CREDENTIAL_BYTES_MAX
-            && password.len() <= CREDENTIAL_BYTES_MAX
-            && !user.contains('\0')
-            && !password.contains('\0');
+        // Check malformed credentials as empty ones, so that they take as long as valid ones.
+        let is_well_formed = !user.is_empty() && is_acceptable(user) && is_acceptable(password);
         let (user, password) = if is_well_formed { (user, password) } else { ("", "") };
         let (user, password, paths) = (user.to_owned(), password.to_owned(), self.paths.clone());
         let Ok(_slot) = self.slots.acquire().await else { return false };
-        tokio::task::spawn_blocking(move || {
-            if uses_pam(&paths) {
-                pam::check(&user, &password) && may_log_in(&user, &accounts::groups_of(&user))
-            } else {
-                local::check(&paths, &user, &password)
-            }
-        })
-        .await
-        .unwrap_or(false)
-            && is_well_formed
+        let checking = tokio::task::spawn_blocking(move || check_password(&paths, &user, &password));
+        checking.await.unwrap_or(false) && is_well_formed
+    }
+}
+
+/// Whether a user name or password is short enough, and can be passed to PAM as a C string.
+fn is_acceptable(credential: &str) -> bool {
+    credential.len() <= CREDENTIAL_BYTES_MAX && !credential.contains('\0')
+}
+
+/// Checks a password with PAM, or against the local accounts. Blocks.
+fn check_password(paths: &Paths, user: &str, password: &str) -> bool {
+    if uses_pam(paths) {
+        pam::check(user, password) && may_log_in(user, &accounts::groups_of(user))
+    } else {
+        local::check(paths, user, password)
     }
 }
 
@@ -181,6 +194,10 @@ mod tests {
         assert_eq!(User::named("joe").acting_as(Some("hacluster"), None), User::named("joe"));
         assert!(User::superuser().acting_as(Some(""), groups()).is_superuser());
         assert!(User::superuser().acting_as(None, groups()).is_superuser());
+    }
+
+    #[test]
+    fn only_the_local_root_is_a_superuser() {
         assert!(User::root().is_superuser() && !User::named("root").is_superuser());
         assert_eq!(User::root().acting_as(Some("root"), None), User::named("root"));
     }

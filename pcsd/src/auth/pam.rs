@@ -7,6 +7,7 @@ use libloading::Library;
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 use std::sync::LazyLock;
 
+// The constants and C structures of Linux-PAM, from <security/_pam_types.h>.
 const PAM_SUCCESS: c_int = 0;
 const PAM_CONV_ERR: c_int = 19;
 const PAM_FAIL_DELAY: c_int = 10;
@@ -37,10 +38,11 @@ struct Conversation {
     data: *mut c_void,
 }
 
+/// The functions of libpam.
 struct Pam {
     start: unsafe extern "C" fn(*const c_char, *const c_char, *const Conversation, *mut *mut c_void) -> c_int,
     authenticate: unsafe extern "C" fn(*mut c_void, c_int) -> c_int,
-    account: unsafe extern "C" fn(*mut c_void, c_int) -> c_int,
+    acct_mgmt: unsafe extern "C" fn(*mut c_void, c_int) -> c_int,
     set_item: unsafe extern "C" fn(*mut c_void, c_int, *const c_void) -> c_int,
     end: unsafe extern "C" fn(*mut c_void, c_int) -> c_int,
 }
@@ -53,13 +55,14 @@ static PAM: LazyLock<Option<Pam>> = LazyLock::new(|| {
         Some(Pam {
             start: *library.get(b"pam_start\0").ok()?,
             authenticate: *library.get(b"pam_authenticate\0").ok()?,
-            account: *library.get(b"pam_acct_mgmt\0").ok()?,
+            acct_mgmt: *library.get(b"pam_acct_mgmt\0").ok()?,
             set_item: *library.get(b"pam_set_item\0").ok()?,
             end: *library.get(b"pam_end\0").ok()?,
         })
     }
 });
 
+/// Whether libpam could be loaded.
 pub fn available() -> bool {
     PAM.is_some()
 }
@@ -67,25 +70,29 @@ pub fn available() -> bool {
 /// Checks the password and account of `user`. Blocks.
 pub fn check(user: &str, password: &str) -> bool {
     let rules = |service: &CStr| std::fs::read(format!("/etc/pam.d/{}", service.to_string_lossy())).ok();
-    services(rules).into_iter().all(|service| check_by(service, user, password))
+    services(rules).into_iter().all(|service| check_with_service(service, user, password))
 }
 
 /// Chooses the PAM services to check. A site's custom rules for pcs's pcsd apply too. A service that only includes the
 /// system's rules is then left out, because a one-time password can be checked only once.
 fn services(rules: impl Fn(&CStr) -> Option<Vec<u8>>) -> Vec<&'static CStr> {
-    let is_custom = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        ["@include", file] | [_, "include", file] => !file.starts_with("common-") && file != "system-auth",
-        [first, ..] => !first.starts_with('#'),
-        [] => false,
-    };
     let mut custom = vec![c"rhapsody", c"pcsd"];
     custom.retain(|service| {
-        rules(service).is_some_and(|text| String::from_utf8_lossy(&text).lines().any(is_custom))
+        rules(service).is_some_and(|text| String::from_utf8_lossy(&text).lines().any(is_custom_rule))
     });
     if custom.is_empty() { vec![c"rhapsody"] } else { custom }
 }
 
-fn check_by(service: &CStr, user: &str, password: &str) -> bool {
+/// Whether a line of a service file is neither blank, a comment, nor an include of the distribution's default rules.
+fn is_custom_rule(line: &str) -> bool {
+    match line.split_whitespace().collect::<Vec<_>>()[..] {
+        ["@include", file] | [_, "include", file] => !file.starts_with("common-") && file != "system-auth",
+        [first, ..] => !first.starts_with('#'),
+        [] => false,
+    }
+}
+
+fn check_with_service(service: &CStr, user: &str, password: &str) -> bool {
     let Some(pam) = &*PAM else { return false };
     let (Ok(user), Ok(password)) = (CString::new(user), CString::new(password)) else {
         return false;
@@ -99,11 +106,11 @@ fn check_by(service: &CStr, user: &str, password: &str) -> bool {
             return false;
         }
         // Disable PAM's failure delay. The caller delays all refusals by the same time.
-        let none: extern "C" fn(c_int, u32, *mut c_void) = no_delay;
-        (pam.set_item)(handle, PAM_FAIL_DELAY, none as *const c_void);
+        let delay_callback: extern "C" fn(c_int, u32, *mut c_void) = no_delay;
+        (pam.set_item)(handle, PAM_FAIL_DELAY, delay_callback as *const c_void);
         status = (pam.authenticate)(handle, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
         if status == PAM_SUCCESS {
-            status = (pam.account)(handle, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
+            status = (pam.acct_mgmt)(handle, PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK);
         }
         (pam.end)(handle, status);
         status == PAM_SUCCESS
@@ -123,7 +130,7 @@ extern "C" fn converse(
         return PAM_CONV_ERR;
     }
     // SAFETY: PAM gives `count` messages and takes as many responses, allocated by malloc; `data` is
-    // the password that `check` holds until PAM has ended.
+    // the password that `check_with_service` holds until PAM has ended.
     unsafe {
         let allocated = libc::calloc(count as usize, std::mem::size_of::<Response>()).cast::<Response>();
         if allocated.is_null() {
@@ -144,15 +151,20 @@ extern "C" fn converse(
     PAM_SUCCESS
 }
 
-#[test]
-fn every_service_with_custom_rules_is_checked() {
-    let stock = include_str!("../../../packaging/pam.d/rhapsody");
-    let custom = format!("auth requisite pam_succeed_if.so user != former\n{stock}");
-    let chosen = |ours: &str, theirs: Option<&str>| {
-        services(|name| if name == c"pcsd" { theirs } else { Some(ours) }.map(Vec::from))
-    };
-    assert_eq!(chosen(stock, None), [c"rhapsody"]);
-    assert_eq!(chosen(stock, Some(stock)), [c"rhapsody"]);
-    assert_eq!(chosen(stock, Some(&custom)), [c"pcsd"]);
-    assert_eq!(chosen(&custom, Some(&custom)), [c"rhapsody", c"pcsd"]);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_service_with_custom_rules_is_checked() {
+        let stock = include_str!("../../../packaging/pam.d/rhapsody");
+        let custom = format!("auth requisite pam_succeed_if.so user != former\n{stock}");
+        let chosen = |ours: &str, theirs: Option<&str>| {
+            services(|name| if name == c"pcsd" { theirs } else { Some(ours) }.map(Vec::from))
+        };
+        assert_eq!(chosen(stock, None), [c"rhapsody"]);
+        assert_eq!(chosen(stock, Some(stock)), [c"rhapsody"]);
+        assert_eq!(chosen(stock, Some(&custom)), [c"pcsd"]);
+        assert_eq!(chosen(&custom, Some(&custom)), [c"rhapsody", c"pcsd"]);
+    }
 }

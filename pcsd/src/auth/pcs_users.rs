@@ -8,6 +8,7 @@ use anyhow::Context;
 use rhapsody_host::{files, text_file};
 use rhapsody_tls::fingerprint;
 use serde_json::Value;
+use std::fs::Metadata;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
@@ -15,15 +16,24 @@ use std::path::PathBuf;
 /// minimum.
 const TOKEN_BYTES_MIN: usize = 16;
 
+/// The mode bits that let the group or other users write a file.
+const WRITABLE_BY_OTHERS: u32 = 0o022;
+
 fn path(app: &App) -> PathBuf {
     app.paths.at("/var/lib/pcsd/pcs_users.conf")
 }
 
+/// Whether this is a regular file that only pcsd's own user can write.
+fn is_protected(file: Metadata) -> bool {
+    file.is_file()
+        && file.uid() == rustix::process::geteuid().as_raw()
+        && file.mode() & WRITABLE_BY_OTHERS == 0
+}
+
 /// Reads the file. It is ignored if other users can write it, or if it belongs to pcs's pcsd on another port.
+///
+/// The entries stay untyped, so that [`remove`] preserves the fields that only pcs knows.
 fn entries(app: &App) -> Vec<Value> {
-    let is_protected = |file: std::fs::Metadata| {
-        file.is_file() && file.uid() == rustix::process::geteuid().as_raw() && file.mode() & 0o022 == 0
-    };
     if !path(app).metadata().is_ok_and(is_protected)
         || crate::mirror::is_foreign(&app.paths, app.settings.port)
     {
@@ -34,7 +44,7 @@ fn entries(app: &App) -> Vec<Value> {
 
 /// Whether the entry has this token. It compares hashes to prevent a timing attack: the duration of a direct comparison
 /// would reveal how many leading bytes are right.
-fn is_token(entry: &Value, token: &str) -> bool {
+fn has_token(entry: &Value, token: &str) -> bool {
     entry["token"]
         .as_str()
         .is_some_and(|listed| fingerprint(listed.as_bytes()) == fingerprint(token.as_bytes()))
@@ -43,21 +53,25 @@ fn is_token(entry: &Value, token: &str) -> bool {
 /// The owner of a listed token, if that account may log in.
 pub fn user(app: &App, token: &str) -> Option<String> {
     let entry =
-        entries(app).into_iter().find(|entry| token.len() >= TOKEN_BYTES_MIN && is_token(entry, token))?;
+        entries(app).into_iter().find(|entry| token.len() >= TOKEN_BYTES_MIN && has_token(entry, token))?;
     let name = entry["username"].as_str()?;
     (name == SUPERUSER || standing::current(&app.paths, name).is_some()).then(|| name.to_owned())
 }
 
 /// Whether the file lists this token.
 pub fn has(app: &App, token: &str) -> bool {
-    entries(app).iter().any(|entry| is_token(entry, token))
+    entries(app).iter().any(|entry| has_token(entry, token))
 }
 
 /// Removes these tokens, or all if none is given.
 pub fn remove(app: &App, tokens: &[String]) -> anyhow::Result<()> {
     let mut remaining = entries(app);
     let count = remaining.len();
-    remaining.retain(|entry| !tokens.is_empty() && !tokens.iter().any(|token| is_token(entry, token)));
+    if tokens.is_empty() {
+        remaining.clear();
+    } else {
+        remaining.retain(|entry| !tokens.iter().any(|token| has_token(entry, token)));
+    }
     if remaining.len() == count {
         return Ok(());
     }
@@ -70,23 +84,42 @@ mod tests {
     use super::*;
     use rhapsody_host::Paths;
     use std::os::unix::fs::PermissionsExt;
+    use std::path::Path;
+    use std::sync::Arc;
+
+    const SUPERUSER_TOKEN: &str = "token-of-the-superuser";
+    const ORPHANED_TOKEN: &str = "token-of-a-deleted-account";
+
+    fn app_with_listed_tokens(root: &Path) -> Arc<App> {
+        let app = App::new(Paths::below(root), Default::default()).unwrap();
+        let listed = serde_json::json!([
+            {"username": "hacluster", "token": SUPERUSER_TOKEN},
+            {"username": "gone", "token": ORPHANED_TOKEN},
+        ]);
+        files::write_volatile(&path(&app), listed.to_string().as_bytes(), 0o600).unwrap();
+        app
+    }
 
     #[test]
-    fn a_token_counts_while_a_protected_file_lists_it_for_a_valid_account() {
+    fn a_token_is_valid_while_it_is_listed_for_an_existing_account() {
         let temp = tempfile::tempdir().unwrap();
-        let app = App::new(Paths::below(temp.path()), Default::default()).unwrap();
-        let (own, other) = ("a".repeat(36), "b".repeat(36));
-        let listed = serde_json::json!([{"username": "hacluster", "token": own}, {"username": "gone", "token": other}]);
-        files::write_volatile(&path(&app), listed.to_string().as_bytes(), 0o600).unwrap();
-        assert_eq!(
-            (user(&app, &own).as_deref(), user(&app, &other), user(&app, "")),
-            (Some(SUPERUSER), None, None)
-        );
-        for (mode, counts) in [(0o666, false), (0o644, true)] {
+        let app = app_with_listed_tokens(temp.path());
+        assert_eq!(user(&app, SUPERUSER_TOKEN).as_deref(), Some(SUPERUSER));
+        assert_eq!(user(&app, ORPHANED_TOKEN), None);
+        assert_eq!(user(&app, ""), None);
+
+        remove(&app, &[SUPERUSER_TOKEN.to_owned()]).unwrap();
+        assert_eq!(user(&app, SUPERUSER_TOKEN), None);
+        assert!(has(&app, ORPHANED_TOKEN));
+    }
+
+    #[test]
+    fn a_file_that_others_can_write_is_ignored() {
+        let temp = tempfile::tempdir().unwrap();
+        let app = app_with_listed_tokens(temp.path());
+        for (mode, is_valid) in [(0o666, false), (0o644, true)] {
             std::fs::set_permissions(path(&app), std::fs::Permissions::from_mode(mode)).unwrap();
-            assert_eq!(user(&app, &own).is_some(), counts);
+            assert_eq!(user(&app, SUPERUSER_TOKEN).is_some(), is_valid);
         }
-        remove(&app, std::slice::from_ref(&own)).unwrap();
-        assert!(user(&app, &own).is_none() && has(&app, &other));
     }
 }

@@ -17,7 +17,10 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-const INTERVAL: Duration = Duration::from_secs(10);
+const EXCHANGE_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The records that each node sent in one exchange.
+type RecordsByNode = BTreeMap<String, Vec<TokenRecord>>;
 
 /// The pending confirmations. They are stored, so that a restart neither ends a warning nor starts one about an old
 /// revocation.
@@ -39,18 +42,13 @@ impl Confirmations {
         serde_json::from_slice(&bytes).unwrap_or_default()
     }
 
-    /// Removes the nodes that have confirmed a revocation. `reported` has the records that each node sent in this
-    /// exchange.
-    fn update(
-        &mut self,
-        revoked: &[TokenRecord],
-        nodes: &[String],
-        reported: &BTreeMap<String, Vec<TokenRecord>>,
-    ) {
+    /// Tracks exactly the `revoked` tokens. A new one needs the confirmation of all `nodes`; a node confirms a
+    /// revocation by reporting it.
+    fn update(&mut self, revoked: &[TokenRecord], nodes: &[String], reported: &RecordsByNode) {
         self.missing.retain(|hash, _| revoked.iter().any(|record| record.sha256 == *hash));
         for record in revoked {
-            let all = || nodes.iter().cloned().collect();
-            let missing = self.missing.entry(record.sha256.clone()).or_insert_with(all);
+            let all_nodes = || nodes.iter().cloned().collect();
+            let missing = self.missing.entry(record.sha256.clone()).or_insert_with(all_nodes);
             missing.retain(|node| {
                 nodes.contains(node) && !reported.get(node).is_some_and(|records| revokes(records, record))
             });
@@ -58,48 +56,61 @@ impl Confirmations {
     }
 }
 
+/// Whether `records` has a revocation of `token`.
 fn revokes(records: &[TokenRecord], token: &TokenRecord) -> bool {
     records.iter().any(|record| record.revoked && record.sha256 == token.sha256)
 }
 
-fn revoked(app: &App) -> anyhow::Result<Vec<TokenRecord>> {
+/// This node's revoked tokens that have not expired.
+fn local_revocations(app: &App) -> anyhow::Result<Vec<TokenRecord>> {
     Ok(app.api_tokens.records()?.into_iter().filter(is_revoked).collect())
 }
 
 /// Exchanges lists with all other nodes. Returns those with which that failed; they may still have received the
 /// revocations, which [`unconfirmed`] shows.
 pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(String, PeerError)>> {
-    static UPDATING: Mutex<()> = Mutex::new(());
-    let (local, revoked_before) = (Records { records: app.api_tokens.records()? }, revoked(app)?);
+    let local = Records { records: app.api_tokens.records()? };
+    let revoked = local_revocations(app)?;
     let nodes = cluster_files::other_names(app);
-    let (mut reported, mut failed) = (BTreeMap::new(), Vec::new());
+    let mut reported = RecordsByNode::new();
+    let mut failed = Vec::new();
     for (node, reply) in peers::call_all(app, &nodes, TOKEN_SYNC, &local, &User::superuser(), timeout).await {
         match reply {
-            Ok(response) => drop(reported.insert(node, response.records)),
+            Ok(response) => {
+                reported.insert(node, response.records);
+            }
             Err(error) => failed.push((node, error)),
         }
     }
-    let refusing = failed.iter().filter(|(_, error)| !error.is_silence()).map(|(node, _)| async {
-        Some((node.clone(), exchange_revocations(app, node, &revoked_before, timeout).await?))
-    });
-    let refusing: Vec<_> = refusing.collect();
-    reported.extend(futures_util::future::join_all(refusing).await.into_iter().flatten());
+    // A node that is up but refused the request can still receive the revocations.
+    let refusing = failed.iter().filter(|(_, error)| !error.is_silence());
+    let fallbacks: Vec<_> = refusing
+        .map(|(node, _)| async {
+            Some((node.clone(), exchange_revocations(app, node, &revoked, timeout).await?))
+        })
+        .collect();
+    reported.extend(futures_util::future::join_all(fallbacks).await.into_iter().flatten());
     // This host may have left the cluster while it waited.
-    if !app.paths.corosync_conf().exists() {
-        return Ok(failed);
+    if app.paths.corosync_conf().exists() {
+        app.api_tokens.merge(reported.values().flatten().cloned().collect())?;
+        store_confirmations(app, &nodes, &reported)?;
     }
-    app.api_tokens.merge(reported.values().flatten().cloned().collect())?;
+    Ok(failed)
+}
 
+/// Updates the file of pending confirmations with the results of an exchange.
+fn store_confirmations(app: &App, nodes: &[String], reported: &RecordsByNode) -> anyhow::Result<()> {
+    static UPDATING: Mutex<()> = Mutex::new(());
     let _updating = UPDATING.lock().unwrap_or_else(PoisonError::into_inner);
     let old = Confirmations::load(app);
     let mut new = Confirmations { format_version: format::CURRENT, ..old.clone() };
-    new.update(&revoked(app)?, &nodes, &reported);
-    if new.missing != old.missing {
-        let path = Confirmations::path(app);
-        files::write_whole(&path, &serde_json::to_vec_pretty(&new)?, 0o600)
-            .with_context(|| format!("cannot write {}", path.display()))?;
+    new.update(&local_revocations(app)?, nodes, reported);
+    if new.missing == old.missing {
+        return Ok(());
     }
-    Ok(failed)
+    let path = Confirmations::path(app);
+    files::write_whole(&path, &serde_json::to_vec_pretty(&new)?, 0o600)
+        .with_context(|| format!("cannot write {}", path.display()))
 }
 
 /// Exchanges only revocations, authenticated by the cluster key, with a node for which this one has no valid token or
@@ -115,6 +126,7 @@ async fn exchange_revocations(
     for destination in known_host.map_or_else(by_name, |host| host.destinations(node)) {
         let call =
             |records: &[TokenRecord]| cluster_key::call(app, node, &destination, records.to_vec(), timeout);
+        // An empty request fetches the node's revocations, so that only the missing ones are sent.
         let Some(mut response) = call(&[]).await else { continue };
         let lacking: Vec<TokenRecord> =
             revoked.iter().filter(|record| !revokes(&response.revoked, record)).cloned().collect();
@@ -128,16 +140,15 @@ async fn exchange_revocations(
 
 /// Returns the nodes that may still accept a revoked token, by the token's name.
 pub fn unconfirmed(app: &App) -> BTreeMap<String, BTreeSet<String>> {
-    let revoked = revoked(app).unwrap_or_default();
-    let mut by_token = BTreeMap::<_, BTreeSet<_>>::new();
-    if !revoked.is_empty() {
-        let mut missing = Confirmations::load(app).missing;
-        for record in revoked {
-            by_token
-                .entry(record.token.name)
-                .or_default()
-                .extend(missing.remove(&record.sha256).unwrap_or_default());
-        }
+    let revoked = local_revocations(app).unwrap_or_default();
+    if revoked.is_empty() {
+        return BTreeMap::new();
+    }
+    let mut missing = Confirmations::load(app).missing;
+    let mut by_token = BTreeMap::<String, BTreeSet<String>>::new();
+    for record in revoked {
+        let nodes = missing.remove(&record.sha256).unwrap_or_default();
+        by_token.entry(record.token.name).or_default().extend(nodes);
     }
     by_token.retain(|_, nodes| !nodes.is_empty());
     by_token
@@ -160,15 +171,15 @@ pub async fn keep_synchronized(app: Arc<App>) {
     let tokens = &app.api_tokens;
     let mut was_woken = false;
     loop {
+        // Requests with a token wait until the node is synchronized, whether or not the exchange succeeds.
         let is_awaited = !*tokens.synchronized.borrow();
-        if (is_awaited || was_woken || tokens.records().is_ok_and(|records| !records.is_empty()))
-            && let Err(error) = exchange(&app, peers::STATUS_TIMEOUT).await
-        {
+        let is_due = is_awaited || was_woken || tokens.records().is_ok_and(|records| !records.is_empty());
+        if is_due && let Err(error) = exchange(&app, peers::STATUS_TIMEOUT).await {
             tracing::error!("cannot synchronize the API tokens: {error:#}");
         }
         if is_awaited {
             tokens.synchronized.send_replace(true);
         }
-        was_woken = tokio::time::timeout(INTERVAL, tokens.exchange_due.notified()).await.is_ok();
+        was_woken = tokio::time::timeout(EXCHANGE_INTERVAL, tokens.exchange_due.notified()).await.is_ok();
     }
 }
