@@ -1,30 +1,35 @@
-//! Access control lists: roles, users (targets) and groups.
+//! Access control lists. A role is a list of permissions, and is assigned to users and groups.
+//!
+//! The CIB and pcs's API call a user a *target*. A *member* is a user or a group.
 
 use crate::options::Kind;
-use crate::resource::tree;
+use crate::resource::{references, tree};
 use crate::work::{Nothing, Stop, Work};
 use crate::{ids, nvset, sections};
 use rhapsody_api::messages;
 use rhapsody_cib::boolean;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const PERMISSION_KINDS: &[&str] = &["deny", "read", "write"];
 const SCOPE_TYPES: &[&str] = &["id", "xpath"];
 
-/// Kind, scope type and scope: `read xpath //resources`.
+/// A permission to add, as its kind, scope type and scope: `("read", "xpath", "//resources")`.
 pub type PermissionInfo = (String, String, String);
 
+/// Allows or denies access to a part of the CIB.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Permission {
     pub id: String,
+    /// `read`, `write` or `deny`.
     pub kind: Option<String>,
-    /// `xpath`, `id` or `object-type` with its value.
+    /// The scope type (`xpath`, `id` or `object-type`) and its value.
     pub scope: Option<(String, String)>,
 }
 
+/// A named list of permissions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(rename = "AclRole")]
@@ -42,6 +47,7 @@ pub struct Member {
     pub roles: Vec<String>,
 }
 
+/// All ACL users, groups and roles.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Acls {
@@ -61,35 +67,47 @@ pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Acls, Stop> {
         .is_some_and(boolean::is_true);
     let mut acls = Acls { enabled, ..Acls::default() };
     let Some(section) = sections::get(doc, "acls") else { return Ok(acls) };
-    let member = |element: Element| Member {
-        id: tree::id(doc, element),
-        roles: doc.children_named(element, "role").map(|role| tree::id(doc, role)).collect(),
-    };
     for element in doc.children(section) {
         match doc.name(element) {
-            "acl_target" => acls.users.push(member(element)),
-            "acl_group" => acls.groups.push(member(element)),
-            "acl_role" => acls.roles.push(Role {
-                id: tree::id(doc, element),
-                description: doc.attr(element, "description").map(str::to_owned),
-                permissions: doc
-                    .children_named(element, "acl_permission")
-                    .map(|found| read_permission(doc, found))
-                    .collect(),
-            }),
+            "acl_target" => acls.users.push(read_member(doc, element)),
+            "acl_group" => acls.groups.push(read_member(doc, element)),
+            "acl_role" => acls.roles.push(read_role(doc, element)),
             _ => {}
         }
     }
     Ok(acls)
 }
 
-fn read_permission(doc: &rhapsody_xml::Document, element: Element) -> Permission {
-    let scope = [("xpath", "xpath"), ("reference", "id"), ("object-type", "object-type")]
-        .iter()
-        .find_map(|(name, word)| Some(((*word).to_owned(), doc.attr(element, name)?.to_owned())));
-    Permission { id: tree::id(doc, element), kind: doc.attr(element, "kind").map(str::to_owned), scope }
+fn read_member(doc: &Document, member: Element) -> Member {
+    Member {
+        id: tree::id(doc, member),
+        roles: doc.children_named(member, "role").map(|role| tree::id(doc, role)).collect(),
+    }
 }
 
+fn read_role(doc: &Document, role: Element) -> Role {
+    let permissions = doc.children_named(role, "acl_permission");
+    Role {
+        id: tree::id(doc, role),
+        description: doc.attr(role, "description").map(str::to_owned),
+        permissions: permissions.map(|permission| read_permission(doc, permission)).collect(),
+    }
+}
+
+fn read_permission(doc: &Document, permission: Element) -> Permission {
+    let scope = |attribute: &str, scope_type: &str| {
+        doc.attr(permission, attribute).map(|value| (scope_type.to_owned(), value.to_owned()))
+    };
+    Permission {
+        id: tree::id(doc, permission),
+        kind: doc.attr(permission, "kind").map(str::to_owned),
+        scope: scope("xpath", "xpath")
+            .or_else(|| scope("reference", "id"))
+            .or_else(|| scope("object-type", "object-type")),
+    }
+}
+
+/// A role to create.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RoleRequest {
@@ -98,16 +116,17 @@ pub struct RoleRequest {
     pub description: Option<String>,
 }
 
+/// `acl role create`.
 pub fn create_role(work: &mut Work<'_>, request: RoleRequest) -> Result<(), Stop> {
     check_permissions(work, &request.permission_info_list);
     work.check_new_id(&request.role_id, "ACL role");
     work.check()?;
-    let role = new_role(work, &request.role_id, request.description.as_deref());
+    let role = append_role(work, &request.role_id, request.description.as_deref());
     append_permissions(work, role, &request.permission_info_list);
     Ok(())
 }
 
-fn new_role(work: &mut Work<'_>, id: &str, description: Option<&str>) -> Element {
+fn append_role(work: &mut Work<'_>, id: &str, description: Option<&str>) -> Element {
     let section = sections::make(&mut work.cib, "acls");
     let doc = &mut work.cib;
     let role = doc.append(section, "acl_role");
@@ -139,6 +158,7 @@ fn append_permissions(work: &mut Work<'_>, role: Element, permissions: &[Permiss
     }
 }
 
+/// Permissions to add to a role.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PermissionRequest {
@@ -146,24 +166,18 @@ pub struct PermissionRequest {
     pub permission_info_list: Vec<PermissionInfo>,
 }
 
-/// Adds permissions to a role, and creates the role if it does not exist.
+/// `acl permission add`. Creates the role if it does not exist.
 pub fn add_permission(work: &mut Work<'_>, request: PermissionRequest) -> Result<(), Stop> {
     check_permissions(work, &request.permission_info_list);
     let id = &request.role_id;
-    let role = match ids::find(&work.cib, id) {
-        Some(_) => work.named(id, &["acl_role"]),
-        None => {
-            if let Some(message) = ids::problem(id, "ACL role") {
-                work.error(message);
-            }
-            None
-        }
+    let existing_role = if ids::find(&work.cib, id).is_some() {
+        work.named(id, &["acl_role"])
+    } else {
+        work.check_new_id(id, "ACL role");
+        None
     };
     work.check()?;
-    let role = match role {
-        Some(role) => role,
-        None => new_role(work, id, None),
-    };
+    let role = existing_role.unwrap_or_else(|| append_role(work, id, None));
     append_permissions(work, role, &request.permission_info_list);
     Ok(())
 }
@@ -174,6 +188,7 @@ pub struct RemovePermissionRequest {
     pub permission_id: String,
 }
 
+/// `acl permission delete`.
 pub fn remove_permission(work: &mut Work<'_>, request: RemovePermissionRequest) -> Result<(), Stop> {
     let permission = find_or_report(work, &request.permission_id, &["acl_permission"])?;
     work.cib.remove(permission);
@@ -184,10 +199,10 @@ pub fn remove_permission(work: &mut Work<'_>, request: RemovePermissionRequest) 
 fn find_user(work: &Work<'_>, id: &str) -> Option<Element> {
     let doc = &work.cib;
     let section = sections::get(doc, "acls")?;
-    doc.children_named(section, "acl_target").find(|found| doc.attr(*found, "id") == Some(id))
+    doc.children_named(section, "acl_target").find(|user| doc.attr(*user, "id") == Some(id))
 }
 
-/// The element with this id, which must be of one of these types.
+/// Finds the element with this id, which must be of one of these types. A user takes precedence.
 fn find_or_report(work: &mut Work<'_>, id: &str, types: &[&str]) -> Result<Element, Stop> {
     let user = find_user(work, id).filter(|_| types.contains(&"acl_target"));
     user.or_else(|| work.named(id, types)).ok_or(Stop)
@@ -201,28 +216,29 @@ pub struct RemoveRoleRequest {
     pub autodelete_users_groups: bool,
 }
 
+/// `acl role delete`. Also unassigns the role from all users and groups.
 pub fn remove_role(work: &mut Work<'_>, request: RemoveRoleRequest) -> Result<(), Stop> {
     let role = find_or_report(work, &request.role_id, &["acl_role"])?;
-    let assignments: Vec<Element> = {
-        let doc = &work.cib;
-        let Some(section) = sections::get(doc, "acls") else { return Ok(()) };
-        doc.descendants(section)
-            .filter(|element| {
-                doc.name(*element) == "role"
-                    && doc.attr(*element, "id") == Some(&request.role_id)
-                    && doc.parent(*element) != Some(section)
-            })
-            .collect()
-    };
-    for assignment in assignments {
-        unassign(work, assignment, request.autodelete_users_groups);
+    let Some(section) = sections::get(&work.cib, "acls") else { return Ok(()) };
+    for assignment in assignments_of_role(&work.cib, section, &request.role_id) {
+        remove_assignment(work, assignment, request.autodelete_users_groups);
     }
-    crate::resource::references::remove(&mut work.cib, role);
+    references::remove(&mut work.cib, role);
     Ok(())
 }
 
+/// The `role` elements by which users and groups refer to a role.
+fn assignments_of_role(doc: &Document, section: Element, role_id: &str) -> Vec<Element> {
+    let is_assignment = |element: &Element| {
+        doc.name(*element) == "role"
+            && doc.attr(*element, "id") == Some(role_id)
+            && doc.parent(*element) != Some(section)
+    };
+    doc.descendants(section).filter(is_assignment).collect()
+}
+
 /// Removes a `role` reference. With `autodelete`, also removes its user or group if that has no other role.
-fn unassign(work: &mut Work<'_>, assignment: Element, autodelete: bool) {
+fn remove_assignment(work: &mut Work<'_>, assignment: Element, autodelete: bool) {
     let owner = work.cib.parent(assignment);
     work.cib.remove(assignment);
     if let Some(owner) = owner.filter(|_| autodelete)
@@ -232,6 +248,7 @@ fn unassign(work: &mut Work<'_>, assignment: Element, autodelete: bool) {
     }
 }
 
+/// A user to create, with the ids of its roles.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct TargetRequest {
@@ -239,6 +256,7 @@ pub struct TargetRequest {
     pub role_list: Vec<String>,
 }
 
+/// A group to create, with the ids of its roles.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct GroupRequest {
@@ -246,31 +264,27 @@ pub struct GroupRequest {
     pub role_list: Vec<String>,
 }
 
+/// `acl user create`.
 pub fn create_target(work: &mut Work<'_>, request: TargetRequest) -> Result<(), Stop> {
-    create_member(work, &request.target_id, &request.role_list, "acl_target")
-}
-
-pub fn create_group(work: &mut Work<'_>, request: GroupRequest) -> Result<(), Stop> {
-    create_member(work, &request.group_id, &request.role_list, "acl_group")
-}
-
-/// Creates a user or group with its roles. `kind` is the element's name: `acl_target` or `acl_group`.
-fn create_member(work: &mut Work<'_>, id: &str, roles: &[String], kind: &str) -> Result<(), Stop> {
+    let name = &request.target_id;
     // A user's name is that of an account, and need not be a valid id.
-    if kind == "acl_group"
-        && let Some(message) = ids::problem(id, "ACL group")
-    {
-        return work.stop(message);
+    if find_user(work, name).is_some() {
+        return work.stop(messages::id_already_exists(name));
     }
-    let taken = match kind {
-        "acl_target" => find_user(work, id).is_some(),
-        _ => ids::find(&work.cib, id).is_some(),
-    };
-    if taken {
-        return work.stop(messages::id_already_exists(id));
-    }
+    create_member(work, "acl_target", name, &request.role_list)
+}
+
+/// `acl group create`.
+pub fn create_group(work: &mut Work<'_>, request: GroupRequest) -> Result<(), Stop> {
+    work.check_new_id(&request.group_id, "ACL group");
+    work.check()?;
+    create_member(work, "acl_group", &request.group_id, &request.role_list)
+}
+
+/// Creates a user or group with its roles. The caller has checked the id.
+fn create_member(work: &mut Work<'_>, element_name: &str, id: &str, roles: &[String]) -> Result<(), Stop> {
     let section = sections::make(&mut work.cib, "acls");
-    let member = work.cib.append(section, kind);
+    let member = work.cib.append(section, element_name);
     work.cib.set_attr(member, "id", id);
     for role in roles {
         // Do not stop at the first missing role, so that all of them are reported.
@@ -286,7 +300,7 @@ fn create_member(work: &mut Work<'_>, id: &str, roles: &[String], kind: &str) ->
 fn assign(work: &mut Work<'_>, role: &str, member: Element) -> Result<(), Stop> {
     find_or_report(work, role, &["acl_role"])?;
     let doc = &mut work.cib;
-    if doc.children_named(member, "role").any(|found| doc.attr(found, "id") == Some(role)) {
+    if doc.children_named(member, "role").any(|assignment| doc.attr(assignment, "id") == Some(role)) {
         let id = tree::id(doc, member);
         return work.stop(messages::cib_acl_role_is_already_assigned_to_target(role, &id));
     }
@@ -295,35 +309,44 @@ fn assign(work: &mut Work<'_>, role: &str, member: Element) -> Result<(), Stop> 
     Ok(())
 }
 
+/// A role to assign to a user, or to unassign.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AssignTarget {
     pub role_id: String,
     pub target_id: String,
+    /// When unassigning, also removes the user if it has no other role.
     pub autodelete_target: bool,
 }
 
+/// A role to assign to a group, or to unassign.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AssignGroup {
     pub role_id: String,
     pub group_id: String,
+    /// When unassigning, also removes the group if it has no other role.
     pub autodelete_group: bool,
 }
 
+/// A role to assign to a user or group, or to unassign.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AssignAny {
     pub role_id: String,
+    /// The name of a user or the id of a group.
     pub id: String,
+    /// When unassigning, also removes the user or group if it has no other role.
     pub autodelete: bool,
 }
 
+/// Assigns a role to a user.
 pub fn assign_target(work: &mut Work<'_>, request: AssignTarget) -> Result<(), Stop> {
     let member = find_or_report(work, &request.target_id, &["acl_target"])?;
     assign(work, &request.role_id, member)
 }
 
+/// Assigns a role to a group.
 pub fn assign_group(work: &mut Work<'_>, request: AssignGroup) -> Result<(), Stop> {
     let member = find_or_report(work, &request.group_id, &["acl_group"])?;
     assign(work, &request.role_id, member)
@@ -338,31 +361,33 @@ pub fn assign_any(work: &mut Work<'_>, request: AssignAny) -> Result<(), Stop> {
 /// The reverse of [`assign_any`].
 pub fn unassign_any(work: &mut Work<'_>, request: AssignAny) -> Result<(), Stop> {
     let member = find_or_report(work, &request.id, &["acl_target", "acl_group"])?;
-    unassign_role(work, member, &request.role_id, request.autodelete)
+    unassign(work, member, &request.role_id, request.autodelete)
 }
 
+/// Unassigns a role from a user.
 pub fn unassign_target(work: &mut Work<'_>, request: AssignTarget) -> Result<(), Stop> {
     let member = find_or_report(work, &request.target_id, &["acl_target"])?;
-    unassign_role(work, member, &request.role_id, request.autodelete_target)
+    unassign(work, member, &request.role_id, request.autodelete_target)
 }
 
+/// Unassigns a role from a group.
 pub fn unassign_group(work: &mut Work<'_>, request: AssignGroup) -> Result<(), Stop> {
     let member = find_or_report(work, &request.group_id, &["acl_group"])?;
-    unassign_role(work, member, &request.role_id, request.autodelete_group)
+    unassign(work, member, &request.role_id, request.autodelete_group)
 }
 
-fn unassign_role(work: &mut Work<'_>, member: Element, role: &str, autodelete: bool) -> Result<(), Stop> {
+fn unassign(work: &mut Work<'_>, member: Element, role: &str, autodelete: bool) -> Result<(), Stop> {
     let doc = &work.cib;
     let assignments: Vec<Element> = doc
         .children_named(member, "role")
-        .filter(|assignments| doc.attr(*assignments, "id") == Some(role))
+        .filter(|assignment| doc.attr(*assignment, "id") == Some(role))
         .collect();
     if assignments.is_empty() {
         let id = tree::id(doc, member);
         return work.stop(messages::cib_acl_role_is_not_assigned_to_target(role, &id));
     }
     for assignment in assignments {
-        unassign(work, assignment, autodelete);
+        remove_assignment(work, assignment, autodelete);
     }
     Ok(())
 }
@@ -379,12 +404,14 @@ pub struct RemoveGroup {
     pub group_id: String,
 }
 
+/// `acl user delete`.
 pub fn remove_target(work: &mut Work<'_>, request: RemoveTarget) -> Result<(), Stop> {
     let user = find_or_report(work, &request.target_id, &["acl_target"])?;
     work.cib.remove(user);
     Ok(())
 }
 
+/// `acl group delete`.
 pub fn remove_group(work: &mut Work<'_>, request: RemoveGroup) -> Result<(), Stop> {
     let group = find_or_report(work, &request.group_id, &["acl_group"])?;
     work.cib.remove(group);

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// Read the agents' descriptions.
+    /// Includes each agent's short description.
     pub describe: bool,
     /// Lists only the agents whose name contains this text, ignoring case.
     pub search: Option<String>,
@@ -20,6 +20,7 @@ pub struct ListRequest {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ListedAgent")]
 pub struct Listed {
+    /// The full name, such as `ocf:heartbeat:IPaddr2`.
     pub name: String,
     pub standard: String,
     pub shortdesc: Option<String>,
@@ -30,6 +31,7 @@ pub fn list(work: &mut Work<'_>, request: ListRequest) -> Result<Vec<Listed>, St
     Ok(list_matching(work, &request, |name| !name.is_stonith()))
 }
 
+/// Lists the installed fence agents.
 pub fn stonith_list(work: &mut Work<'_>, request: ListRequest) -> Result<Vec<Listed>, Stop> {
     Ok(list_matching(work, &request, AgentName::is_stonith))
 }
@@ -41,17 +43,21 @@ fn list_matching(
 ) -> Vec<Listed> {
     let agents = work.env.agents;
     let search = request.search.as_deref().unwrap_or("").to_lowercase();
-    let found = agents.installed().into_iter().filter(include);
-    found
-        .filter(|name| name.to_string().to_lowercase().contains(&search))
-        .map(|name| {
-            let is_slow_to_describe = matches!(name.standard.as_str(), "systemd" | "service" | "lsb");
-            let metadata =
-                (request.describe && !is_slow_to_describe).then(|| agents.metadata(&name).ok()).flatten();
-            let shortdesc = metadata.and_then(|metadata| metadata.shortdesc.clone());
-            Listed { standard: name.standard.clone(), name: name.to_string(), shortdesc }
-        })
-        .collect()
+    let is_match = |name: &AgentName| include(name) && name.to_string().to_lowercase().contains(&search);
+    let summarize = |name: AgentName| Listed {
+        shortdesc: if request.describe { short_description(agents, &name) } else { None },
+        name: name.to_string(),
+        standard: name.standard,
+    };
+    agents.installed().into_iter().filter(is_match).map(summarize).collect()
+}
+
+/// The agent's one-line description. System services get none, because reading their metadata is slow.
+fn short_description(agents: &dyn Agents, name: &AgentName) -> Option<String> {
+    if matches!(name.standard.as_str(), "systemd" | "service" | "lsb") {
+        return None;
+    }
+    agents.metadata(name).ok()?.shortdesc.clone()
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -59,17 +65,19 @@ pub struct DescribeRequest {
     pub agent_name: String,
 }
 
+/// `resource describe`: the metadata of a resource agent.
 pub fn describe(work: &mut Work<'_>, request: DescribeRequest) -> Result<Metadata, Stop> {
     let name = agent::find(work, &request.agent_name)?;
-    metadata(work, &name)
+    metadata_or_stop(work, &name)
 }
 
+/// `stonith describe`: the metadata of a fence agent, with the `pcmk_*` parameters.
 pub fn stonith_describe(work: &mut Work<'_>, request: DescribeRequest) -> Result<Metadata, Stop> {
     let name = agent::stonith(work, &request.agent_name)?;
-    metadata(work, &name)
+    metadata_or_stop(work, &name)
 }
 
-fn metadata(work: &mut Work<'_>, name: &AgentName) -> Result<Metadata, Stop> {
+fn metadata_or_stop(work: &mut Work<'_>, name: &AgentName) -> Result<Metadata, Stop> {
     complete_metadata(work.env.agents, name).or_else(|error| work.stop(error.message()))
 }
 
@@ -94,6 +102,7 @@ pub struct MetadataRequest {
     pub agent_name: AgentId,
 }
 
+/// As [`describe`], in the shape of pcs's API.
 pub fn get_metadata(work: &mut Work<'_>, request: MetadataRequest) -> Result<AgentMetadata, Stop> {
     let name = request.agent_name;
     // Convert the name to text, so that it is validated like any other.
@@ -109,22 +118,24 @@ pub fn get_metadata(work: &mut Work<'_>, request: MetadataRequest) -> Result<Age
     })
 }
 
+/// The supported standards, such as `ocf` and `systemd`.
 pub fn standards(work: &mut Work<'_>, _request: Nothing) -> Result<Vec<String>, Stop> {
     Ok(work.env.agents.standards())
 }
 
+/// The providers of the installed OCF agents, sorted.
 pub fn providers(work: &mut Work<'_>, _request: Nothing) -> Result<Vec<String>, Stop> {
-    let mut names: Vec<String> =
+    let mut providers: Vec<String> =
         work.env.agents.installed().into_iter().filter_map(|name| name.provider).collect();
-    names.sort();
-    names.dedup();
-    Ok(names)
+    providers.sort();
+    providers.dedup();
+    Ok(providers)
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AgentsRequest {
-    /// `ocf`, `ocf:heartbeat`, `systemd`, ...
+    /// A standard such as `systemd`, or a standard and a provider such as `ocf:heartbeat`.
     pub standard_provider: Option<String>,
 }
 

@@ -1,31 +1,35 @@
 //! Operations on alerts and their recipients.
 
 use crate::dto::nvset::{self as dto, Nvset};
-use crate::resource::create::Attributes;
+use crate::resource::create::{Attributes, pairs};
 use crate::resource::tree;
 use crate::work::{Stop, Work};
 use crate::{ids, nvset, sections};
 use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
+/// A destination of an alert. The alert agent runs once for each recipient.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Recipient {
     pub id: String,
+    /// The destination as the agent expects it, such as a mail address or a URL.
     pub value: String,
     pub description: Option<String>,
     pub meta_attributes: Vec<Nvset>,
     pub instance_attributes: Vec<Nvset>,
 }
 
+/// A program that the cluster runs when an event occurs.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Alert {
     pub id: String,
+    /// The path of the alert agent.
     pub path: String,
     pub description: Option<String>,
     pub recipients: Vec<Recipient>,
@@ -44,100 +48,100 @@ pub struct Alerts {
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConfigRequest {
+    /// Accepted because pcs sends it. It has no effect.
     pub evaluate_expired: bool,
 }
 
+/// `alert config`: reads all alerts with their recipients.
 pub fn config(work: &mut Work<'_>, _request: ConfigRequest) -> Result<Alerts, Stop> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "alerts") else { return Ok(Alerts::default()) };
-    let text = |element: Element, name: &str| doc.attr(element, name).map(str::to_owned);
-    let recipient = |element: Element| Recipient {
-        id: text(element, "id").unwrap_or_default(),
-        value: text(element, "value").unwrap_or_default(),
-        description: text(element, "description"),
-        meta_attributes: dto::all(doc, element, "meta_attributes"),
-        instance_attributes: dto::all(doc, element, "instance_attributes"),
-    };
-    let alerts = doc
-        .children_named(section, "alert")
-        .map(|alert| Alert {
-            id: text(alert, "id").unwrap_or_default(),
-            path: text(alert, "path").unwrap_or_default(),
-            description: text(alert, "description"),
-            recipients: doc.children_named(alert, "recipient").map(recipient).collect(),
-            select: doc.child(alert, "select").map(|select| read_select(doc, select)),
-            meta_attributes: dto::all(doc, alert, "meta_attributes"),
-            instance_attributes: dto::all(doc, alert, "instance_attributes"),
-        })
-        .collect();
+    let alerts = doc.children_named(section, "alert").map(|alert| read_alert(doc, alert)).collect();
     Ok(Alerts { alerts })
 }
 
+fn read_alert(doc: &Document, alert: Element) -> Alert {
+    let recipients = doc.children_named(alert, "recipient");
+    Alert {
+        id: tree::id(doc, alert),
+        path: doc.attr(alert, "path").unwrap_or_default().to_owned(),
+        description: doc.attr(alert, "description").map(str::to_owned),
+        recipients: recipients.map(|recipient| read_recipient(doc, recipient)).collect(),
+        select: doc.child(alert, "select").map(|select| read_select(doc, select)),
+        meta_attributes: dto::all(doc, alert, "meta_attributes"),
+        instance_attributes: dto::all(doc, alert, "instance_attributes"),
+    }
+}
+
+fn read_recipient(doc: &Document, recipient: Element) -> Recipient {
+    Recipient {
+        id: tree::id(doc, recipient),
+        value: doc.attr(recipient, "value").unwrap_or_default().to_owned(),
+        description: doc.attr(recipient, "description").map(str::to_owned),
+        meta_attributes: dto::all(doc, recipient, "meta_attributes"),
+        instance_attributes: dto::all(doc, recipient, "instance_attributes"),
+    }
+}
+
 /// Reads an alert's filter of events.
-fn read_select(doc: &rhapsody_xml::Document, select: Element) -> Value {
+fn read_select(doc: &Document, select: Element) -> Value {
     let attributes: Vec<Value> = doc
         .child(select, "select_attributes")
-        .map(|list| {
-            doc.children_named(list, "attribute")
-                .map(|attribute| serde_json::json!({"id": doc.attr(attribute, "id"), "name": doc.attr(attribute, "name")}))
-                .collect()
-        })
-        .unwrap_or_default();
-    let has = |name: &str| doc.child(select, name).is_some();
-    serde_json::json!({
-        "nodes": has("select_nodes"),
-        "fencing": has("select_fencing"),
-        "resources": has("select_resources"),
-        "attributes": has("select_attributes"),
+        .into_iter()
+        .flat_map(|list| doc.children_named(list, "attribute"))
+        .map(|attribute| json!({"id": doc.attr(attribute, "id"), "name": doc.attr(attribute, "name")}))
+        .collect();
+    let has_child = |name: &str| doc.child(select, name).is_some();
+    json!({
+        "nodes": has_child("select_nodes"),
+        "fencing": has_child("select_fencing"),
+        "resources": has_child("select_resources"),
+        "attributes": has_child("select_attributes"),
         "attributes_select": attributes,
     })
 }
 
-fn pairs(attributes: &Attributes) -> Vec<(String, String)> {
-    attributes.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
-}
-
-/// Updates the owner's attribute sets. A new set goes where the schema requires it, and new pairs are added in order
-/// of their names.
+/// Updates the attribute sets of an alert or recipient. New pairs are added in order of their names.
 fn update_attribute_sets(work: &mut Work<'_>, owner: Element, meta: &Attributes, instance: &Attributes) {
+    let doc = &mut work.cib;
     for (kind, attributes) in [("meta_attributes", meta), ("instance_attributes", instance)] {
-        if attributes.is_empty() {
-            continue;
-        }
-        let doc = &mut work.cib;
         let block = match doc.child(owner, kind) {
             Some(block) => block,
             None if attributes.values().all(String::is_empty) => continue,
             None => {
-                let position = doc
-                    .children(owner)
-                    .take_while(|child| {
-                        doc.name(*child) == "select"
-                            || (kind == "instance_attributes" && doc.name(*child) == "meta_attributes")
-                    })
-                    .count();
+                let position = position_of_new_set(doc, owner, kind);
                 nvset::create(doc, owner, kind, Some(position), &[])
             }
         };
-        let mut pairs = pairs(attributes);
-        pairs.sort();
-        for (name, value) in pairs {
+        let mut sorted_pairs = pairs(attributes);
+        sorted_pairs.sort();
+        for (name, value) in sorted_pairs {
             nvpair::set_or_remove(doc, block, &name, &value);
         }
     }
+}
+
+/// The position that keeps the schema's order of children: `select`, `meta_attributes`, `instance_attributes`.
+fn position_of_new_set(doc: &Document, owner: Element, kind: &str) -> usize {
+    let preceding: &[&str] =
+        if kind == "instance_attributes" { &["select", "meta_attributes"] } else { &["select"] };
+    doc.children(owner).take_while(|child| preceding.contains(&doc.name(*child))).count()
 }
 
 /// Creates or updates an alert. In an update, an empty value removes the attribute or the description.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
+    /// Required for an update. A new alert without one gets a generated id.
     pub alert_id: Option<String>,
+    /// The path of the alert agent. Required for a new alert.
     pub path: Option<String>,
     pub instance_attribute_dict: Attributes,
     pub meta_attribute_dict: Attributes,
     pub description: Option<String>,
 }
 
+/// `alert create`.
 pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let Some(path) = request.path.as_ref().filter(|path| !path.is_empty()) else {
         return work.stop(messages::required_options_are_missing("", &["path"]));
@@ -168,6 +172,7 @@ fn set_description(work: &mut Work<'_>, element: Element, text: Option<&str>) {
     }
 }
 
+/// `alert update`.
 pub fn update(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let id = request.alert_id.clone().unwrap_or_default();
     let alert = work.named(&id, &["alert"]).ok_or(Stop)?;
@@ -185,6 +190,7 @@ pub struct RemoveRequest {
     pub alert_id_list: Vec<String>,
 }
 
+/// `alert delete`.
 pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     remove_all(work, &request.alert_id_list, "alert")
 }
@@ -195,14 +201,16 @@ pub struct RemoveRecipientRequest {
     pub recipient_id_list: Vec<String>,
 }
 
+/// `alert recipient delete`.
 pub fn remove_recipient(work: &mut Work<'_>, request: RemoveRecipientRequest) -> Result<(), Stop> {
     remove_all(work, &request.recipient_id_list, "recipient")
 }
 
-fn remove_all(work: &mut Work<'_>, ids: &[String], element: &str) -> Result<(), Stop> {
+/// Removes the elements with these ids, or none if one is missing. An id may be repeated.
+fn remove_all(work: &mut Work<'_>, element_ids: &[String], element_name: &str) -> Result<(), Stop> {
     let mut elements: Vec<Element> = Vec::new();
-    for id in ids {
-        elements.extend(work.named(id, &[element]));
+    for id in element_ids {
+        elements.extend(work.named(id, &[element_name]));
     }
     work.check()?;
     elements.sort_by_key(|element| tree::id(&work.cib, *element));
@@ -213,11 +221,15 @@ fn remove_all(work: &mut Work<'_>, ids: &[String], element: &str) -> Result<(), 
     Ok(())
 }
 
+/// Creates or updates a recipient. In an update, an empty value removes the attribute or the description.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RecipientRequest {
+    /// The alert that gets a new recipient. An update ignores it.
     pub alert_id: String,
+    /// Required for an update. A new recipient without one gets a generated id.
     pub recipient_id: Option<String>,
+    /// The destination, such as a mail address. Required for a new recipient.
     pub recipient_value: Option<String>,
     pub instance_attribute_dict: Attributes,
     pub meta_attribute_dict: Attributes,
@@ -226,6 +238,7 @@ pub struct RecipientRequest {
     pub allow_same_value: bool,
 }
 
+/// `alert recipient add`.
 pub fn add_recipient(work: &mut Work<'_>, request: RecipientRequest) -> Result<(), Stop> {
     let Some(value) = request.recipient_value.clone().filter(|value| !value.is_empty()) else {
         return work.stop(messages::required_options_are_missing("", &["value"]));
@@ -266,6 +279,7 @@ fn check_duplicate_value(
     }
 }
 
+/// `alert recipient update`.
 pub fn update_recipient(work: &mut Work<'_>, request: RecipientRequest) -> Result<(), Stop> {
     if request.recipient_value.as_deref() == Some("") {
         return work.stop(messages::cib_alert_recipient_value_invalid(""));

@@ -1,5 +1,6 @@
-//! The resources that a wait checks after a change. Each change in [`crate::table`] declares them, even if there
-//! are none.
+//! The states that resources must reach after an operation for `--wait` to succeed.
+//!
+//! Each operation in [`crate::table`] that changes the CIB declares them with one of these functions.
 
 use crate::resource::{moving, tree};
 use crate::{ids, nvset};
@@ -10,16 +11,20 @@ use rhapsody_cib::Cib;
 pub enum Wish {
     /// Any state is accepted, unless the change leaves the resource stopped by a failure.
     Any,
+    /// The resource must be running.
     Running,
+    /// The resource must be stopped.
     Stopped,
     /// If the resource was running, it must run on `to`. Without `to`, it must run on another node than before.
     Moved {
         to: Option<String>,
+        /// The move concerns only the promoted role.
         promoted: bool,
     },
     /// If the resource was running, it must run, but not on `from`. Without `from`, it must leave its previous node.
     Banned {
         from: Option<String>,
+        /// The ban concerns only the promoted role.
         promoted: bool,
     },
 }
@@ -46,26 +51,32 @@ pub fn any(resource: &str) -> Vec<Awaited> {
     expect_one(resource, Wish::Any)
 }
 
-/// The expected state of a resource that was created or replaced. It may be disabled, or have disabled members.
+/// The expected state of a resource that was created or replaced: stopped if it is disabled, any state if one of its
+/// members is disabled, and otherwise running.
 pub fn started(resource: &str, cib: &Cib) -> Vec<Awaited> {
     if is_disabled(cib, resource) {
         return expect_one(resource, Wish::Stopped);
     }
-    let members = tree::find(cib, resource).map(|found| tree::primitives_in(cib, found)).unwrap_or_default();
-    let is_enabled = members.into_iter().all(|member| !is_disabled(cib, &tree::id(cib, member)));
-    expect_one(resource, if is_enabled { Wish::Running } else { Wish::Any })
+    let primitives = tree::find(cib, resource).map(|element| tree::primitives_in(cib, element));
+    let has_disabled_member =
+        primitives.into_iter().flatten().any(|primitive| is_disabled(cib, &tree::id(cib, primitive)));
+    expect_one(resource, if has_disabled_member { Wish::Any } else { Wish::Running })
 }
 
 /// Expects the same state of each named resource. A tag stands for its members.
 pub fn each(resources_or_tags: &[String], wish: Wish, cib: &Cib) -> Vec<Awaited> {
-    let members = |id: &String| match ids::find(cib, id) {
+    let resources = resources_or_tags.iter().flat_map(|id| expand_tag(cib, id));
+    resources.map(|resource| Awaited { resource, wish: wish.clone() }).collect()
+}
+
+/// The ids of a tag's members, or `id` itself if it is not a tag.
+fn expand_tag(cib: &Cib, id: &str) -> Vec<String> {
+    match ids::find(cib, id) {
         Some(tag) if cib.name(tag) == "tag" => {
             cib.children(tag).filter_map(|member| cib.attr(member, "id")).map(str::to_owned).collect()
         }
-        _ => vec![id.clone()],
-    };
-    let resources = resources_or_tags.iter().flat_map(members);
-    resources.map(|resource| Awaited { resource, wish: wish.clone() }).collect()
+        _ => vec![id.to_owned()],
+    }
 }
 
 /// The expected state after `resource move`.

@@ -13,10 +13,16 @@ use serde_json::Value;
 /// A sequence of operations on one CIB, which is validated once at the end.
 pub struct Batch {
     base: Cib,
-    /// The name and the parameters of each operation that changed the CIB. As JSON text they take a tenth of
-    /// the memory.
-    changes: Vec<(String, String)>,
+    changes: Vec<Change>,
+    /// How often agents have validated their options without `--agent-validation`. The limit is for the whole batch.
     unrequested_validations: usize,
+}
+
+/// An operation that changed the CIB.
+struct Change {
+    name: String,
+    /// The parameters as JSON text, which takes a tenth of the memory of a [`Value`].
+    params_json: String,
 }
 
 /// Why the result of a batch must not be written.
@@ -28,6 +34,7 @@ pub struct Invalid {
 }
 
 impl Batch {
+    /// Starts a batch without changes.
     pub fn new(base: &Cib) -> Batch {
         Batch { base: base.clone(), changes: Vec::new(), unrequested_validations: 0 }
     }
@@ -44,12 +51,13 @@ impl Batch {
 
     /// As [`crate::run`] on `cib`, which is the base with this batch's changes, but not validated.
     pub fn run(&mut self, name: &str, params: Value, cib: &mut Cib, env: &Env<'_>) -> Outcome {
-        let recorded = params.to_string();
+        let params_json = params.to_string();
         let revision = cib.revision();
-        let outcome = edit(name, params, &recorded, cib, env, &mut self.unrequested_validations);
+        let outcome = run_in_place(name, params, &params_json, cib, env, &mut self.unrequested_validations);
         if outcome.changed {
-            self.changes.push((name.to_owned(), recorded));
+            self.changes.push(Change { name: name.to_owned(), params_json });
         } else if cib.revision() != revision {
+            // Undo the edits of an operation that failed halfway.
             *cib = self.replay(self.changes.len(), env);
         }
         outcome
@@ -71,34 +79,30 @@ impl Batch {
 
     /// Rebuilds the CIB from the base and the first `count` changes.
     fn replay(&self, count: usize, env: &Env<'_>) -> Cib {
-        let (mut cib, mut validations) = (self.base.clone(), 0);
-        for (name, recorded) in self.changes.iter().take(count) {
-            edit(
-                name,
-                serde_json::from_str(recorded).unwrap_or_default(),
-                recorded,
-                &mut cib,
-                env,
-                &mut validations,
-            );
+        let mut cib = self.base.clone();
+        let mut validations = 0;
+        for Change { name, params_json } in self.changes.iter().take(count) {
+            // The text was serialized from a `Value`, so it parses.
+            let params = serde_json::from_str(params_json).unwrap_or_default();
+            run_in_place(name, params, params_json, &mut cib, env, &mut validations);
         }
         cib
     }
 }
 
-/// Runs one operation in place, and leaves `cib` half edited if it fails. `recorded` is `params` as JSON text, and
-/// `validations` counts the batch's automatic validations by agents.
-fn edit(
+/// Runs one operation without copying `cib`, and leaves it half edited on failure. `params_json` is `params` as text,
+/// and `validations` counts the batch's unrequested validations.
+fn run_in_place(
     name: &str,
     params: Value,
-    recorded: &str,
+    params_json: &str,
     cib: &mut Cib,
     env: &Env<'_>,
     validations: &mut usize,
 ) -> Outcome {
-    // A push replaces the document, and a hidden secret is looked up in the old one: both need the copy.
+    // Two cases need the old CIB beside the new one: a push, and a hidden secret, whose value is taken from there.
     if table::declaration(name).is_some_and(|command| command.replaces_cib)
-        || recorded.contains(secrets::HIDDEN)
+        || params_json.contains(secrets::HIDDEN)
     {
         return crate::run(name, params, cib, env);
     }
@@ -108,8 +112,8 @@ fn edit(
     work.unrequested_validations = *validations;
     let result = execute(name, params, &mut work);
     *validations = work.unrequested_validations;
-    let changes = result.is_ok() && table::find(name).is_some_and(table::Row::changes);
-    let changed = changes && work.advance_version(work.cib.revision() != revision);
+    let may_have_changed = result.is_ok() && table::find(name).is_some_and(table::Row::changes);
+    let changed = may_have_changed && work.advance_version(work.cib.revision() != revision);
     std::mem::swap(cib, &mut work.cib);
     outcome(name, work, result, changed)
 }
@@ -124,9 +128,11 @@ mod tests {
 
     /// A catalog in which every agent exists, and which counts the validations.
     #[derive(Default)]
-    struct Counting(Cell<usize>);
+    struct CountingAgents {
+        validations: Cell<usize>,
+    }
 
-    impl Agents for Counting {
+    impl Agents for CountingAgents {
         fn installed(&self) -> Vec<AgentName> {
             Vec::new()
         }
@@ -142,29 +148,53 @@ mod tests {
         }
 
         fn validate(&self, _: &AgentName, _: &[(String, String)]) -> Validation {
-            self.0.set(self.0.get() + 1);
+            self.validations.set(self.validations.get() + 1);
             Validation::Valid
         }
     }
 
+    const CREATE: &str = table::RESOURCE_CREATE.name;
+    /// The limit of unrequested validations in a batch.
+    const LIMIT: usize = 100;
+    const BEYOND_LIMIT: usize = LIMIT + 3;
+
+    /// Creates more resources than the limit, then one with a taken id, and then one that asks for validation.
+    fn requests() -> Vec<Value> {
+        let create = |n: usize| json!({"resource_id": format!("r{n}"), "resource_agent_name": "ocf:t:D"});
+        let mut requests: Vec<Value> = (0..BEYOND_LIMIT).map(create).collect();
+        let with_taken_id = create(0);
+        let mut with_validation = create(BEYOND_LIMIT);
+        with_validation["enable_agent_self_validation"] = json!(true);
+        requests.extend([with_taken_id, with_validation]);
+        requests
+    }
+
     #[test]
-    fn a_batch_builds_the_same_cib_and_limits_unrequested_validations() {
-        let agents = Counting::default();
+    fn a_batch_builds_the_same_cib_as_single_operations() {
+        let agents = CountingAgents::default();
         let env = Env { agents: &agents, now: 0, live: false, nodes: Vec::new() };
-        let name = table::RESOURCE_CREATE.name;
-        // The second to last request repeats an id and fails. The last one asks for validation.
-        let requests = (0..103).chain([0, 103]).map(|n| {
-            let strict = n == 103;
-            json!({"resource_id": format!("r{n}"), "resource_agent_name": "ocf:t:D", "enable_agent_self_validation": strict})
-        });
+        let (mut batched, mut one_by_one) = (Cib::empty(), Cib::empty());
+        let mut batch = Batch::new(&batched);
+        for request in requests() {
+            batch.run(CREATE, request.clone(), &mut batched, &env);
+            crate::run(CREATE, request, &mut one_by_one, &env);
+        }
+        assert_eq!(batch.changes(), requests().len() - 1, "the failed request is not a change");
+        assert!(batch.verify(&batched, &env).is_ok());
+        assert_eq!(batched.to_xml(), one_by_one.to_xml());
+    }
+
+    #[test]
+    fn a_batch_limits_unrequested_validations() {
+        let agents = CountingAgents::default();
+        let env = Env { agents: &agents, now: 0, live: false, nodes: Vec::new() };
         let mut cib = Cib::empty();
         let mut batch = Batch::new(&cib);
-        let reports: Vec<Report> =
-            requests.clone().flat_map(|request| batch.run(name, request, &mut cib, &env).reports).collect();
-        assert_eq!((agents.0.get(), batch.changes(), reports.len()), (101, 104, 2), "{reports:?}");
-        assert!(batch.verify(&cib, &env).is_ok());
-        let mut one_by_one = Cib::empty();
-        requests.for_each(|request| drop(crate::run(name, request, &mut one_by_one, &env)));
-        assert_eq!(cib.to_xml(), one_by_one.to_xml());
+        let mut reports = Vec::new();
+        for request in requests() {
+            reports.extend(batch.run(CREATE, request, &mut cib, &env).reports);
+        }
+        assert_eq!(agents.validations.get(), LIMIT + 1, "the requested validation runs too");
+        assert_eq!(reports.len(), 2, "one for the limit and one for the taken id: {reports:?}");
     }
 }

@@ -9,11 +9,13 @@ use std::marker::PhantomData;
 /// The permission that a caller needs for a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Permission {
+    /// May read the configuration and the status.
     Read,
+    /// May change the configuration, except for permissions and ACLs.
     Write,
     /// May change permissions and ACLs.
     Grant,
-    /// Keys, certificates, adding and removing nodes.
+    /// May also access keys and certificates, and add and remove nodes.
     Full,
     /// Only superusers have it; it cannot be granted.
     Superuser,
@@ -48,7 +50,7 @@ impl<R: Serialize, T> Call<R, T> {
 }
 
 impl<R, T: DeserializeOwned> Call<R, T> {
-    /// Parses the result of a successful command.
+    /// Parses the response of a successful command.
     pub fn answer(self, response: Value) -> Result<T, String> {
         serde_json::from_value(response).map_err(|error| parse_error_text(self.name, &error))
     }
@@ -63,16 +65,17 @@ fn to_json<R: Serialize>(request: &R) -> Value {
     serde_json::to_value(request).unwrap_or_default()
 }
 
-/// A command without its types.
+/// The name and permission of a command, without its types, so that all commands fit in one table.
 #[derive(Clone, Copy)]
 pub struct Signature {
     pub name: &'static str,
     pub permission: Permission,
-    /// A request with the default of each field.
+    /// Returns a request with the default of each field.
     pub blank: fn() -> Value,
 }
 
 impl Signature {
+    /// The signature of `call`.
     pub const fn of<R: Default + Serialize, T>(call: Call<R, T>, permission: Permission) -> Signature {
         Signature { name: call.name, permission, blank: || to_json(&R::default()) }
     }
@@ -83,10 +86,12 @@ impl Signature {
 pub struct Schemas {
     pub name: &'static str,
     pub request: fn(&mut SchemaGenerator) -> Schema,
+    /// The schema of the response.
     pub result: fn(&mut SchemaGenerator) -> Schema,
 }
 
 impl Schemas {
+    /// The schemas of the request and the response of `call`.
     pub const fn of<R: JsonSchema, T: JsonSchema>(call: Call<R, T>) -> Schemas {
         Schemas { name: call.name, request: R::json_schema, result: T::json_schema }
     }

@@ -4,11 +4,15 @@
 use rhapsody_cib::secrets;
 use rhapsody_xml::{Document, Element};
 
+/// The value that stands for a secret which `cibsecret` stores outside the CIB.
+const EXTERNAL_SECRET: &str = "lrm://";
+/// The only attributes of `<cib>` that are compared. The others, such as the epochs, are bookkeeping.
+const ROOT_ATTRIBUTES: [&str; 2] = ["validate-with", "crm_feature_set"];
+
 /// The value of an option, with `****` for the secret that it is or contains.
 pub fn masked(name: &str, value: &str) -> String {
     match value {
-        // `lrm://` stands for a secret that is stored outside the CIB.
-        "" | "lrm://" => value.to_owned(),
+        "" | EXTERNAL_SECRET => value.to_owned(),
         _ if secrets::is_secret(name) => secrets::HIDDEN.to_owned(),
         _ => secrets::scrub_given(value.to_owned(), &[(name.to_owned(), value.to_owned())].into()),
     }
@@ -19,7 +23,7 @@ pub fn lines(before: &Document, after: &Document) -> Vec<String> {
     let diff = Diff { before, after };
     let mut lines = Vec::new();
     let (old, new) = (before.root(), after.root());
-    for name in ["validate-with", "crm_feature_set"] {
+    for name in ROOT_ATTRIBUTES {
         let (old_value, new_value) = (before.attr(old, name), after.attr(new, name));
         if old_value != new_value {
             lines.extend(old_value.map(|old_value| format!("- {name}={old_value}")));
@@ -27,7 +31,7 @@ pub fn lines(before: &Document, after: &Document) -> Vec<String> {
         }
     }
     match (before.child(old, "configuration"), after.child(new, "configuration")) {
-        (Some(old), Some(new)) => diff.children(old, new, 0, &mut lines),
+        (Some(old), Some(new)) => diff.push_children(old, new, 0, &mut lines),
         (Some(old), None) => push_subtree(before, old, '-', 0, &mut lines),
         (None, Some(new)) => push_subtree(after, new, '+', 0, &mut lines),
         (None, None) => {}
@@ -40,64 +44,80 @@ struct Diff<'a> {
     after: &'a Document,
 }
 
-/// The name and id by which elements of the two documents are matched.
-fn key(doc: &Document, element: Element) -> (String, String) {
-    let id = doc.attr(element, "id").unwrap_or_default();
-    (doc.name(element).to_owned(), id.to_owned())
+/// An element of the new document, with its counterpart in the old one.
+struct Match {
+    /// `None` if the element was added.
+    old: Option<Element>,
+    new: Element,
 }
 
 impl Diff<'_> {
-    fn children(&self, old: Element, new: Element, depth: usize, lines: &mut Vec<String>) {
-        // Pair each new child with the first unmatched old child that has the same key.
-        let mut unmatched_old: Vec<Element> = self.before.children(old).collect();
-        let new_children: Vec<Element> = self.after.children(new).collect();
-        let old_children = unmatched_old.clone();
-        let mut pairs: Vec<(Element, Element)> = Vec::new();
-        let mut matches = Vec::new();
-        for child in &new_children {
-            let child_key = key(self.after, *child);
-            let at = unmatched_old.iter().position(|old| key(self.before, *old) == child_key);
-            let partner = at.map(|at| unmatched_old.remove(at));
-            pairs.extend(partner.map(|old| (old, *child)));
-            matches.push((partner, *child));
+    /// Appends the lines for the children of an element: the removed ones, the others, and then any new order.
+    fn push_children(&self, old_parent: Element, new_parent: Element, depth: usize, lines: &mut Vec<String>) {
+        let mut unmatched: Vec<Element> = self.before.children(old_parent).collect();
+        let mut children = Vec::new();
+        for new in self.after.children(new_parent) {
+            children.push(Match { old: self.take_counterpart(&mut unmatched, new), new });
         }
-        for old in unmatched_old {
-            push_subtree(self.before, old, '-', depth, lines);
+        for removed in unmatched {
+            push_subtree(self.before, removed, '-', depth, lines);
         }
-        for (partner, child) in matches {
-            match partner {
-                Some(old) => self.element(old, child, depth, lines),
-                None => push_subtree(self.after, child, '+', depth, lines),
+        for child in &children {
+            match child.old {
+                Some(old) => self.push_element(old, child.new, depth, lines),
+                None => push_subtree(self.after, child.new, '+', depth, lines),
             }
         }
-        // Report a reordering of the children that both documents have.
-        let old_order: Vec<Element> =
-            old_children.into_iter().filter(|old| pairs.iter().any(|(other, _)| other == old)).collect();
-        if old_order.iter().ne(pairs.iter().map(|(old, _)| old)) {
-            let order: Vec<String> = pairs.iter().map(|(_, new)| name(self.after, *new)).collect();
+        if self.is_reordered(old_parent, &children) {
+            let common = children.iter().filter(|child| child.old.is_some());
+            let order: Vec<String> = common.map(|child| label(self.after, child.new)).collect();
             lines.push(diff_line('+', depth, &format!("in this order: {}", order.join(", "))));
         }
     }
 
-    fn element(&self, old: Element, new: Element, depth: usize, lines: &mut Vec<String>) {
-        let unmasked = |doc, element| text_with(doc, element, |_, value| value.to_owned());
-        let differs = unmasked(self.before, old) != unmasked(self.after, new);
-        let mut inner = Vec::new();
-        self.children(old, new, depth + 1, &mut inner);
-        let content = |doc: &Document, element| doc.text(element).trim().to_owned();
-        if differs || content(self.before, old) != content(self.after, new) {
-            lines.push(diff_line('-', depth, &label_with_attributes(self.before, old)));
-            lines.push(diff_line('+', depth, &label_with_attributes(self.after, new)));
-        } else if !inner.is_empty() {
-            lines.push(diff_line(' ', depth, &name(self.after, new)));
-        }
-        lines.extend(inner);
+    /// Removes and returns the first of the old `candidates` that has the name and id of `new`.
+    fn take_counterpart(&self, candidates: &mut Vec<Element>, new: Element) -> Option<Element> {
+        let key = name_and_id(self.after, new);
+        let index = candidates.iter().position(|old| name_and_id(self.before, *old) == key)?;
+        Some(candidates.remove(index))
     }
+
+    /// Whether the children that both documents have are in another order than before.
+    fn is_reordered(&self, old_parent: Element, children: &[Match]) -> bool {
+        let new_order: Vec<Element> = children.iter().filter_map(|child| child.old).collect();
+        let old_order: Vec<Element> =
+            self.before.children(old_parent).filter(|old| new_order.contains(old)).collect();
+        old_order != new_order
+    }
+
+    /// Appends the lines for an element that both documents have. If only its descendants changed, it is their context.
+    fn push_element(&self, old: Element, new: Element, depth: usize, lines: &mut Vec<String>) {
+        let mut child_lines = Vec::new();
+        self.push_children(old, new, depth + 1, &mut child_lines);
+        if self.has_changed(old, new) {
+            lines.push(diff_line('-', depth, &masked_label(self.before, old)));
+            lines.push(diff_line('+', depth, &masked_label(self.after, new)));
+        } else if !child_lines.is_empty() {
+            lines.push(diff_line(' ', depth, &label(self.after, new)));
+        }
+        lines.extend(child_lines);
+    }
+
+    /// Whether the attributes or the text differ. Secrets are compared unmasked, so that a new password is a change.
+    fn has_changed(&self, old: Element, new: Element) -> bool {
+        let unmasked: Mask = |_, value| value.to_owned();
+        label_with_attributes(self.before, old, unmasked) != label_with_attributes(self.after, new, unmasked)
+            || self.before.text(old).trim() != self.after.text(new).trim()
+    }
+}
+
+fn name_and_id(doc: &Document, element: Element) -> (&str, &str) {
+    (doc.name(element), doc.attr(element, "id").unwrap_or_default())
 }
 
 /// Appends the lines of an element and of all its descendants.
 fn push_subtree(doc: &Document, element: Element, sign: char, depth: usize, lines: &mut Vec<String>) {
-    lines.push(diff_line(sign, depth, &label_with_attributes(doc, element)));
+    lines.push(diff_line(sign, depth, &masked_label(doc, element)));
     for child in doc.children(element) {
         push_subtree(doc, child, sign, depth + 1, lines);
     }
@@ -108,7 +128,7 @@ fn diff_line(sign: char, depth: usize, text: &str) -> String {
 }
 
 /// A short label, such as `primitive vip`.
-fn name(doc: &Document, element: Element) -> String {
+fn label(doc: &Document, element: Element) -> String {
     match (doc.name(element), doc.attr(element, "id")) {
         ("nvpair", _) => doc.attr(element, "name").unwrap_or_default().to_owned(),
         (name, Some(id)) => format!("{name} {id}"),
@@ -116,24 +136,31 @@ fn name(doc: &Document, element: Element) -> String {
     }
 }
 
-/// A label with attributes, such as `primitive vip class=ocf type=IPaddr2`. An nvpair is shown as `name=value`.
-fn label_with_attributes(doc: &Document, element: Element) -> String {
-    text_with(doc, element, masked)
+fn masked_label(doc: &Document, element: Element) -> String {
+    label_with_attributes(doc, element, masked)
 }
 
-fn text_with(doc: &Document, element: Element, mask: fn(&str, &str) -> String) -> String {
-    let value = |name: &str| doc.attr(element, name).unwrap_or_default();
-    let shown = |text: &str| crate::values::quoted_word(&rhapsody_text::printable::line(text));
+/// Maps the name and value of an option to the value to show.
+type Mask = fn(&str, &str) -> String;
+
+/// A label with attributes, such as `primitive vip class=ocf type=IPaddr2`. An nvpair is shown as `name=value`.
+fn label_with_attributes(doc: &Document, element: Element, mask: Mask) -> String {
     if doc.name(element) == "nvpair" {
-        return format!("{}={}", shown(value("name")), shown(&mask(value("name"), value("value"))));
+        let name = doc.attr(element, "name").unwrap_or_default();
+        let value = mask(name, doc.attr(element, "value").unwrap_or_default());
+        return format!("{}={}", printable_word(name), printable_word(&value));
     }
-    let mut text = name(doc, element);
+    let mut text = label(doc, element);
     for (name, value) in doc.attrs(element).filter(|(name, _)| *name != "id") {
         // The value of a recipient may be an address with a password.
         let value = if name == "value" { mask("", value) } else { value.to_owned() };
-        text.push_str(&format!(" {name}={}", shown(&value)));
+        text.push_str(&format!(" {name}={}", printable_word(&value)));
     }
     text
+}
+
+fn printable_word(text: &str) -> String {
+    crate::values::quoted_word(&rhapsody_text::printable::line(text))
 }
 
 #[cfg(test)]
@@ -155,23 +182,23 @@ mod tests {
                      <nvpair id='y' name='b' value='0'/></cluster_property_set></crm_config>"
             )
         };
-        let wanted = "  crm_config\n    cluster_property_set s\n-     a=1\n+     a=\"2 3\"";
-        assert_eq!(diff(&set("1"), &set("2 3")), wanted);
+        let expected = "  crm_config\n    cluster_property_set s\n-     a=1\n+     a=\"2 3\"";
+        assert_eq!(diff(&set("1"), &set("2 3")), expected);
         assert_eq!(diff(&set("1"), &set("1")), "");
     }
 
     #[test]
     fn a_changed_secret_is_listed_without_its_values() {
-        let with = |secret: &str| {
+        let alerts = |secret: &str| {
             format!(
                 "<alerts><nvpair id='p' name='passwd' value='{secret}'/>\
                  <recipient id='r' value='https://joe:{secret}@hook/'/></alerts>"
             )
         };
-        for (before, count) in [(with("tiger"), 4), (String::new(), 2)] {
-            let shown = diff(&before, &with("lion"));
+        for (before, mask_count) in [(alerts("tiger"), 4), (String::new(), 2)] {
+            let shown = diff(&before, &alerts("lion"));
             assert!(!shown.contains("tiger") && !shown.contains("lion"), "{shown}");
-            assert_eq!(shown.matches("****").count(), count, "{shown}");
+            assert_eq!(shown.matches("****").count(), mask_count, "{shown}");
         }
     }
 

@@ -1,20 +1,20 @@
 //! `rhapsody.configuration.get`: the whole configuration as data, which `config --output-format json`
 //! prints and `plan` and `apply` read.
 
+use crate::acl::{self, Acls};
+use crate::alert::{self, Alerts};
+use crate::defaults::{self, Defaults};
 use crate::dto::{constraints::Constraints, levels::Levels, resources::Resources};
+use crate::node::{self, attribute::Nodes};
+use crate::property::{self, config::Properties};
+use crate::tag::{self, Tags};
 use crate::work::{Env, Nothing, Stop, Work};
-use crate::{acl, alert, constraint, defaults, node, property, resource, stonith, tag};
-use acl::Acls;
-use alert::Alerts;
-use defaults::Defaults;
-use node::attribute::Nodes;
-use property::config::Properties;
+use crate::{constraint, resource, stonith};
 use rhapsody_cib::Cib;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use tag::Tags;
 
-/// A section that is absent says nothing about that part of the configuration.
+/// The configuration of a cluster. An absent section is unspecified, which differs from an empty one.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Configuration {

@@ -41,6 +41,7 @@ pub enum Waits {
 /// Generates [`Declaration`], with a method for each flag.
 macro_rules! declaration {
     ($($(#[$doc:meta])* $flag:ident,)*) => {
+        /// The properties of a command. Each flag has a builder method of the same name that sets it.
         #[derive(Clone, Copy)]
         #[non_exhaustive]
         pub struct Declaration {
@@ -65,7 +66,7 @@ macro_rules! declaration {
 }
 
 declaration! {
-    /// The command has a dry run. pcsd does not compile without the function for it.
+    /// The command has a dry run. pcsd must implement one, or it does not compile.
     preview,
     /// Each call is written to the audit log.
     audited,
@@ -88,6 +89,7 @@ declaration! {
 }
 
 impl Declaration {
+    /// A declaration with the flags that `effect` implies.
     pub const fn new(signature: Signature, effect: Effect) -> Declaration {
         let plain = Declaration::without_flags(signature, effect);
         match effect {
@@ -98,14 +100,17 @@ impl Declaration {
         }
     }
 
+    /// Sets the event that the command waits for.
     pub const fn waits(self, waits: Waits) -> Declaration {
         Declaration { waits, ..self }
     }
 
+    /// Sets the fields of the request that are hidden.
     pub const fn secret(self, secret: &'static [&'static str]) -> Declaration {
         Declaration { secret, ..self }
     }
 
+    /// The command's name in the API.
     pub const fn name(&self) -> &'static str {
         self.signature.name
     }

@@ -13,18 +13,23 @@ use serde::{Deserialize, Serialize};
 const BOOTH_AGENT: &str = "ocf:pacemaker:booth-site";
 const ADDRESS_AGENT: &str = "ocf:heartbeat:IPaddr2";
 
+/// A booth instance to run in this cluster.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Create {
     pub instance_name: String,
+    /// The address of this site, as in the instance's configuration file.
     pub ip: String,
+    /// Creates the resources even if their agents are not installed.
     pub allow_absent_resource_agent: bool,
 }
 
+/// A booth instance whose resources are removed.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Remove {
     pub instance_name: String,
+    /// `FORCE` allows removing several booth resources of the instance.
     pub force_flags: ForceFlags,
 }
 
@@ -35,8 +40,8 @@ pub fn create(work: &mut Work<'_>, request: Create) -> Result<(), Stop> {
     if !find_booth_resources(work, &config).is_empty() {
         return work.stop(messages::booth_already_in_cib(name));
     }
-    let primitive = |kind: &str, agent: &str, option: &str, value: &str| create::Request {
-        resource_id: ids::free(&work.cib, &format!("booth-{name}-{kind}")),
+    let primitive = |id_suffix: &str, agent: &str, option: &str, value: &str| create::Request {
+        resource_id: ids::free(&work.cib, &format!("booth-{name}-{id_suffix}")),
         resource_agent_name: agent.to_owned(),
         instance_attributes: [(option.to_owned(), value.to_owned())].into(),
         allow_absent_agent: request.allow_absent_resource_agent,
@@ -60,6 +65,7 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
     let name = &request.instance_name;
     let booth_resources = find_booth_resources(work, &config_path(name));
     if booth_resources.is_empty() {
+        // A successful removal from a file has this warning too, from `cib_elements::remove`.
         if !work.env.live {
             work.warning(messages::stopping_resources_before_deleting_skipped());
         }
@@ -88,7 +94,8 @@ fn ids_to_remove(work: &Work<'_>, service: Element) -> Vec<String> {
     let doc = &work.cib;
     let mut ids = vec![tree::id(doc, service)];
     if let Some(group) = tree::parent(doc, service).filter(|parent| doc.name(*parent) == "group") {
-        let others: Vec<Element> = tree::members(doc, group).into_iter().filter(|m| *m != service).collect();
+        let others: Vec<Element> =
+            tree::members(doc, group).into_iter().filter(|member| *member != service).collect();
         if let [address] = others.as_slice()
             && tree::agent_of(doc, *address) == ADDRESS_AGENT
         {

@@ -16,6 +16,7 @@ pub struct Ticket {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Line {
+    /// A name and its value.
     Option(String, String),
     Comment(String),
 }
@@ -28,21 +29,11 @@ pub struct BoothConfError(pub String);
 pub const TICKET_NAME_MAX: usize = 63;
 
 impl BoothConf {
+    /// Parses the text of a file. Blank lines are dropped.
     pub fn parse(text: &str) -> Result<BoothConf, BoothConfError> {
         let mut conf = BoothConf::default();
-        for raw in text.lines() {
-            let line = raw.trim();
-            if line.is_empty() {
-                continue;
-            }
-            let parsed = match line.split_once('=') {
-                _ if line.starts_with('#') => Line::Comment(line.to_owned()),
-                Some((name, value)) if !name.trim().is_empty() => {
-                    Line::Option(name.trim().to_owned(), value.trim().to_owned())
-                }
-                _ => return Err(BoothConfError(line.to_owned())),
-            };
-            match (parsed, conf.tickets.last_mut()) {
+        for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
+            match (Line::parse(line)?, conf.tickets.last_mut()) {
                 (Line::Option(name, value), _) if name == "ticket" => {
                     conf.tickets.push(Ticket { name: unquoted(&value).to_owned(), lines: Vec::new() });
                 }
@@ -53,18 +44,14 @@ impl BoothConf {
         Ok(conf)
     }
 
+    /// The text of the file, with uniform spacing and quoted ticket names.
     pub fn to_text(&self) -> String {
-        let mut out = String::new();
-        let mut write = |indent: &str, line: &Line| match line {
-            Line::Option(name, value) => out.push_str(&format!("{indent}{name} = {value}\n")),
-            Line::Comment(text) => out.push_str(&format!("{indent}{text}\n")),
-        };
-        self.global.iter().for_each(|line| write("", line));
+        let mut text: String = self.global.iter().map(|line| line.to_text("")).collect();
         for ticket in &self.tickets {
-            write("", &Line::Option("ticket".to_owned(), format!("\"{}\"", ticket.name)));
-            ticket.lines.iter().for_each(|line| write("  ", line));
+            text.push_str(&format!("ticket = \"{}\"\n", ticket.name));
+            text.extend(ticket.lines.iter().map(|line| line.to_text("  ")));
         }
-        out
+        text
     }
 
     pub fn tickets(&self) -> &[Ticket] {
@@ -75,6 +62,7 @@ impl BoothConf {
         self.tickets.iter().find(|ticket| ticket.name == name)
     }
 
+    /// Appends a ticket, with its options sorted by name.
     pub fn add_ticket(&mut self, name: &str, options: impl IntoIterator<Item = (String, String)>) {
         let mut lines: Vec<(String, String)> = options.into_iter().collect();
         lines.sort();
@@ -114,6 +102,28 @@ impl BoothConf {
     }
 }
 
+impl Line {
+    /// Parses a trimmed line that is not empty.
+    fn parse(line: &str) -> Result<Line, BoothConfError> {
+        if line.starts_with('#') {
+            return Ok(Line::Comment(line.to_owned()));
+        }
+        match line.split_once('=') {
+            Some((name, value)) if !name.trim().is_empty() => {
+                Ok(Line::Option(name.trim().to_owned(), value.trim().to_owned()))
+            }
+            _ => Err(BoothConfError(line.to_owned())),
+        }
+    }
+
+    fn to_text(&self, indent: &str) -> String {
+        match self {
+            Line::Option(name, value) => format!("{indent}{name} = {value}\n"),
+            Line::Comment(text) => format!("{indent}{text}\n"),
+        }
+    }
+}
+
 fn unquoted(value: &str) -> &str {
     value.strip_prefix('"').and_then(|value| value.strip_suffix('"')).unwrap_or(value)
 }
@@ -124,11 +134,16 @@ mod tests {
 
     #[test]
     fn a_file_survives_reading_and_writing() {
-        let text = "# ours\nauthfile = /etc/booth/b.key\nsite = 10.0.0.1\nticket = \"A\"\n  expire = 600\n  # why\nticket = \"B\"\n";
+        let text = "# ours\nauthfile = /etc/booth/b.key\nsite = 10.0.0.1\n\
+                    ticket = \"A\"\n  expire = 600\n  # why\nticket = \"B\"\n";
         let conf = BoothConf::parse(text).unwrap();
         assert_eq!(conf.to_text(), text);
         assert_eq!(conf.get("authfile"), Some("/etc/booth/b.key"));
         assert_eq!(conf.tickets().len(), 2);
+    }
+
+    #[test]
+    fn spacing_and_quotes_are_normalized() {
         let loose = BoothConf::parse("\n  site=10.0.0.1\n\nticket=A\nexpire = 600").unwrap();
         assert_eq!(loose.to_text(), "site = 10.0.0.1\nticket = \"A\"\n  expire = 600\n");
     }
@@ -141,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn tickets_and_options_can_be_edited() {
+    fn a_ticket_is_added_with_sorted_options_and_removed_once() {
         let mut conf = BoothConf::parse("site = 1\n").unwrap();
         conf.add_ticket(
             "T",
@@ -149,6 +164,11 @@ mod tests {
         );
         assert_eq!(conf.to_text(), "site = 1\nticket = \"T\"\n  expire = 60\n  timeout = 5\n");
         assert!(conf.remove_ticket("T") && !conf.remove_ticket("T"));
+    }
+
+    #[test]
+    fn set_first_replaces_an_option_and_moves_it_to_the_top() {
+        let mut conf = BoothConf::parse("site = 1\n").unwrap();
         conf.push("enable-authfile", "on");
         conf.set_first("enable-authfile", "yes");
         assert_eq!(conf.to_text(), "enable-authfile = yes\nsite = 1\n");

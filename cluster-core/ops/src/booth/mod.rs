@@ -21,10 +21,12 @@ pub fn check_name(name: &str, reports: &mut Reports) {
     }
 }
 
+/// The path of the configuration file of the instance `name`.
 pub fn config_path(name: &str) -> String {
     format!("{FOLDER}/{name}.conf")
 }
 
+/// The path of the key file of the instance `name`.
 pub fn key_path(name: &str) -> String {
     format!("{FOLDER}/{name}.key")
 }

@@ -4,7 +4,7 @@ use super::file::{BoothConf, TICKET_NAME_MAX};
 use crate::options::{Kind, Options};
 use crate::reports::Reports;
 use crate::work::Stop;
-use rhapsody_api::{Message, messages};
+use rhapsody_api::messages;
 
 const TICKET_OPTIONS: &[&str] = &[
     "acquire-after",
@@ -54,28 +54,25 @@ pub fn add(
     Ok(())
 }
 
+/// Removes a ticket. Fails if there is none of this name.
 pub fn remove(conf: &mut BoothConf, name: &str, reports: &mut Reports) -> Result<(), Stop> {
     if conf.remove_ticket(name) { Ok(()) } else { reports.stop(messages::booth_ticket_does_not_exist(name)) }
 }
 
+/// Reports a ticket name that booth would reject.
 pub(crate) fn check_name(name: &str, reports: &mut Reports) {
-    if let Some(message) = name_problem(name) {
-        reports.error(message);
+    let has_valid_characters = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
+    let has_valid_length = (1..=TICKET_NAME_MAX).contains(&name.len());
+    if !has_valid_length || !has_valid_characters {
+        reports.error(messages::booth_ticket_name_invalid(name, TICKET_NAME_MAX));
     }
 }
 
-/// The error for a ticket name that booth would reject.
-fn name_problem(name: &str) -> Option<Message> {
-    let has_valid_characters = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-    let has_valid_length = (1..=TICKET_NAME_MAX).contains(&name.len());
-    (!has_valid_length || !has_valid_characters)
-        .then(|| messages::booth_ticket_name_invalid(name, TICKET_NAME_MAX))
-}
-
 fn check_options(options: &Options, force: bool, reports: &mut Reports) {
-    let unknown = options.keys().filter(|name| !TICKET_OPTIONS.contains(&name.as_str()));
-    let (global, unknown): (Vec<&String>, Vec<&String>) =
-        unknown.partition(|name| GLOBAL_OPTIONS.contains(&name.as_str()));
+    let (global, unknown): (Vec<&String>, Vec<&String>) = options
+        .keys()
+        .filter(|name| !TICKET_OPTIONS.contains(&name.as_str()))
+        .partition(|name| GLOBAL_OPTIONS.contains(&name.as_str()));
     if !global.is_empty() {
         reports.error(messages::invalid_options("booth ticket", &global, TICKET_OPTIONS));
     }

@@ -1,0 +1,210 @@
+//! Removes elements by their ids, together with the elements that depend on them.
+
+use crate::resource::{check, references, tree};
+use crate::work::{ForceFlags, Stop, Work};
+use crate::{ids, nvset, sections};
+use rhapsody_api::{Report, messages};
+use rhapsody_cib::{Cib, boolean, sbd};
+use rhapsody_xml::{Document, Element};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The elements to remove.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Request {
+    pub ids: Vec<String>,
+    /// `FORCE` allows removing the last fence device.
+    pub force_flags: ForceFlags,
+}
+
+/// Removes the elements, the elements that depend on them, and all references to them.
+pub fn remove(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
+    let requested = find_distinct(work, &request.ids)?;
+    let removed = with_dependents(&work.cib, &requested);
+    warn_not_stopped(work, &removed);
+    report_dependents(work, &removed, &request.ids);
+    check_fencing_remains(work, &removed, request.force_flags.force());
+    work.check()?;
+    for (element, id) in outermost_with_ids(&work.cib, &removed) {
+        // A constraint may already have been removed with a resource that it named.
+        if ids::find(&work.cib, &id) != Some(element) {
+            continue;
+        }
+        let parent = work.cib.parent(element);
+        references::remove(&mut work.cib, element);
+        if let Some(parent) = parent {
+            remove_if_empty(&mut work.cib, parent);
+        }
+    }
+    Ok(())
+}
+
+/// Finds the elements with these ids, each once. Fails after reporting all ids that do not exist.
+fn find_distinct(work: &mut Work<'_>, element_ids: &[String]) -> Result<Vec<Element>, Stop> {
+    let mut elements = Vec::new();
+    for id in element_ids {
+        match ids::find(&work.cib, id) {
+            Some(element) if elements.contains(&element) => {}
+            Some(element) => elements.push(element),
+            None => work.error(messages::id_not_found(id, &[])),
+        }
+    }
+    work.check()?;
+    Ok(elements)
+}
+
+/// Those of the elements that are not within another one. Removing them removes the rest too.
+fn outermost_with_ids(doc: &Document, elements: &[Element]) -> Vec<(Element, String)> {
+    let is_nested =
+        |element: Element| elements.iter().any(|other| *other != element && doc.is_within(element, *other));
+    let outermost = elements.iter().copied().filter(|element| !is_nested(*element));
+    outermost.map(|element| (element, tree::id(doc, element))).collect()
+}
+
+/// Removes a constraint, resource set or tag that has lost its last rule or member.
+fn remove_if_empty(doc: &mut Document, parent: Element) {
+    let has_child = |names: &[&str]| doc.children(parent).any(|child| names.contains(&doc.name(child)));
+    let is_empty = match doc.name(parent) {
+        "rsc_location" => doc.attr(parent, "node").is_none() && !has_child(&["rule", "resource_set"]),
+        "resource_set" | "tag" | "rsc_colocation" | "rsc_order" | "rsc_ticket" => {
+            !has_child(&["resource_set", "resource_ref", "obj_ref"])
+        }
+        _ => false,
+    };
+    if is_empty {
+        references::remove_with_empty_parents(doc, parent);
+    }
+}
+
+/// The `requested` elements, plus their members and health checks, and the groups and clones that would be left empty.
+fn with_dependents(doc: &Document, requested: &[Element]) -> Vec<Element> {
+    let mut removed = requested.to_vec();
+    let mut visited = 0;
+    while visited < removed.len() {
+        for dependent in direct_dependents(doc, removed[visited], &removed) {
+            if !removed.contains(&dependent) {
+                removed.push(dependent);
+            }
+        }
+        visited += 1;
+    }
+    removed
+}
+
+/// The elements that go with `element`, given those that are already `removed`.
+fn direct_dependents(doc: &Document, element: Element, removed: &[Element]) -> Vec<Element> {
+    let mut dependents: Vec<Element> = Vec::new();
+    match doc.name(element) {
+        "group" | "clone" | "master" | "bundle" => dependents.extend(tree::members(doc, element)),
+        "primitive" => dependents.extend(check::owned_elements(doc, element)),
+        _ => {}
+    }
+    // A group or clone needs a member. A bundle is valid without one.
+    if tree::is_resource(doc, element)
+        && let Some(parent) = tree::parent(doc, element)
+        && doc.name(parent) != "bundle"
+        && tree::members(doc, parent).iter().all(|member| removed.contains(member))
+    {
+        dependents.push(parent);
+    }
+    dependents
+}
+
+/// Warns that resources cannot be stopped first, if the CIB is a file.
+fn warn_not_stopped(work: &mut Work<'_>, removed: &[Element]) {
+    let mut resources: Vec<String> = removed
+        .iter()
+        .filter(|element| tree::is_resource(&work.cib, **element) && !tree::is_stonith(&work.cib, **element))
+        .map(|element| tree::id(&work.cib, *element))
+        .collect();
+    if resources.is_empty() || work.env.live {
+        return;
+    }
+    resources.sort();
+    work.warning(messages::stopping_resources_before_deleting_skipped());
+    work.warning(messages::cannot_check_resources_stopped_before_deletion(&resources));
+}
+
+/// Lists the elements and constraints that are removed although the request does not name them.
+fn report_dependents(work: &mut Work<'_>, removed: &[Element], requested_ids: &[String]) {
+    let mut kinds_by_id: BTreeMap<String, String> = removed
+        .iter()
+        .map(|element| (tree::id(&work.cib, *element), tree::kind_of(&work.cib, *element)))
+        .filter(|(id, _)| !requested_ids.contains(id))
+        .collect();
+    for element in removed {
+        let id = tree::id(&work.cib, *element);
+        for constraint in references::constraints_naming(&work.cib, &id) {
+            kinds_by_id.insert(tree::id(&work.cib, constraint), "constraint".to_owned());
+        }
+    }
+    if !kinds_by_id.is_empty() {
+        work.report(Report::info(messages::cib_remove_dependant_elements(&kinds_by_id)));
+    }
+}
+
+/// Refuses, unless forced, to remove the last means of fencing while fencing is enabled.
+fn check_fencing_remains(work: &mut Work<'_>, removed: &[Element], force: bool) {
+    let doc = &work.cib;
+    let removes_device = removed.iter().any(|element| tree::is_stonith(doc, *element));
+    let device_remains = tree::primitives(doc)
+        .into_iter()
+        .any(|primitive| tree::is_stonith(doc, primitive) && !removed.contains(&primitive));
+    let removes_last_device = removes_device && !device_remains;
+    if removes_last_device && !is_fencing_disabled(doc) && !has_watchdog_fencing(doc) {
+        work.forceable(force, messages::no_stonith_means_would_be_left());
+    }
+}
+
+fn has_watchdog_fencing(cib: &Cib) -> bool {
+    !sbd::watchdog_waits(cib).is_empty()
+}
+
+fn is_fencing_disabled(doc: &Document) -> bool {
+    let Some(section) = sections::get(doc, "crm_config") else { return false };
+    ["stonith-enabled", "fencing-enabled"].iter().any(|name| {
+        nvset::value(doc, section, "cluster_property_set", name).and_then(boolean::parse) == Some(false)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Env;
+    use rhapsody_agents_catalog::NoAgents;
+
+    #[test]
+    fn repeated_and_dependent_ids_are_removed_once() {
+        let text = "<cib><configuration><resources><primitive id='a'/><primitive id='b'/></resources>\
+                    <constraints><rsc_order id='o' first='a' then='b'/></constraints></configuration></cib>";
+        for ids in [["a", "a"], ["a", "o"], ["o", "a"]] {
+            let env = Env { agents: &NoAgents, now: 0, live: true, nodes: Vec::new() };
+            let mut work = Work::new(Cib::parse(text).unwrap(), &env);
+            let request = Request { ids: ids.map(str::to_owned).to_vec(), ..Request::default() };
+            assert_eq!(remove(&mut work, request), Ok(()));
+            let remaining = ["a", "b", "o"].map(|id| ids::find(&work.cib, id).is_some());
+            assert_eq!(remaining, [false, true, false], "{ids:?}");
+        }
+    }
+
+    #[test]
+    fn only_losing_all_members_removes_a_parent() {
+        let primitive = |id: &str| format!("<primitive id='{id}'><meta_attributes id='{id}-m'/></primitive>");
+        let text = format!(
+            "<cib><configuration><resources><group id='g'>{}{}</group></resources></configuration></cib>",
+            primitive("a"),
+            primitive("b")
+        );
+        let doc = Document::parse(&text).unwrap();
+        let removed = |requested: &[&str]| {
+            let requested: Vec<Element> = requested.iter().filter_map(|id| ids::find(&doc, id)).collect();
+            let elements = with_dependents(&doc, &requested);
+            elements.iter().map(|element| tree::id(&doc, *element)).collect::<Vec<_>>().join(" ")
+        };
+        assert_eq!(removed(&["a-m"]), "a-m");
+        assert_eq!(removed(&["a"]), "a");
+        assert_eq!(removed(&["a", "b"]), "a b g");
+    }
+}
