@@ -3,7 +3,7 @@
 use crate::property::set::warn_of_quorum_policy;
 use crate::sections;
 use crate::work::{ForceFlags, Stop, Work};
-use rhapsody_api::{Report, messages};
+use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Version, ids, patch};
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
@@ -25,6 +25,10 @@ pub const SCOPES: &[&str] = &[
     "tags",
 ];
 
+/// The attributes of `<cib>` that a live cluster takes from a pushed CIB.
+const PUSHED_ROOT_ATTRIBUTES: [&str; 4] =
+    ["validate-with", "crm_feature_set", "remote-tls-port", "remote-clear-port"];
+
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
@@ -34,13 +38,14 @@ pub struct Request {
     pub scope: Option<String>,
     /// The text that `cib` was made from: only the difference is pushed.
     pub diff_against: Option<String>,
+    /// `FORCE` allows a whole CIB that is older than the current one, or would undo later changes.
     pub force_flags: ForceFlags,
 }
 
-/// Returns false if there was nothing to push.
+/// Pushes the CIB. Returns false if it does not differ from `diff_against`.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
     let old = work.cib.clone();
-    let pushed = match (&request.diff_against, &request.scope) {
+    let has_pushed = match (&request.diff_against, &request.scope) {
         (Some(_), Some(_)) => {
             return work.stop(messages::cib_push_error_scope_and_diff());
         }
@@ -62,9 +67,10 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<bool, Stop> {
     if policy.as_deref() != old.property("no-quorum-policy") {
         warn_of_quorum_policy(work, policy.as_deref());
     }
-    Ok(pushed)
+    Ok(has_pushed)
 }
 
+/// Unwraps the result of a parser, or reports its error. `what` names the input in the message.
 fn parsed_or_stop<T, E: Display>(work: &mut Work<'_>, parsed: Result<T, E>, what: &str) -> Result<T, Stop> {
     parsed.or_else(|error| work.stop(messages::cib_push_error_unreadable(what, &error.to_string())))
 }
@@ -87,6 +93,7 @@ fn push_difference(work: &mut Work<'_>, base: &str, target: &str) -> Result<bool
     Ok(true)
 }
 
+/// Replaces one section. `text` is that section alone, or a whole CIB that contains it.
 fn push_section(work: &mut Work<'_>, scope: &str, text: &str) -> Result<(), Stop> {
     if !SCOPES.contains(&scope) {
         return work.stop(messages::cib_load_error_scope_missing(scope, SCOPES));
@@ -111,53 +118,67 @@ fn push_whole(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
         return push_section(work, "configuration", &request.cib);
     }
     let new = parsed_or_stop(work, Cib::parse(&request.cib), "new cib")?;
-    let (pushed_version, current_version) = (new.version(), work.cib.version());
-    if (pushed_version.admin_epoch, pushed_version.epoch)
-        < (current_version.admin_epoch, current_version.epoch)
-        && !request.force_flags.force()
-    {
-        let text = |version: Version| format!("{}.{}", version.admin_epoch, version.epoch);
-        work.forceable(false, messages::cib_push_error_older(&text(pushed_version), &text(current_version)));
-        return Err(Stop);
+    if !request.force_flags.force() {
+        refuse_older_version(work, &new)?;
+        refuse_to_undo(work, &new)?;
     }
-    refuse_to_undo(work, &new, request.force_flags.force())?;
-    if !work.env.live {
-        // A file is replaced completely, including its status. As in cibadmin, the write increments `num_updates`.
-        work.set_exact_version(Version { num_updates: pushed_version.num_updates + 1, ..pushed_version });
-        work.cib = new;
-        return Ok(());
+    if work.env.live {
+        return replace_live_configuration(work, &new, &document);
     }
-    let Some(source) = section_of(&document, "configuration") else {
+    // A file is replaced completely, including its status. As in cibadmin, the write increments `num_updates`.
+    let version = new.version();
+    work.set_exact_version(Version { num_updates: version.num_updates + 1, ..version });
+    work.cib = new;
+    Ok(())
+}
+
+/// Takes the configuration and the schema from `new`, which is `document` as a CIB. The live status stays, and neither
+/// epoch decreases.
+fn replace_live_configuration(work: &mut Work<'_>, new: &Cib, document: &Document) -> Result<(), Stop> {
+    let Some(source) = section_of(document, "configuration") else {
         return work.stop(messages::cib_push_error_scope_missing("configuration"));
     };
-    for name in ["validate-with", "crm_feature_set", "remote-tls-port", "remote-clear-port"] {
-        let root = work.cib.root();
+    let root = work.cib.root();
+    for name in PUSHED_ROOT_ATTRIBUTES {
         if let Some(value) = new.attr(new.root(), name) {
-            let value = value.to_owned();
-            work.cib.set_attr(root, name, &value);
+            work.cib.set_attr(root, name, value);
         }
     }
-    let mut version = current_version;
-    version.admin_epoch = version.admin_epoch.max(pushed_version.admin_epoch);
-    version.epoch = version.epoch.max(pushed_version.epoch);
+    let (mut version, pushed) = (work.cib.version(), new.version());
+    version.admin_epoch = version.admin_epoch.max(pushed.admin_epoch);
+    version.epoch = version.epoch.max(pushed.epoch);
     work.cib.set_version(version);
-    replace_section(&mut work.cib, "configuration", &document, source);
+    replace_section(&mut work.cib, "configuration", document, source);
     Ok(())
+}
+
+fn refuse_older_version(work: &mut Work<'_>, new: &Cib) -> Result<(), Stop> {
+    let (pushed, current) = (new.version(), work.cib.version());
+    if (pushed.admin_epoch, pushed.epoch) >= (current.admin_epoch, current.epoch) {
+        return Ok(());
+    }
+    let text = |version: Version| format!("{}.{}", version.admin_epoch, version.epoch);
+    stop_as_forceable(work, messages::cib_push_error_older(&text(pushed), &text(current)))
 }
 
 /// Refuses a copy that was taken before the cluster's last change. Epochs cannot show that, because edits of the copy
 /// raise its epoch too, so the record of the last write is compared.
-fn refuse_to_undo(work: &mut Work<'_>, new: &Cib, force: bool) -> Result<(), Stop> {
+fn refuse_to_undo(work: &mut Work<'_>, new: &Cib) -> Result<(), Stop> {
     let last_write = |cib: &Cib| Cib::LAST_WRITE.map(|name| cib.attr(cib.root(), name).map(str::to_owned));
     let ([Some(copy_written), copy_client], [Some(live_written), live_client]) =
         (last_write(new), last_write(&work.cib))
     else {
         return Ok(());
     };
-    if !work.env.live || (copy_written == live_written && copy_client == live_client) || force {
+    if !work.env.live || (copy_written == live_written && copy_client == live_client) {
         return Ok(());
     }
-    work.forceable(false, messages::cib_push_error_changed_meanwhile(&live_written, &copy_written));
+    stop_as_forceable(work, messages::cib_push_error_changed_meanwhile(&live_written, &copy_written))
+}
+
+/// Ends an unforced push with an error that forcing would avoid.
+fn stop_as_forceable(work: &mut Work<'_>, message: Message) -> Result<(), Stop> {
+    work.forceable(false, message);
     Err(Stop)
 }
 
@@ -166,7 +187,9 @@ fn refuse_to_undo(work: &mut Work<'_>, new: &Cib, force: bool) -> Result<(), Sto
 fn drop_stale_temporary_constraints(new: &mut Cib, old: &Cib) {
     let is_stale = |id: &str| ids::for_now_by(id).is_some() && ids::find(old, id).is_none();
     let constraints = new.constraints().into_iter().flat_map(|section| new.children(section));
-    for constraint in constraints.filter(|e| new.attr(*e, "id").is_some_and(is_stale)).collect::<Vec<_>>() {
+    let stale: Vec<Element> =
+        constraints.filter(|constraint| new.attr(*constraint, "id").is_some_and(is_stale)).collect();
+    for constraint in stale {
         new.remove(constraint);
     }
 }
@@ -186,22 +209,23 @@ fn section_of(document: &Document, scope: &str) -> Option<Element> {
     }
 }
 
+/// Replaces the section `scope` with a copy of `source`, an element of `from`.
 fn replace_section(cib: &mut Cib, scope: &str, from: &Document, source: Element) {
-    let root = cib.root();
     let (parent, position) = match section_of(cib, scope) {
-        Some(old) => {
-            let parent_and_position = (cib.parent(old).unwrap_or(root), cib.position(old));
-            cib.remove(old);
-            parent_and_position
-        }
-        None if scope == "configuration" => (root, 0),
+        Some(old) => remove_and_locate(cib, old),
+        None if scope == "configuration" => (cib.root(), 0),
         None => {
             // Create an empty section only to learn its correct position.
-            let empty = sections::make(cib, scope);
-            let parent_and_position = (cib.parent(empty).unwrap_or(root), cib.position(empty));
-            cib.remove(empty);
-            parent_and_position
+            let placeholder = sections::make(cib, scope);
+            remove_and_locate(cib, placeholder)
         }
     };
     cib.copy_from(parent, position, from, source);
+}
+
+/// Removes a section, and returns the parent and the position that it had.
+fn remove_and_locate(cib: &mut Cib, section: Element) -> (Element, usize) {
+    let location = (cib.parent(section).unwrap_or(cib.root()), cib.position(section));
+    cib.remove(section);
+    location
 }

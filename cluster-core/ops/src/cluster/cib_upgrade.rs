@@ -10,13 +10,20 @@ use serde::{Deserialize, Serialize};
 #[serde(default, deny_unknown_fields)]
 pub struct Request {}
 
+/// Upgrades the CIB. Reports success also if it already has the newest schema.
 pub fn run(work: &mut Work<'_>, _: Request) -> Result<(), Stop> {
-    let before = configuration_xml(&work.cib);
+    let old_configuration = configuration_xml(&work.cib);
     if work.upgrade() {
-        // Set the version as cibadmin does, for which a new schema name alone is not a configuration change.
+        // The upgrade has raised `admin_epoch` and restarted the epoch at 1. End with the same version as cibadmin,
+        // for which a new schema name alone advances only `num_updates`.
         let mut version = work.cib.version();
-        let is_unchanged = before == configuration_xml(&work.cib);
-        (version.epoch, version.num_updates) = if is_unchanged { (1, 2) } else { (2, 0) };
+        if configuration_xml(&work.cib) == old_configuration {
+            version.epoch = 1;
+            version.num_updates = 2;
+        } else {
+            version.epoch = 2;
+            version.num_updates = 0;
+        }
         work.set_exact_version(version);
     }
     work.report(Report::info(messages::cluster_cib_upgrade_successful()));

@@ -10,11 +10,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
+    /// The new content of the file.
     pub text: String,
     /// The text that was edited. The request is refused if the file has changed since.
     pub was: String,
 }
 
+/// Replaces the file if the new text is valid and names the same nodes.
 pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
     let original = parse(work, &request.was)?;
     if original.canonical() != work.conf.canonical() {

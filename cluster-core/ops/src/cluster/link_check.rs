@@ -1,14 +1,14 @@
 //! Checks the node addresses of one link against the nodes and the other addresses in corosync.conf.
 
 use super::config::Node;
-use super::setup_nodes::{ip_versions, repeated, unresolvable};
+use super::setup_nodes::{LinkAddresses, check_ip_versions, check_resolvable, repeated};
 use crate::conf::ConfWork;
 use crate::options::{FORBIDDEN, Options};
 use rhapsody_api::messages;
 use rhapsody_conf::{Section, Transport};
 
 /// Checks the addresses `given`, by node name, for the link `number`.
-pub(super) fn addresses(
+pub(super) fn check_addresses(
     work: &mut ConfWork<'_>,
     nodes: &[Node],
     number: &str,
@@ -27,21 +27,27 @@ pub(super) fn addresses(
         }
     }
     check_unique(work, nodes, number, given);
-    unresolvable(given.values(), force, work.env, &mut work.reports);
-    let resulting = nodes.iter().filter_map(|node| given.get(&node.name).or_else(|| address(node, number)));
-    let link = (number.to_owned(), resulting.map(String::as_str).collect());
+    check_resolvable(given.values(), force, work.env, &mut work.reports);
+    let addresses_after_change =
+        nodes.iter().filter_map(|node| given.get(&node.name).or_else(|| address_on_link(node, number)));
+    let link = LinkAddresses {
+        number: number.to_owned(),
+        addresses: addresses_after_change.map(String::as_str).collect(),
+    };
     let ip_version = work.conf.get("totem", "ip_version");
-    ip_versions(std::iter::once(link), Some(transport), ip_version, &mut work.reports);
+    check_ip_versions(std::iter::once(link), Some(transport), ip_version, &mut work.reports);
 }
 
 /// Reports the nodes that would have no address on a new link.
-pub(super) fn complete(work: &mut ConfWork<'_>, nodes: &[Node], given: &Options) {
+pub(super) fn check_all_nodes_given(work: &mut ConfWork<'_>, nodes: &[Node], given: &Options) {
     for node in nodes.iter().filter(|node| !given.contains_key(&node.name)) {
-        work.reports.error(messages::corosync_bad_node_addresses_count(&node.name, 0, 1, 1));
+        let (actual, required) = (0, 1);
+        work.reports
+            .error(messages::corosync_bad_node_addresses_count(&node.name, actual, required, required));
     }
 }
 
-fn address<'a>(node: &'a Node, number: &str) -> Option<&'a String> {
+fn address_on_link<'a>(node: &'a Node, number: &str) -> Option<&'a String> {
     node.addrs.iter().find(|address| address.link == number).map(|address| &address.addr)
 }
 
@@ -51,8 +57,8 @@ fn check_unique(work: &mut ConfWork<'_>, nodes: &[Node], number: &str, given: &O
         let replaced = given.contains_key(&node.name);
         node.addrs.iter().filter(move |address| !(replaced && address.link == number))
     });
-    let all = unchanged.map(|address| address.addr.as_str()).chain(given.values().map(String::as_str));
-    let mut duplicates = repeated(all.filter(|address| !address.is_empty()));
+    let resulting = unchanged.map(|address| address.addr.as_str()).chain(given.values().map(String::as_str));
+    let mut duplicates = repeated(resulting.filter(|address| !address.is_empty()));
     duplicates.retain(|address| given.values().any(|new| new == address));
     if !duplicates.is_empty() {
         work.reports.error(messages::node_addresses_duplication(&duplicates));

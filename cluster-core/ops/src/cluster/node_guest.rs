@@ -1,12 +1,13 @@
 //! `cluster node add-guest` and `remove-guest`: guest nodes, which are resources such as virtual machines.
 
 use super::node_files;
+use super::remote_checks::{address_or_name, is_address_taken, is_name_taken, match_count_problem};
 use crate::options::{CIB_PORT, Check, Kind, Options, Table};
 use crate::resource::tree;
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{ids, nvset, values};
 use rhapsody_api::messages;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -16,23 +17,29 @@ const OPTIONS: &Table = &[
     ("remote-port", CIB_PORT),
 ];
 
+/// A resource to turn into a guest node.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Add {
     pub node_name: String,
+    /// The primitive that runs the guest, such as a virtual machine.
     pub resource_id: String,
+    /// `remote-addr`, `remote-port` and `remote-connect-timeout`. The default address is the node's name.
     pub options: Options,
     pub force_flags: ForceFlags,
 }
 
+/// A guest node to remove.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Remove {
-    /// Name, address, or the id of the resource.
+    /// The node's name or address, or the id of its resource.
     pub node_identifier: String,
+    /// `FORCE` removes all matching nodes if there are several.
     pub force_flags: ForceFlags,
 }
 
+/// Turns a primitive into a guest node, by setting its `remote-*` meta attributes.
 pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
     node_files::report_conflicts_unchecked(work);
     let name = request.node_name;
@@ -40,35 +47,37 @@ pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
     Check::new("guest", OPTIONS).attributes(&options, &mut work.reports);
     let address = match options.get("remote-addr") {
         Some(given) if given.is_empty() => name.clone(),
-        given => super::address_or_name(work, &name, given.cloned().as_deref()),
+        given => address_or_name(work, &name, given.map(String::as_str)),
     };
-    if !options.contains_key("remote-addr") {
-        options.insert("remote-addr".to_owned(), address.clone());
-    }
+    options.entry("remote-addr".to_owned()).or_insert_with(|| address.clone());
     check_name_and_address(work, &name, &address);
     let resource = find_primitive(work, &request.resource_id);
     work.check()?;
-    let Some(resource) = resource else { return Err(Stop) };
+    let resource = resource.ok_or(Stop)?;
     options.insert("remote-node".to_owned(), name.clone());
-    let pairs: Vec<(String, String)> = options.into_iter().collect();
-    let doc = &mut work.cib;
-    if doc.child(resource, "meta_attributes").is_some() {
-        nvset::update(doc, resource, "meta_attributes", &pairs);
-    } else {
-        let operations = doc.children(resource).position(|child| doc.name(child) == "operations");
-        nvset::create(doc, resource, "meta_attributes", operations, &pairs);
-    }
+    set_meta_attributes(&mut work.cib, resource, options);
     node_files::report_setup_steps(work, &name);
     Ok(())
+}
+
+/// Sets meta attributes of a primitive. A new set goes before the primitive's operations.
+fn set_meta_attributes(doc: &mut Document, primitive: Element, attributes: Options) {
+    let pairs: Vec<(String, String)> = attributes.into_iter().collect();
+    if doc.child(primitive, "meta_attributes").is_some() {
+        nvset::update(doc, primitive, "meta_attributes", &pairs);
+    } else {
+        let position = doc.children(primitive).position(|child| doc.name(child) == "operations");
+        nvset::create(doc, primitive, "meta_attributes", position, &pairs);
+    }
 }
 
 fn check_name_and_address(work: &mut Work<'_>, name: &str, address: &str) {
     if name.is_empty() {
         work.error(messages::option_cannot_be_empty("node name"));
-    } else if ids::find(&work.cib, name).is_some() || super::node_names(work).iter().any(|n| n == name) {
+    } else if ids::find(&work.cib, name).is_some() || is_name_taken(work, name) {
         work.error(messages::guest_node_name_already_exists(name));
     }
-    if super::node_addresses(work).iter().any(|used| used == address) {
+    if is_address_taken(work, address) {
         work.error(messages::id_already_exists(address));
     }
 }
@@ -86,7 +95,7 @@ fn find_primitive(work: &mut Work<'_>, id: &str) -> Option<Element> {
             None
         }
         Some(element) => {
-            if nvset::value(&work.cib, element, "meta_attributes", "remote-node").is_some() {
+            if guest_name(&work.cib, element).is_some() {
                 work.error(messages::resource_is_guest_node_already(id));
             }
             Some(element)
@@ -94,28 +103,22 @@ fn find_primitive(work: &mut Work<'_>, id: &str) -> Option<Element> {
     }
 }
 
+/// Removes the `remote-*` meta attributes of a guest node. Its resource stays.
 pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
-    let identifier = request.node_identifier;
-    let meta = |work: &Work<'_>, guest, name| {
-        nvset::value(&work.cib, guest, "meta_attributes", name).map(str::to_owned)
-    };
-    let matching_guests: Vec<Element> = guests(work)
-        .into_iter()
-        .filter(|guest| {
-            tree::id(&work.cib, *guest) == identifier
-                || meta(work, *guest, "remote-node").as_deref() == Some(identifier.as_str())
-                || meta(work, *guest, "remote-addr").as_deref() == Some(identifier.as_str())
-        })
-        .collect();
-    let resources: Vec<String> = matching_guests.iter().map(|guest| tree::id(&work.cib, *guest)).collect();
-    if let Some(problem) = super::none_or_many(&identifier, "guest", &resources, request.force_flags.force())
+    let identifier = &request.node_identifier;
+    let doc = &work.cib;
+    let mut matching = guests(doc);
+    matching.retain(|guest| is_identified_by(doc, *guest, identifier));
+    let resource_ids: Vec<String> = matching.iter().map(|guest| tree::id(doc, *guest)).collect();
+    let names: Vec<String> =
+        matching.iter().filter_map(|guest| guest_name(doc, *guest)).map(str::to_owned).collect();
+    if let Some(problem) =
+        match_count_problem(identifier, "guest", &resource_ids, request.force_flags.force())
     {
         work.report(problem);
         work.check()?;
     }
-    let names: Vec<String> =
-        matching_guests.iter().filter_map(|guest| meta(work, *guest, "remote-node")).collect();
-    for guest in matching_guests {
+    for guest in matching {
         for name in ["remote-node", "remote-addr", "remote-port", "remote-connect-timeout"] {
             nvset::unset(&mut work.cib, guest, "meta_attributes", name);
         }
@@ -124,10 +127,18 @@ pub fn remove(work: &mut Work<'_>, request: Remove) -> Result<(), Stop> {
     Ok(())
 }
 
-/// The primitives that define a guest node, by their `remote-node` meta attribute.
-pub(super) fn guests(work: &Work<'_>) -> Vec<Element> {
-    let doc = &work.cib;
-    let is_guest =
-        |primitive: &Element| nvset::value(doc, *primitive, "meta_attributes", "remote-node").is_some();
-    tree::primitives(doc).into_iter().filter(is_guest).collect()
+fn is_identified_by(doc: &Document, guest: Element, identifier: &str) -> bool {
+    tree::id(doc, guest) == identifier
+        || guest_name(doc, guest) == Some(identifier)
+        || nvset::value(doc, guest, "meta_attributes", "remote-addr") == Some(identifier)
+}
+
+/// The primitives that define a guest node.
+pub(super) fn guests(doc: &Document) -> Vec<Element> {
+    tree::primitives(doc).into_iter().filter(|primitive| guest_name(doc, *primitive).is_some()).collect()
+}
+
+/// The name of the guest node that a primitive defines, if any.
+pub(super) fn guest_name(doc: &Document, primitive: Element) -> Option<&str> {
+    nvset::value(doc, primitive, "meta_attributes", "remote-node")
 }

@@ -1,7 +1,7 @@
 //! `cluster rename` and `cluster node rename-corosync`: change names in corosync.conf.
 
 use super::config::named_nodes;
-use super::setup::check_name;
+use super::setup::check_cluster_name;
 use super::setup_nodes::name_problem;
 use crate::conf::ConfWork;
 use crate::work::{ForceFlags, Stop};
@@ -9,14 +9,17 @@ use rhapsody_api::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The new name of the cluster.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
     pub new_name: String,
+    /// `FORCE` allows a name that GFS2 would reject.
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
 
+/// The old and the new name of a node.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Node {
@@ -29,7 +32,7 @@ pub struct Node {
 
 /// Sets `totem.cluster_name`.
 pub fn cluster(work: &mut ConfWork<'_>, request: Cluster) -> Result<(), Stop> {
-    check_name(&request.new_name, request.force_flags.force(), &mut work.reports);
+    check_cluster_name(&request.new_name, request.force_flags.force(), &mut work.reports);
     work.reports.check()?;
     work.conf.set("totem", "cluster_name", &request.new_name);
     Ok(())
@@ -54,4 +57,28 @@ pub fn node(work: &mut ConfWork<'_>, request: Node) -> Result<(), Stop> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::cluster::nodes::tests::run_and_summarize;
+    use serde_json::json;
+
+    #[test]
+    fn a_node_keeps_its_id_and_needs_a_free_name() {
+        let rename = |old: &str, new: &str| {
+            run_and_summarize("cluster.rename_node_corosync", json!({"old_name": old, "new_name": new}))
+        };
+        assert_eq!(rename("n3", "n2"), "n1=1 n2=3 two_node=true");
+        assert_eq!(rename("n3", "n1"), "NODE_NAMES_ALREADY_EXIST");
+        assert_eq!(rename("n9", "n2"), "NODE_NOT_FOUND");
+        assert_eq!(rename("n3", ""), "INVALID_OPTION_VALUE");
+    }
+
+    #[test]
+    fn the_cluster_keeps_its_nodes_and_needs_a_name_that_gfs2_accepts() {
+        let rename = |new: &str| run_and_summarize("cluster.rename", json!({"new_name": new}));
+        assert_eq!(rename("d"), "n1=1 n3=3 two_node=true");
+        assert_eq!(rename("d e"), "COROSYNC_CLUSTER_NAME_INVALID_FOR_GFS2");
+    }
 }

@@ -2,7 +2,7 @@
 //!
 //! The setup of a live cluster calls [`plan`]. [`run`] only produces the file.
 
-use super::config_update::{cipher_needs_hash, only_with_knet};
+use super::config_update::{check_cipher_has_hash, refuse_knet_options};
 use super::{setup_links, setup_nodes};
 use crate::conf::{ConfWork, Env, tables};
 use crate::options::{Check, FORBIDDEN, Options, Table};
@@ -20,15 +20,18 @@ const NAME_CHARS_MAX: usize = 256;
 /// GFS2 rejects longer cluster names.
 const GFS2_NAME_CHARS_MAX: usize = 32;
 
+/// The settings of a new cluster.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
     pub cluster_name: String,
     pub nodes: Vec<Node>,
+    /// `knet`, `udp` or `udpu`. The default is `knet`.
     #[serde(default)]
     pub transport_type: Option<String>,
     #[serde(default)]
     pub transport_options: Options,
+    /// The options of each link. A link without `linknumber` gets the lowest free number.
     #[serde(default)]
     pub link_list: Vec<Options>,
     #[serde(default)]
@@ -39,12 +42,14 @@ pub struct Request {
     pub totem_options: Options,
     #[serde(default)]
     pub quorum_options: Options,
+    /// Omits `cluster_uuid`.
     #[serde(default)]
     pub no_cluster_uuid: bool,
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
 
+/// A node that joins the cluster.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "NewNode")]
@@ -55,6 +60,7 @@ pub struct Node {
     pub addrs: Option<Vec<String>>,
 }
 
+/// Replaces the working copy with a new corosync.conf.
 pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
     if request.nodes.len() > NODES_MAX {
         work.reports
@@ -70,25 +76,21 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
 /// Runs all checks that need no request to a host, and returns the settings of the new cluster.
 pub fn plan(request: Request, env: &Env<'_>, reports: &mut Reports) -> Result<rhapsody_conf::Setup, Stop> {
     let force = request.force_flags.force();
-    check_name(&request.cluster_name, force, reports);
+    check_cluster_name(&request.cluster_name, force, reports);
     let transport_name = request.transport_type.as_deref().unwrap_or("knet");
     let transport = Transport::parse(transport_name);
     if transport.is_none() {
         reports.error(messages::invalid_option_value("transport", transport_name, tables::TRANSPORTS));
     }
-    let nodes = with_addresses(&request.nodes, env, reports);
-    setup_nodes::check(&nodes, transport, request.transport_options.get("ip_version"), force, env, reports);
+    let nodes = with_default_addresses(&request.nodes, env, reports);
+    let ip_version = request.transport_options.get("ip_version").map(String::as_str);
+    setup_nodes::check(&nodes, transport, ip_version, force, env, reports);
     if let Some(transport) = transport {
         check_transport_options(&request, transport, reports);
-        let links = nodes.iter().map(|node| node.addresses.len()).max().unwrap_or(0);
-        setup_links::check(&request.link_list, transport, links, reports);
+        setup_links::check(&request.link_list, transport, setup_nodes::link_count(&nodes), reports);
     }
     check_options("totem", tables::TOTEM, &request.totem_options, reports);
-    check_options("quorum", tables::QUORUM, &request.quorum_options, reports);
-    if request.quorum_options.contains_key("last_man_standing_window") {
-        let last_man = request.quorum_options.get("last_man_standing");
-        window_needs_last_man(last_man.map(String::as_str), reports);
-    }
+    check_quorum_options(&request.quorum_options, reports);
     reports.check()?;
     let pairs = |options: Options| options.into_iter().collect::<Vec<_>>();
     Ok(rhapsody_conf::Setup {
@@ -101,12 +103,14 @@ pub fn plan(request: Request, env: &Env<'_>, reports: &mut Reports) -> Result<rh
         compression: pairs(request.compression_options),
         crypto: pairs(request.crypto_options),
         quorum: pairs(request.quorum_options),
-        links: setup_links::numbered(request.link_list).into_iter().map(pairs).collect(),
+        links: setup_links::assign_numbers(request.link_list).into_iter().map(pairs).collect(),
+        // Depends on the engine, so the setup of a live cluster overrides it.
         short_token: false,
     })
 }
 
-pub(super) fn check_name(name: &str, force: bool, reports: &mut Reports) {
+/// Checks a cluster name. `force` allows one that GFS2 would reject.
+pub(super) fn check_cluster_name(name: &str, force: bool, reports: &mut Reports) {
     if name.is_empty() {
         return reports.error(messages::option_cannot_be_empty("cluster name"));
     }
@@ -125,7 +129,7 @@ pub(super) fn check_name(name: &str, force: bool, reports: &mut Reports) {
 }
 
 /// Nodes without an address get the one they were authenticated with, or their name.
-pub(super) fn with_addresses(nodes: &[Node], env: &Env<'_>, reports: &mut Reports) -> Vec<SetupNode> {
+pub(super) fn with_default_addresses(nodes: &[Node], env: &Env<'_>, reports: &mut Reports) -> Vec<SetupNode> {
     let mut resolved = Vec::new();
     for node in nodes {
         let addresses = node.addrs.clone().filter(|addresses| !addresses.is_empty()).unwrap_or_else(|| {
@@ -142,16 +146,24 @@ fn check_transport_options(request: &Request, transport: Transport, reports: &mu
     let kind = format!("{} transport", tables::family(transport));
     check_options(&kind, tables::transport(transport), &request.transport_options, reports);
     if transport != Transport::Knet {
-        only_with_knet("compression", &request.compression_options, reports);
-        only_with_knet("crypto", &request.crypto_options, reports);
+        refuse_knet_options("compression", &request.compression_options, reports);
+        refuse_knet_options("crypto", &request.crypto_options, reports);
         return;
     }
     check_options("compression", tables::COMPRESSION, &request.compression_options, reports);
     check_options("crypto", tables::CRYPTO, &request.crypto_options, reports);
     let crypto = |name: &str| request.crypto_options.get(name).map(String::as_str);
-    cipher_needs_hash(crypto("cipher"), crypto("hash"), reports);
+    check_cipher_has_hash(crypto("cipher"), crypto("hash"), reports);
+}
+
+fn check_quorum_options(options: &Options, reports: &mut Reports) {
+    check_options("quorum", tables::QUORUM, options, reports);
+    if options.contains_key("last_man_standing_window") {
+        let last_man = options.get("last_man_standing");
+        window_needs_last_man(last_man.map(String::as_str), reports);
+    }
 }
 
 fn check_options(kind: &str, table: &Table, options: &Options, reports: &mut Reports) {
-    Check { kind, table, update: false, force: None }.run(options, reports);
+    Check::new(kind, table).run(options, reports);
 }

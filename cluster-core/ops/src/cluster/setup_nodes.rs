@@ -1,4 +1,5 @@
-//! Checks the names and addresses of a new cluster's nodes.
+//! Checks the names and addresses of nodes. [`check`] is for a new cluster; the commands that change nodes and links
+//! use the single checks.
 
 use crate::conf::Env;
 use crate::options::FORBIDDEN;
@@ -9,12 +10,18 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
+/// The addresses of all nodes on one link.
+pub(super) struct LinkAddresses<'a> {
+    pub number: String,
+    pub addresses: Vec<&'a str>,
+}
+
 /// Runs all checks of the nodes. `transport` is `None` if the requested one is invalid, and `force` allows addresses
 /// that do not resolve.
 pub(super) fn check(
     nodes: &[SetupNode],
     transport: Option<Transport>,
-    ip_version: Option<&String>,
+    ip_version: Option<&str>,
     force: bool,
     env: &Env<'_>,
     reports: &mut Reports,
@@ -23,22 +30,28 @@ pub(super) fn check(
     let max_addresses = match transport {
         Some(Transport::Knet) => usize::from(defaults::LINKS),
         Some(_) => 1,
+        // Without a valid transport, the limit is unknown.
         None => usize::MAX,
     };
     for node in nodes {
-        addresses_of(node, 1..=max_addresses, reports);
+        check_address_list(node, 1..=max_addresses, reports);
         for address in node.addresses.iter().filter(|address| !Section::can_hold(address)) {
             reports.error(messages::option_cannot_contain("node address", address, FORBIDDEN));
         }
     }
     check_duplicate_addresses(nodes, reports);
-    unresolvable(nodes.iter().flat_map(|node| &node.addresses), force, env, reports);
+    check_resolvable(nodes.iter().flat_map(|node| &node.addresses), force, env, reports);
     check_address_counts(nodes, reports);
-    let links = (0..nodes.iter().map(|node| node.addresses.len()).max().unwrap_or(0)).map(|link| {
-        let addresses = nodes.iter().filter_map(|node| node.addresses.get(link));
-        (link.to_string(), addresses.map(String::as_str).collect())
+    let links = (0..link_count(nodes)).map(|link| LinkAddresses {
+        number: link.to_string(),
+        addresses: nodes.iter().filter_map(|node| node.addresses.get(link)).map(String::as_str).collect(),
     });
-    ip_versions(links, transport, ip_version.map(String::as_str), reports);
+    check_ip_versions(links, transport, ip_version, reports);
+}
+
+/// The number of links, which is the most addresses that a node has.
+pub(super) fn link_count(nodes: &[SetupNode]) -> usize {
+    nodes.iter().map(|node| node.addresses.len()).max().unwrap_or(0)
 }
 
 fn check_names(nodes: &[SetupNode], reports: &mut Reports) {
@@ -66,7 +79,7 @@ pub(super) fn name_problem(what: &str, name: &str) -> Option<Message> {
 }
 
 /// Checks that the node has an allowed number of addresses, and that none is empty.
-pub(super) fn addresses_of(node: &SetupNode, allowed: RangeInclusive<usize>, reports: &mut Reports) {
+pub(super) fn check_address_list(node: &SetupNode, allowed: RangeInclusive<usize>, reports: &mut Reports) {
     let count = node.addresses.len();
     if !allowed.contains(&count) {
         let (min, max) = allowed.into_inner();
@@ -93,19 +106,19 @@ pub(super) fn repeated<'a>(values: impl Iterator<Item = &'a str>) -> Vec<&'a str
 }
 
 /// Reports the addresses that are neither IP addresses nor host names that resolve.
-pub(super) fn unresolvable<'a>(
+pub(super) fn check_resolvable<'a>(
     addresses: impl Iterator<Item = &'a String>,
     force: bool,
     env: &Env<'_>,
     reports: &mut Reports,
 ) {
+    let is_unresolvable =
+        |address: &str| !address.is_empty() && address.parse::<IpAddr>().is_err() && !(env.resolves)(address);
     let distinct: BTreeSet<&String> = addresses.collect();
-    let unknown = distinct.into_iter().filter(|address| {
-        !address.is_empty() && address.parse::<IpAddr>().is_err() && !(env.resolves)(address)
-    });
-    let unknown: Vec<&String> = unknown.collect();
-    if !unknown.is_empty() {
-        reports.forceable(force, messages::node_addresses_unresolvable(&unknown));
+    let unresolvable: Vec<&String> =
+        distinct.into_iter().filter(|address| is_unresolvable(address)).collect();
+    if !unresolvable.is_empty() {
+        reports.forceable(force, messages::node_addresses_unresolvable(&unresolvable));
     }
 }
 
@@ -118,38 +131,35 @@ fn check_address_counts(nodes: &[SetupNode], reports: &mut Reports) {
     }
 }
 
-/// Checks that each link's addresses have one IP version, which must match `ip_version`. `links` yields the number
-/// and the addresses of each link.
-pub(super) fn ip_versions<'a>(
-    links: impl Iterator<Item = (String, Vec<&'a str>)>,
+/// Checks that each link's IP addresses have one version, which must match the option `ip_version`. Host names are
+/// not checked.
+pub(super) fn check_ip_versions<'a>(
+    links: impl Iterator<Item = LinkAddresses<'a>>,
     transport: Option<Transport>,
     ip_version: Option<&str>,
     reports: &mut Reports,
 ) {
     // The multicast transport needs a single address family, which defaults to IPv4.
     let ip_version = ip_version.or((transport == Some(Transport::Udp)).then_some("ipv4"));
-    let mut mixed = Vec::new();
-    for (link, addresses) in links {
-        let mut families = BTreeSet::new();
-        let parsed = addresses.into_iter().filter_map(|a| a.parse::<IpAddr>().ok().map(|ip| (a, ip)));
-        for (address, parsed) in parsed {
-            families.insert(parsed.is_ipv4());
-            let required_family = match ip_version {
-                Some("ipv4") if !parsed.is_ipv4() => "IPv4",
-                Some("ipv6") if parsed.is_ipv4() => "IPv6",
+    let mut mixed_links = Vec::new();
+    for LinkAddresses { number, addresses } in links {
+        let (mut has_ipv4, mut has_ipv6) = (false, false);
+        for address in addresses {
+            let Ok(ip) = address.parse::<IpAddr>() else { continue };
+            has_ipv4 |= ip.is_ipv4();
+            has_ipv6 |= ip.is_ipv6();
+            let required = match ip_version {
+                Some("ipv4") if ip.is_ipv6() => "IPv4",
+                Some("ipv6") if ip.is_ipv4() => "IPv6",
                 _ => continue,
             };
-            reports.error(messages::corosync_address_ip_version_wrong_for_link(
-                address,
-                required_family,
-                &link,
-            ));
+            reports.error(messages::corosync_address_ip_version_wrong_for_link(address, required, &number));
         }
-        if families.len() > 1 {
-            mixed.push(link);
+        if has_ipv4 && has_ipv6 {
+            mixed_links.push(number);
         }
     }
-    if !mixed.is_empty() {
-        reports.error(messages::corosync_ip_version_mismatch_in_links(&mixed));
+    if !mixed_links.is_empty() {
+        reports.error(messages::corosync_ip_version_mismatch_in_links(&mixed_links));
     }
 }

@@ -9,10 +9,12 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
+    /// `FORCE` allows replacing an existing UUID.
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
 
+/// Sets `totem.cluster_uuid` to the UUID of the environment.
 pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
     if work.conf.get("totem", "cluster_uuid").is_some() {
         work.reports.forceable(request.force_flags.force(), messages::cluster_uuid_already_set());

@@ -2,8 +2,7 @@
 //! the file of a cluster.
 //!
 //! [`run`] is the entry point, as `rhapsody_ops::run` is for the CIB. An operation that fails leaves the
-//! file as it was. External input (addresses of hosts, a random UUID)
-//! is in [`Env`].
+//! file as it was. External input, such as the addresses of hosts, is in [`Env`].
 
 pub mod tables;
 
@@ -36,15 +35,18 @@ pub struct ConfWork<'a> {
     pub reports: Reports,
 }
 
+/// An operation, with its request and response as JSON.
 struct Row {
     declaration: Declaration,
     run: fn(&mut ConfWork<'_>, Value) -> Result<Value, Stop>,
 }
 
-/// The rows of [`crate::commands!`], with the operation's function before the colon.
+/// Declares the operations. A row is that of [`crate::commands!`], with the operation's function before the colon.
 macro_rules! operations {
-    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $response:ty { $($declared:tt)* };)*) => {
-        crate::commands!(SCHEMAS, mod declared; $($id $name $permission: $request => $response { $($declared)* };)*);
+    ($($id:ident $name:literal $permission:ident
+        $run:path: $request:ty => $response:ty { $($declared:tt)* };)*) => {
+        crate::commands!(SCHEMAS, mod declared;
+            $($id $name $permission: $request => $response { $($declared)* };)*);
         static OPERATIONS: &[Row] = &[$(Row {
             declaration: declared::$id,
             run: |work, params| run_with_json::<$request, $response, _>(work, params, $run),
@@ -53,24 +55,42 @@ macro_rules! operations {
 }
 
 operations! {
-    CLUSTER_GET_COROSYNC_CONF_STRUCT "cluster.get_corosync_conf_struct" Read cluster::config::run: cluster::config::Request => cluster::config::CorosyncConf { effect: Read };
-    CLUSTER_GENERATE_CLUSTER_UUID "cluster.generate_cluster_uuid" Full cluster::uuid::run: cluster::uuid::Request => () { effect: Conf };
-    CLUSTER_RENAME "cluster.rename" Full cluster::rename::cluster: cluster::rename::Cluster => () { effect: Conf };
-    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Write cluster::rename::node: cluster::rename::Node => () { effect: Conf };
-    CLUSTER_CONFIG_REPLACE "rhapsody.cluster.config_replace" Full cluster::config_replace::run: cluster::config_replace::Request => () { effect: Conf };
-    CLUSTER_CONFIG_UPDATE "rhapsody.cluster.config_update" Full cluster::config_update::run: cluster::config_update::Request => () { effect: Conf };
-    CLUSTER_LINK_ADD "rhapsody.cluster.link_add" Full cluster::link::add: cluster::link::Add => () { effect: Conf };
-    CLUSTER_LINK_REMOVE "rhapsody.cluster.link_remove" Full cluster::link::remove: cluster::link::Remove => () { effect: Conf };
-    CLUSTER_LINK_UPDATE "rhapsody.cluster.link_update" Full cluster::link::update: cluster::link::Update => () { effect: Conf };
-    CLUSTER_NODE_ADD "rhapsody.cluster.node_add" Full cluster::nodes::add: cluster::nodes::Add => () { effect: Conf };
-    CLUSTER_NODE_REMOVE "rhapsody.cluster.node_remove" Full cluster::nodes::remove: cluster::nodes::Remove => () { effect: Conf };
-    CLUSTER_SETUP_FILE "rhapsody.cluster.setup_file" Full cluster::setup::run: cluster::setup::Request => () { effect: Conf, file_only };
-    QUORUM_CONFIG "rhapsody.quorum.config" Read quorum::config::run: quorum::config::Request => quorum::config::QuorumConfig { effect: Read };
-    QUORUM_UPDATE "rhapsody.quorum.update" Write quorum::update::run: quorum::update::Request => () { effect: Conf };
-    QUORUM_DEVICE_ADD "rhapsody.quorum.device_add" Write quorum::device::add: quorum::device::Add => () { effect: Conf };
-    QUORUM_DEVICE_REMOVE "rhapsody.quorum.device_remove" Write quorum::device::remove: quorum::device::Remove => () { effect: Conf };
-    QUORUM_DEVICE_UPDATE "rhapsody.quorum.device_update" Write quorum::device::update: quorum::device::Update => () { effect: Conf };
-    QUORUM_DEVICE_HEURISTICS_REMOVE "rhapsody.quorum.device_heuristics_remove" Write quorum::device::heuristics_remove: quorum::device::Remove => () { effect: Conf };
+    CLUSTER_GET_COROSYNC_CONF_STRUCT "cluster.get_corosync_conf_struct" Read
+        cluster::config::run: cluster::config::Request => cluster::config::CorosyncConf { effect: Read };
+    CLUSTER_GENERATE_CLUSTER_UUID "cluster.generate_cluster_uuid" Full
+        cluster::uuid::run: cluster::uuid::Request => () { effect: Conf };
+    CLUSTER_RENAME "cluster.rename" Full
+        cluster::rename::cluster: cluster::rename::Cluster => () { effect: Conf };
+    CLUSTER_RENAME_NODE_COROSYNC "cluster.rename_node_corosync" Write
+        cluster::rename::node: cluster::rename::Node => () { effect: Conf };
+    CLUSTER_CONFIG_REPLACE "rhapsody.cluster.config_replace" Full
+        cluster::config_replace::run: cluster::config_replace::Request => () { effect: Conf };
+    CLUSTER_CONFIG_UPDATE "rhapsody.cluster.config_update" Full
+        cluster::config_update::run: cluster::config_update::Request => () { effect: Conf };
+    CLUSTER_LINK_ADD "rhapsody.cluster.link_add" Full
+        cluster::link::add: cluster::link::Add => () { effect: Conf };
+    CLUSTER_LINK_REMOVE "rhapsody.cluster.link_remove" Full
+        cluster::link::remove: cluster::link::Remove => () { effect: Conf };
+    CLUSTER_LINK_UPDATE "rhapsody.cluster.link_update" Full
+        cluster::link::update: cluster::link::Update => () { effect: Conf };
+    CLUSTER_NODE_ADD "rhapsody.cluster.node_add" Full
+        cluster::nodes::add: cluster::nodes::Add => () { effect: Conf };
+    CLUSTER_NODE_REMOVE "rhapsody.cluster.node_remove" Full
+        cluster::nodes::remove: cluster::nodes::Remove => () { effect: Conf };
+    CLUSTER_SETUP_FILE "rhapsody.cluster.setup_file" Full
+        cluster::setup::run: cluster::setup::Request => () { effect: Conf, file_only };
+    QUORUM_CONFIG "rhapsody.quorum.config" Read
+        quorum::config::run: quorum::config::Request => quorum::config::QuorumConfig { effect: Read };
+    QUORUM_UPDATE "rhapsody.quorum.update" Write
+        quorum::update::run: quorum::update::Request => () { effect: Conf };
+    QUORUM_DEVICE_ADD "rhapsody.quorum.device_add" Write
+        quorum::device::add: quorum::device::Add => () { effect: Conf };
+    QUORUM_DEVICE_REMOVE "rhapsody.quorum.device_remove" Write
+        quorum::device::remove: quorum::device::Remove => () { effect: Conf };
+    QUORUM_DEVICE_UPDATE "rhapsody.quorum.device_update" Write
+        quorum::device::update: quorum::device::Update => () { effect: Conf };
+    QUORUM_DEVICE_HEURISTICS_REMOVE "rhapsody.quorum.device_heuristics_remove" Write
+        quorum::device::heuristics_remove: quorum::device::Remove => () { effect: Conf };
 }
 
 /// Deserializes the request, runs the operation, and serializes its result.
@@ -90,9 +110,13 @@ where
         .or_else(|error| work.reports.stop(messages::api_invalid_result(&error.to_string())))
 }
 
+fn find(name: &str) -> Option<&'static Row> {
+    OPERATIONS.iter().find(|operation| operation.declaration.name() == name)
+}
+
 /// The declaration of an operation; `None` if there is no such operation.
 pub fn declaration(name: &str) -> Option<&'static Declaration> {
-    OPERATIONS.iter().map(|operation| &operation.declaration).find(|command| command.name() == name)
+    find(name).map(|operation| &operation.declaration)
 }
 
 /// The permission that an operation needs; `None` if there is no such operation.
@@ -108,7 +132,7 @@ pub fn signatures() -> impl Iterator<Item = Signature> {
 /// Runs the operation called `name`; `conf` is changed only when it succeeds.
 pub fn run(name: &str, params: Value, conf: &mut Conf, env: &Env<'_>) -> Outcome {
     let refused = |reports| Outcome { done: false, changed: false, reports, result: Value::Null };
-    let Some(operation) = OPERATIONS.iter().find(|operation| operation.declaration.name() == name) else {
+    let Some(operation) = find(name) else {
         return refused(vec![Report::error(messages::api_unknown_command(name))]);
     };
     let mut work = ConfWork { conf: conf.clone(), env, reports: Reports::default() };

@@ -1,8 +1,9 @@
 //! The options of corosync.conf that commands accept, grouped by section.
 
 use crate::options::{FLAG, Kind, ON_OFF, Table};
-use rhapsody_conf::Transport;
+use rhapsody_conf::{Transport, defaults};
 
+/// The values of `totem.transport`.
 pub const TRANSPORTS: &[&str] = &["knet", "udp", "udpu"];
 const IP_VERSIONS: Kind = Kind::OneOf(&["ipv4", "ipv4-6", "ipv6", "ipv6-4"]);
 
@@ -15,7 +16,7 @@ const KNET: &Table = &[
 const UDP: &Table = &[("ip_version", IP_VERSIONS), ("netmtu", Kind::Positive)];
 
 const KNET_LINK: &Table = &[
-    ("linknumber", Kind::Range(0, 7)),
+    ("linknumber", Kind::Range(0, defaults::LINKS as u64 - 1)),
     ("link_priority", Kind::Range(0, 255)),
     ("mcastport", Kind::Port),
     ("ping_interval", Kind::NonNegative),
@@ -33,18 +34,27 @@ const UDP_LINK: &Table = &[
     ("ttl", Kind::Range(0, 255)),
 ];
 
+/// Precedes the names of [`COMPRESSION`] in the file.
+pub(crate) const COMPRESSION_PREFIX: &str = "knet_compression_";
+
+/// The compression options of knet, in `totem`.
 pub const COMPRESSION: &Table = &[
     ("level", Kind::NonNegative),
     ("model", Kind::Text("a compression model e.g. zlib, lz4 or bzip2")),
     ("threshold", Kind::NonNegative),
 ];
 
+/// Precedes the names of [`CRYPTO`] in the file.
+pub(crate) const CRYPTO_PREFIX: &str = "crypto_";
+
+/// The encryption options of knet, in `totem`.
 pub const CRYPTO: &Table = &[
     ("cipher", Kind::OneOf(&["aes128", "aes192", "aes256", "none"])),
     ("hash", Kind::OneOf(&["md5", "none", "sha1", "sha256", "sha384", "sha512"])),
     ("model", Kind::OneOf(&["nss", "openssl"])),
 ];
 
+/// The options of `totem` that do not depend on the transport.
 pub const TOTEM: &Table = &[
     ("block_unlisted_ips", Kind::OneOf(&["no", "yes"])),
     ("consensus", Kind::NonNegative),
@@ -66,6 +76,7 @@ pub const TOTEM: &Table = &[
     ("window_size", Kind::NonNegative),
 ];
 
+/// The options of `quorum`.
 pub const QUORUM: &Table = &[
     ("auto_tie_breaker", FLAG),
     ("last_man_standing", FLAG),
@@ -73,11 +84,13 @@ pub const QUORUM: &Table = &[
     ("wait_for_all", FLAG),
 ];
 
+/// The options of `quorum.device`.
 pub const DEVICE: &Table = &[("sync_timeout", Kind::Positive), ("timeout", Kind::Positive)];
 
-/// The table accepts any `tie_breaker`, because the valid node ids depend on the file.
+/// The options of `quorum.device.net`. Any `tie_breaker` passes here, because the valid node ids depend on the file.
 pub const DEVICE_NET: &Table = &[
     ("algorithm", Kind::Required("'ffsplit', 'lms'")),
+    // In milliseconds.
     ("connect_timeout", Kind::Range(1000, 120_000)),
     ("force_ip_version", Kind::OneOf(&["0", "4", "6"])),
     ("host", Kind::Required("a qdevice host address")),
@@ -87,6 +100,7 @@ pub const DEVICE_NET: &Table = &[
     ("tls", Kind::OneOf(&["off", "on", "required"])),
 ];
 
+/// The options of `quorum.device.heuristics`, without the `exec_NAME` commands.
 pub const HEURISTICS: &Table = &[
     ("interval", Kind::Positive),
     ("mode", Kind::OneOf(&["off", "on", "sync"])),
@@ -108,7 +122,7 @@ pub fn link(transport: Transport) -> &'static Table {
 pub fn link_update(transport: Transport) -> &'static Table {
     match link(transport) {
         [("linknumber", _), others @ ..] => others,
-        all => all,
+        without_number => without_number,
     }
 }
 
