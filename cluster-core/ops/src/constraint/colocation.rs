@@ -1,6 +1,10 @@
 //! `constraint colocation add [ROLE] A with [ROLE] B`, and its removal by the two resources.
 
-use super::{append, check_id, check_resource, check_score, refuse_duplicates};
+use super::{
+    INFLUENCE_SCHEMA, append, check_id, check_resource, check_score, constraints_named, pitfalls,
+    refuse_duplicates,
+};
+use crate::dto::constraints::short_colocation;
 use crate::work::{Stop, Work};
 use crate::{ids, sections, values};
 use indexmap::IndexMap;
@@ -11,10 +15,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const OPTIONS: &[&str] = &["id", "influence", "node-attribute", "score"];
+const DEFAULT_ROLE: &str = "Started";
 
+/// A new colocation of two resources.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
+    /// The dependent resource.
     pub resource: String,
     pub role: Option<String>,
     /// The resource that `resource` follows.
@@ -22,75 +29,89 @@ pub struct Request {
     pub with_role: Option<String>,
     /// `score`, `id`, `influence`, `node-attribute`.
     pub options: IndexMap<String, String>,
+    /// Allows a duplicate, a resource within a clone or bundle, and the promoted role of a clone that is not
+    /// promotable.
     pub force: bool,
 }
 
+impl Request {
+    fn score(&self) -> &str {
+        self.options.get("score").map_or("INFINITY", String::as_str)
+    }
+}
+
+/// The roles of a request, under their current names.
+#[derive(Clone, Copy)]
+struct Roles {
+    role: Option<&'static str>,
+    with_role: Option<&'static str>,
+}
+
+/// Creates a colocation of two resources.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let mut role = parse_role(work, request.role.as_deref())?;
-    let mut with_role = parse_role(work, request.with_role.as_deref())?;
-    let score = request.options.get("score").map_or("INFINITY", String::as_str).to_owned();
-    for (name, value) in &request.options {
-        if value.is_empty() {
-            return work.stop(messages::option_cannot_be_empty_value(name));
-        }
+    let roles = Roles {
+        role: parse_role(work, request.role.as_deref())?,
+        with_role: parse_role(work, request.with_role.as_deref())?,
+    };
+    if let Some((name, _)) = request.options.iter().find(|(_, value)| value.is_empty()) {
+        return work.stop(messages::option_cannot_be_empty_value(name));
     }
     for id in [&request.resource, &request.with] {
         check_resource(work, id, request.force);
         work.check()?;
     }
-    super::pitfalls::check_colocated_role(work, &request.with, with_role.as_deref(), request.force);
-    check_score(work, &score);
-    for name in request.options.keys() {
-        if !OPTIONS.contains(&name.as_str()) {
-            return work.stop(messages::invalid_options("", &[name], OPTIONS));
-        }
+    pitfalls::check_colocated_role(work, &request.with, roles.with_role, request.force);
+    check_options(work, &request)?;
+    if !request.force {
+        check_duplicates(work, &request, roles)?;
+    }
+    let id = request.options.get("id").cloned().unwrap_or_else(|| {
+        ids::free(&work.cib, &format!("colocation-{}-{}-{}", request.resource, request.with, request.score()))
+    });
+    if request.options.contains_key("influence") {
+        work.require_schema(INFLUENCE_SCHEMA);
+    }
+    write_constraint(work, &id, &request, roles);
+    Ok(())
+}
+
+fn check_options(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
+    check_score(work, request.score());
+    if let Some(name) = request.options.keys().find(|name| !OPTIONS.contains(&name.as_str())) {
+        return work.stop(messages::invalid_options("", &[name], OPTIONS));
     }
     if let Some(influence) = request.options.get("influence")
         && boolean::parse(influence).is_none()
     {
         return work.stop(messages::invalid_option_value_allowed("influence", influence, &["false", "true"]));
     }
-    let id = match request.options.get("id") {
-        Some(id) => {
-            check_id(work, id);
-            id.clone()
-        }
-        None => ids::free(&work.cib, &format!("colocation-{}-{}-{score}", request.resource, request.with)),
-    };
-    work.check()?;
-    if !request.force {
-        check_duplicates(work, &request, role.as_deref(), with_role.as_deref())?;
+    if let Some(id) = request.options.get("id") {
+        check_id(work, id);
     }
-    if request.options.contains_key("influence") {
-        work.require_schema((3, 6));
-    }
-    // If only one role is given, the other defaults to Started.
-    if role.is_some() != with_role.is_some() {
-        role.get_or_insert_with(|| "Started".to_owned());
-        with_role.get_or_insert_with(|| "Started".to_owned());
-    }
-    let role = role.map(|role| work.role_for_cib(&role));
-    let with_role = with_role.map(|role| work.role_for_cib(&role));
-    let element = append(work, "rsc_colocation", &id);
-    let doc = &mut work.cib;
-    doc.set_attr(element, "rsc", &request.resource);
-    doc.set_attr(element, "with-rsc", &request.with);
-    doc.set_attr(element, "score", &score);
-    for (name, value) in [("rsc-role", &role), ("with-rsc-role", &with_role)] {
-        if let Some(value) = value {
-            doc.set_attr(element, name, value);
+    work.check()
+}
+
+fn write_constraint(work: &mut Work<'_>, id: &str, request: &Request, roles: Roles) {
+    let element = append(work, "rsc_colocation", id);
+    work.cib.set_attr(element, "rsc", &request.resource);
+    work.cib.set_attr(element, "with-rsc", &request.with);
+    work.cib.set_attr(element, "score", request.score());
+    // If only one role is given, the default of the other is written too.
+    if roles.role.is_some() || roles.with_role.is_some() {
+        for (name, role) in [("rsc-role", roles.role), ("with-rsc-role", roles.with_role)] {
+            let role = work.role_for_cib(role.unwrap_or(DEFAULT_ROLE));
+            work.cib.set_attr(element, name, &role);
         }
     }
     for (name, value) in &request.options {
         if !matches!(name.as_str(), "score" | "id") {
-            doc.set_attr(element, name, value);
+            work.cib.set_attr(element, name, value);
         }
     }
-    Ok(())
 }
 
 /// Normalizes a role. A legacy name is accepted with a deprecation warning.
-fn parse_role(work: &mut Work<'_>, given: Option<&str>) -> Result<Option<String>, Stop> {
+fn parse_role(work: &mut Work<'_>, given: Option<&str>) -> Result<Option<&'static str>, Stop> {
     let Some(given) = given else { return Ok(None) };
     let Some(role) = values::role(given) else {
         return work.stop(messages::invalid_option_value_allowed("role", given, values::ROLES));
@@ -98,29 +119,25 @@ fn parse_role(work: &mut Work<'_>, given: Option<&str>) -> Result<Option<String>
     if values::is_old_role(given) {
         work.report(Report::deprecation(messages::deprecated_option_value_role(given, role)));
     }
-    Ok(Some(role.to_owned()))
+    Ok(Some(role))
 }
 
 /// Refuses a colocation if one with the same resources and roles exists. Scores are ignored.
-fn check_duplicates(
-    work: &mut Work<'_>,
-    request: &Request,
-    role: Option<&str>,
-    with_role: Option<&str>,
-) -> Result<(), Stop> {
+fn check_duplicates(work: &mut Work<'_>, request: &Request, roles: Roles) -> Result<(), Stop> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Ok(()) };
-    let role_or_default = |role: Option<&str>| role.and_then(values::role).unwrap_or("Started");
+    let role_or_default = |role: Option<&str>| role.and_then(values::role).unwrap_or(DEFAULT_ROLE);
     let is_same = |other| {
         doc.name(other) == "rsc_colocation"
             && doc.attr(other, "with-rsc") == Some(request.with.as_str())
-            && role_or_default(doc.attr(other, "rsc-role")) == role_or_default(role)
-            && role_or_default(doc.attr(other, "with-rsc-role")) == role_or_default(with_role)
+            && role_or_default(doc.attr(other, "rsc-role")) == role_or_default(roles.role)
+            && role_or_default(doc.attr(other, "with-rsc-role")) == role_or_default(roles.with_role)
     };
     let duplicates: Vec<Element> = doc.with_attr(section, "rsc", &request.resource, is_same).collect();
-    refuse_duplicates(work, &duplicates, crate::dto::constraints::short_colocation)
+    refuse_duplicates(work, &duplicates, short_colocation)
 }
 
+/// Two resources whose colocations are removed.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
@@ -131,18 +148,13 @@ pub struct RemoveRequest {
 /// Removes every colocation of two resources, in whichever order they are given.
 pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     let doc = &work.cib;
-    let section = sections::get(doc, "constraints");
-    let colocations: Vec<Element> = section
-        .map(|section| doc.children_named(section, "rsc_colocation").collect::<Vec<_>>())
-        .unwrap_or_default()
-        .into_iter()
-        .filter(|constraint| {
-            let pair =
-                (doc.attr(*constraint, "rsc").unwrap_or(""), doc.attr(*constraint, "with-rsc").unwrap_or(""));
-            pair == (request.resource.as_str(), request.with.as_str())
-                || pair == (request.with.as_str(), request.resource.as_str())
-        })
-        .collect();
+    let (resource, with) = (request.resource.as_str(), request.with.as_str());
+    let joins_both = |constraint: &Element| {
+        let pair =
+            (doc.attr(*constraint, "rsc").unwrap_or(""), doc.attr(*constraint, "with-rsc").unwrap_or(""));
+        pair == (resource, with) || pair == (with, resource)
+    };
+    let colocations: Vec<Element> = constraints_named(doc, "rsc_colocation").filter(joins_both).collect();
     if colocations.is_empty() {
         let resources = [request.resource, request.with];
         return work.stop(messages::constraint_not_found_of_resources("colocation", &resources));

@@ -13,6 +13,7 @@ pub struct Request {
     pub evaluate_rules: bool,
 }
 
+/// Reads all constraints.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<Constraints, Stop> {
     if !request.evaluate_rules {
         return Ok(constraints::read(&work.cib, &|_| None));

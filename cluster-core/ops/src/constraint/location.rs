@@ -1,6 +1,6 @@
 //! `constraint location ... prefers|avoids`, and `location add ID RESOURCE NODE`.
 
-use super::{append, check_discovery, check_resource, check_score};
+use super::{append, check_discovery, check_resource, check_score, location_resource_attribute};
 use crate::work::{Stop, Work};
 use crate::{ids, sections};
 use rhapsody_api::messages;
@@ -16,26 +16,51 @@ pub struct Preference {
     pub score: String,
 }
 
+/// New location constraints of one resource or pattern.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     /// A resource id, or a pattern.
     pub resource: String,
+    /// Whether `resource` is a regular expression.
     pub is_pattern: bool,
     /// Each becomes one constraint.
     pub preferences: Vec<Preference>,
-    /// The id of the constraint; generated if absent.
+    /// The id of the constraint; generated if absent. A location constraint with this id is replaced.
     pub id: Option<String>,
+    /// `always`, `exclusive` or `never`.
     pub resource_discovery: Option<String>,
+    /// Allows unknown nodes, any `resource_discovery`, and a resource within a clone or bundle.
     pub force: bool,
 }
 
+/// Creates a location constraint for each preference.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    if let Some(discovery) = request.resource_discovery.as_deref().filter(|_| !request.force) {
-        check_discovery(work, discovery, false);
+    check_request(work, &request)?;
+    if let Some(id) = &request.id {
+        vacate_id(work, id)?;
+    }
+    work.count_changes(request.preferences.len());
+    for preference in &request.preferences {
+        add_preference(work, &request, preference);
+    }
+    // A CIB file is written even if it already had these constraints.
+    work.touch();
+    Ok(())
+}
+
+/// Fails at the first check that reports an error.
+fn check_request(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
+    // With `force`, an unknown value gives not even a warning.
+    if let Some(discovery) = &request.resource_discovery
+        && !request.force
+    {
+        check_discovery(work, discovery, request.force);
         work.check()?;
     }
-    warn_if_nodes_unchecked(work);
+    if !work.env.live {
+        work.warning(messages::location_node_existence_not_checked());
+    }
     for preference in &request.preferences {
         check_score(work, &preference.score);
         work.check()?;
@@ -44,34 +69,22 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         check_resource(work, &request.resource, request.force);
         work.check()?;
     }
-    check_nodes(work, &request);
-    work.check()?;
-    if let Some(id) = &request.id {
-        if let Some(message) = ids::problem(id, "constraint id") {
-            return work.stop(message);
-        }
-        // Reusing the id of a location constraint replaces that constraint.
-        let old = ids::find(&work.cib, id);
-        match old.filter(|old| work.cib.name(*old) == "rsc_location") {
-            Some(old) => work.cib.remove(old),
-            None if old.is_some() => {
-                return work.stop(messages::id_already_exists_specify_another(id));
-            }
-            None => {}
-        }
-    }
-    work.count_changes(request.preferences.len());
-    for preference in &request.preferences {
-        add_preference(work, &request, preference);
-    }
-    work.touch();
-    Ok(())
+    check_nodes(work, request);
+    work.check()
 }
 
-fn warn_if_nodes_unchecked(work: &mut Work<'_>) {
-    if !work.env.live {
-        work.warning(messages::location_node_existence_not_checked());
+/// Removes the location constraint with this id, which the new one replaces. Fails if the id is malformed, or belongs
+/// to another type of element.
+fn vacate_id(work: &mut Work<'_>, id: &str) -> Result<(), Stop> {
+    if let Some(message) = ids::problem(id, "constraint id") {
+        return work.stop(message);
     }
+    let Some(old) = ids::find(&work.cib, id) else { return Ok(()) };
+    if work.cib.name(old) != "rsc_location" {
+        return work.stop(messages::id_already_exists_specify_another(id));
+    }
+    work.cib.remove(old);
+    Ok(())
 }
 
 /// Checks that the nodes exist. This is only possible in a live cluster.
@@ -81,13 +94,13 @@ fn check_nodes(work: &mut Work<'_>, request: &Request) {
     }
     for preference in &request.preferences {
         if !crate::node::is_known(work, &preference.node) {
-            work.forceable(false, messages::node_not_found_for_constraint(&preference.node));
+            work.forceable(request.force, messages::node_not_found_for_constraint(&preference.node));
         }
     }
 }
 
 fn add_preference(work: &mut Work<'_>, request: &Request, preference: &Preference) {
-    let attribute = if request.is_pattern { "rsc-pattern" } else { "rsc" };
+    let attribute = location_resource_attribute(request.is_pattern);
     if request.id.is_none() {
         // A new preference replaces earlier ones for the same resource and node.
         for old in existing_preferences(work, attribute, &request.resource, &preference.node) {

@@ -1,4 +1,4 @@
-//! Operations on constraints.
+//! Operations on constraints, and the checks that the types of constraint share.
 
 pub mod colocation;
 pub mod config;
@@ -10,23 +10,25 @@ pub mod rule;
 pub mod set;
 pub mod ticket;
 
-use crate::options::{Check, Kind};
+use crate::options::Kind;
 use crate::resource::tree;
 use crate::work::{Stop, Work};
 use crate::{ids, sections};
-use rhapsody_api::messages;
+use rhapsody_api::{Report, messages};
 use rhapsody_xml::{Document, Element};
 
 /// The actions that an order can sequence.
-const ACTIONS: &[&str] = &["demote", "promote", "start", "stop"];
+const ORDER_ACTIONS: &[&str] = &["demote", "promote", "start", "stop"];
 /// The values of an order's `kind`.
-const KINDS: &[&str] = &["Mandatory", "Optional", "Serialize"];
+const ORDER_KINDS: &[&str] = &["Mandatory", "Optional", "Serialize"];
 /// The values of a ticket constraint's `loss-policy`.
-const LOSS: &[&str] = &["demote", "fence", "freeze", "stop"];
+const LOSS_POLICIES: &[&str] = &["demote", "fence", "freeze", "stop"];
+/// The first schema in which a colocation may have `influence`.
+const INFLUENCE_SCHEMA: (u32, u32) = (3, 6);
 
-/// Finds `value` among `words`, ignoring case, and returns its canonical spelling.
-fn word(value: &str, words: &'static [&'static str]) -> Option<&'static str> {
-    words.iter().find(|word| word.eq_ignore_ascii_case(value)).copied()
+/// Finds `value` among `keywords`, ignoring case, and returns its canonical spelling.
+fn canonical_keyword(value: &str, keywords: &'static [&'static str]) -> Option<&'static str> {
+    keywords.iter().find(|keyword| keyword.eq_ignore_ascii_case(value)).copied()
 }
 
 /// Reports an invalid score.
@@ -34,10 +36,10 @@ fn check_score(work: &mut Work<'_>, score: &str) {
     Kind::Score.check("score", score, &mut work.reports);
 }
 
+/// Reports an invalid value of `resource-discovery`.
 fn check_discovery(work: &mut Work<'_>, discovery: &str, force: bool) {
-    let check = Check { force: Some(force), ..Check::new("", &[]) };
     let kind = Kind::OneOf(&["always", "exclusive", "never"]);
-    check.value("resource-discovery", kind, discovery, &mut work.reports);
+    kind.check_forceable("resource-discovery", discovery, force, &mut work.reports);
 }
 
 /// Checks that a constraint may name this resource. A member of a clone or bundle requires `force`.
@@ -46,12 +48,21 @@ fn check_resource(work: &mut Work<'_>, id: &str, force: bool) {
         None => work.error(messages::id_not_found_of_resource(id)),
         // With `force`, there is not even a warning.
         Some(_) if force => {}
-        Some(resource) => check_not_inside(work, resource, false),
+        Some(resource) => check_not_in_clone(work, resource, force),
+    }
+}
+
+/// As [`check_resource`], but a tag is accepted too, and a forced member of a clone or bundle gives a warning.
+fn check_resource_or_tag(work: &mut Work<'_>, id: &str, force: bool) {
+    match tree::find(&work.cib, id) {
+        Some(resource) => check_not_in_clone(work, resource, force),
+        None if ids::find(&work.cib, id).is_some_and(|element| work.cib.name(element) == "tag") => {}
+        None => work.error(messages::id_not_found(id, &[])),
     }
 }
 
 /// Reports a resource within a clone or bundle, because constraints should name the clone or bundle instead.
-fn check_not_inside(work: &mut Work<'_>, resource: Element, force: bool) {
+fn check_not_in_clone(work: &mut Work<'_>, resource: Element, force: bool) {
     let doc = &work.cib;
     if let Some(outer) = enclosing_clone(doc, resource) {
         let kind = if doc.name(outer) == "bundle" { "bundle" } else { "clone" };
@@ -64,6 +75,26 @@ fn check_not_inside(work: &mut Work<'_>, resource: Element, force: bool) {
 fn enclosing_clone(doc: &Document, resource: Element) -> Option<Element> {
     let top = tree::top(doc, resource);
     (top != resource && (tree::is_clone(doc, top) || doc.name(top) == "bundle")).then_some(top)
+}
+
+/// The constraints whose element has this name, such as `rsc_order`.
+fn constraints_named<'a>(doc: &'a Document, name: &'a str) -> impl Iterator<Item = Element> + 'a {
+    sections::get(doc, "constraints").into_iter().flat_map(move |section| doc.children_named(section, name))
+}
+
+/// The references to a resource in the sets of a constraint.
+fn set_references<'a>(
+    doc: &'a Document,
+    constraint: Element,
+    id: &'a str,
+) -> impl Iterator<Item = Element> + 'a {
+    doc.descendants(constraint)
+        .filter(move |element| doc.name(*element) == "resource_ref" && doc.attr(*element, "id") == Some(id))
+}
+
+/// The attribute by which a location constraint selects its resources.
+fn location_resource_attribute(is_pattern: bool) -> &'static str {
+    if is_pattern { "rsc-pattern" } else { "rsc" }
 }
 
 /// Appends a constraint element. The caller must have checked that the id is unused.
@@ -98,7 +129,17 @@ fn refuse_duplicates(
     Err(Stop)
 }
 
+/// As [`refuse_duplicates`], in the wording that lists only ids. With `force`, duplicates give a warning.
+fn report_duplicates(work: &mut Work<'_>, duplicates: &[Element], force: bool) {
+    if duplicates.is_empty() {
+        return;
+    }
+    let ids: Vec<String> = duplicates.iter().map(|other| tree::id(&work.cib, *other)).collect();
+    work.report(Report::info(messages::duplicate_constraints_list(&ids)));
+    work.forceable(force, messages::duplicate_constraints_exist(&ids));
+}
+
 /// The `kind` of an order as it is written to the CIB, or `given` if there is no such kind.
 pub(crate) fn order_kind(given: &str) -> &str {
-    word(given, KINDS).unwrap_or(given)
+    canonical_keyword(given, ORDER_KINDS).unwrap_or(given)
 }

@@ -1,6 +1,10 @@
 //! `constraint order [ACTION] A then [ACTION] B`.
 
-use super::{ACTIONS, KINDS, append, check_id, check_resource, check_score, refuse_duplicates, word};
+use super::{
+    ORDER_ACTIONS, ORDER_KINDS, append, canonical_keyword, check_id, check_resource, check_score, pitfalls,
+    refuse_duplicates,
+};
+use crate::dto::constraints::short_order;
 use crate::resource::tree;
 use crate::values::TRUTHS;
 use crate::work::{Stop, Work};
@@ -11,82 +15,93 @@ use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The options that error messages suggest. The deprecated `score` is accepted too.
 const OPTIONS: &[&str] = &["id", "kind", "require-all", "symmetrical"];
 
+/// A new order of two resources.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     pub first: String,
+    /// `start`, `stop`, `promote` or `demote`. The default is `start`.
     pub first_action: Option<String>,
     pub then: String,
+    /// `start`, `stop`, `promote` or `demote`. The default is `start`.
     pub then_action: Option<String>,
     /// `kind`, `symmetrical`, `require-all`, `id`, `score`.
     pub options: IndexMap<String, String>,
+    /// Allows a duplicate, and a resource within a clone or bundle.
     pub force: bool,
 }
 
+/// One side of an order: an action of a resource.
+#[derive(Clone, Copy)]
+pub(super) struct Side<'a> {
+    pub resource: &'a str,
+    pub action: &'a str,
+}
+
+/// Creates an order of two resources.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let first_action = parse_action(work, request.first_action.as_deref())?;
-    let then_action = parse_action(work, request.then_action.as_deref())?;
+    let first = parse_side(work, &request.first, request.first_action.as_deref())?;
+    let then = parse_side(work, &request.then, request.then_action.as_deref())?;
     for id in [&request.first, &request.then] {
         check_resource(work, id, request.force);
         work.check()?;
     }
     check_groups(work, &[&request.first, &request.then])?;
-    let mut attributes = check_options(work, &request.options)?;
-    if !request.options.contains_key("id") && !attributes.iter().any(|(name, _)| name == "id") {
-        let suffix = match (request.options.get("kind"), request.options.get("score")) {
-            (Some(kind), _) => kind.clone(),
-            (None, Some(score)) => score.clone(),
-            (None, None) => "mandatory".to_owned(),
-        };
-        let id = ids::free(&work.cib, &format!("order-{}-{}-{suffix}", request.first, request.then));
-        attributes.push(("id".to_owned(), id));
+    let mut attributes: Vec<(&str, &str)> = Vec::new();
+    for (name, value) in &request.options {
+        attributes.push((name.as_str(), parse_option(work, name, value)?));
     }
     if !request.force {
-        check_duplicates(work, &request.first, &first_action, &request.then, &then_action)?;
+        check_duplicates(work, first, then)?;
     }
     // Only a mandatory, symmetrical order suggests that stopping `first` also demotes `then`.
-    let weakens_order = |(name, value): &(String, String)| {
-        matches!(
-            (&**name, &**value),
-            ("kind", "Optional" | "Serialize") | ("symmetrical", "false" | "0") | ("score", "0")
-        )
-    };
-    if !attributes.iter().any(weakens_order) {
-        super::pitfalls::check_mandatory_order(
-            work,
-            (&request.first, &first_action),
-            (&request.then, &then_action),
-        );
+    if !attributes.iter().any(|(name, value)| weakens_order(name, value)) {
+        pitfalls::check_mandatory_order(work, first, then);
     }
-    report_adding(work, &request, &first_action, &then_action);
-    let id = attributes.iter().find(|(name, _)| name == "id").map(|(_, id)| id.clone()).unwrap_or_default();
+    report_adding(work, &request.options, first, then);
+    let id = request.options.get("id").cloned().unwrap_or_else(|| generate_id(work, &request));
     let element = append(work, "rsc_order", &id);
-    work.cib.set_attr(element, "first", &request.first);
-    work.cib.set_attr(element, "then", &request.then);
-    work.cib.set_attr(element, "first-action", &first_action);
-    work.cib.set_attr(element, "then-action", &then_action);
-    for (name, value) in &attributes {
+    work.cib.set_attr(element, "first", first.resource);
+    work.cib.set_attr(element, "then", then.resource);
+    work.cib.set_attr(element, "first-action", first.action);
+    work.cib.set_attr(element, "then-action", then.action);
+    for (name, value) in attributes {
         work.cib.set_attr(element, name, value);
     }
     Ok(())
 }
 
-fn parse_action(work: &mut Work<'_>, given: Option<&str>) -> Result<String, Stop> {
-    let given = given.unwrap_or("start");
-    if ACTIONS.contains(&given) {
-        return Ok(given.to_owned());
+fn parse_side<'a>(work: &mut Work<'_>, resource: &'a str, action: Option<&'a str>) -> Result<Side<'a>, Stop> {
+    let action = action.unwrap_or("start");
+    if !ORDER_ACTIONS.contains(&action) {
+        return work.stop(messages::invalid_option_value_allowed("action", action, ORDER_ACTIONS));
     }
-    work.stop(messages::invalid_option_value_allowed("action", given, ACTIONS))
+    Ok(Side { resource, action })
+}
+
+/// Whether the option makes an order optional or one-sided.
+fn weakens_order(name: &str, value: &str) -> bool {
+    matches!(
+        (name, value),
+        ("kind", "Optional" | "Serialize") | ("symmetrical", "false" | "0") | ("score", "0")
+    )
+}
+
+fn generate_id(work: &Work<'_>, request: &Request) -> String {
+    let strength = request.options.get("kind").or_else(|| request.options.get("score"));
+    let suffix = strength.map_or("mandatory", String::as_str);
+    ids::free(&work.cib, &format!("order-{}-{}-{suffix}", request.first, request.then))
 }
 
 /// Refuses an order between members of one group, which the group already orders.
-pub(super) fn check_groups(work: &mut Work<'_>, ids: &[&String]) -> Result<(), Stop> {
+pub(super) fn check_groups(work: &mut Work<'_>, resource_ids: &[&String]) -> Result<(), Stop> {
     let doc = &work.cib;
     let mut groups: Vec<Element> = Vec::new();
-    for id in ids {
-        let parent = tree::find(doc, id).and_then(|found| doc.parent(found));
+    for id in resource_ids {
+        let parent = tree::find(doc, id).and_then(|resource| doc.parent(resource));
         let Some(group) = parent.filter(|parent| doc.name(*parent) == "group") else { continue };
         if groups.contains(&group) {
             return work.stop(messages::cannot_order_in_group());
@@ -96,68 +111,60 @@ pub(super) fn check_groups(work: &mut Work<'_>, ids: &[&String]) -> Result<(), S
     Ok(())
 }
 
-/// Validates the options, and returns them as attributes in their canonical spelling.
-fn check_options(
-    work: &mut Work<'_>,
-    options: &IndexMap<String, String>,
-) -> Result<Vec<(String, String)>, Stop> {
-    let mut attributes = Vec::new();
-    for (name, value) in options {
-        let allowed = match name.as_str() {
-            "kind" => KINDS,
-            "symmetrical" | "require-all" => TRUTHS,
-            "id" => {
-                check_id(work, value);
-                &[]
-            }
-            "score" => {
-                work.report(Report::deprecation(messages::deprecated_option("", name, &[""; 0])));
-                check_score(work, value);
-                &[]
-            }
-            _ => return work.stop(messages::invalid_options("", &[name], OPTIONS)),
-        };
-        work.check()?;
-        let value = match word(value, allowed) {
-            Some(word) => word,
-            None if allowed.is_empty() => value,
-            None => return work.stop(messages::invalid_option_value_allowed(name, value, allowed)),
-        };
-        attributes.push((name.clone(), value.to_owned()));
+/// Validates an option, and returns its value in the canonical spelling.
+fn parse_option<'a>(work: &mut Work<'_>, name: &str, value: &'a str) -> Result<&'a str, Stop> {
+    match name {
+        "kind" => return parse_keyword(work, name, value, ORDER_KINDS),
+        "symmetrical" | "require-all" => return parse_keyword(work, name, value, TRUTHS),
+        "id" => check_id(work, value),
+        "score" => {
+            let replaced_by: [&str; 0] = [];
+            work.report(Report::deprecation(messages::deprecated_option("", name, &replaced_by)));
+            check_score(work, value);
+        }
+        _ => return work.stop(messages::invalid_options("", &[name], OPTIONS)),
     }
-    Ok(attributes)
+    work.check()?;
+    Ok(value)
 }
 
-fn check_duplicates(
+fn parse_keyword(
     work: &mut Work<'_>,
-    first: &str,
-    first_action: &str,
-    then: &str,
-    then_action: &str,
-) -> Result<(), Stop> {
+    name: &str,
+    value: &str,
+    keywords: &'static [&'static str],
+) -> Result<&'static str, Stop> {
+    match canonical_keyword(value, keywords) {
+        Some(keyword) => Ok(keyword),
+        None => work.stop(messages::invalid_option_value_allowed(name, value, keywords)),
+    }
+}
+
+/// Refuses an order if one with the same resources and actions exists. Options are ignored.
+fn check_duplicates(work: &mut Work<'_>, first: Side<'_>, then: Side<'_>) -> Result<(), Stop> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "constraints") else { return Ok(()) };
     let is_same = |other| {
-        let other_first = doc.attr(other, "first-action").unwrap_or("start");
+        let other_first_action = doc.attr(other, "first-action").unwrap_or("start");
         doc.name(other) == "rsc_order"
-            && doc.attr(other, "first") == Some(first)
-            && other_first == first_action
-            && doc.attr(other, "then-action").unwrap_or(other_first) == then_action
+            && doc.attr(other, "first") == Some(first.resource)
+            && other_first_action == first.action
+            && doc.attr(other, "then-action").unwrap_or(other_first_action) == then.action
     };
-    // Many resources are ordered after the same one, so `then` has the fewer matches.
-    let duplicates: Vec<Element> = doc.with_attr(section, "then", then, is_same).collect();
-    refuse_duplicates(work, &duplicates, crate::dto::constraints::short_order)
+    // Many resources are ordered after the same one, so a lookup by `then` has fewer matches.
+    let duplicates: Vec<Element> = doc.with_attr(section, "then", then.resource, is_same).collect();
+    refuse_duplicates(work, &duplicates, short_order)
 }
 
 /// Reports the new constraint in pcs's wording, which users and scripts look for.
-fn report_adding(work: &mut Work<'_>, request: &Request, first_action: &str, then_action: &str) {
-    let given = request.options.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-    let mut options: Vec<_> = given.filter(|(name, _)| !matches!(*name, "kind" | "score")).collect();
-    options.extend([("first-action", first_action), ("then-action", then_action)]);
-    let weight = match (request.options.get("kind"), request.options.get("score")) {
+fn report_adding(work: &mut Work<'_>, options: &IndexMap<String, String>, first: Side<'_>, then: Side<'_>) {
+    let strength = match (options.get("kind"), options.get("score")) {
         (None, Some(score)) => ("score", score.as_str()),
         (kind, _) => ("kind", kind.map_or("Mandatory", String::as_str)),
     };
-    let message = messages::constraint_adding(&request.first, &request.then, weight, &options);
+    let given = options.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    let mut other_options: Vec<_> = given.filter(|(name, _)| !matches!(*name, "kind" | "score")).collect();
+    other_options.extend([("first-action", first.action), ("then-action", then.action)]);
+    let message = messages::constraint_adding(first.resource, then.resource, strength, &other_options);
     work.report(Report::info(message));
 }

@@ -1,10 +1,11 @@
 //! Reports constraints that are valid, but do not have the effect that their wording suggests.
 
+use super::order::Side;
 use super::set::Set;
 use crate::resource::tree;
 use crate::values;
 use crate::work::Work;
-use rhapsody_api::{Report, messages};
+use rhapsody_api::messages;
 use rhapsody_xml::{Document, Element};
 
 fn find_clone(doc: &Document, id: &str) -> Option<Element> {
@@ -14,23 +15,21 @@ fn find_clone(doc: &Document, id: &str) -> Option<Element> {
 /// Reports a colocation with the promoted role of a clone that is not promotable. The scheduler would ignore the
 /// role, and accept any instance.
 pub(super) fn check_colocated_role(work: &mut Work<'_>, id: &str, role: Option<&str>, force: bool) {
-    let is_plain = |clone| !tree::is_promotable(&work.cib, clone);
-    if role.and_then(values::role) == Some("Promoted") && find_clone(&work.cib, id).is_some_and(is_plain) {
+    let is_not_promotable = |clone| !tree::is_promotable(&work.cib, clone);
+    if role.and_then(values::role) == Some("Promoted")
+        && find_clone(&work.cib, id).is_some_and(is_not_promotable)
+    {
         work.forceable(force, messages::colocation_with_unpromotable_clone(id));
     }
 }
 
-/// Warns that "start A then promote B" does not demote B when A stops. Each side is a resource and its action.
-pub(super) fn check_mandatory_order(
-    work: &mut Work<'_>,
-    (first, first_action): (&str, &str),
-    (then, then_action): (&str, &str),
-) {
+/// Warns that "start A then promote B" does not demote B when A stops.
+pub(super) fn check_mandatory_order(work: &mut Work<'_>, first: Side<'_>, then: Side<'_>) {
     let is_promotable = |clone| tree::is_promotable(&work.cib, clone);
-    if (first_action, then_action) == ("start", "promote")
-        && find_clone(&work.cib, then).is_some_and(is_promotable)
+    if (first.action, then.action) == ("start", "promote")
+        && find_clone(&work.cib, then.resource).is_some_and(is_promotable)
     {
-        work.report(Report::warning(messages::order_does_not_demote(first, then)));
+        work.warning(messages::order_does_not_demote(first.resource, then.resource));
     }
 }
 
@@ -40,7 +39,7 @@ pub(super) fn check_ordered_sets(work: &mut Work<'_>, sets: &[Set]) {
     let requires_only_one = |set: &&Set| set.options.get("require-all").is_some_and(|value| value == "false");
     for id in all_but_last.iter().filter(requires_only_one).flat_map(|set| &set.ids) {
         if find_clone(&work.cib, id).is_some() {
-            work.report(Report::warning(messages::order_does_not_await_clone(id)));
+            work.warning(messages::order_does_not_await_clone(id));
         }
     }
 }

@@ -1,13 +1,15 @@
-//! Removal of constraints: by id, or (orders) by a resource in them.
+//! Removes constraints by their ids, and orders by a resource that they name.
 
+use super::{constraints_named, set_references};
 use crate::resource::references;
 use crate::sections;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The resources to take out of all orders.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OrderRequest {
@@ -16,31 +18,10 @@ pub struct OrderRequest {
 
 /// Takes resources out of all order constraints.
 pub fn order(work: &mut Work<'_>, request: OrderRequest) -> Result<(), Stop> {
-    let section = sections::get(&work.cib, "constraints");
     let mut any_removed = false;
     for id in &request.resources {
-        let Some(section) = section else { break };
-        let orders: Vec<Element> = {
-            let doc = &work.cib;
-            doc.children_named(section, "rsc_order")
-                .filter(|order| doc.attr(*order, "first") == Some(id) || doc.attr(*order, "then") == Some(id))
-                .collect()
-        };
-        for constraint in orders {
-            any_removed = true;
-            work.cib.remove(constraint);
-        }
-        let members: Vec<Element> = {
-            let doc = &work.cib;
-            doc.children_named(section, "rsc_order")
-                .flat_map(|order| doc.descendants(order).collect::<Vec<_>>())
-                .filter(|member| doc.name(*member) == "resource_ref" && doc.attr(*member, "id") == Some(id))
-                .collect()
-        };
-        for member in members {
-            any_removed = true;
-            references::remove_with_empty_parents(&mut work.cib, member);
-        }
+        any_removed |= remove_plain_orders(&mut work.cib, id);
+        any_removed |= remove_from_ordered_sets(&mut work.cib, id);
     }
     if !any_removed {
         return work.stop(messages::constraint_not_found_of_resources("order", &request.resources));
@@ -48,6 +29,28 @@ pub fn order(work: &mut Work<'_>, request: OrderRequest) -> Result<(), Stop> {
     Ok(())
 }
 
+/// Removes the orders that have the resource as `first` or `then`. Returns whether there were any.
+fn remove_plain_orders(doc: &mut Document, id: &str) -> bool {
+    let orders: Vec<Element> = constraints_named(doc, "rsc_order")
+        .filter(|order| doc.attr(*order, "first") == Some(id) || doc.attr(*order, "then") == Some(id))
+        .collect();
+    for order in &orders {
+        doc.remove(*order);
+    }
+    !orders.is_empty()
+}
+
+/// Takes the resource out of the sets of orders. Returns whether it was in any.
+fn remove_from_ordered_sets(doc: &mut Document, id: &str) -> bool {
+    let members: Vec<Element> =
+        constraints_named(doc, "rsc_order").flat_map(|order| set_references(doc, order, id)).collect();
+    for member in &members {
+        references::remove_with_empty_parents(doc, *member);
+    }
+    !members.is_empty()
+}
+
+/// The constraints or rules to remove.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
@@ -56,30 +59,32 @@ pub struct Request {
 
 /// Removes constraints, or rules of constraints, by their ids.
 pub fn by_id(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let section = sections::get(&work.cib, "constraints");
     for id in &request.ids {
-        let doc = &work.cib;
-        let found = section.and_then(|section| {
-            doc.descendants(section).skip(1).find(|element| {
-                doc.attr(*element, "id") == Some(id)
-                    && (doc.name(*element).starts_with("rsc_") || doc.name(*element) == "rule")
-            })
-        });
-        match found {
-            Some(element) => {
-                let parent = work.cib.parent(element);
-                let is_rule = work.cib.name(element) == "rule";
-                work.cib.remove(element);
-                // A location without a node, or an outer rule, is removed with its last rule.
-                if let Some(parent) = parent.filter(|_| is_rule)
-                    && work.cib.attr(parent, "node").is_none()
-                    && work.cib.children(parent).next().is_none()
-                {
-                    work.cib.remove(parent);
-                }
-            }
+        match find_constraint_or_rule(&work.cib, id) {
+            Some(rule) if work.cib.name(rule) == "rule" => remove_rule(&mut work.cib, rule),
+            Some(constraint) => work.cib.remove(constraint),
             None => work.error(messages::constraint_not_found(id)),
         }
     }
     work.check()
+}
+
+fn find_constraint_or_rule(doc: &Document, id: &str) -> Option<Element> {
+    let section = sections::get(doc, "constraints")?;
+    doc.descendants(section).find(|element| {
+        let name = doc.name(*element);
+        doc.attr(*element, "id") == Some(id) && (name.starts_with("rsc_") || name == "rule")
+    })
+}
+
+/// Removes a rule. A location without a node, or an outer rule, is removed with its last rule.
+fn remove_rule(doc: &mut Document, rule: Element) {
+    let parent = doc.parent(rule);
+    doc.remove(rule);
+    if let Some(parent) = parent
+        && doc.attr(parent, "node").is_none()
+        && doc.children(parent).next().is_none()
+    {
+        doc.remove(parent);
+    }
 }

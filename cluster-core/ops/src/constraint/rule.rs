@@ -1,22 +1,31 @@
-//! `constraint location RESOURCE rule ...`
+//! `constraint location RESOURCE rule ...`: location constraints whose nodes a rule selects.
 
-use super::set::{check_member, duplicates};
-use super::{append, check_discovery, check_score};
-use crate::options::{Check, Kind, Options};
+use super::{
+    append, check_discovery, check_resource_or_tag, check_score, constraints_named,
+    location_resource_attribute, report_duplicates,
+};
+use crate::options::{Check, Kind, Options, Table};
 use crate::resource::tree;
-use crate::rule_text::{self, Takes};
+use crate::rule_text::{self, Rule, Takes};
 use crate::work::{ForceFlags, Stop, Work};
-use crate::{ids, sections, values};
+use crate::{ids, values};
 use rhapsody_api::messages;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The names of a rule's options. [`check_options`] checks their values.
+const RULE_OPTIONS: &Table =
+    &[("id", Kind::Any), ("role", Kind::Any), ("score", Kind::Any), ("score-attribute", Kind::Any)];
+
+/// A rule for a new or an existing location constraint.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
-    /// `PLAIN` or `REGEX`.
+    /// `REGEX` if `resource_id` is a pattern, and otherwise `PLAIN`.
     pub resource_id_type: String,
     pub resource_id: String,
+    /// The text of the rule, such as `#uname eq n1`.
     pub rule: String,
     /// `id`, `role`, `score`, `score-attribute`.
     pub rule_options: Options,
@@ -28,62 +37,75 @@ pub struct Request {
     pub add_to: Option<String>,
 }
 
+impl Request {
+    fn is_pattern(&self) -> bool {
+        self.resource_id_type == "REGEX"
+    }
+}
+
 /// Creates a location constraint with a rule, or adds the rule to the constraint `add_to`.
 pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let force = request.force_flags.force();
-    let is_pattern = request.resource_id_type == "REGEX";
     let existing = request.add_to.as_deref().map(|id| find_location(work, id)).transpose()?;
-    if !is_pattern && existing.is_none() {
-        check_member(work, &request.resource_id, force);
+    if !request.is_pattern() && existing.is_none() {
+        check_resource_or_tag(work, &request.resource_id, force);
     }
     check_options(work, &request, force);
-    let takes = Takes { attributes: true, ..Takes::default() };
-    let rule = rule_text::read(&request.rule, takes, &mut work.reports);
+    let allowed_expressions = Takes { attributes: true, ..Takes::default() };
+    let rule = rule_text::read(&request.rule, allowed_expressions, &mut work.reports);
     work.check()?;
-    let Some(rule) = rule else { return Err(Stop) };
-    // Rules are written in the syntax of this schema.
+    let rule = rule.ok_or(Stop)?;
+    // Rules are written in the syntax of the schema pacemaker-3.9.
     work.require_schema((3, 9));
-    let element = match existing {
-        Some(element) => {
-            // A location has a node and a score, or rules.
-            for name in ["node", "score"] {
-                work.cib.remove_attr(element, name);
-            }
-            element
+    let constraint = match existing {
+        Some(constraint) => {
+            // A location has either a node and a score, or rules.
+            work.cib.remove_attr(constraint, "node");
+            work.cib.remove_attr(constraint, "score");
+            constraint
         }
         None => {
-            check_duplicates(work, &request, is_pattern, &rule, force);
+            let duplicates = find_duplicates(&work.cib, &request, &rule);
+            report_duplicates(work, &duplicates, force);
             work.check()?;
-            let id = match request.constraint_options.get("id") {
-                Some(id) => id.clone(),
-                None => {
-                    ids::free(&work.cib, &ids::sanitized(&format!("location-{}", request.resource_id), ""))
-                }
-            };
-            let element = append(work, "rsc_location", &id);
-            work.cib.set_attr(element, if is_pattern { "rsc-pattern" } else { "rsc" }, &request.resource_id);
-            element
+            append_location(work, &request)
         }
     };
-    let id = tree::id(&work.cib, element);
-    let doc = &mut work.cib;
     if let Some(discovery) = request.constraint_options.get("resource-discovery") {
-        doc.set_attr(element, "resource-discovery", discovery);
+        work.cib.set_attr(constraint, "resource-discovery", discovery);
     }
-    let rule_element = rule.write(doc, element, 0, request.rule_options.get("id").map(String::as_str), &id);
-    if let Some(role) = request.rule_options.get("role").and_then(|role| values::role(role)) {
-        let role = work.role_for_cib(role);
-        work.cib.set_attr(rule_element, "role", &role);
-    }
-    match (request.rule_options.get("score"), request.rule_options.get("score-attribute")) {
-        (None, Some(attribute)) => work.cib.set_attr(rule_element, "score-attribute", attribute),
-        (score, _) => work.cib.set_attr(rule_element, "score", score.map_or("INFINITY", String::as_str)),
-    }
+    write_rule(work, constraint, &rule, &request.rule_options);
     Ok(())
 }
 
-fn find_location(work: &mut Work<'_>, id: &str) -> Result<rhapsody_xml::Element, Stop> {
-    match ids::find(&work.cib, id).filter(|found| work.cib.name(*found) == "rsc_location") {
+/// Appends a location constraint that has no rule yet.
+fn append_location(work: &mut Work<'_>, request: &Request) -> Element {
+    let id = request.constraint_options.get("id").cloned().unwrap_or_else(|| {
+        let base = format!("location-{}", request.resource_id);
+        ids::free(&work.cib, &ids::sanitized(&base, ""))
+    });
+    let constraint = append(work, "rsc_location", &id);
+    work.cib.set_attr(constraint, location_resource_attribute(request.is_pattern()), &request.resource_id);
+    constraint
+}
+
+/// Inserts the rule as the constraint's first child.
+fn write_rule(work: &mut Work<'_>, constraint: Element, rule: &Rule, options: &Options) {
+    let constraint_id = tree::id(&work.cib, constraint);
+    let rule_id = options.get("id").map(String::as_str);
+    let element = rule.write(&mut work.cib, constraint, 0, rule_id, &constraint_id);
+    if let Some(role) = options.get("role").and_then(|role| values::role(role)) {
+        let role = work.role_for_cib(role);
+        work.cib.set_attr(element, "role", &role);
+    }
+    match (options.get("score"), options.get("score-attribute")) {
+        (None, Some(attribute)) => work.cib.set_attr(element, "score-attribute", attribute),
+        (score, _) => work.cib.set_attr(element, "score", score.map_or("INFINITY", String::as_str)),
+    }
+}
+
+fn find_location(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
+    match ids::find(&work.cib, id).filter(|element| work.cib.name(*element) == "rsc_location") {
         Some(element) => Ok(element),
         None => work.stop(messages::constraint_not_found(id)),
     }
@@ -91,9 +113,7 @@ fn find_location(work: &mut Work<'_>, id: &str) -> Result<rhapsody_xml::Element,
 
 fn check_options(work: &mut Work<'_>, request: &Request, force: bool) {
     let rule = &request.rule_options;
-    let names =
-        &[("id", Kind::Any), ("role", Kind::Any), ("score", Kind::Any), ("score-attribute", Kind::Any)];
-    Check::new("rule", names).names(rule.keys(), &mut work.reports);
+    Check::new("rule", RULE_OPTIONS).names(rule.keys(), &mut work.reports);
     for (options, what) in [(&request.constraint_options, "constraint id"), (rule, "rule id")] {
         if let Some(id) = options.get("id") {
             work.check_new_id(id, what);
@@ -115,34 +135,22 @@ fn check_options(work: &mut Work<'_>, request: &Request, force: bool) {
     }
 }
 
-/// Reports constraints that have the same rule for the same resource, ignoring ids, scores and roles.
-fn check_duplicates(
-    work: &mut Work<'_>,
-    request: &Request,
-    is_pattern: bool,
-    rule: &rule_text::Rule,
-    force: bool,
-) {
-    let mut scratch = rhapsody_xml::Document::new("rsc_location");
+/// The constraints that have the same rule for the same resource, ignoring ids, scores and roles.
+fn find_duplicates(doc: &Document, request: &Request, rule: &Rule) -> Vec<Element> {
+    // Write the new rule to a scratch document, so that it is compared in the form that it would have in the CIB.
+    let mut scratch = Document::new("rsc_location");
     let root = scratch.root();
-    let rule_element = rule.write(&mut scratch, root, 0, None, "x");
-    let new_form = comparable_form(&scratch, rule_element);
-    let doc = &work.cib;
-    let Some(section) = sections::get(doc, "constraints") else { return };
-    let attribute = if is_pattern { "rsc-pattern" } else { "rsc" };
-    let duplicate_ids: Vec<String> = doc
-        .children_named(section, "rsc_location")
-        .filter(|other| doc.attr(*other, attribute) == Some(&request.resource_id))
-        .filter(|other| {
-            doc.children_named(*other, "rule").any(|found| comparable_form(doc, found) == new_form)
-        })
-        .map(|other| tree::id(doc, other))
-        .collect();
-    duplicates(work, &duplicate_ids, force);
+    let written = rule.write(&mut scratch, root, 0, None, "scratch");
+    let new_form = comparable_form(&scratch, written);
+    let attribute = location_resource_attribute(request.is_pattern());
+    constraints_named(doc, "rsc_location")
+        .filter(|other| doc.attr(*other, attribute) == Some(request.resource_id.as_str()))
+        .filter(|other| doc.children_named(*other, "rule").any(|rule| comparable_form(doc, rule) == new_form))
+        .collect()
 }
 
 /// A comparable form of a rule, without its ids, scores and role.
-fn comparable_form(doc: &rhapsody_xml::Document, element: rhapsody_xml::Element) -> String {
+fn comparable_form(doc: &Document, element: Element) -> String {
     let mut attributes: Vec<String> = doc
         .attrs(element)
         .filter(|(name, _)| !matches!(*name, "id" | "score" | "score-attribute" | "role"))

@@ -1,33 +1,41 @@
 //! Constraints made of resource sets: order, colocation, ticket.
 
-use super::{ACTIONS, KINDS, LOSS, append, check_not_inside, check_score, word};
+use super::{
+    INFLUENCE_SCHEMA, LOSS_POLICIES, ORDER_ACTIONS, ORDER_KINDS, append, canonical_keyword,
+    check_resource_or_tag, check_score, constraints_named, pitfalls, report_duplicates,
+};
 pub use crate::options::Options;
-use crate::options::{self, Check, Table};
-use crate::resource::tree;
+use crate::options::{Check, Kind, Table};
 use crate::values::{ROLES, TRUTH_HINT, TRUTHS};
 use crate::work::{Stop, Work};
-use crate::{ids, sections, values};
-use rhapsody_api::{Report, messages};
+use crate::{ids, values};
+use rhapsody_api::messages;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-const TRUTH: options::Kind = options::Kind::Fits(|value| TRUTHS.contains(&value), TRUTH_HINT);
+const TRUTH: Kind = Kind::Fits(|value| TRUTHS.contains(&value), TRUTH_HINT);
 const SET_OPTIONS: &Table = &[
-    ("action", options::Kind::OneOf(ACTIONS)),
+    ("action", Kind::OneOf(ORDER_ACTIONS)),
     ("require-all", TRUTH),
-    ("role", options::Kind::OneOf(ROLES)),
+    ("role", Kind::OneOf(ROLES)),
     ("sequential", TRUTH),
 ];
+/// The number of resources that contribute to a generated id.
+const RESOURCES_IN_ID: usize = 3;
 
+/// One set of a new constraint.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[schemars(rename = "NewResourceSet")]
 pub struct Set {
+    /// The ids of resources or tags.
     pub ids: Vec<String>,
+    /// `action`, `require-all`, `role`, `sequential`.
     pub options: Options,
 }
 
+/// A new constraint of resource sets.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
@@ -40,90 +48,93 @@ pub struct Request {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum ConstraintType {
     Order,
     Colocation,
     Ticket,
 }
 
-impl Kind {
-    fn element(self) -> &'static str {
+impl ConstraintType {
+    fn element_name(self) -> &'static str {
         match self {
-            Kind::Order => "rsc_order",
-            Kind::Colocation => "rsc_colocation",
-            Kind::Ticket => "rsc_ticket",
+            ConstraintType::Order => "rsc_order",
+            ConstraintType::Colocation => "rsc_colocation",
+            ConstraintType::Ticket => "rsc_ticket",
         }
     }
 
-    fn prefix(self) -> &'static str {
+    fn id_prefix(self) -> &'static str {
         match self {
-            Kind::Order => "order",
-            Kind::Colocation => "colocation",
-            Kind::Ticket => "ticket",
+            ConstraintType::Order => "order",
+            ConstraintType::Colocation => "colocation",
+            ConstraintType::Ticket => "ticket",
+        }
+    }
+
+    fn option_names(self) -> &'static [&'static str] {
+        match self {
+            ConstraintType::Order => &["id", "kind", "symmetrical"],
+            ConstraintType::Colocation => &["id", "influence", "score"],
+            ConstraintType::Ticket => &["id", "loss-policy", "ticket"],
         }
     }
 }
 
+/// `constraint order set`.
 pub fn order(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    create(work, request, Kind::Order)
+    create(work, request, ConstraintType::Order)
 }
 
+/// `constraint colocation set`. The default score is `INFINITY`.
 pub fn colocation(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    create(work, request, Kind::Colocation)
+    create(work, request, ConstraintType::Colocation)
 }
 
+/// `constraint ticket set`. The option `ticket` is required.
 pub fn ticket(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    create(work, request, Kind::Ticket)
+    create(work, request, ConstraintType::Ticket)
 }
 
-fn create(work: &mut Work<'_>, request: Request, kind: Kind) -> Result<(), Stop> {
+fn create(work: &mut Work<'_>, request: Request, constraint_type: ConstraintType) -> Result<(), Stop> {
     let sets = request.resource_set_list;
-    let mut options = check_options(work, &request.constraint_options, kind)?;
-    for set in &sets {
-        check_set(work, set);
+    let force = request.resource_in_clone_alowed;
+    let mut options = parse_options(work, request.constraint_options, constraint_type)?;
+    check_sets(work, &sets, force)?;
+    match constraint_type {
+        ConstraintType::Order => {
+            super::order::check_groups(work, &resource_ids(&sets).collect::<Vec<_>>())?;
+            pitfalls::check_ordered_sets(work, &sets);
+        }
+        ConstraintType::Colocation => {
+            check_colocated_roles(work, &sets, force);
+            if options.contains_key("influence") {
+                work.require_schema(INFLUENCE_SCHEMA);
+            }
+            options.entry("score".to_owned()).or_insert_with(|| "INFINITY".to_owned());
+        }
+        ConstraintType::Ticket => {}
     }
+    let duplicates = find_duplicates(&work.cib, &sets, constraint_type);
+    report_duplicates(work, &duplicates, request.duplication_alowed);
     work.check()?;
-    for set in &sets {
-        for id in &set.ids {
-            check_member(work, id, request.resource_in_clone_alowed);
-        }
-    }
-    work.check()?;
-    if kind == Kind::Order {
-        let all: Vec<&String> = sets.iter().flat_map(|set| &set.ids).collect();
-        super::order::check_groups(work, &all)?;
-        super::pitfalls::check_ordered_sets(work, &sets);
-    }
-    if kind == Kind::Colocation {
-        for (set, id) in sets.iter().flat_map(|set| set.ids.iter().map(move |id| (set, id))) {
-            let role = set.options.get("role").map(String::as_str);
-            super::pitfalls::check_colocated_role(work, id, role, request.resource_in_clone_alowed);
-        }
-        if options.contains_key("influence") {
-            work.require_schema((3, 6));
-        }
-        if !options.contains_key("score") {
-            options.insert("score".to_owned(), "INFINITY".to_owned());
-        }
-    }
-    check_duplicates(work, &sets, kind, request.duplication_alowed);
-    work.check()?;
-    let id = match options.get("id") {
-        Some(id) => id.clone(),
-        None => {
-            let short: String =
-                sets.iter().flat_map(|set| &set.ids).take(3).map(|id| abbreviate(id)).collect();
-            ids::free(&work.cib, &format!("{}_set_{short}", kind.prefix()))
-        }
-    };
-    let element = append(work, kind.element(), &id);
-    for (name, value) in options.iter().filter(|(name, _)| *name != "id") {
-        work.cib.set_attr(element, name, value);
+    let id = options.shift_remove("id").unwrap_or_else(|| generate_id(&work.cib, &sets, constraint_type));
+    let constraint = append(work, constraint_type.element_name(), &id);
+    for (name, value) in &options {
+        work.cib.set_attr(constraint, name, value);
     }
     for set in &sets {
-        write_set(work, element, set);
+        write_set(work, constraint, set);
     }
     Ok(())
+}
+
+fn resource_ids(sets: &[Set]) -> impl Iterator<Item = &String> {
+    sets.iter().flat_map(|set| &set.ids)
+}
+
+fn generate_id(doc: &Document, sets: &[Set], constraint_type: ConstraintType) -> String {
+    let abbreviations: String = resource_ids(sets).take(RESOURCES_IN_ID).map(|id| abbreviate(id)).collect();
+    ids::free(doc, &format!("{}_set_{abbreviations}", constraint_type.id_prefix()))
 }
 
 /// The first and last character of an id, from which pcs builds the ids of set constraints.
@@ -151,89 +162,86 @@ fn write_set(work: &mut Work<'_>, constraint: Element, set: &Set) {
 }
 
 /// Validates the constraint's options, and returns them in their canonical spelling.
-fn check_options(work: &mut Work<'_>, given: &Options, kind: Kind) -> Result<Options, Stop> {
-    let allowed: &[&str] = match kind {
-        Kind::Order => &["id", "kind", "symmetrical"],
-        Kind::Colocation => &["id", "influence", "score"],
-        Kind::Ticket => &["id", "loss-policy", "ticket"],
-    };
-    let invalid: Vec<&String> = given.keys().filter(|name| !allowed.contains(&name.as_str())).collect();
+fn parse_options(
+    work: &mut Work<'_>,
+    mut options: Options,
+    constraint_type: ConstraintType,
+) -> Result<Options, Stop> {
+    let allowed = constraint_type.option_names();
+    let invalid: Vec<&String> = options.keys().filter(|name| !allowed.contains(&name.as_str())).collect();
     if !invalid.is_empty() {
         return work.stop(messages::invalid_options("", &invalid, allowed));
     }
-    let mut options = given.clone();
     for (name, value) in &mut options {
-        let words = match name.as_str() {
-            "kind" => KINDS,
-            "symmetrical" | "influence" => TRUTHS,
-            "loss-policy" if LOSS.contains(&value.as_str()) => continue,
-            "loss-policy" => return work.stop(messages::invalid_option_value(name, value, LOSS)),
-            "score" => {
-                check_score(work, value);
-                continue;
+        match name.as_str() {
+            "kind" => *value = parse_keyword(work, name, value, ORDER_KINDS)?,
+            "symmetrical" | "influence" => *value = parse_keyword(work, name, value, TRUTHS)?,
+            "loss-policy" if !LOSS_POLICIES.contains(&value.as_str()) => {
+                return work.stop(messages::invalid_option_value(name, value, LOSS_POLICIES));
             }
-            "id" => {
-                work.check_new_id(value, "constraint id");
-                continue;
-            }
-            _ => continue,
-        };
-        match word(value, words) {
-            Some(word) => *value = word.to_owned(),
-            None => return work.stop(messages::invalid_option_value(name, value, words)),
+            "score" => check_score(work, value),
+            "id" => work.check_new_id(value, "constraint id"),
+            _ => {}
         }
     }
-    if kind == Kind::Ticket {
-        super::ticket::check_name(work, given.get("ticket").map_or("", String::as_str));
+    if constraint_type == ConstraintType::Ticket {
+        super::ticket::check_name(work, options.get("ticket").map_or("", String::as_str));
     }
     work.check()?;
     Ok(options)
 }
 
-fn check_set(work: &mut Work<'_>, set: &Set) {
+fn parse_keyword(
+    work: &mut Work<'_>,
+    name: &str,
+    value: &str,
+    keywords: &'static [&'static str],
+) -> Result<String, Stop> {
+    match canonical_keyword(value, keywords) {
+        Some(keyword) => Ok(keyword.to_owned()),
+        None => work.stop(messages::invalid_option_value(name, value, keywords)),
+    }
+}
+
+/// Checks the options of all sets, and then their resources. `force` allows resources within a clone or bundle.
+fn check_sets(work: &mut Work<'_>, sets: &[Set], force: bool) -> Result<(), Stop> {
     let check = Check::new("set", SET_OPTIONS);
-    check.names(set.options.keys(), &mut work.reports);
-    for (name, value) in &set.options {
-        check.option(name, value, &mut work.reports);
-    }
-}
-
-/// Checks that the id names a resource or a tag that a constraint may refer to.
-pub(super) fn check_member(work: &mut Work<'_>, id: &str, force: bool) {
-    match tree::find(&work.cib, id) {
-        Some(resource) => check_not_inside(work, resource, force),
-        None if ids::find(&work.cib, id).is_some_and(|found| work.cib.name(found) == "tag") => {}
-        None => work.error(messages::id_not_found(id, &[])),
-    }
-}
-
-fn members(doc: &Document, set: Element) -> Vec<String> {
-    doc.children_named(set, "resource_ref")
-        .filter_map(|member| doc.attr(member, "id"))
-        .map(str::to_owned)
-        .collect()
-}
-
-/// Reports constraints whose sets have the same resources in the same order. Options are ignored.
-fn check_duplicates(work: &mut Work<'_>, sets: &[Set], kind: Kind, force: bool) {
-    let doc = &work.cib;
-    let Some(section) = sections::get(doc, "constraints") else { return };
-    let new_members: Vec<&Vec<String>> = sets.iter().map(|set| &set.ids).collect();
-    let mut duplicate_ids: Vec<String> = Vec::new();
-    for other in doc.children_named(section, kind.element()) {
-        let other_members: Vec<Vec<String>> =
-            doc.children_named(other, "resource_set").map(|set| members(doc, set)).collect();
-        if !other_members.is_empty() && other_members.iter().collect::<Vec<_>>() == new_members {
-            duplicate_ids.push(tree::id(doc, other));
+    for set in sets {
+        check.names(set.options.keys(), &mut work.reports);
+        for (name, value) in &set.options {
+            check.option(name, value, &mut work.reports);
         }
     }
-    duplicates(work, &duplicate_ids, force);
+    work.check()?;
+    for id in resource_ids(sets) {
+        check_resource_or_tag(work, id, force);
+    }
+    work.check()
 }
 
-/// Reports the duplicate constraints in `duplicate_ids`, if there are any.
-pub(super) fn duplicates(work: &mut Work<'_>, duplicate_ids: &[String], force: bool) {
-    if !duplicate_ids.is_empty() {
-        work.report(Report::info(messages::duplicate_constraints_list(duplicate_ids)));
-        work.forceable(force, messages::duplicate_constraints_exist(duplicate_ids));
+fn check_colocated_roles(work: &mut Work<'_>, sets: &[Set], force: bool) {
+    for set in sets {
+        let role = set.options.get("role").map(String::as_str);
+        for id in &set.ids {
+            pitfalls::check_colocated_role(work, id, role, force);
+        }
     }
+}
+
+/// The constraints whose sets have the same resources in the same order. Options are ignored.
+fn find_duplicates(doc: &Document, sets: &[Set], constraint_type: ConstraintType) -> Vec<Element> {
+    let is_duplicate = |other: &Element| {
+        let other_sets = ids_by_set(doc, *other);
+        !other_sets.is_empty() && other_sets.iter().eq(sets.iter().map(|set| &set.ids))
+    };
+    constraints_named(doc, constraint_type.element_name()).filter(is_duplicate).collect()
+}
+
+/// The resource ids in each set of an existing constraint.
+fn ids_by_set(doc: &Document, constraint: Element) -> Vec<Vec<String>> {
+    let ids_in_set = |set: Element| -> Vec<String> {
+        let members = doc.children_named(set, "resource_ref");
+        members.filter_map(|member| doc.attr(member, "id")).map(str::to_owned).collect()
+    };
+    doc.children_named(constraint, "resource_set").map(ids_in_set).collect()
 }

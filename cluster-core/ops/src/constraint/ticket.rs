@@ -1,16 +1,21 @@
 //! `constraint ticket add TICKET [ROLE] RESOURCE`, and its removal.
 
-use super::set::{check_member, duplicates};
-use super::{LOSS, append};
-use crate::options::{Check, Kind, Options};
-use crate::resource::{references, tree};
+use super::{
+    LOSS_POLICIES, append, check_resource_or_tag, constraints_named, report_duplicates, set_references,
+};
+use crate::options::{Check, Kind, Options, Table};
+use crate::resource::references;
 use crate::work::{Stop, Work};
-use crate::{booth, ids, sections, values};
+use crate::{booth, ids, values};
 use rhapsody_api::messages;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// `rsc-role` is not listed, because users give the role before the resource and not as an option.
+const OPTIONS: &Table = &[("id", Kind::Any), ("loss-policy", Kind::OneOf(LOSS_POLICIES))];
+
+/// A new ticket constraint of one resource.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
@@ -34,16 +39,35 @@ pub(super) fn check_name(work: &mut Work<'_>, ticket: &str) {
     }
 }
 
+/// Makes a resource depend on a ticket.
 pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let mut options = request.options.clone();
-    let check = Check::new("", &[("id", Kind::Any), ("loss-policy", Kind::OneOf(LOSS))]);
-    // Users give the role before the resource, so it is not listed among the allowed options.
+    check_request(work, &request)?;
+    let role = request.options.get("rsc-role").and_then(|role| values::role(role));
+    let duplicates = find_duplicates(&work.cib, &request, role);
+    report_duplicates(work, &duplicates, request.duplication_alowed);
+    work.check()?;
+    let id = request.options.get("id").cloned().unwrap_or_else(|| generate_id(&work.cib, &request, role));
+    let element = append(work, "rsc_ticket", &id);
+    work.cib.set_attr(element, "ticket", &request.ticket_key);
+    work.cib.set_attr(element, "rsc", &request.resource_id);
+    if let Some(policy) = request.options.get("loss-policy") {
+        work.cib.set_attr(element, "loss-policy", policy);
+    }
+    if let Some(role) = role {
+        let role = work.role_for_cib(role);
+        work.cib.set_attr(element, "rsc-role", &role);
+    }
+    Ok(())
+}
+
+fn check_request(work: &mut Work<'_>, request: &Request) -> Result<(), Stop> {
+    let options = &request.options;
+    let check = Check::new("", OPTIONS);
     check.names(options.keys().filter(|name| *name != "rsc-role"), &mut work.reports);
-    if let Some(role) = options.get_mut("rsc-role") {
-        match values::role(role) {
-            Some(canonical) => *role = canonical.to_owned(),
-            None => work.error(messages::invalid_option_value("rsc-role", role, values::ROLES)),
-        }
+    if let Some(role) = options.get("rsc-role")
+        && values::role(role).is_none()
+    {
+        work.error(messages::invalid_option_value("rsc-role", role, values::ROLES));
     }
     if let Some(policy) = options.get("loss-policy") {
         check.option("loss-policy", policy, &mut work.reports);
@@ -52,78 +76,54 @@ pub fn create(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     if let Some(id) = options.get("id") {
         work.check_new_id(id, "constraint id");
     }
-    check_member(work, &request.resource_id, request.resource_in_clone_alowed);
-    work.check()?;
-    let role = options.get("rsc-role").cloned();
-    let duplicate_ids = find_duplicates(work, &request.ticket_key, &request.resource_id, role.as_deref());
-    let duplicate_ids: Vec<String> =
-        duplicate_ids.into_iter().map(|found| tree::id(&work.cib, found)).collect();
-    duplicates(work, &duplicate_ids, request.duplication_alowed);
-    work.check()?;
-    let id = match options.get("id") {
-        Some(id) => id.clone(),
-        None => {
-            let role_suffix = role.as_ref().map(|role| format!("-{role}")).unwrap_or_default();
-            let base = format!("ticket-{}-{}{role_suffix}", request.ticket_key, request.resource_id);
-            ids::free(&work.cib, &ids::sanitized(&base, ""))
-        }
+    check_resource_or_tag(work, &request.resource_id, request.resource_in_clone_alowed);
+    work.check()
+}
+
+fn generate_id(doc: &Document, request: &Request, role: Option<&str>) -> String {
+    let role_suffix = role.map(|role| format!("-{role}")).unwrap_or_default();
+    let base = format!("ticket-{}-{}{role_suffix}", request.ticket_key, request.resource_id);
+    ids::free(doc, &ids::sanitized(&base, ""))
+}
+
+/// The constraints with the same ticket, resource and role.
+fn find_duplicates(doc: &Document, request: &Request, role: Option<&str>) -> Vec<Element> {
+    let is_duplicate = |other: &Element| {
+        let other_role = doc.attr(*other, "rsc-role").map(|role| values::role(role).unwrap_or(role));
+        doc.attr(*other, "ticket") == Some(request.ticket_key.as_str())
+            && doc.attr(*other, "rsc") == Some(request.resource_id.as_str())
+            && other_role == role
     };
-    let element = append(work, "rsc_ticket", &id);
-    let role = role.map(|role| work.role_for_cib(&role));
-    let doc = &mut work.cib;
-    doc.set_attr(element, "ticket", &request.ticket_key);
-    doc.set_attr(element, "rsc", &request.resource_id);
-    if let Some(policy) = options.get("loss-policy") {
-        doc.set_attr(element, "loss-policy", policy);
-    }
-    if let Some(role) = role {
-        doc.set_attr(element, "rsc-role", &role);
-    }
-    Ok(())
+    constraints_named(doc, "rsc_ticket").filter(is_duplicate).collect()
 }
 
-/// Ticket constraints of a resource with the same role.
-fn find_duplicates(work: &Work<'_>, ticket: &str, resource: &str, role: Option<&str>) -> Vec<Element> {
-    let doc = &work.cib;
-    let Some(section) = sections::get(doc, "constraints") else { return Vec::new() };
-    doc.children_named(section, "rsc_ticket")
-        .filter(|found| {
-            let other = doc.attr(*found, "rsc-role").map(|role| values::role(role).unwrap_or(role));
-            doc.attr(*found, "ticket") == Some(ticket)
-                && doc.attr(*found, "rsc") == Some(resource)
-                && other == role
-        })
-        .collect()
-}
-
+/// A resource that no longer depends on a ticket.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
+    /// The name of the ticket.
     pub ticket_key: String,
     pub resource_id: String,
 }
 
 /// Takes a resource out of a ticket's constraints, sets included. Returns whether it was in any.
 pub fn remove_ticket(work: &mut Work<'_>, request: RemoveRequest) -> Result<bool, Stop> {
-    let section = sections::get(&work.cib, "constraints");
-    let mut found: Vec<Element> = Vec::new();
-    if let Some(section) = section {
-        let doc = &work.cib;
-        for constraint in doc.children_named(section, "rsc_ticket") {
-            if doc.attr(constraint, "ticket") != Some(&request.ticket_key) {
-                continue;
-            }
-            if doc.attr(constraint, "rsc") == Some(&request.resource_id) {
-                found.push(constraint);
-            }
-            found.extend(doc.descendants(constraint).filter(|member| {
-                doc.name(*member) == "resource_ref" && doc.attr(*member, "id") == Some(&request.resource_id)
-            }));
+    let elements = find_dependencies(&work.cib, &request.ticket_key, &request.resource_id);
+    for element in &elements {
+        references::remove_with_empty_parents(&mut work.cib, *element);
+    }
+    Ok(!elements.is_empty())
+}
+
+/// The plain constraints, and the members of sets, that make a resource depend on a ticket.
+fn find_dependencies(doc: &Document, ticket: &str, resource: &str) -> Vec<Element> {
+    let has_ticket = |constraint: &Element| doc.attr(*constraint, "ticket") == Some(ticket);
+    let mut elements = Vec::new();
+    for constraint in constraints_named(doc, "rsc_ticket").filter(has_ticket) {
+        if doc.attr(constraint, "rsc") == Some(resource) {
+            elements.push(constraint);
         }
+        elements.extend(set_references(doc, constraint, resource));
     }
-    let any_removed = !found.is_empty();
-    for element in found {
-        references::remove_with_empty_parents(&mut work.cib, element);
-    }
-    Ok(any_removed)
+    elements
 }

@@ -1,13 +1,17 @@
 //! Constraints as data, in the shape of `constraint config --output-format json`.
+//!
+//! Most fields are the XML attributes of the same name, and are `None` where the CIB omits them. Roles have their
+//! current names, such as `Promoted`.
 
+pub use super::constraint_format::{short_colocation, short_order};
 use super::rule::{self, Expression, InEffect};
-use crate::sections;
-use crate::values;
+use crate::{sections, values};
 use rhapsody_cib::boolean::is_true;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// All constraints by type. Those with resource sets are listed apart from the plain ones.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Constraints {
@@ -21,6 +25,7 @@ pub struct Constraints {
     pub ticket_set: Vec<TicketSet>,
 }
 
+/// The settings that plain location constraints share with those of sets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LocationAttributes {
@@ -28,10 +33,12 @@ pub struct LocationAttributes {
     pub score: Option<String>,
     pub node: Option<String>,
     pub rules: Vec<Expression>,
+    /// The rules of the deprecated `lifetime` element.
     pub lifetime: Vec<Expression>,
     pub resource_discovery: Option<String>,
 }
 
+/// A location constraint of one resource, or of the resources that match a pattern.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Location {
@@ -41,6 +48,7 @@ pub struct Location {
     pub attributes: LocationAttributes,
 }
 
+/// A set of resources within a constraint.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(rename = "ResourceSet")]
@@ -56,6 +64,7 @@ pub struct Set {
     pub resources_ids: Vec<String>,
 }
 
+/// A location constraint of resource sets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LocationSet {
@@ -63,15 +72,18 @@ pub struct LocationSet {
     pub attributes: LocationAttributes,
 }
 
+/// The settings that plain colocations share with those of sets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ColocationAttributes {
     pub constraint_id: String,
     pub score: Option<String>,
     pub influence: Option<String>,
+    /// The rules of the deprecated `lifetime` element.
     pub lifetime: Vec<Expression>,
 }
 
+/// A colocation of the dependent resource `resource_id` with `with_resource_id`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Colocation {
@@ -80,11 +92,14 @@ pub struct Colocation {
     pub node_attribute: Option<String>,
     pub resource_role: Option<String>,
     pub with_resource_role: Option<String>,
+    /// The clone instance in the deprecated attribute `rsc-instance`.
     pub resource_instance: Option<i64>,
+    /// The clone instance in the deprecated attribute `with-rsc-instance`.
     pub with_resource_instance: Option<i64>,
     pub attributes: ColocationAttributes,
 }
 
+/// A colocation of resource sets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ColocationSet {
@@ -92,6 +107,7 @@ pub struct ColocationSet {
     pub attributes: ColocationAttributes,
 }
 
+/// The settings that plain orders share with those of sets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OrderAttributes {
@@ -102,6 +118,7 @@ pub struct OrderAttributes {
     pub kind: Option<String>,
 }
 
+/// An order of two resources' actions.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Order {
@@ -109,11 +126,14 @@ pub struct Order {
     pub then_resource_id: String,
     pub first_action: Option<String>,
     pub then_action: Option<String>,
+    /// The clone instance in the deprecated attribute `first-instance`.
     pub first_resource_instance: Option<i64>,
+    /// The clone instance in the deprecated attribute `then-instance`.
     pub then_resource_instance: Option<i64>,
     pub attributes: OrderAttributes,
 }
 
+/// An order of resource sets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OrderSet {
@@ -121,6 +141,7 @@ pub struct OrderSet {
     pub attributes: OrderAttributes,
 }
 
+/// The settings that plain ticket constraints share with those of sets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TicketAttributes {
@@ -129,6 +150,7 @@ pub struct TicketAttributes {
     pub loss_policy: Option<String>,
 }
 
+/// The dependency of one resource on a ticket.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Ticket {
@@ -137,6 +159,7 @@ pub struct Ticket {
     pub attributes: TicketAttributes,
 }
 
+/// The dependency of resource sets on a ticket.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TicketSet {
@@ -157,34 +180,48 @@ pub fn read(doc: &Document, in_effect: InEffect<'_>) -> Constraints {
     let reader = Reader { doc, in_effect };
     for element in doc.children(section) {
         let sets: Vec<Set> = doc.children_named(element, "resource_set").map(|set| reader.set(set)).collect();
-        let has_no_sets = sets.is_empty();
-        match doc.name(element) {
-            "rsc_location" if has_no_sets => constraints.location.push(reader.location(element)),
-            "rsc_location" => constraints
-                .location_set
-                .push(LocationSet { resource_sets: sets, attributes: reader.location_attributes(element) }),
-            "rsc_colocation" if has_no_sets => constraints.colocation.push(reader.colocation(element)),
-            "rsc_colocation" => {
-                constraints.colocation_set.push(ColocationSet {
-                    resource_sets: sets,
-                    attributes: reader.colocation_attributes(element),
-                });
-            }
-            "rsc_order" if has_no_sets => constraints.order.push(reader.order(element)),
-            "rsc_order" => constraints
-                .order_set
-                .push(OrderSet { resource_sets: sets, attributes: reader.order_attributes(element) }),
-            "rsc_ticket" if has_no_sets => constraints.ticket.push(reader.ticket(element)),
-            "rsc_ticket" => constraints
-                .ticket_set
-                .push(TicketSet { resource_sets: sets, attributes: reader.ticket_attributes(element) }),
-            _ => {}
+        if sets.is_empty() {
+            reader.push_plain(&mut constraints, element);
+        } else {
+            reader.push_with_sets(&mut constraints, element, sets);
         }
     }
     constraints
 }
 
 impl Reader<'_> {
+    fn push_plain(&self, constraints: &mut Constraints, element: Element) {
+        match self.doc.name(element) {
+            "rsc_location" => constraints.location.push(self.location(element)),
+            "rsc_colocation" => constraints.colocation.push(self.colocation(element)),
+            "rsc_order" => constraints.order.push(self.order(element)),
+            "rsc_ticket" => constraints.ticket.push(self.ticket(element)),
+            _ => {}
+        }
+    }
+
+    fn push_with_sets(&self, constraints: &mut Constraints, element: Element, resource_sets: Vec<Set>) {
+        match self.doc.name(element) {
+            "rsc_location" => {
+                let attributes = self.location_attributes(element);
+                constraints.location_set.push(LocationSet { resource_sets, attributes });
+            }
+            "rsc_colocation" => {
+                let attributes = self.colocation_attributes(element);
+                constraints.colocation_set.push(ColocationSet { resource_sets, attributes });
+            }
+            "rsc_order" => {
+                let attributes = self.order_attributes(element);
+                constraints.order_set.push(OrderSet { resource_sets, attributes });
+            }
+            "rsc_ticket" => {
+                let attributes = self.ticket_attributes(element);
+                constraints.ticket_set.push(TicketSet { resource_sets, attributes });
+            }
+            _ => {}
+        }
+    }
+
     fn text(&self, element: Element, name: &str) -> Option<String> {
         self.doc.attr(element, name).map(str::to_owned)
     }
@@ -208,7 +245,7 @@ impl Reader<'_> {
     fn rules(&self, element: Element) -> Vec<Expression> {
         self.doc
             .children_named(element, "rule")
-            .map(|found| rule::read(self.doc, found, self.in_effect))
+            .map(|child| rule::read(self.doc, child, self.in_effect))
             .collect()
     }
 
@@ -310,41 +347,4 @@ impl Reader<'_> {
             attributes: self.ticket_attributes(element),
         }
     }
-}
-
-/// One line about an order, for messages.
-pub fn short_order(doc: &Document, element: Element) -> String {
-    let attribute = |name: &str| doc.attr(element, name);
-    let first = attribute("first-action").unwrap_or("start");
-    let mut text = format!(
-        "{first} {} then {} {}",
-        attribute("first").unwrap_or(""),
-        attribute("then-action").unwrap_or(first),
-        attribute("then").unwrap_or("")
-    );
-    match (attribute("kind"), attribute("score")) {
-        (None, Some(score)) => text.push_str(&format!(" (score:{score})")),
-        (kind, _) => text.push_str(&format!(" (kind:{})", kind.unwrap_or("Mandatory"))),
-    }
-    if attribute("symmetrical").is_some_and(|value| !is_true(value)) {
-        text.push_str(" (non-symmetrical)");
-    }
-    format!("{text} (id:{})", attribute("id").unwrap_or(""))
-}
-
-/// One line about a colocation, for messages.
-pub fn short_colocation(doc: &Document, element: Element) -> String {
-    let attribute = |name: &str| doc.attr(element, name);
-    let mut text = format!(
-        "{} with {} (score:{})",
-        attribute("rsc").unwrap_or(""),
-        attribute("with-rsc").unwrap_or(""),
-        attribute("score").unwrap_or("INFINITY")
-    );
-    for name in ["rsc-role", "with-rsc-role"] {
-        if let Some(role) = attribute(name).filter(|role| *role != "Started") {
-            text.push_str(&format!(" ({name}:{role})"));
-        }
-    }
-    format!("{text} (id:{})", attribute("id").unwrap_or(""))
 }

@@ -5,6 +5,7 @@ use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// All fencing levels, by the type of their target. A node's levels are tried in ascending order of `index`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Levels {
@@ -13,6 +14,7 @@ pub struct Levels {
     pub target_attribute: Vec<AttributeLevel>,
 }
 
+/// A fencing level of the node named `target`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NodeLevel {
@@ -22,6 +24,7 @@ pub struct NodeLevel {
     pub devices: Vec<String>,
 }
 
+/// A fencing level of the nodes whose name matches a regular expression.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PatternLevel {
@@ -31,6 +34,7 @@ pub struct PatternLevel {
     pub devices: Vec<String>,
 }
 
+/// A fencing level of the nodes that have a node attribute with a given value.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AttributeLevel {
@@ -68,7 +72,7 @@ pub fn read(doc: &Document) -> Levels {
     levels
 }
 
-/// The devices of a level.
+/// The ids of a level's fence devices, in the order in which they are used.
 pub fn devices(doc: &Document, level: Element) -> Vec<String> {
     let list = doc.attr(level, "devices").unwrap_or("");
     list.split(',').map(str::trim).filter(|device| !device.is_empty()).map(str::to_owned).collect()

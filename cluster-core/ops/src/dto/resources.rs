@@ -1,11 +1,14 @@
 //! Resources as data, in the shape of `resource config --output-format json`.
+//!
+//! Most fields are the XML attributes of the same name, and are `None` where the CIB omits them.
 
-use super::nvset::{self, Nvset};
+use super::nvset::{self, Nvpair, Nvset};
 use rhapsody_cib::boolean::is_true;
 use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// All resources by type. Groups, clones and bundles refer to their members by id.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Resources {
@@ -15,6 +18,7 @@ pub struct Resources {
     pub bundles: Vec<Bundle>,
 }
 
+/// The parts of an agent's name, such as `ocf`, `heartbeat` and `IPaddr2`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Agent {
@@ -33,6 +37,7 @@ impl std::fmt::Display for Agent {
     }
 }
 
+/// An operation of a primitive, such as a monitor.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Op {
@@ -51,6 +56,7 @@ pub struct Op {
     pub instance_attributes: Vec<Nvset>,
 }
 
+/// A resource or fence device that one agent manages.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Primitive {
@@ -63,6 +69,7 @@ pub struct Primitive {
     pub utilization: Vec<Nvset>,
 }
 
+/// A primitive or group that runs on several nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Clone {
@@ -73,6 +80,7 @@ pub struct Clone {
     pub instance_attributes: Vec<Nvset>,
 }
 
+/// Primitives that run on one node, and start in the order of `member_ids`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Group {
@@ -83,6 +91,7 @@ pub struct Group {
     pub instance_attributes: Vec<Nvset>,
 }
 
+/// The container settings of a bundle.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Container {
@@ -92,9 +101,11 @@ pub struct Container {
     pub promoted_max: Option<i64>,
     pub run_command: Option<String>,
     pub network: Option<String>,
+    /// Extra arguments for the command that runs the container.
     pub options: Option<String>,
 }
 
+/// The network settings of a bundle.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Network {
@@ -105,6 +116,7 @@ pub struct Network {
     pub add_host: Option<bool>,
 }
 
+/// A port or range of ports that is forwarded to a bundle's containers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Port {
@@ -114,6 +126,7 @@ pub struct Port {
     pub range: Option<String>,
 }
 
+/// A directory of the host that is mounted in a bundle's containers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Storage {
@@ -121,15 +134,18 @@ pub struct Storage {
     pub source_dir: Option<String>,
     pub source_dir_root: Option<String>,
     pub target_dir: String,
+    /// The mount options.
     pub options: Option<String>,
 }
 
+/// Replicas of a container, with an optional primitive that runs in each.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Bundle {
     pub id: String,
     pub description: Option<String>,
     pub member_id: Option<String>,
+    /// `docker` or `podman`.
     pub container_type: Option<String>,
     pub container_options: Option<Container>,
     pub network: Option<Network>,
@@ -163,8 +179,19 @@ fn number(doc: &Document, element: Element, name: &str) -> Option<i64> {
     doc.attr(element, name).and_then(|value| value.parse().ok())
 }
 
+/// Reads the children of `list` that have this name. A missing list is empty.
+fn read_list<T>(
+    doc: &Document,
+    list: Option<Element>,
+    name: &str,
+    read_item: fn(&Document, Element) -> T,
+) -> Vec<T> {
+    let Some(list) = list else { return Vec::new() };
+    doc.children_named(list, name).map(|item| read_item(doc, item)).collect()
+}
+
+/// Reads a `primitive` element.
 pub fn read_primitive(doc: &Document, element: Element) -> Primitive {
-    let operations = doc.child(element, "operations");
     Primitive {
         id: text(doc, element, "id").unwrap_or_default(),
         agent_name: Agent {
@@ -173,9 +200,7 @@ pub fn read_primitive(doc: &Document, element: Element) -> Primitive {
             kind: text(doc, element, "type").unwrap_or_default(),
         },
         description: text(doc, element, "description"),
-        operations: operations
-            .map(|operations| doc.children_named(operations, "op").map(|op| read_op(doc, op)).collect())
-            .unwrap_or_default(),
+        operations: read_list(doc, doc.child(element, "operations"), "op", read_op),
         meta_attributes: nvset::all(doc, element, "meta_attributes"),
         instance_attributes: nvset::all(doc, element, "instance_attributes"),
         utilization: nvset::all(doc, element, "utilization"),
@@ -225,11 +250,10 @@ fn add_promotable(blocks: &mut Vec<Nvset>) {
         return;
     }
     if blocks.is_empty() {
-        let block = Nvset { id: String::new(), options: Default::default(), rule: None, nvpairs: Vec::new() };
-        blocks.push(block);
+        blocks.push(Nvset::default());
     }
-    let id = String::new();
-    blocks[0].nvpairs.push(nvset::Nvpair { id, name: "promotable".to_owned(), value: "true".to_owned() });
+    let pair = Nvpair { id: String::new(), name: "promotable".to_owned(), value: "true".to_owned() };
+    blocks[0].nvpairs.push(pair);
 }
 
 fn read_group(doc: &Document, element: Element) -> Group {
@@ -245,52 +269,58 @@ fn read_group(doc: &Document, element: Element) -> Group {
 fn read_bundle(doc: &Document, element: Element) -> Bundle {
     let container = doc.children(element).find(|child| matches!(doc.name(*child), "docker" | "podman"));
     let network = doc.child(element, "network");
-    let mappings = |parent: &str, name: &str| -> Vec<Element> {
-        let parent = doc.child(element, parent);
-        parent.map(|parent| doc.children_named(parent, name).collect()).unwrap_or_default()
-    };
     Bundle {
         id: text(doc, element, "id").unwrap_or_default(),
         description: text(doc, element, "description"),
         member_id: member_ids(doc, element).into_iter().next(),
         container_type: container.map(|container| doc.name(container).to_owned()),
-        container_options: container.map(|container| Container {
-            image: text(doc, container, "image").unwrap_or_default(),
-            replicas: number(doc, container, "replicas"),
-            replicas_per_host: number(doc, container, "replicas-per-host"),
-            promoted_max: number(doc, container, "promoted-max")
-                .or_else(|| number(doc, container, "masters")),
-            run_command: text(doc, container, "run-command"),
-            network: text(doc, container, "network"),
-            options: text(doc, container, "options"),
-        }),
-        network: network.map(|network| Network {
-            ip_range_start: text(doc, network, "ip-range-start"),
-            control_port: number(doc, network, "control-port"),
-            host_interface: text(doc, network, "host-interface"),
-            host_netmask: number(doc, network, "host-netmask"),
-            add_host: doc.attr(network, "add-host").map(is_true),
-        }),
-        port_mappings: mappings("network", "port-mapping")
-            .into_iter()
-            .map(|port| Port {
-                id: text(doc, port, "id").unwrap_or_default(),
-                port: number(doc, port, "port"),
-                internal_port: number(doc, port, "internal-port"),
-                range: text(doc, port, "range"),
-            })
-            .collect(),
-        storage_mappings: mappings("storage", "storage-mapping")
-            .into_iter()
-            .map(|storage| Storage {
-                id: text(doc, storage, "id").unwrap_or_default(),
-                source_dir: text(doc, storage, "source-dir"),
-                source_dir_root: text(doc, storage, "source-dir-root"),
-                target_dir: text(doc, storage, "target-dir").unwrap_or_default(),
-                options: text(doc, storage, "options"),
-            })
-            .collect(),
+        container_options: container.map(|container| read_container(doc, container)),
+        network: network.map(|network| read_network(doc, network)),
+        port_mappings: read_list(doc, network, "port-mapping", read_port),
+        storage_mappings: read_list(doc, doc.child(element, "storage"), "storage-mapping", read_storage),
         meta_attributes: nvset::all(doc, element, "meta_attributes"),
         instance_attributes: nvset::all(doc, element, "instance_attributes"),
+    }
+}
+
+fn read_container(doc: &Document, container: Element) -> Container {
+    Container {
+        image: text(doc, container, "image").unwrap_or_default(),
+        replicas: number(doc, container, "replicas"),
+        replicas_per_host: number(doc, container, "replicas-per-host"),
+        // `masters` is the legacy name.
+        promoted_max: number(doc, container, "promoted-max").or_else(|| number(doc, container, "masters")),
+        run_command: text(doc, container, "run-command"),
+        network: text(doc, container, "network"),
+        options: text(doc, container, "options"),
+    }
+}
+
+fn read_network(doc: &Document, network: Element) -> Network {
+    Network {
+        ip_range_start: text(doc, network, "ip-range-start"),
+        control_port: number(doc, network, "control-port"),
+        host_interface: text(doc, network, "host-interface"),
+        host_netmask: number(doc, network, "host-netmask"),
+        add_host: doc.attr(network, "add-host").map(is_true),
+    }
+}
+
+fn read_port(doc: &Document, port: Element) -> Port {
+    Port {
+        id: text(doc, port, "id").unwrap_or_default(),
+        port: number(doc, port, "port"),
+        internal_port: number(doc, port, "internal-port"),
+        range: text(doc, port, "range"),
+    }
+}
+
+fn read_storage(doc: &Document, storage: Element) -> Storage {
+    Storage {
+        id: text(doc, storage, "id").unwrap_or_default(),
+        source_dir: text(doc, storage, "source-dir"),
+        source_dir_root: text(doc, storage, "source-dir-root"),
+        target_dir: text(doc, storage, "target-dir").unwrap_or_default(),
+        options: text(doc, storage, "options"),
     }
 }
