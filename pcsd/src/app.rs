@@ -10,6 +10,7 @@ use crate::settings::Settings;
 use crate::tasks::Tasks;
 use crate::tls::Tls;
 use anyhow::Context;
+use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_engine::{Engine, Engines};
 use rhapsody_host::Paths;
 use std::fs::{DirBuilder, Permissions};
@@ -89,6 +90,11 @@ impl App {
             settings,
         }))
     }
+}
+
+/// The environment in which pcsd runs agents and alert programs.
+pub fn agent_surroundings(paths: &Paths) -> Surroundings {
+    Surroundings::find(&paths.run(), &paths.log(), paths.at("/run/resource-agents"), paths.root())
 }
 
 /// Creates the directories of pcsd's files and of the logs, and restricts access to them.

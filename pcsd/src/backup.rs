@@ -3,8 +3,7 @@
 
 use crate::app::App;
 use crate::auth::accounts;
-use crate::cluster_files;
-use crate::cluster_files::{Overwrite, Target};
+use crate::cluster_files::{self, Overwrite, Target};
 use anyhow::{Context, anyhow, bail};
 use rhapsody_cib::Cib;
 use rhapsody_host::{Paths, files};
@@ -16,8 +15,11 @@ use std::io::Read;
 const VERSION: u64 = 1;
 /// The limit for the unpacked size of a tarball.
 const BYTES_MAX: u64 = 256 << 20;
+
+// The names of directories and files in the tarball.
 const UIDGID: &str = "uidgid.d/";
 const SECRETS: &str = "secrets/";
+const VERSION_FILE: &str = "version.txt";
 const CIB: &str = "cib.xml";
 const CONF: &str = "corosync.conf";
 
@@ -49,7 +51,7 @@ pub struct Backup {
 /// Packs this host's files into a tarball.
 pub fn create(app: &App) -> anyhow::Result<Vec<u8>> {
     let mut tar = Tar::new();
-    tar.add("version.txt", VERSION.to_string().as_bytes(), 0o644)?;
+    tar.add(VERSION_FILE, VERSION.to_string().as_bytes(), 0o644)?;
     for item in ITEMS {
         let bytes = match item.target {
             None => app.engine().stored_cib()?.map(String::into_bytes),
@@ -70,11 +72,8 @@ pub fn create(app: &App) -> anyhow::Result<Vec<u8>> {
     }
     let secrets = app.secrets.store();
     for name in secrets.names() {
-        tar.add(
-            &format!("{SECRETS}{}/{}", name.resource, name.parameter),
-            secrets.value(&name)?.as_bytes(),
-            0o600,
-        )?;
+        let path = format!("{SECRETS}{}/{}", name.resource, name.parameter);
+        tar.add(&path, secrets.value(&name)?.as_bytes(), 0o600)?;
     }
     tar.finish()
 }
@@ -83,7 +82,9 @@ fn uidgid_files(paths: &Paths) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     let directory = paths.corosync_uidgid();
     let mut by_name = BTreeMap::new();
     for entry in std::fs::read_dir(&directory).into_iter().flatten().flatten() {
-        if let (Ok(name), true) = (entry.file_name().into_string(), entry.path().is_file()) {
+        if let Ok(name) = entry.file_name().into_string()
+            && entry.path().is_file()
+        {
             let bytes = std::fs::read(entry.path())
                 .with_context(|| format!("cannot read {}", entry.path().display()))?;
             by_name.insert(name, bytes);
@@ -104,17 +105,7 @@ pub enum Scope {
 impl Backup {
     /// Reads a tarball and checks that a node could be started from it.
     pub fn parse(bytes: &[u8]) -> anyhow::Result<Backup> {
-        let mut plain = Vec::new();
-        let reader: Box<dyn Read> = match bytes {
-            [] => bail!("the tarball is empty"),
-            [b'B', b'Z', b'h', ..] => Box::new(bzip2::read::MultiBzDecoder::new(bytes)),
-            [0x1f, 0x8b, ..] => bail!("the tarball is compressed with gzip; use bzip2 or no compression"),
-            _ => Box::new(bytes),
-        };
-        reader.take(BYTES_MAX + 1).read_to_end(&mut plain).context("the tarball cannot be unpacked")?;
-        if plain.len() as u64 > BYTES_MAX {
-            bail!("the tarball unpacks to more than {} MiB", BYTES_MAX >> 20);
-        }
+        let plain = decompress(bytes)?;
         let mut backup = Backup::default();
         let mut version = None;
         for entry in tar::Archive::new(plain.as_slice()).entries()? {
@@ -125,43 +116,48 @@ impl Backup {
             let name = entry.path()?.to_string_lossy().trim_start_matches("./").to_owned();
             let mut content = Vec::new();
             entry.read_to_end(&mut content).context("the tarball is truncated")?;
-            if name == "version.txt" {
-                let text = String::from_utf8_lossy(&content);
-                let number = text.trim().parse::<u64>();
+            if name == VERSION_FILE {
+                let number = String::from_utf8_lossy(&content).trim().parse::<u64>();
                 version = Some(number.map_err(|_| anyhow!("version.txt does not contain a number"))?);
-            } else if let Some(item) = ITEMS.iter().find(|item| item.name == name) {
-                backup.files.insert(item.name, content);
-            } else if let Some((resource, parameter)) =
-                name.strip_prefix(SECRETS).and_then(|rest| rest.split_once('/'))
-            {
-                let secret = SecretName { resource: resource.to_owned(), parameter: parameter.to_owned() };
-                crate::secrets::store::check_name(&secret)?;
-                backup
-                    .secrets
-                    .insert(secret, String::from_utf8(content).map_err(|_| anyhow!("{name} is not text"))?);
-            } else if let Some(name) = name.strip_prefix(UIDGID)
-                && !name.contains('/')
-                && !matches!(name, "" | "." | "..")
-            {
-                backup.uidgid.insert(name.to_owned(), content);
+            } else {
+                backup.insert(&name, content)?;
             }
         }
         backup.check(version)?;
         Ok(backup)
     }
 
+    /// Adds a file of the tarball, if its name is a known one.
+    fn insert(&mut self, name: &str, content: Vec<u8>) -> anyhow::Result<()> {
+        if let Some(item) = ITEMS.iter().find(|item| item.name == name) {
+            self.files.insert(item.name, content);
+        } else if let Some(path) = name.strip_prefix(SECRETS)
+            && let Some((resource, parameter)) = path.split_once('/')
+        {
+            let secret = SecretName { resource: resource.to_owned(), parameter: parameter.to_owned() };
+            crate::secrets::store::check_name(&secret)?;
+            let value = String::from_utf8(content).map_err(|_| anyhow!("{name} is not text"))?;
+            self.secrets.insert(secret, value);
+        } else if let Some(file_name) = name.strip_prefix(UIDGID)
+            && !file_name.contains('/')
+            && !matches!(file_name, "" | "." | "..")
+        {
+            self.uidgid.insert(file_name.to_owned(), content);
+        }
+        Ok(())
+    }
+
+    /// Checks that the required files are present and valid. Old backups have no `version`.
     fn check(&self, version: Option<u64>) -> anyhow::Result<()> {
-        let missing = |item: &&Item| item.required && !self.files.contains_key(item.name);
-        let missing: Vec<&str> = ITEMS.iter().filter(missing).map(|item| item.name).collect();
+        let is_missing = |item: &&Item| item.required && !self.files.contains_key(item.name);
+        let missing: Vec<&str> = ITEMS.iter().filter(is_missing).map(|item| item.name).collect();
         if !missing.is_empty() {
             bail!("missing files in backup: {}", missing.join(", "));
         }
-        match version {
-            Some(version) if version > VERSION => {
-                bail!("the backup has version {version}, this program reads versions up to {VERSION}")
-            }
-            // Old backups have no version.
-            Some(_) | None => {}
+        if let Some(version) = version
+            && version > VERSION
+        {
+            bail!("the backup has version {version}, this program reads versions up to {VERSION}");
         }
         crate::corosync::check(&self.corosync_conf())?;
         Cib::parse(&self.cib()).map(|_| ()).map_err(|error| anyhow!("cib.xml cannot be read: {error}"))
@@ -202,14 +198,27 @@ impl Backup {
         }
         for item in ITEMS.iter().filter(|item| item.name != CONF) {
             let (Some(target), Some(bytes)) = (item.target, self.files.get(item.name)) else { continue };
-            let (code, message) = target.put(app, bytes, Overwrite::Anything);
-            if code == "unexpected" {
-                bail!("{message}");
-            }
+            target.write(app, bytes, Overwrite::Anything).map_err(|error| anyhow!("{error:#}"))?;
         }
         app.engines.record_current()?;
-        cluster_files::replace_corosync_conf(app, &self.corosync_conf(), false)
+        cluster_files::overwrite_corosync_conf(app, &self.corosync_conf())
     }
+}
+
+/// Returns the plain tar archive, of at most [`BYTES_MAX`]. The compression is recognised by its magic number.
+fn decompress(bytes: &[u8]) -> anyhow::Result<Vec<u8>> {
+    let reader: Box<dyn Read> = match bytes {
+        [] => bail!("the tarball is empty"),
+        [b'B', b'Z', b'h', ..] => Box::new(bzip2::read::MultiBzDecoder::new(bytes)),
+        [0x1f, 0x8b, ..] => bail!("the tarball is compressed with gzip; use bzip2 or no compression"),
+        _ => Box::new(bytes),
+    };
+    let mut plain = Vec::new();
+    reader.take(BYTES_MAX + 1).read_to_end(&mut plain).context("the tarball cannot be unpacked")?;
+    if plain.len() as u64 > BYTES_MAX {
+        bail!("the tarball unpacks to more than {} MiB", BYTES_MAX >> 20);
+    }
+    Ok(plain)
 }
 
 /// A builder for a tarball that is compressed with bzip2.
@@ -244,7 +253,10 @@ impl Tar {
 mod tests {
     use super::*;
 
-    const CONF_TEXT: &str = "totem {\n version: 2\n cluster_name: c\n}\nnodelist {\n node {\n  ring0_addr: 10.0.0.1\n  name: n1\n  nodeid: 1\n }\n}\nquorum {\n provider: corosync_votequorum\n}\n";
+    const CONF_TEXT: &str = "\
+        totem {\n version: 2\n cluster_name: c\n}\n\
+        nodelist {\n node {\n  ring0_addr: 10.0.0.1\n  name: n1\n  nodeid: 1\n }\n}\n\
+        quorum {\n provider: corosync_votequorum\n}\n";
     const CIB_TEXT: &str = "<cib epoch=\"5\"><configuration/><status/></cib>";
 
     fn tarball(entries: &[(&str, &str)]) -> Vec<u8> {

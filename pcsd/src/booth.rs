@@ -14,6 +14,7 @@ use std::path::Path;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Instance {
     pub config: File,
+    /// The key that the configuration names in its `authfile` option.
     #[serde(default)]
     pub authfile: File,
 }
@@ -31,7 +32,7 @@ pub struct File {
 /// Refuses a file name that is hidden or could point outside booth's directory.
 pub fn check_name(name: &str) -> anyhow::Result<()> {
     if name.is_empty() || name.starts_with('.') || name.contains(|c: char| c == '/' || c.is_control()) {
-        bail!("'{name}' is no name of a file of booth");
+        bail!("'{name}' is not a valid name for a booth file");
     }
     Ok(())
 }
@@ -48,14 +49,15 @@ pub fn read(paths: &Paths, instance: &str) -> anyhow::Result<Option<Instance>> {
     };
     let authfile = match key_name(&text)? {
         None => File::default(),
-        Some(key) => {
-            let path = paths.booth().join(&key);
-            let bytes =
-                files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
-            File { name: Some(key), data: bytes.map(|bytes| BASE64_STANDARD.encode(bytes)) }
-        }
+        Some(key) => read_key(paths, key)?,
     };
     Ok(Some(Instance { config: File { name: Some(name), data: Some(text) }, authfile }))
+}
+
+fn read_key(paths: &Paths, name: String) -> anyhow::Result<File> {
+    let path = paths.booth().join(&name);
+    let bytes = files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(File { name: Some(name), data: bytes.map(|bytes| BASE64_STANDARD.encode(bytes)) })
 }
 
 /// The names of the tickets of each instance on this host.
@@ -86,6 +88,7 @@ pub fn write(paths: &Paths, instance: &Instance) -> anyhow::Result<()> {
         bail!("the configuration of booth is missing");
     };
     check_name(name)?;
+    // This refuses a configuration that cannot be parsed.
     key_name(text)?;
     if let File { name: Some(name), data: Some(data) } = &instance.authfile {
         check_name(name)?;
@@ -95,6 +98,7 @@ pub fn write(paths: &Paths, instance: &Instance) -> anyhow::Result<()> {
     put(paths, name, text.as_bytes(), 0o644)
 }
 
+/// Writes one file in booth's directory. The caller must have validated `name` with [`check_name`].
 pub fn put(paths: &Paths, name: &str, bytes: &[u8], mode: u32) -> anyhow::Result<()> {
     let path = paths.booth().join(name);
     files::write_whole(&path, bytes, mode).with_context(|| format!("cannot write {}", path.display()))
@@ -104,25 +108,36 @@ pub fn put(paths: &Paths, name: &str, bytes: &[u8], mode: u32) -> anyhow::Result
 mod tests {
     use super::*;
 
+    const CONF: &str = "authfile = /etc/booth/b.key\nsite = 10.0.0.1\n";
+
     #[test]
-    fn an_instance_is_copied_and_names_outside_the_directory_are_refused() {
-        let (temp_one, temp_two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let (one, two) = (Paths::below(temp_one.path()), Paths::below(temp_two.path()));
-        assert_eq!(read(&one, "booth").unwrap(), None);
-        std::fs::create_dir_all(one.booth()).unwrap();
-        let conf = "authfile = /etc/booth/b.key\nsite = 10.0.0.1\n";
-        std::fs::write(one.booth().join("booth.conf"), conf).unwrap();
-        std::fs::write(one.booth().join("b.key"), [0, 255]).unwrap();
-        let found = read(&one, "booth").unwrap().unwrap();
-        write(&two, &found).unwrap();
-        assert_eq!(read(&two, "booth").unwrap().as_ref(), Some(&found));
-        assert_eq!(std::fs::read(two.booth().join("b.key")).unwrap(), [0, 255]);
+    fn an_instance_is_copied_with_its_key() {
+        let (source_root, target_root) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (source, target) = (Paths::below(source_root.path()), Paths::below(target_root.path()));
+        assert_eq!(read(&source, "booth").unwrap(), None);
+        std::fs::create_dir_all(source.booth()).unwrap();
+        std::fs::write(source.booth().join("booth.conf"), CONF).unwrap();
+        std::fs::write(source.booth().join("b.key"), [0, 255]).unwrap();
+
+        let instance = read(&source, "booth").unwrap().unwrap();
+        write(&target, &instance).unwrap();
+        assert_eq!(read(&target, "booth").unwrap(), Some(instance));
+        assert_eq!(std::fs::read(target.booth().join("b.key")).unwrap(), [0, 255]);
+    }
+
+    #[test]
+    fn names_outside_the_directory_are_refused() {
+        let root = tempfile::tempdir().unwrap();
+        let paths = Paths::below(root.path());
         for name in ["../x", "a/b", ".", ""] {
-            assert!(read(&one, name).is_err(), "{name}");
-            let bad = File { name: Some(name.to_owned()), ..found.config.clone() };
-            assert!(write(&two, &Instance { config: bad, ..found.clone() }).is_err(), "{name}");
+            assert!(read(&paths, name).is_err(), "{name}");
+            let config = File { name: Some(name.to_owned()), data: Some(CONF.to_owned()) };
+            assert!(write(&paths, &Instance { config, authfile: File::default() }).is_err(), "{name}");
         }
-        let elsewhere = conf.replace("/etc/booth/b.key", "/etc/shadow");
-        assert_eq!(key_name(&elsewhere).unwrap(), None);
+    }
+
+    #[test]
+    fn a_key_outside_the_directory_is_ignored() {
+        assert_eq!(key_name(&CONF.replace("/etc/booth/b.key", "/etc/shadow")).unwrap(), None);
     }
 }

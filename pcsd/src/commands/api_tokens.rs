@@ -1,7 +1,7 @@
 //! `token create`, `list` and `revoke`, and the exchange of tokens between nodes.
 
 use super::{Ctx, Done};
-use crate::auth::{api_tokens::is_valid, token_sync};
+use crate::auth::{SECONDS_PER_DAY, api_tokens::is_valid, token_sync};
 use crate::peers::PeerError;
 use rhapsody_api::{Report, messages};
 use rhapsody_host::unix_seconds;
@@ -10,7 +10,8 @@ use rhapsody_rest::{Nothing, TOKEN_SYNC};
 use std::time::Duration;
 
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(5);
-const DAY_SECONDS: u64 = 86_400;
+const NAME_BYTES_MAX: usize = 64;
+const LIFETIME_DEFAULT: &str = "90d";
 /// Ten years, including leap days.
 const LIFETIME_DAYS_MAX: u64 = 3653;
 /// The most tokens. Revoked ones count too, since every exchange carries them.
@@ -24,6 +25,7 @@ fn or_storage_error<T>(ctx: &Ctx, result: anyhow::Result<T>) -> Done<T> {
     result.map_err(|error| ctx.stop(messages::unable_to_save_tokens(error)))
 }
 
+/// The tokens that are not revoked, sorted by name.
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Vec<Token>> {
     let mut tokens: Vec<Token> =
         records(ctx)?.into_iter().filter(|record| !record.revoked).map(|record| record.token).collect();
@@ -31,14 +33,14 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Vec<Token>> {
     Ok(tokens)
 }
 
+/// Creates a token and sends it to all nodes. The response is the only place where its secret appears.
 pub async fn create(ctx: &Ctx, request: Create) -> Done<Created> {
     let Create { name, scope, expires } = request;
-    let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
-    if name.len() > 64 || !name.starts_with(char::is_alphanumeric) || !is_plain {
+    if !is_valid_name(&name) {
         let allowed = "up to 64 letters, digits, '.', '_' and '-', beginning with a letter or digit";
         return Err(ctx.stop(messages::invalid_option_value("name", &name, allowed)));
     }
-    let expires = expires.as_deref().unwrap_or("90d");
+    let expires = expires.as_deref().unwrap_or(LIFETIME_DEFAULT);
     let Some(seconds) = lifetime_seconds(expires) else {
         let allowed = "a lifetime of up to ten years, such as 15min, 12h or 30d";
         return Err(ctx.stop(messages::invalid_option_value("expires", expires, allowed)));
@@ -59,17 +61,24 @@ pub async fn create(ctx: &Ctx, request: Create) -> Done<Created> {
     Ok(Created { secret, token })
 }
 
+fn is_valid_name(name: &str) -> bool {
+    name.len() <= NAME_BYTES_MAX
+        && name.starts_with(char::is_alphanumeric)
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
+}
+
 /// Parses a lifetime such as `30d`.
 fn lifetime_seconds(text: &str) -> Option<u64> {
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit())?);
-    let (_, factor) = [("s", 1), ("min", 60), ("h", 3600), ("d", DAY_SECONDS)]
-        .into_iter()
-        .find(|(name, _)| *name == unit)?;
-    number
-        .parse::<u64>()
-        .ok()?
-        .checked_mul(factor)
-        .filter(|seconds| (1..=LIFETIME_DAYS_MAX * DAY_SECONDS).contains(seconds))
+    let unit_seconds = match unit {
+        "s" => 1,
+        "min" => 60,
+        "h" => 3600,
+        "d" => SECONDS_PER_DAY,
+        _ => return None,
+    };
+    let seconds = number.parse::<u64>().ok()?.checked_mul(unit_seconds)?;
+    (1..=LIFETIME_DAYS_MAX * SECONDS_PER_DAY).contains(&seconds).then_some(seconds)
 }
 
 /// Revokes a token on all nodes. Fails if a node that may be serving requests has not confirmed the revocation.
@@ -89,6 +98,7 @@ pub async fn revoke(ctx: &Ctx, request: Revoke) -> Done {
         return Ok(());
     }
     let offline = offline_nodes(ctx).await;
+    // A silent node that is also offline is taken to be down. It fetches the revocation before it accepts a token.
     let serving = failed.iter().filter(|(node, error)| !(error.is_silence() && offline.contains(node)));
     let serving: Vec<&str> = serving.map(|(node, _)| node.as_str()).collect();
     warn_not_sent(ctx, &failed);
@@ -134,10 +144,15 @@ fn warn_not_sent(ctx: &Ctx, failed: &[(String, PeerError)]) {
     }
 }
 
-#[test]
-fn lifetimes_have_a_unit_and_a_bound() {
-    assert_eq!(["1s", "2min", "3h", "4d"].map(lifetime_seconds), [1, 120, 10_800, 345_600].map(Some));
-    for bad in ["", "30", "d", "0s", "-1d", "1.5h", "1é", "4000d", "18446744073709551615d"] {
-        assert_eq!(lifetime_seconds(bad), None, "{bad}");
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lifetimes_have_a_unit_and_a_bound() {
+        assert_eq!(["1s", "2min", "3h", "4d"].map(lifetime_seconds), [1, 120, 10_800, 345_600].map(Some));
+        for bad in ["", "30", "d", "0s", "-1d", "1.5h", "1é", "4000d", "18446744073709551615d"] {
+            assert_eq!(lifetime_seconds(bad), None, "{bad}");
+        }
     }
 }

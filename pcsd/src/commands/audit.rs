@@ -17,6 +17,7 @@ pub fn begin(app: &Arc<App>, user: &User, command: &str) -> PendingRecord {
 }
 
 impl PendingRecord {
+    /// Writes the record to pcsd's log and to the journal.
     pub async fn write(self, succeeded: bool) {
         let command = self.command;
         let text = if succeeded { command } else { format!("{command}, which failed") };

@@ -10,7 +10,7 @@ use rhapsody_rest::files::{BoothOf, BoothSync};
 use serde_json::json;
 
 /// Fetches an instance's files from another node.
-async fn fetch_instance(ctx: &Ctx, source: &BoothOf) -> Result<Instance, Stop> {
+async fn fetch_instance(ctx: &Ctx, source: &BoothOf) -> Done<Instance> {
     let request = PeerRequest::post("remote/booth_get_config", &ctx.user, &[("name", &source.instance_name)]);
     let request = request.with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     for (node, response) in peers::send_all(&ctx.app, std::slice::from_ref(&source.node), &request).await {

@@ -15,7 +15,7 @@ pub async fn certkey(ctx: &Ctx, params: CertKey) -> Done {
     if !params.force_flags.force() {
         return Err(ctx.fail(Report::error(messages::certificate_already_exists()).forceable("FORCE")));
     }
-    let old = ctx.app.tls.pair().ok().and_then(|(old, _)| tls::fingerprint(old.as_bytes()));
+    let old = ctx.app.tls.pair().ok().and_then(|(certificate, _)| tls::fingerprint(certificate.as_bytes()));
     let replaced = ctx.app.tls.replace(params.certificate.as_bytes(), params.key.as_bytes());
     replaced.map_err(|error| ctx.stop(messages::invalid_certificate(error)))?;
     let new = tls::fingerprint(params.certificate.as_bytes());
@@ -37,17 +37,7 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     let fingerprint = tls::fingerprint(certificate.as_bytes()).ok_or_else(|| {
         ctx.stop(messages::invalid_certificate("the certificate file contains no certificate"))
     })?;
-    let known_hosts = hosts::load(ctx)?.known_hosts;
-    for node in &nodes {
-        let addresses = known_hosts
-            .get(node)
-            .into_iter()
-            .flat_map(|host| host.destinations(node))
-            .map(|destination| destination.addr);
-        let names: Vec<String> = [node.clone()].into_iter().chain(addresses).collect();
-        let checked = ctx.app.tls.check_issuer(certificate.as_bytes(), &names);
-        checked.map_err(|error| ctx.stop(messages::invalid_certificate(error)))?;
-    }
+    check_issuer(ctx, &certificate, &nodes)?;
     let form = [("ssl_cert", certificate.as_str()), ("ssl_key", key.as_str())];
     let request = PeerRequest::post("remote/set_certs", &ctx.user, &form);
     let request = request.with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
@@ -70,6 +60,20 @@ pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     if all_ok { Ok(()) } else { Err(Stop) }
 }
 
+/// Checks that the site's authorities, if there are any, accept the certificate for every node.
+fn check_issuer(ctx: &Ctx, certificate: &str, nodes: &[String]) -> Done {
+    let known_hosts = hosts::load(ctx)?.known_hosts;
+    for node in nodes {
+        let mut names = vec![node.clone()];
+        if let Some(host) = known_hosts.get(node) {
+            names.extend(host.destinations(node).into_iter().map(|destination| destination.addr));
+        }
+        let checked = ctx.app.tls.check_issuer(certificate.as_bytes(), &names);
+        checked.map_err(|error| ctx.stop(messages::invalid_certificate(error)))?;
+    }
+    Ok(())
+}
+
 /// Warns that clients' pins are out of date, unless the site verifies certificates by its authorities.
 fn warn_of_pins(ctx: &Ctx) {
     if !ctx.app.paths.site_authorities().exists() {
@@ -78,11 +82,7 @@ fn warn_of_pins(ctx: &Ctx) {
 }
 
 /// Pins `fingerprint` for the known hosts that `matches` selects by name and current pin, and distributes the file.
-async fn repin(
-    ctx: &Ctx,
-    matches: impl Fn(&str, Option<&String>) -> bool,
-    fingerprint: &str,
-) -> Result<(), Stop> {
+async fn repin(ctx: &Ctx, matches: impl Fn(&str, Option<&String>) -> bool, fingerprint: &str) -> Done {
     let changed = ctx.app.known_hosts.change(|hosts| {
         for (name, host) in hosts.iter_mut() {
             if matches(name, host.cert_sha256.as_ref()) {

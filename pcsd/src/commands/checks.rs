@@ -1,26 +1,30 @@
-//! Tries a new or changed health check before it becomes part of the configuration. A wrong check would stop a sound
+//! Tries a new or changed health check before it becomes part of the configuration. A wrong check would stop a healthy
 //! service on one node after the other, and so would a node that lacks its agent.
 
 use super::resource::{check_change, nodes_of};
 use super::{Ctx, Done, Stop, on_nodes};
+use crate::app::{App, agent_surroundings};
+use crate::cluster_files;
 use crate::peers::PeerError;
 use rhapsody_agents_catalog::AgentName;
 use rhapsody_agents_run::by_hand::Call;
 use rhapsody_agents_run::exec::End;
-use rhapsody_agents_run::surroundings::Surroundings;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Element};
 use rhapsody_engine::{AttributeUpdate, node_state};
 use rhapsody_ops::nvset;
 use rhapsody_ops::resource::check::{self, NODE_CHECK, SERVICE_CHECK};
 use rhapsody_ops::resource::tree;
+use rhapsody_rest::CHECK_PART;
 use rhapsody_rest::readiness::Document;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The timeout of the agent, which uses at most half of it for one attempt.
 const AGENT_TIMEOUT: Duration = Duration::from_secs(30);
+/// The timeout for a node's response.
 const NODE_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// The request to try one check, which every online node receives.
@@ -34,9 +38,10 @@ struct Trial {
 }
 
 /// A node's response to a [`Trial`].
-#[derive(Serialize, Deserialize, PartialEq)]
+#[derive(Serialize, Deserialize)]
 enum Outcome {
     NoAgent,
+    /// The node has the agent, but is not in `runs_on`.
     NotRun,
     Passes,
     Fails(String),
@@ -44,52 +49,69 @@ enum Outcome {
 
 /// Runs the checks that `new` adds or changes, unless it is a dry run.
 pub async fn before_change(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, dry_run: bool) -> Done {
-    let is_check = |e: Element| [SERVICE_CHECK, NODE_CHECK].contains(&tree::agent_of(new, e).as_str());
-    let checks: Vec<Element> = new
-        .resources()
-        .into_iter()
-        .flat_map(|all| new.with_attr(all, "provider", "rhapsody", is_check))
-        .collect();
+    let checks = checks_in(new);
     if checks.is_empty() {
         return Ok(());
     }
-    let previously_not_awaited = check::not_awaited(old);
-    for (id, dependent) in
-        check::not_awaited(new).into_iter().filter(|pair| !previously_not_awaited.contains(pair))
-    {
-        ctx.warning(messages::check_not_awaited(&id, &dependent));
-    }
-    let nodes = node_state::all(old).filter(|(_, state)| node_state::is_online(old, *state));
-    let members = crate::cluster_files::node_names(&ctx.app);
-    let nodes: Vec<String> =
-        nodes.map(|(name, _)| name.to_owned()).filter(|name| members.contains(name)).collect();
-    let trials: Vec<Trial> = checks.into_iter().filter_map(|check| trial(old, new, check, &nodes)).collect();
+    warn_of_newly_unawaited(ctx, old, new);
+    let nodes = online_cluster_nodes(&ctx.app, old);
+    let trials: Vec<Trial> =
+        checks.into_iter().filter_map(|check| plan_trial(old, new, check, &nodes)).collect();
     if dry_run || trials.is_empty() {
         return Ok(());
     }
-    // A check's command runs as root.
+    // A check's command runs as root, so the user must be allowed to make the change before it is tried.
     check_change(ctx, old, new).await?;
-    let problems = trials.iter().map(|trial| problems(ctx, (old, new), trial, &nodes));
-    let problems = futures_util::future::join_all(problems).await.concat();
+    let running = trials.iter().map(|trial| run_trial(ctx, old, new, trial, &nodes));
+    let problems = futures_util::future::join_all(running).await.concat();
     let outcome = if forced || problems.is_empty() { Ok(()) } else { Err(Stop) };
     problems.into_iter().for_each(|message| ctx.report(Report::unless_forced(forced, message)));
     outcome
 }
 
+/// The ServiceCheck and NodeCheck resources.
+fn checks_in(cib: &Cib) -> Vec<Element> {
+    let is_check =
+        |element: Element| [SERVICE_CHECK, NODE_CHECK].contains(&tree::agent_of(cib, element).as_str());
+    let Some(resources) = cib.resources() else { return Vec::new() };
+    cib.with_attr(resources, "provider", "rhapsody", is_check).collect()
+}
+
+/// Warns of each resource that, with this change, waits for a service but not for the service's check.
+fn warn_of_newly_unawaited(ctx: &Ctx, old: &Cib, new: &Cib) {
+    let before = check::not_awaited(old);
+    for (id, dependent) in check::not_awaited(new).into_iter().filter(|pair| !before.contains(pair)) {
+        ctx.warning(messages::check_not_awaited(&id, &dependent));
+    }
+}
+
+/// The online nodes of corosync.conf, which excludes remote and guest nodes.
+fn online_cluster_nodes(app: &App, cib: &Cib) -> Vec<String> {
+    let cluster_nodes = cluster_files::node_names(app);
+    let online = node_state::all(cib).filter(|(_, state)| node_state::is_online(cib, *state));
+    online.map(|(name, _)| name.to_owned()).filter(|name| cluster_nodes.contains(name)).collect()
+}
+
+/// The nodes on which a resource is active, in any role.
+fn active_nodes(cib: &Cib, id: &str) -> BTreeSet<String> {
+    nodes_of(cib, id, false)
+}
+
+/// The instance attributes of a resource; `None` if it does not exist.
 fn parameters(cib: &Cib, id: &str) -> Option<Vec<(String, String)>> {
     let sets = cib.children_named(tree::find(cib, id)?, "instance_attributes");
     Some(sets.flat_map(|set| nvset::pairs(cib, set)).collect())
 }
 
 /// Plans the trial of a check. Returns `None` if the check is unchanged.
-fn trial(old: &Cib, new: &Cib, check: Element, nodes: &[String]) -> Option<Trial> {
+fn plan_trial(old: &Cib, new: &Cib, check: Element, nodes: &[String]) -> Option<Trial> {
     let (id, agent) = (tree::id(new, check), tree::agent_of(new, check));
     let is_unchanged = |id: &str| parameters(old, id) == parameters(new, id);
     if is_unchanged(&id) {
         return None;
     }
     let runs_on = match check::service_of(new, check) {
-        Some(service) if is_unchanged(service) => nodes_of(old, service, false).into_iter().collect(),
+        Some(service) if is_unchanged(service) => active_nodes(old, service).into_iter().collect(),
         // A service that changes too, for example its port, cannot pass yet.
         _ if agent == SERVICE_CHECK => Vec::new(),
         _ => nodes.to_vec(),
@@ -98,81 +120,83 @@ fn trial(old: &Cib, new: &Cib, check: Element, nodes: &[String]) -> Option<Trial
 }
 
 /// Runs a trial on the nodes, and returns the reasons to refuse the change.
-async fn problems(ctx: &Ctx, (old, new): (&Cib, &Cib), trial: &Trial, nodes: &[String]) -> Vec<Message> {
-    let (id, mut problems, mut failures, mut passes) = (&trial.id, Vec::new(), Vec::new(), false);
+async fn run_trial(ctx: &Ctx, old: &Cib, new: &Cib, trial: &Trial, nodes: &[String]) -> Vec<Message> {
+    let id = &trial.id;
     let is_new_node_check = trial.agent == NODE_CHECK && tree::find(old, id).is_none();
-    for (node, response) in
-        on_nodes::run(ctx, nodes, rhapsody_rest::CHECK_PART, json!(trial), NODE_TIMEOUT).await
-    {
-        match &response {
-            Ok(Outcome::NoAgent) => {
-                problems.push(messages::check_agent_missing(id, &node, "it lacks the agent"))
-            }
-            Err(PeerError::Refused(_)) => {
-                problems.push(messages::check_agent_missing(id, &node, "it runs an older Rhapsody"))
+    let mut problems = Vec::new();
+    let mut failures = Vec::new();
+    let mut passes_anywhere = false;
+    for (node, response) in on_nodes::run(ctx, nodes, CHECK_PART, json!(trial), NODE_TIMEOUT).await {
+        match response {
+            Ok(Outcome::Passes) => {
+                passes_anywhere = true;
+                if is_new_node_check {
+                    publish_success(&ctx.app, id, node).await;
+                }
             }
             Ok(Outcome::Fails(reason)) => failures.push(format!("{node}: {reason}")),
-            Ok(Outcome::Passes) => passes = true,
             Ok(Outcome::NotRun) => {}
-            Err(error) => super::hosts::warn_unreachable(ctx, &node, rhapsody_rest::CHECK_PART.name, error),
-        }
-        // Publish the result in advance. Otherwise the first node to publish its own would attract the resource.
-        if is_new_node_check && response == Ok(Outcome::Passes) {
-            let (name, value) = (check::attribute(id), Some("1".to_owned()));
-            let update = AttributeUpdate { node: Some(node), name, value, dampen_ms: None };
-            let _ = ctx.app.engine().set_attribute(update).await;
+            Ok(Outcome::NoAgent) => {
+                problems.push(messages::check_agent_missing(id, &node, "it lacks the agent"));
+            }
+            Err(PeerError::Refused(_)) => {
+                problems.push(messages::check_agent_missing(id, &node, "it runs an older Rhapsody"));
+            }
+            Err(error) => super::hosts::warn_unreachable(ctx, &node, CHECK_PART.name, &error),
         }
     }
-    if !passes && !failures.is_empty() && (trial.agent == SERVICE_CHECK || bans_running(old, new, id)) {
+    let fails_everywhere = !passes_anywhere && !failures.is_empty();
+    if fails_everywhere && (trial.agent == SERVICE_CHECK || bans_running_resource(old, new, id)) {
         problems.push(messages::check_fails_now(id, &failures));
     }
     problems
 }
 
-/// Whether a rule with a negative score applies this NodeCheck to a resource that runs.
-fn bans_running(old: &Cib, new: &Cib, check: &str) -> bool {
-    let name = check::attribute(check);
-    let bans = |rule: Element| {
-        new.attr(rule, "score").is_some_and(|score| score.starts_with('-'))
-            && new.descendants(rule).any(|e| new.attr(e, "attribute") == Some(&name))
-    };
-    let locations = new.constraints().into_iter().flat_map(|all| new.children_named(all, "rsc_location"));
-    locations
-        .filter(|location| new.children(*location).any(bans))
-        .any(|location| new.attr(location, "rsc").is_some_and(|id| !nodes_of(old, id, false).is_empty()))
+/// Sets a new NodeCheck's attribute in advance. Otherwise the first node to set its own would attract the resource.
+async fn publish_success(app: &App, check_id: &str, node: String) {
+    let name = check::attribute(check_id);
+    let update = AttributeUpdate { node: Some(node), name, value: Some("1".to_owned()), dampen_ms: None };
+    let _ = app.engine().set_attribute(update).await;
 }
 
-/// Handles a [`Trial`] on this node, by running the agent's `test` action.
+/// Whether a rule with a negative score applies this NodeCheck to a resource that runs.
+fn bans_running_resource(old: &Cib, new: &Cib, check_id: &str) -> bool {
+    let name = check::attribute(check_id);
+    let is_ban = |rule: Element| {
+        new.attr(rule, "score").is_some_and(|score| score.starts_with('-'))
+            && new.descendants(rule).any(|expression| new.attr(expression, "attribute") == Some(&name))
+    };
+    let Some(constraints) = new.constraints() else { return false };
+    new.children_named(constraints, "rsc_location")
+        .filter(|location| new.children(*location).any(is_ban))
+        .any(|location| new.attr(location, "rsc").is_some_and(|id| !active_nodes(old, id).is_empty()))
+}
+
+/// Handles another node's request for a [`Trial`].
 pub async fn try_locally(ctx: &Ctx, request: Document) -> Done<Document> {
     let app = ctx.app.clone();
-    on_nodes::serve(ctx, request, move |trial: Trial| {
-        let agent = AgentName::parse(&trial.agent).ok().filter(|agent| app.agents.program(agent).is_some());
-        let Some(agent) = agent else { return Outcome::NoAgent };
-        if !trial.runs_on.contains(&crate::cluster_files::own_name(&app)) {
-            return Outcome::NotRun;
-        }
-        let paths = &app.paths;
-        let finished = app.agents.call(&Call {
-            agent: &agent,
-            action: "test",
-            instance: &trial.id,
-            options: &trial.parameters,
-            meta: &[],
-            timeout_ms: AGENT_TIMEOUT.as_millis() as u64,
-            surroundings: &Surroundings::find(
-                &paths.run(),
-                &paths.log(),
-                paths.at("/run/resource-agents"),
-                paths.root(),
-            ),
-        });
-        match finished {
-            Some(finished) if finished.end == End::Exited(0) => Outcome::Passes,
-            Some(finished) => {
-                Outcome::Fails(finished.exit_reason().unwrap_or("the agent has failed").to_owned())
-            }
-            None => Outcome::NoAgent,
-        }
-    })
-    .await
+    on_nodes::serve(ctx, request, move |trial: Trial| run_agent(&app, &trial)).await
+}
+
+/// Runs the agent's `test` action, if this node is to run the check. Blocks.
+fn run_agent(app: &App, trial: &Trial) -> Outcome {
+    let agent = AgentName::parse(&trial.agent).ok().filter(|agent| app.agents.program(agent).is_some());
+    let Some(agent) = agent else { return Outcome::NoAgent };
+    if !trial.runs_on.contains(&cluster_files::own_name(app)) {
+        return Outcome::NotRun;
+    }
+    let finished = app.agents.call(&Call {
+        agent: &agent,
+        action: "test",
+        instance: &trial.id,
+        options: &trial.parameters,
+        meta: &[],
+        timeout_ms: AGENT_TIMEOUT.as_millis() as u64,
+        surroundings: &agent_surroundings(&app.paths),
+    });
+    match finished {
+        Some(finished) if finished.end == End::Exited(0) => Outcome::Passes,
+        Some(finished) => Outcome::Fails(finished.exit_reason().unwrap_or("the agent has failed").to_owned()),
+        None => Outcome::NoAgent,
+    }
 }

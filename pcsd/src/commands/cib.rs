@@ -9,17 +9,18 @@ use rhapsody_ops::cluster::cib_push::SCOPES;
 use rhapsody_rest::state::CibOf;
 use rhapsody_xml::{Document, Element};
 
-pub async fn snapshot(ctx: &Ctx) -> Result<Snapshot, Stop> {
+/// The unfiltered live CIB as text.
+pub async fn snapshot(ctx: &Ctx) -> Done<Snapshot> {
     ctx.app.engine().snapshot().await.map_err(|error| cluster::refused(ctx, &error))
 }
 
 /// The live CIB, as far as this user may see it.
-pub async fn current(ctx: &Ctx) -> Result<Cib, Stop> {
+pub async fn current(ctx: &Ctx) -> Done<Cib> {
     filter_for_user(ctx, whole(ctx).await?)
 }
 
 /// Like [`current`], for a copy that the user may edit and push back. Reports if elements or secrets are hidden.
-pub async fn copy(ctx: &Ctx) -> Result<Cib, Stop> {
+pub async fn copy(ctx: &Ctx) -> Done<Cib> {
     let whole = whole(ctx).await?;
     let element_count = acl_filter::elements(&whole);
     let visible = filter_for_user(ctx, whole)?;
@@ -33,16 +34,17 @@ pub async fn copy(ctx: &Ctx) -> Result<Cib, Stop> {
 }
 
 /// The unfiltered live CIB. It is for decisions, and not for output to the user.
-pub async fn whole(ctx: &Ctx) -> Result<Cib, Stop> {
+pub async fn whole(ctx: &Ctx) -> Done<Cib> {
     let snapshot = snapshot(ctx).await?;
     Cib::parse(&snapshot.cib).map_err(|error| ctx.stop(messages::cib_load_error(error)))
 }
 
 /// Filters a CIB to the part that this user may see.
-fn filter_for_user(ctx: &Ctx, cib: Cib) -> Result<Cib, Stop> {
+fn filter_for_user(ctx: &Ctx, cib: Cib) -> Done<Cib> {
     acl_filter::for_user(&ctx.app, &ctx.user, cib).ok_or_else(|| nothing_visible(ctx))
 }
 
+/// Reports that the ACLs hide the whole CIB from this user.
 pub fn nothing_visible(ctx: &Ctx) -> Stop {
     ctx.stop(messages::not_authorized_to_see(&ctx.user.name))
 }

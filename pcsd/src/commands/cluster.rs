@@ -1,7 +1,7 @@
 //! Reads and actions of the running cluster that leave its configuration unchanged.
 
 use super::preview::Scenario;
-use super::{Ctx, Done, Stop};
+use super::{Ctx, Done, Stop, conf};
 use crate::cluster_files;
 use crate::peers::{self, PeerRequest};
 use crate::status::{self, Options};
@@ -18,11 +18,11 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// The most events on one page.
 const EVENTS_MAX: usize = 1000;
 /// A subscription that is quiet this long has delivered its backlog.
 const EVENTS_QUIET: Duration = Duration::from_millis(50);
-/// Each reader has its own connection to the engine.
+/// Limits the concurrent readers of events, because each has its own connection to the engine.
 static EVENT_READERS: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(4);
 
 /// Reports an error of the engine, and stops the command.
@@ -33,7 +33,7 @@ pub fn refused(ctx: &Ctx, error: &EngineError) -> Stop {
 }
 
 /// Checks that the ACLs allow this user actions that change the status or a node.
-pub async fn check_acls(ctx: &Ctx) -> Result<(), Stop> {
+pub async fn check_acls(ctx: &Ctx) -> Done {
     if ctx.user.is_superuser() {
         return Ok(());
     }
@@ -42,6 +42,7 @@ pub async fn check_acls(ctx: &Ctx) -> Result<(), Stop> {
         .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }
 
+/// `stonith fence`.
 pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
     let action = params.action.unwrap_or(FenceAction::Reboot);
     let node = params.node;
@@ -51,6 +52,7 @@ pub async fn fence(ctx: &Ctx, params: Fence) -> Done {
     Ok(())
 }
 
+/// The dry run of [`fence`].
 pub async fn preview_fence(ctx: &Ctx, old: &Cib, params: Fence) -> Done<Scenario> {
     old.node_state(&params.node).ok_or_else(|| ctx.stop(messages::node_not_found(&params.node)))?;
     check_acls(ctx).await?;
@@ -58,6 +60,7 @@ pub async fn preview_fence(ctx: &Ctx, old: &Cib, params: Fence) -> Done<Scenario
     Ok(Scenario { fenced: Some(params.node), actions, ..Scenario::new(old.clone()) })
 }
 
+/// `stonith confirm`: records that a node is down, without fencing it.
 pub async fn confirm(ctx: &Ctx, params: Confirm) -> Done {
     let node = params.node;
     check_acls(ctx).await?;
@@ -72,8 +75,9 @@ pub async fn events(ctx: &Ctx, params: Events) -> Done<Page> {
     let _reading = EVENT_READERS.acquire().await;
     let mut subscription =
         ctx.app.engine().subscribe(params.since).await.map_err(|error| refused(ctx, &error))?;
+    let limit = params.limit.unwrap_or(EVENTS_MAX).min(EVENTS_MAX);
     let mut events = Vec::new();
-    while events.len() < params.limit.unwrap_or(EVENTS_MAX).min(EVENTS_MAX)
+    while events.len() < limit
         && let Ok(Some(event)) = tokio::time::timeout(EVENTS_QUIET, subscription.recv()).await
     {
         events.push(event);
@@ -96,6 +100,7 @@ pub async fn quorum(ctx: &Ctx, _: Nothing) -> Done<QuorumStatus> {
     Ok(QuorumStatus { text: status::quorum_text(&quorum), quorum })
 }
 
+/// `quorum expected-votes`.
 pub async fn expected_votes(ctx: &Ctx, params: Votes) -> Done {
     if params.votes == 0 {
         return Err(ctx.stop(messages::invalid_option_value_expected_votes(params.votes)));
@@ -114,13 +119,12 @@ pub async fn quorum_text(ctx: &Ctx, nothing: Nothing) -> Done<String> {
     Ok(quorum(ctx, nothing).await?.text)
 }
 
+/// `status`. With `--full` it includes the state of each node's pcsd.
 pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Arc<status::Rendered>> {
     let options = Options { full: params.full, hide_inactive: params.hide_inactive };
-    let pcsd = match options.full {
-        true => pcsd_states(ctx).await,
-        false => Vec::new(),
-    };
+    let pcsd = if options.full { pcsd_states(ctx).await } else { Vec::new() };
     status::get(&ctx.app, &ctx.user, options, pcsd).await.map_err(|error| {
+        // An unfinished engine switch may be the reason why the engine does not respond.
         if let Some(message) = super::engine::unfinished(&ctx.app) {
             ctx.warning(message);
         }
@@ -142,24 +146,16 @@ pub async fn status_text(ctx: &Ctx, params: Plaintext) -> Done<String> {
     text.map_err(|error| refused(ctx, &error))
 }
 
+/// The text of this node's corosync.conf.
 pub async fn corosync_conf(ctx: &Ctx, _: Nothing) -> Done<String> {
-    local_conf(ctx)
+    conf::read_text(ctx)
 }
 
-fn local_conf(ctx: &Ctx) -> Done<String> {
-    let path = ctx.app.paths.corosync_conf();
-    let reason = match crate::corosync::text(&ctx.app.paths) {
-        Ok(Some(text)) => return Ok(text),
-        Ok(None) => "it does not exist; is this node in a cluster?".to_owned(),
-        Err(error) => error.to_string(),
-    };
-    Err(ctx.stop(messages::unable_to_read_corosync_config(&path.display().to_string(), &reason)))
-}
-
+/// The text of a node's corosync.conf; by default this node's.
 pub async fn corosync_conf_of(ctx: &Ctx, params: ConfOf) -> Done<String> {
-    let Some(node) = params.node else { return local_conf(ctx) };
+    let Some(node) = params.node else { return conf::read_text(ctx) };
     let request = PeerRequest::get("remote/get_corosync_conf", &ctx.user)
-        .with_timeout(ctx.request_timeout(REQUEST_TIMEOUT));
+        .with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     for (node, response) in peers::send_all(&ctx.app, &[node], &request).await {
         match response {
             Ok(text) => return Ok(text),

@@ -1,4 +1,4 @@
-//! A cluster-wide lock for files outside the CIB. A command holds a lease on every node that answers, from before
+//! A cluster-wide lock for files outside the CIB. A command holds a lease on every node that responds, from before
 //! it reads until all nodes have what it wrote.
 //!
 //! Locking every node avoids electing one: two commands that reach any common node conflict there, whatever else
@@ -19,45 +19,53 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::oneshot;
 
-const LEASE: Duration = Duration::from_secs(15);
-const RENEWAL: Duration = Duration::from_secs(5);
+const LEASE_DURATION: Duration = Duration::from_secs(15);
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a command waits for the lock. It is longer than the lease of a crashed holder.
 pub const TIMEOUT: Duration = Duration::from_secs(20);
+/// The pause between two attempts doubles, from this to [`PAUSE_MAX`].
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(250);
 
-/// The holder of the lease on this node, and its expiry.
+/// The lease on this node.
 #[derive(Default)]
-pub struct Lease(Mutex<Option<(Holder, Instant)>>);
+pub struct Lease(Mutex<Option<Grant>>);
+
+struct Grant {
+    holder: Holder,
+    expires: Instant,
+}
+
+impl Grant {
+    fn is_valid(&self) -> bool {
+        self.expires > Instant::now()
+    }
+}
 
 impl Lease {
-    fn state(&self) -> MutexGuard<'_, Option<(Holder, Instant)>> {
+    fn grant(&self) -> MutexGuard<'_, Option<Grant>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn is_held(&self) -> bool {
-        self.state().as_ref().is_some_and(|(_, until)| *until > Instant::now())
+        self.grant().as_ref().is_some_and(Grant::is_valid)
     }
 
     /// Grants or renews the lease. Returns the holder if that is another command.
     fn take(&self, requester: &Holder) -> Option<Holder> {
-        let mut lease = self.state();
-        match &*lease {
-            Some((holder, until)) if holder.id != requester.id && *until > Instant::now() => {
-                Some(holder.clone())
-            }
-            _ => {
-                *lease = Some((requester.clone(), Instant::now() + LEASE));
-                None
-            }
+        let mut grant = self.grant();
+        if let Some(current) = grant.as_ref()
+            && current.holder.id != requester.id
+            && current.is_valid()
+        {
+            return Some(current.holder.clone());
         }
+        *grant = Some(Grant { holder: requester.clone(), expires: Instant::now() + LEASE_DURATION });
+        None
     }
 
     fn release(&self, id: &str) {
-        let mut lease = self.state();
-        if lease.as_ref().is_some_and(|(holder, _)| holder.id == id) {
-            *lease = None;
-        }
+        self.grant().take_if(|grant| grant.holder.id == id);
     }
 }
 
@@ -75,7 +83,10 @@ pub async fn handle_request(ctx: &Ctx, requester: Holder) -> Done<Option<Holder>
 }
 
 /// Holds the lock until it is dropped.
-pub struct Guard(#[allow(dead_code)] oneshot::Sender<()>);
+pub struct Guard {
+    /// Closing this channel makes the task in [`keep_renewing`] release the leases.
+    _sender: oneshot::Sender<()>,
+}
 
 /// Waits for the lock. After `timeout`, the error describes the holder's command. `joining` has the hosts that the
 /// command adds to the cluster.
@@ -85,27 +96,24 @@ pub async fn take(
     joining: &BTreeSet<String>,
     timeout: Duration,
 ) -> Result<Guard, String> {
-    let requested_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-    let requester = Holder {
-        id: format!("{requested_ms:016}-{}", uuid::Uuid::new_v4().simple()),
-        what: Some(description),
-    };
+    let requester = new_holder(description);
     let deadline = Instant::now() + timeout;
     let mut pause = PAUSE_MIN;
     let mut contacted = BTreeSet::new();
     let mut reachable: Vec<String> = Vec::new();
     loop {
-        let new: Vec<String> = others(app, joining).difference(&contacted).cloned().collect();
+        let new: Vec<String> = other_hosts(app, joining).difference(&contacted).cloned().collect();
         contacted.extend(new.iter().cloned());
         reachable.extend(new);
         let Some(competitor) = acquire_on(app, &mut reachable, &requester).await else {
             // The previous holder may have changed the node list.
-            if others(app, joining).is_subset(&contacted) {
-                return Ok(hold(app.clone(), contacted.into_iter().collect(), requester));
+            if other_hosts(app, joining).is_subset(&contacted) {
+                return Ok(keep_renewing(app.clone(), contacted.into_iter().collect(), requester));
             }
             continue;
         };
         let is_late = Instant::now() >= deadline;
+        // The later of two commands yields, so that they cannot block each other.
         if is_late || competitor.id < requester.id {
             release(app, &reachable, &requester.id).await;
         }
@@ -117,27 +125,34 @@ pub async fn take(
     }
 }
 
-fn others(app: &App, joining: &BTreeSet<String>) -> BTreeSet<String> {
+/// Creates a holder whose id sorts by the time of its request.
+fn new_holder(description: String) -> Holder {
+    let requested_ms = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+    Holder { id: format!("{requested_ms:016}-{}", uuid::Uuid::new_v4().simple()), what: Some(description) }
+}
+
+/// The nodes and the joining hosts, except this one.
+fn other_hosts(app: &App, joining: &BTreeSet<String>) -> BTreeSet<String> {
     let nodes = cluster_files::node_names(app).into_iter().chain(joining.iter().cloned());
     nodes.filter(|name| *name != app.host).collect()
 }
 
-/// Takes or renews the lease here and on `nodes`, and drops those that do not answer from the list. Returns the
+/// Takes or renews the lease here and on `nodes`, and drops those that do not respond from the list. Returns the
 /// earliest other holder.
 async fn acquire_on(app: &Arc<App>, nodes: &mut Vec<String>, requester: &Holder) -> Option<Holder> {
     if let Some(other) = app.lease.take(requester) {
         return Some(other);
     }
-    let mut others: Vec<Holder> = Vec::new();
+    let mut competitors: Vec<Holder> = Vec::new();
     let responses = request_lease(app, nodes, requester).await;
     nodes.clear();
     for (node, response) in responses {
-        if let Ok(response) = response {
-            others.extend(response);
+        if let Ok(competitor) = response {
+            competitors.extend(competitor);
             nodes.push(node);
         }
     }
-    others.into_iter().min_by(|a, b| a.id.cmp(&b.id))
+    competitors.into_iter().min_by(|a, b| a.id.cmp(&b.id))
 }
 
 async fn release(app: &Arc<App>, nodes: &[String], id: &str) {
@@ -155,15 +170,16 @@ async fn request_lease(
     peers::call_all(app, nodes, rest::CLUSTER_TURN, holder, &User::superuser(), peers::STATUS_TIMEOUT).await
 }
 
-fn hold(app: Arc<App>, nodes: Vec<String>, holder: Holder) -> Guard {
-    let (guard, mut ended) = oneshot::channel::<()>();
+/// Spawns a task that renews the leases until the guard is dropped, and then releases them.
+fn keep_renewing(app: Arc<App>, nodes: Vec<String>, holder: Holder) -> Guard {
+    let (sender, mut guard_dropped) = oneshot::channel::<()>();
     tokio::spawn(async move {
-        while tokio::time::timeout(RENEWAL, &mut ended).await.is_err() {
+        while tokio::time::timeout(RENEWAL_INTERVAL, &mut guard_dropped).await.is_err() {
             acquire_on(&app, &mut nodes.clone(), &holder).await;
         }
         release(&app, &nodes, &holder.id).await;
     });
-    Guard(guard)
+    Guard { _sender: sender }
 }
 
 #[cfg(test)]
@@ -182,7 +198,7 @@ mod tests {
         lease.release("1");
         assert_eq!(lease.take(&holder("2")), None);
         // The lease of a crashed holder expires.
-        lease.state().as_mut().unwrap().1 = Instant::now();
+        lease.grant().as_mut().unwrap().expires = Instant::now();
         assert_eq!(lease.take(&holder("3")), None);
     }
 }

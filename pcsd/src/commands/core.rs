@@ -13,6 +13,41 @@ use rhapsody_engine::migration::guard::Guard;
 use rhapsody_ops::cib_diff::masked;
 use rhapsody_rest::state::Asked;
 
+/// Authorizes a tool's request, and forwards it to the engine.
+pub async fn request(ctx: &Ctx, forwarded: Asked) -> Done<Response> {
+    let Asked { mut request } = forwarded;
+    let is_allowed = required_permission(&request)
+        .is_some_and(|needed| Access::Needs(needed).allows(&ctx.user, &ctx.app.paths));
+    if !is_allowed {
+        return Err(ctx.stop(messages::not_authorized_to_ask(&ctx.user.name)));
+    }
+    if let Err(refusal) = Guard::load(&ctx.app.paths).check_request(&request) {
+        return Ok(Response::Error(CoreError::Refused { text: refusal.message }));
+    }
+    match &mut request {
+        // The CIB has to be filtered for the user, so this request is not forwarded.
+        Request::Snapshot => return Ok(Response::Snapshot { cib: cib::current(ctx).await?.to_xml() }),
+        Request::GetAttribute { .. } => check_sees_all_attributes(ctx).await?,
+        Request::Apply { patch, base, user, groups, .. } => {
+            if let Some(error) = check_patch(ctx, patch, *base).await? {
+                return Ok(Response::Error(error));
+            }
+            // The engine checks the ACLs for this identity, so the tool must not choose it.
+            *user = Some(ctx.user.name.clone());
+            *groups = ctx.user.groups(&ctx.app.paths);
+        }
+        Request::Cleanup { .. }
+        | Request::Refresh { .. }
+        | Request::SetAttribute { .. }
+        | Request::SetTicket { .. }
+        | Request::Fence { .. }
+        | Request::CleanFenceHistory { .. }
+        | Request::ConfirmFenced { .. } => cluster::check_acls(ctx).await?,
+        _ => {}
+    }
+    forward(ctx, request).await
+}
+
 /// The permission for a request; `None` if it is for root only.
 fn required_permission(request: &Request) -> Option<Permission> {
     Some(match request {
@@ -73,51 +108,23 @@ async fn check_patch(ctx: &Ctx, patch: &str, base: ConfigVersion) -> Done<Option
     Ok(guard.check_change(&old, &new).err().map(|refusal| CoreError::Refused { text: refusal.message }))
 }
 
-/// Authorizes a tool's request, and forwards it to the engine.
-pub async fn request(ctx: &Ctx, forwarded: Asked) -> Done<Response> {
-    let Asked { mut request } = forwarded;
-    let allowed = required_permission(&request)
-        .is_some_and(|needed| Access::Needs(needed).allows(&ctx.user, &ctx.app.paths));
-    if !allowed {
-        return Err(ctx.stop(messages::not_authorized_to_ask(&ctx.user.name)));
+/// Refuses a user from whom the ACLs hide any node attribute, because the core's response is not filtered.
+async fn check_sees_all_attributes(ctx: &Ctx) -> Done {
+    let whole = cib::whole(ctx).await?;
+    let visible = acl_filter::for_user(&ctx.app, &ctx.user, whole.clone());
+    if visible.as_ref().map(count_node_attributes) != Some(count_node_attributes(&whole)) {
+        return Err(ctx.stop(messages::not_authorized_by_acls("they hide node attributes".to_owned())));
     }
-    if let Err(refusal) = Guard::load(&ctx.app.paths).check_request(&request) {
-        return Ok(Response::Error(CoreError::Refused { text: refusal.message }));
-    }
-    match &mut request {
-        Request::Snapshot => {
-            let cib = cib::current(ctx).await?.to_xml();
-            return Ok(Response::Snapshot { cib });
-        }
-        Request::GetAttribute { .. } => {
-            // The core's response is not filtered, so refuse a user from whom the ACLs hide any node attribute.
-            let count = |cib: Cib| {
-                cib.status()
-                    .map_or(0, |all| cib.descendants(all).filter(|e| cib.name(*e) == "nvpair").count())
-            };
-            let whole = cib::whole(ctx).await?;
-            if acl_filter::for_user(&ctx.app, &ctx.user, whole.clone()).map(count) != Some(count(whole)) {
-                return Err(
-                    ctx.stop(messages::not_authorized_by_acls("they hide node attributes".to_owned()))
-                );
-            }
-        }
-        Request::Apply { patch, base, user, groups, .. } => {
-            if let Some(error) = check_patch(ctx, patch, *base).await? {
-                return Ok(Response::Error(error));
-            }
-            *user = Some(ctx.user.name.clone());
-            *groups = ctx.user.groups(&ctx.app.paths);
-        }
-        Request::Cleanup { .. }
-        | Request::Refresh { .. }
-        | Request::SetAttribute { .. }
-        | Request::SetTicket { .. }
-        | Request::Fence { .. }
-        | Request::CleanFenceHistory { .. }
-        | Request::ConfirmFenced { .. } => cluster::check_acls(ctx).await?,
-        _ => {}
-    }
+    Ok(())
+}
+
+fn count_node_attributes(cib: &Cib) -> usize {
+    let Some(status) = cib.status() else { return 0 };
+    cib.descendants(status).filter(|element| cib.name(*element) == "nvpair").count()
+}
+
+/// Runs an authorized request on the engine, audits it, and hides the secrets in its response.
+async fn forward(ctx: &Ctx, request: Request) -> Done<Response> {
     let record = audit_text(&request).map(|text| audit::begin(&ctx.app, &ctx.user, &text));
     let reply = rhapsody_engine::protocol::dispatch(ctx.app.engine(), request).await;
     if let Some(record) = record {

@@ -11,26 +11,31 @@ use rhapsody_api::{Message, Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_host::files;
 use rhapsody_rest::Nothing;
-use rhapsody_rest::dr::{Role, SetSite, SiteStatus, Sites, Statuses};
+use rhapsody_rest::dr::{Role, SetSite, Site, SiteStatus, Sites, Statuses};
 use rhapsody_rest::state::StatusOf;
 use serde_json::{Value, json};
 
+/// The `type` of the disaster recovery file in pcs's `put_file` and `remove_file`.
+const FILE_TYPE: &str = "pcs_disaster_recovery_conf";
+
 /// Reads this node's file. Returns `None` if no recovery site is configured.
-fn load(ctx: &Ctx) -> Result<Option<Sites>, Stop> {
+fn load(ctx: &Ctx) -> Done<Option<Sites>> {
     let path = Target::DisasterRecovery.path(&ctx.app);
     let unable = |reason: String| ctx.stop(messages::dr_config_unreadable(path.display(), reason));
     let bytes = files::read_optional(&path).map_err(|error| unable(error.to_string()))?;
     bytes.map(|bytes| serde_json::from_slice(&bytes).map_err(|error| unable(error.to_string()))).transpose()
 }
 
-fn configured(ctx: &Ctx) -> Result<Sites, Stop> {
+/// Like [`load`], but fails if no recovery site is configured.
+fn load_required(ctx: &Ctx) -> Done<Sites> {
     load(ctx)?.ok_or_else(|| ctx.stop(messages::dr_config_does_not_exist()))
 }
 
 pub async fn config(ctx: &Ctx, _: Nothing) -> Done<Sites> {
-    configured(ctx)
+    load_required(ctx)
 }
 
+/// Makes the cluster of `params.node` the recovery site of this one, and records that on the nodes of both.
 pub async fn set_recovery_site(ctx: &Ctx, params: SetSite) -> Done {
     if load(ctx)?.is_some() {
         return Err(ctx.stop(messages::dr_config_already_exist()));
@@ -47,13 +52,13 @@ pub async fn set_recovery_site(ctx: &Ctx, params: SetSite) -> Done {
         return Err(ctx.stop(messages::host_not_found_of_sites(&unknown)));
     }
     // Write to the other site first, so that this one stays unchanged if that fails.
-    let all_ok = put(ctx, &remote_nodes, &Sites::seen_by(Role::Recovery, &local_nodes)).await
-        && put(ctx, &local_nodes, &Sites::seen_by(Role::Primary, &remote_nodes)).await;
+    let all_ok = write_file(ctx, &remote_nodes, &Sites::seen_by(Role::Recovery, &local_nodes)).await
+        && write_file(ctx, &local_nodes, &Sites::seen_by(Role::Primary, &remote_nodes)).await;
     if all_ok { Ok(()) } else { Err(Stop) }
 }
 
 /// Returns the node names of the cluster that `host` is in.
-async fn nodes_of(ctx: &Ctx, host: &str) -> Result<Vec<String>, Stop> {
+async fn nodes_of(ctx: &Ctx, host: &str) -> Done<Vec<String>> {
     let request = PeerRequest::get("remote/get_corosync_conf", &ctx.user)
         .with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     for (node, response) in peers::send_all(&ctx.app, &[host.to_owned()], &request).await {
@@ -69,9 +74,9 @@ async fn nodes_of(ctx: &Ctx, host: &str) -> Result<Vec<String>, Stop> {
 }
 
 /// Writes the disaster recovery file on the nodes. Returns whether all of them have it.
-async fn put(ctx: &Ctx, nodes: &[String], sites: &Sites) -> bool {
+async fn write_file(ctx: &Ctx, nodes: &[String], sites: &Sites) -> bool {
     let data = BASE64_STANDARD.encode(json!(sites).to_string());
-    let file = json!({"dr": {"type": "pcs_disaster_recovery_conf", "data": data, "rewrite_existing": true}});
+    let file = json!({"dr": {"type": FILE_TYPE, "data": data, "rewrite_existing": true}});
     let request = PeerRequest::post("remote/put_file", &ctx.user, &[("data_json", &file.to_string())]);
     let success_message = messages::file_distribution_success_dr_sent;
     send_to_all(ctx, nodes, &request, success_message, &["written", "rewritten", "same_content"]).await
@@ -83,67 +88,75 @@ async fn send_to_all(
     nodes: &[String],
     request: &PeerRequest,
     success_message: fn() -> Message,
-    codes: &[&str],
+    success_codes: &[&str],
 ) -> bool {
     let mut all_ok = true;
     for (node, response) in peers::send_all(&ctx.app, nodes, request).await {
-        let response = response.map(|text| serde_json::from_str::<Value>(&text).unwrap_or_default());
-        match response {
-            Ok(response) if codes.contains(&response["files"]["dr"]["code"].as_str().unwrap_or_default()) => {
-                ctx.report(Report::info(success_message()).on_node(node));
-            }
-            Ok(response) => {
-                all_ok = false;
-                let reason = response["files"]["dr"]["message"].as_str().unwrap_or("unexpected response");
-                ctx.report(Report::error(messages::file_distribution_error_dr(reason)).on_node(node));
-            }
-            Err(error) => {
-                all_ok = false;
-                ctx.report(unreachable_report(&node, &request.path, &error));
-            }
-        }
+        let report = match response {
+            Ok(text) => file_report(&text, success_message, success_codes).on_node(node),
+            Err(error) => unreachable_report(&node, &request.path, &error),
+        };
+        all_ok &= !report.is_error();
+        ctx.report(report);
     }
     all_ok
 }
 
+/// Converts a node's response to `put_file` or `remove_file` into a report.
+fn file_report(response: &str, success_message: fn() -> Message, success_codes: &[&str]) -> Report {
+    let response: Value = serde_json::from_str(response).unwrap_or_default();
+    let result = &response["files"]["dr"];
+    if success_codes.contains(&result["code"].as_str().unwrap_or_default()) {
+        return Report::info(success_message());
+    }
+    let reason = result["message"].as_str().unwrap_or("unexpected response");
+    Report::error(messages::file_distribution_error_dr(reason))
+}
+
 /// Returns the status of both sites. A site that does not respond has no text.
 pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Statuses> {
-    let sites = configured(ctx)?;
-    let local = status::text(&ctx.app, &ctx.user, params.full, params.hide_inactive).await;
-    let local = local.inspect_err(|error| {
-        cluster::refused(ctx, error);
-    });
+    let sites = load_required(ctx)?;
+    // An error is reported, but the other site's status is still wanted.
+    let local_text = status::text(&ctx.app, &ctx.user, params.full, params.hide_inactive)
+        .await
+        .map_err(|error| cluster::refused(ctx, &error))
+        .ok();
     let options =
         json!({"hide_inactive_resources": params.hide_inactive, "verbose": params.full}).to_string();
     let request = PeerRequest::post("remote/cluster_status_plaintext", &ctx.user, &[("data_json", &options)]);
     let request = request.with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut remote = Vec::new();
     for site in &sites.remote_sites {
-        let nodes: Vec<String> = site.nodes.iter().map(|node| node.name.clone()).collect();
-        let mut text = None;
-        for (node, response) in peers::send_all(&ctx.app, &nodes, &request).await {
-            match response.map(|response| serde_json::from_str::<Value>(&response).unwrap_or_default()) {
-                Ok(response) if response["status"] == "success" => {
-                    text = text.or_else(|| response["data"].as_str().map(str::to_owned));
-                }
-                Ok(response) => {
-                    let reason = response["status_msg"].as_str().unwrap_or("it has no status").to_owned();
-                    warn_unreachable(ctx, &node, &request.path, &PeerError::Refused(reason));
-                }
-                Err(error) => warn_unreachable(ctx, &node, &request.path, &error),
-            }
-        }
-        remote.push(SiteStatus { role: site.role, text });
+        remote.push(SiteStatus { role: site.role, text: remote_status(ctx, site, &request).await });
     }
-    Ok(Statuses { local: SiteStatus { role: sites.local.role, text: local.ok() }, remote })
+    Ok(Statuses { local: SiteStatus { role: sites.local.role, text: local_text }, remote })
+}
+
+/// Returns the status from the first node of the site that has one, and warns of each node that has none.
+async fn remote_status(ctx: &Ctx, site: &Site, request: &PeerRequest) -> Option<String> {
+    let nodes: Vec<String> = site.nodes.iter().map(|node| node.name.clone()).collect();
+    let mut text = None;
+    for (node, response) in peers::send_all(&ctx.app, &nodes, request).await {
+        match response.map(|response| serde_json::from_str::<Value>(&response).unwrap_or_default()) {
+            Ok(response) if response["status"] == "success" => {
+                text = text.or_else(|| response["data"].as_str().map(str::to_owned));
+            }
+            Ok(response) => {
+                let reason = response["status_msg"].as_str().unwrap_or("it has no status").to_owned();
+                warn_unreachable(ctx, &node, &request.path, &PeerError::Refused(reason));
+            }
+            Err(error) => warn_unreachable(ctx, &node, &request.path, &error),
+        }
+    }
+    text
 }
 
 /// Removes the disaster recovery configuration from the nodes of both sites.
 pub async fn destroy(ctx: &Ctx, _: Nothing) -> Done {
-    let sites = configured(ctx)?;
+    let sites = load_required(ctx)?;
     let mut nodes = sites.remote_nodes();
     nodes.extend(cluster_files::node_names(&ctx.app));
-    let file = json!({"dr": {"type": "pcs_disaster_recovery_conf"}}).to_string();
+    let file = json!({"dr": {"type": FILE_TYPE}}).to_string();
     let request = PeerRequest::post("remote/remove_file", &ctx.user, &[("data_json", &file)]);
     let success_message = messages::file_distribution_success_dr_removed;
     let all_ok = send_to_all(ctx, &nodes, &request, success_message, &["deleted", "not_found"]).await;

@@ -15,42 +15,59 @@ pub async fn show(ctx: &Ctx, _: Nothing) -> Done<Vec<FenceEvent>> {
     ctx.app.engine().fence_history().await.map_err(|error| cluster::refused(ctx, &error))
 }
 
+/// Removes the entries of one node, or of all.
 pub async fn cleanup(ctx: &Ctx, params: CleanHistory) -> Done {
     cluster::check_acls(ctx).await?;
     let cleaned = messages::fence_history_cleaned_up(params.node.as_deref());
-    clean(ctx, params.node).await?;
+    remove_entries(ctx, params.node).await?;
     ctx.info(cleaned);
     Ok(())
 }
 
-async fn clean(ctx: &Ctx, node: Option<String>) -> Done {
+async fn remove_entries(ctx: &Ctx, node: Option<String>) -> Done {
     ctx.app.engine().clean_fence_history(node).await.map_err(|error| cluster::refused(ctx, &error))
+}
+
+/// An operation of the history that has ended.
+struct Completed {
+    target: String,
+    /// In seconds since 1970.
+    time_s: u64,
+}
+
+impl Completed {
+    fn from_entry(entry: FenceEvent) -> Option<Completed> {
+        Some(Completed { time_s: u64::try_from(entry.completed?).ok()?, target: entry.target })
+    }
+
+    /// Whether the event concerns the same node at about the same time.
+    fn matches(&self, event: &Event) -> bool {
+        event.node() == Some(&self.target) && self.time_s.abs_diff(event.wall_ms / 1000) <= SKEW_S
+    }
+}
+
+fn ends_fencing(event: &Event) -> bool {
+    matches!(
+        event.data(),
+        EventData::Fenced { .. }
+            | EventData::FenceSucceeded { .. }
+            | EventData::FenceFailed { .. }
+            | EventData::FenceDeviceFailed { .. }
+            | EventData::FenceConfirmed { .. }
+            | EventData::FencedWhileRunning { .. }
+    )
 }
 
 /// The events of this node's journal that ended a fencing operation which is still in the history.
 pub async fn journal_events(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
     let history = show(ctx, nothing).await?;
-    let ended: Vec<(String, u64)> = history
-        .into_iter()
-        .filter_map(|entry| Some((entry.target, u64::try_from(entry.completed?).ok()?)))
-        .collect();
-    let Some(earliest_s) = ended.iter().map(|(_, ended_s)| ended_s.saturating_sub(SKEW_S)).min() else {
+    let completed: Vec<Completed> = history.into_iter().filter_map(Completed::from_entry).collect();
+    let Some(earliest_s) = completed.iter().map(|operation| operation.time_s.saturating_sub(SKEW_S)).min()
+    else {
         return Ok(Vec::new());
     };
     let is_listed = move |event: &Event| {
-        let is_end = matches!(
-            event.data(),
-            EventData::Fenced { .. }
-                | EventData::FenceSucceeded { .. }
-                | EventData::FenceFailed { .. }
-                | EventData::FenceDeviceFailed { .. }
-                | EventData::FenceConfirmed { .. }
-                | EventData::FencedWhileRunning { .. }
-        );
-        let is_same_operation = |(target, ended_s): &(String, u64)| {
-            event.node() == Some(target) && ended_s.abs_diff(event.wall_ms / 1000) <= SKEW_S
-        };
-        is_end && ended.iter().any(is_same_operation)
+        ends_fencing(event) && completed.iter().any(|operation| operation.matches(event))
     };
     let _reading = super::log::READING.acquire().await;
     let app = ctx.app.clone();
@@ -63,16 +80,19 @@ pub async fn journal_events(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
 /// have no later entry.
 pub async fn forget(ctx: &Ctx, params: ForgetHistory) -> Done {
     cluster::check_acls(ctx).await?;
-    // Ignore errors from the engine, because the time can also be stored while the core is stopped.
-    let targets = |history: Vec<FenceEvent>| history.into_iter().map(|entry| entry.target).collect();
-    let visible = async || ctx.app.engine().fence_history().await.ok().map(targets);
-    let before: Option<BTreeSet<String>> = visible().await;
+    let before = targets_in_history(ctx).await;
     FenceMarks::add(&ctx.app.paths, params.node.as_deref(), params.until_ms)
         .map_err(|error| ctx.stop(messages::fence_history_command_error(error)))?;
-    if let Some((before, after)) = before.zip(visible().await) {
+    if let Some((before, after)) = before.zip(targets_in_history(ctx).await) {
         for target in before.difference(&after) {
-            clean(ctx, Some(target.clone())).await?;
+            remove_entries(ctx, Some(target.clone())).await?;
         }
     }
     Ok(())
+}
+
+/// Returns `None` if the engine does not respond. That is no error, because [`forget`] also works on a stopped node.
+async fn targets_in_history(ctx: &Ctx) -> Option<BTreeSet<String>> {
+    let history = ctx.app.engine().fence_history().await.ok()?;
+    Some(history.into_iter().map(|entry| entry.target).collect())
 }

@@ -20,6 +20,7 @@ pub struct ReadinessVerdict {
     pub text: String,
 }
 
+/// Turns failovers and changes of readiness into messages, at a limited rate.
 #[derive(Default)]
 pub struct Summaries {
     cluster: String,
@@ -33,8 +34,14 @@ pub struct Summaries {
     differs_since_ms: Option<u64>,
     /// The times of the messages that count against [`BURST_MAX`].
     sent_ms: VecDeque<u64>,
-    /// The newest message that waits for the limit, and how many it has replaced.
-    queued: Option<(Message, usize)>,
+    queued: Option<Queued>,
+}
+
+/// The newest message that has not been sent.
+struct Queued {
+    message: Message,
+    /// How many older messages it has replaced while the rate limit held them back.
+    replaced: usize,
 }
 
 impl Summaries {
@@ -61,9 +68,9 @@ impl Summaries {
     pub fn handle_failover(&mut self, failover: &Failover, verdict: Option<ReadinessVerdict>) {
         let mut text = format!("Cluster {}: {}.", self.cluster, failover.reason());
         match failover.duration_ms {
-            Some(ms) => {
+            Some(duration_ms) => {
                 self.since_ms = failover.started_ms + 1;
-                text += &outcome(failover, ms);
+                text += &describe_outcome(failover, duration_ms);
             }
             None => {
                 self.overdue_id = Some(failover.id.clone());
@@ -72,32 +79,41 @@ impl Summaries {
         }
         let ready = verdict.as_ref().map(|verdict| verdict.is_ready);
         text.extend(verdict.map(|verdict| format!(" Next failure: {}", verdict.text)));
-        (self.announced_ready, self.differs_since_ms) = (ready.or(self.announced_ready), None);
+        self.announced_ready = ready.or(self.announced_ready);
+        self.differs_since_ms = None;
         let details = json!({"cluster": self.cluster, "ready": ready, "failover": failover});
         self.enqueue(Message { kind: "failover", text, details });
     }
 
     /// Queues a message once the readiness has differed from the announced one for [`STEADY_MS`].
     pub fn handle_readiness(&mut self, verdict: ReadinessVerdict, now_ms: u64) {
-        if *self.announced_ready.get_or_insert(verdict.is_ready) == verdict.is_ready {
+        // The first verdict is the baseline, and is not announced.
+        let announced_ready = *self.announced_ready.get_or_insert(verdict.is_ready);
+        if verdict.is_ready == announced_ready {
             self.differs_since_ms = None;
-        } else if now_ms >= *self.differs_since_ms.get_or_insert(now_ms) + STEADY_MS {
-            (self.announced_ready, self.differs_since_ms) = (Some(verdict.is_ready), None);
-            let text = format!("Cluster {}: its readiness has changed. {}", self.cluster, verdict.text);
-            let details = json!({"cluster": self.cluster, "ready": verdict.is_ready});
-            self.enqueue(Message { kind: "readiness", text, details });
+            return;
         }
+        let differs_since_ms = *self.differs_since_ms.get_or_insert(now_ms);
+        if now_ms < differs_since_ms + STEADY_MS {
+            return;
+        }
+        self.announced_ready = Some(verdict.is_ready);
+        self.differs_since_ms = None;
+        let text = format!("Cluster {}: its readiness has changed. {}", self.cluster, verdict.text);
+        let details = json!({"cluster": self.cluster, "ready": verdict.is_ready});
+        self.enqueue(Message { kind: "readiness", text, details });
     }
 
     fn enqueue(&mut self, message: Message) {
-        self.queued = Some((message, self.queued.take().map_or(0, |(_, replaced)| replaced + 1)));
+        let replaced = self.queued.as_ref().map_or(0, |queued| queued.replaced + 1);
+        self.queued = Some(Queued { message, replaced });
     }
 
     /// Takes the queued message, unless the rate limit holds it back.
     pub fn next_message(&mut self, now_ms: u64) -> Option<Message> {
         self.sent_ms.retain(|sent_ms| now_ms.abs_diff(*sent_ms) < BURST_WINDOW_MS);
         let is_allowed = self.sent_ms.len() < BURST_MAX;
-        let (mut message, replaced) = self.queued.take_if(|_| is_allowed)?;
+        let Queued { mut message, replaced } = self.queued.take_if(|_| is_allowed)?;
         if replaced > 0 {
             message.text += &format!(" Earlier messages that were left out: {replaced}; see 'rhapsody log'.");
         }
@@ -106,7 +122,8 @@ impl Summaries {
     }
 }
 
-fn outcome(failover: &Failover, duration_ms: u64) -> String {
+/// The sentences about the resources of a finished failover, each with a leading space.
+fn describe_outcome(failover: &Failover, duration_ms: u64) -> String {
     let mut text = String::new();
     if !failover.not_recovered.is_empty() {
         text += &format!(" Not recovered: {}.", Vec::from_iter(failover.not_recovered.clone()).join(", "));

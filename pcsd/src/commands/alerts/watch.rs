@@ -1,13 +1,13 @@
 //! The task that inspects the alert programs, and sends the summaries from the DC.
 
-use super::programs::{self, is_ours};
+use super::programs::{self, is_built_in};
 use super::summaries::{ReadinessVerdict, Summaries};
 use crate::app::App;
 use crate::cluster_files;
 use crate::commands::readiness;
 use crate::http::v1::events::Hub;
 use rhapsody_cib::Cib;
-use rhapsody_engine::node_state;
+use rhapsody_engine::{VersionKey, node_state};
 use rhapsody_readiness::{Scope, text};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,57 +18,107 @@ const READINESS_INTERVAL: Duration = Duration::from_secs(8);
 const INSPECTION_INTERVAL: Duration = Duration::from_secs(60);
 const INSPECTION_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(10);
 
-fn now_ms() -> u64 {
-    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
-}
-
 pub async fn run(app: Arc<App>) {
-    let (mut inspected_version, mut inspection_due, mut readiness_due) = (None, None, Instant::now());
-    let mut summaries: Option<Summaries> = None;
+    let mut watch = Watch { last_inspection: None, summaries: None, readiness_due: Instant::now() };
     loop {
         // A failover may begin between a change of the configuration and the tick that finds it.
         let tick_start_ms = now_ms();
         tokio::time::sleep(TICK).await;
-        let Ok(key) = app.engine().version().await else {
-            inspected_version = None;
-            summaries = summaries.filter(|_| app.engine().is_running());
-            continue;
+        watch.tick(&app, tick_start_ms).await;
+    }
+}
+
+struct Watch {
+    /// `None` at first, and after the engine has failed to respond.
+    last_inspection: Option<Inspection>,
+    /// Present while a built-in alert program is configured.
+    summaries: Option<Summaries>,
+    /// When to check the readiness next.
+    readiness_due: Instant,
+}
+
+/// The last inspection of the alert programs.
+struct Inspection {
+    /// The `admin_epoch` and `epoch` of the configuration, if the engine reports them.
+    epochs: Option<(u64, u64)>,
+    /// When to repeat the inspection even if the configuration is unchanged.
+    repeat_at: Option<Instant>,
+}
+
+impl Watch {
+    async fn tick(&mut self, app: &Arc<App>, tick_start_ms: u64) {
+        let Ok(version) = app.engine().version().await else {
+            self.last_inspection = None;
+            self.summaries.take_if(|_| !app.engine().is_running());
+            return;
         };
-        let configuration = Some(key.map(|(admin_epoch, epoch, ..)| (admin_epoch, epoch)));
-        if configuration != inspected_version || inspection_due.is_some_and(|due| Instant::now() >= due) {
-            let Ok(snapshot) = app.engine().snapshot().await else { continue };
-            let concerns_alerts = snapshot.cib.contains("<alert ") || snapshot.cib.contains("#alert-");
-            let cib = if concerns_alerts { parse(snapshot.cib).await } else { None };
-            let interval = match &cib {
-                Some(cib) if programs::inspect(&app, cib).await => Some(INSPECTION_INTERVAL_WITH_PROBLEMS),
-                None if key.is_some() => None,
-                _ => Some(INSPECTION_INTERVAL),
-            };
-            (inspected_version, inspection_due) =
-                (configuration, interval.map(|interval| Instant::now() + interval));
-            let new_summaries =
-                || Summaries::new(cluster_files::cluster_name(&app).unwrap_or_default(), tick_start_ms);
-            let has_own_recipients =
-                cib.is_some_and(|cib| programs::selected(&cib, None).iter().any(is_ours));
-            summaries = has_own_recipients.then(|| summaries.unwrap_or_else(new_summaries));
+        let epochs = version.map(configuration_epochs);
+        if self.is_inspection_due(epochs) {
+            let Ok(snapshot) = app.engine().snapshot().await else { return };
+            let cib = if mentions_alerts(&snapshot.cib) { parse(snapshot.cib).await } else { None };
+            self.last_inspection = Some(inspect(app, cib.as_ref(), epochs).await);
+            self.start_or_stop_summaries(app, cib.as_ref(), tick_start_ms);
         }
-        if let Some(summaries) = &mut summaries {
-            summarize(&app, summaries, &mut readiness_due).await;
+        if let Some(summaries) = &mut self.summaries {
+            summarize(app, summaries, &mut self.readiness_due).await;
         }
     }
+
+    fn is_inspection_due(&self, epochs: Option<(u64, u64)>) -> bool {
+        self.last_inspection.as_ref().is_none_or(|last| {
+            last.epochs != epochs || last.repeat_at.is_some_and(|time| Instant::now() >= time)
+        })
+    }
+
+    /// New summaries cover the failovers from `since_ms` on.
+    fn start_or_stop_summaries(&mut self, app: &App, cib: Option<&Cib>, since_ms: u64) {
+        if !cib.is_some_and(|cib| programs::enabled_targets(cib, None).iter().any(is_built_in)) {
+            self.summaries = None;
+        } else if self.summaries.is_none() {
+            let cluster = cluster_files::cluster_name(app).unwrap_or_default();
+            self.summaries = Some(Summaries::new(cluster, since_ms));
+        }
+    }
+}
+
+fn configuration_epochs((admin_epoch, epoch, ..): VersionKey) -> (u64, u64) {
+    (admin_epoch, epoch)
+}
+
+/// Whether the CIB has an alert, or a node attribute about one. Other CIBs need not be parsed.
+fn mentions_alerts(xml: &str) -> bool {
+    xml.contains("<alert ") || xml.contains("#alert-")
+}
+
+/// Inspects the programs, and decides when to do so again. `cib` is `None` if it has no alerts.
+async fn inspect(app: &App, cib: Option<&Cib>, epochs: Option<(u64, u64)>) -> Inspection {
+    let interval = match cib {
+        Some(cib) => {
+            let has_problems = programs::inspect(app, cib).await;
+            Some(if has_problems { INSPECTION_INTERVAL_WITH_PROBLEMS } else { INSPECTION_INTERVAL })
+        }
+        // A new alert would change the epochs.
+        None if epochs.is_some() => None,
+        None => Some(INSPECTION_INTERVAL),
+    };
+    Inspection { epochs, repeat_at: interval.map(|interval| Instant::now() + interval) }
+}
+
+fn now_ms() -> u64 {
+    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }
 
 async fn parse(text: Arc<str>) -> Option<Cib> {
     tokio::task::spawn_blocking(move || Cib::parse(&text).ok()).await.ok()?
 }
 
-async fn current(app: &App) -> Option<Cib> {
+async fn current_cib(app: &App) -> Option<Cib> {
     parse(app.engine().snapshot().await.ok()?.cib).await
 }
 
 /// Whether there is a DC. Only the DC sends summaries, so one that is due during an election would be lost.
 async fn has_dc(app: &App) -> bool {
-    current(app).await.is_some_and(|cib| node_state::dc(&cib).is_some())
+    current_cib(app).await.is_some_and(|cib| node_state::dc(&cib).is_some())
 }
 
 async fn current_verdict(app: &App) -> Option<ReadinessVerdict> {
@@ -92,10 +142,10 @@ async fn summarize(app: &Arc<App>, summaries: &mut Summaries, readiness_due: &mu
         _ => {}
     }
     if let Some(message) = summaries.next_message(now_ms())
-        && let Some(cib) = current(app).await
+        && let Some(cib) = current_cib(app).await
         && node_state::dc(&cib) == Some(&cluster_files::own_name(app))
     {
-        let targets = programs::selected(&cib, None).into_iter().filter(is_ours).collect();
+        let targets = programs::enabled_targets(&cib, None).into_iter().filter(is_built_in).collect();
         programs::send(app, &cib, targets, &message).await;
     }
 }

@@ -3,11 +3,14 @@
 
 pub mod nodes;
 pub mod push;
+mod reload;
+mod validate;
+mod version;
 pub mod whole;
 
 use super::{Ctx, Done, Stop};
 use crate::known_hosts::Host;
-use rhapsody_api::{Report, messages};
+use rhapsody_api::messages;
 use rhapsody_conf::Conf;
 use rhapsody_ops::Outcome;
 use rhapsody_ops::conf::Env;
@@ -51,24 +54,26 @@ pub fn has_flag(params: &Value, name: &str) -> bool {
 }
 
 /// Reads and parses this node's corosync.conf.
-pub fn read(ctx: &Ctx) -> Result<Conf, Stop> {
-    let path = ctx.app.paths.corosync_conf().display().to_string();
+pub fn read(ctx: &Ctx) -> Done<Conf> {
+    Conf::parse(&read_text(ctx)?).map_err(|error| {
+        let path = ctx.app.paths.corosync_conf().display().to_string();
+        ctx.stop(messages::parse_error_corosync_conf_file(&path, &error.to_string()))
+    })
+}
+
+/// Reads this node's corosync.conf without parsing it.
+pub fn read_text(ctx: &Ctx) -> Done<String> {
     let reason = match crate::corosync::text(&ctx.app.paths) {
-        Ok(Some(text)) => match Conf::parse(&text) {
-            Ok(conf) => return Ok(conf),
-            Err(error) => {
-                let message = messages::parse_error_corosync_conf_file(&path, &error.to_string());
-                return Err(ctx.fail(Report::error(message)));
-            }
-        },
+        Ok(Some(text)) => return Ok(text),
         Ok(None) => "it does not exist; is this node in a cluster?".to_owned(),
         Err(error) => error.to_string(),
     };
-    Err(ctx.fail(Report::error(messages::unable_to_read_corosync_config(&path, &reason))))
+    let path = ctx.app.paths.corosync_conf().display().to_string();
+    Err(ctx.stop(messages::unable_to_read_corosync_config(&path, &reason)))
 }
 
 /// Runs the operation on a blocking thread, because it may look up host names.
-pub async fn operate(ctx: &Ctx, name: &str, params: Value, mut conf: Conf) -> Result<(Conf, Outcome), Stop> {
+pub async fn operate(ctx: &Ctx, name: &str, params: Value, mut conf: Conf) -> Done<(Conf, Outcome)> {
     let known_hosts = first_addresses(ctx)?;
     let name = name.to_owned();
     let running = tokio::task::spawn_blocking(move || {
@@ -76,18 +81,17 @@ pub async fn operate(ctx: &Ctx, name: &str, params: Value, mut conf: Conf) -> Re
         let outcome = rhapsody_ops::conf::run(&name, params, &mut conf, &env);
         (conf, outcome)
     });
-    running.await.map_err(|_| ctx.fail(Report::error(messages::internal_error())))
+    running.await.map_err(|_| ctx.stop(messages::internal_error()))
 }
 
-fn known_hosts(ctx: &Ctx) -> Result<BTreeMap<String, Host>, Stop> {
-    let file = ctx.app.known_hosts.load().map_err(|error| {
-        ctx.fail(Report::error(messages::unable_to_read_known_hosts(format!("{error:#}"))))
-    })?;
+fn known_hosts(ctx: &Ctx) -> Done<BTreeMap<String, Host>> {
+    let file = ctx.app.known_hosts.load();
+    let file = file.map_err(|error| ctx.stop(messages::unable_to_read_known_hosts(format!("{error:#}"))))?;
     Ok(file.known_hosts)
 }
 
 /// Returns the first address of each known host, at which it was authenticated.
-pub fn first_addresses(ctx: &Ctx) -> Result<BTreeMap<String, String>, Stop> {
+pub fn first_addresses(ctx: &Ctx) -> Done<BTreeMap<String, String>> {
     let address = |(name, host): (String, Host)| {
         let first = host.destinations(&name).into_iter().next()?;
         Some((name, first.addr))
@@ -95,10 +99,12 @@ pub fn first_addresses(ctx: &Ctx) -> Result<BTreeMap<String, String>, Stop> {
     Ok(known_hosts(ctx)?.into_iter().filter_map(address).collect())
 }
 
+/// Whether a host name has an address. Blocks.
 pub fn resolves(name: &str) -> bool {
     (name, 0).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some())
 }
 
+/// A random value for `cluster_uuid`.
 pub fn new_uuid() -> String {
     uuid::Uuid::new_v4().simple().to_string()
 }

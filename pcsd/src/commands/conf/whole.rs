@@ -1,9 +1,9 @@
 //! Commands that distribute, write or reload corosync.conf and its key as whole files.
 
-use super::super::quorum_view::{self, QuorumView};
-use super::super::{Ctx, Done, Stop, setup};
-use super::push;
+use super::{push, reload, validate, version};
 use crate::cluster_files;
+use crate::commands::quorum_view::{self, QuorumView};
+use crate::commands::{Ctx, Done, Stop, setup};
 use base64::Engine as _;
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
@@ -21,23 +21,26 @@ const COROSYNC_KEY_BYTES_MIN: usize = 128;
 pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let conf = super::read(ctx)?;
     let in_force = std::fs::read_to_string(ctx.app.paths.corosync_conf_in_force()).unwrap_or_default();
-    push::refuse_unsafe(ctx, &conf, &Conf::parse(&in_force).unwrap_or_default())?;
+    validate::refuse_unsafe(ctx, &conf, &Conf::parse(&in_force).unwrap_or_default())?;
     let names = push::names(&conf);
     let nodes = push::query_nodes(ctx, &names, params.force_flags.skip_offline()).await?;
-    // Refuse a file that leaves out a member. The cluster would refuse to reload it, but restarted nodes would read it
-    // from disk and then be fenced.
+    check_lists_all_members(ctx, &names, &nodes.running).await?;
+    let after = version::with_newest_version(ctx, conf, &nodes.reached).await?;
+    push::send(ctx, &nodes.reached, None, &after, params.force_flags.skip_offline()).await?;
+    reload::without_rollback(ctx, &nodes.running).await
+}
+
+/// Refuses a node list that leaves out a member. The cluster would refuse to reload it, but restarted nodes would read
+/// it from disk and then be fenced.
+async fn check_lists_all_members(ctx: &Ctx, names: &[String], running: &[String]) -> Done {
     let local_members = ctx.app.engine().members().await.map(|view| view.members).unwrap_or_default();
     let local_members = local_members.into_iter().filter(|member| member.online).map(|member| member.name);
-    let peer_members =
-        quorum_view::query(ctx, &nodes.running).await.into_iter().flat_map(QuorumView::members);
+    let peer_members = quorum_view::query(ctx, running).await.into_iter().flat_map(QuorumView::members);
     let left_out: BTreeSet<String> =
         local_members.chain(peer_members).filter(|name| !names.contains(name)).collect();
     if !left_out.is_empty() {
         return Err(ctx.stop(messages::corosync_config_leaves_out_members(&Vec::from_iter(left_out))));
     }
-    let after = push::with_newest_version(ctx, conf, &nodes.reached).await?;
-    push::send(ctx, &nodes.reached, None, &after, params.force_flags.skip_offline()).await?;
-    push::reload(ctx, &nodes.running).await?;
     Ok(())
 }
 
@@ -46,10 +49,10 @@ pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
 pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
     let mut conf = super::read(ctx)?;
     if !conf.searches().is_empty() {
-        return Err(ctx.fail(Report::error(messages::corosync_config_no_nodes())));
+        return Err(ctx.stop(messages::corosync_config_no_nodes()));
     }
     if !crate::corosync::leaves_nodes_to_be_found(&ctx.app.paths) {
-        ctx.report(Report::info(messages::corosync_config_lists_nodes()));
+        ctx.info(messages::corosync_config_lists_nodes());
         return Ok(());
     }
     conf.succeed(conf.config_version());
@@ -57,69 +60,64 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
     if ctx.app.engine().is_running() {
         return reload(ctx, Nothing {}).await;
     }
-    ctx.report(Report::info(messages::corosync_config_written()));
+    ctx.info(messages::corosync_config_written());
     Ok(())
 }
 
 /// Makes the cluster reload this node's file.
 pub async fn reload(ctx: &Ctx, _: Nothing) -> Done {
-    let reloading = ctx.app.engine().reload(ctx.timeout_at_least(push::RELOAD_TIMEOUT)).await;
-    reloading.map_err(|error| {
-        ctx.fail(Report::error(messages::corosync_config_reload_error(&error.to_string())))
-    })?;
-    ctx.report(Report::info(messages::corosync_config_reloaded()));
+    let reloading = ctx.app.engine().reload(ctx.timeout_at_least(reload::RELOAD_TIMEOUT)).await;
+    reloading.map_err(|error| ctx.stop(messages::corosync_config_reload_error(&error.to_string())))?;
+    ctx.info(messages::corosync_config_reloaded());
     Ok(())
 }
 
 /// Replaces the file on this node only, without a reload.
 pub async fn set(ctx: &Ctx, params: SetConf) -> Done {
-    match cluster_files::replace_corosync_conf(&ctx.app, &params.file_content, false) {
-        Ok(()) => Ok(()),
-        Err(error) => {
-            let reason = format!("{error:#}");
-            Err(ctx.fail(Report::error(messages::corosync_config_distribution_node_error_here(&reason))))
-        }
-    }
+    cluster_files::overwrite_corosync_conf(&ctx.app, &params.file_content).map_err(|error| {
+        ctx.stop(messages::corosync_config_distribution_node_error_here(&format!("{error:#}")))
+    })
 }
 
 /// Sends a new link key to all nodes. The running nodes switch to it with the reload that follows.
 pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
     let key = match params.key {
-        Some(text) => checked_key(ctx, &text, params.force_flags.force())?,
+        Some(key) => {
+            check_key_length(ctx, &key, params.force_flags.force())?;
+            key
+        }
         None => setup::new_key(ctx, "corosync authkey")?,
     };
-    let conf: Conf = super::read(ctx)?;
+    let conf = super::read(ctx)?;
     if conf.inline_key().is_some() {
         let reason =
             "the key is `totem.key` in corosync.conf; change it there ('rhapsody cluster config edit')";
         return Err(ctx.stop(messages::cluster_request_failed(reason)));
     }
     let nodes = push::query_nodes(ctx, &push::names(&conf), params.force_flags.skip_offline()).await?;
-    ctx.report(Report::info(messages::files_distribution_started(&["corosync authkey"], &nodes.reached)));
+    ctx.info(messages::files_distribution_started(&["corosync authkey"], &nodes.reached));
     let data = json!({
         "corosync authkey": {"type": "corosync_authkey", "data": key, "rewrite_existing": true},
     });
     if !setup::put_files(ctx, &nodes.reached, &data).await {
         return Err(Stop);
     }
-    push::reload(ctx, &nodes.running).await
+    reload::without_rollback(ctx, &nodes.running).await
 }
 
 /// Validates the length of a base64 key that the user has supplied.
-fn checked_key(ctx: &Ctx, text: &str, force: bool) -> Result<String, Stop> {
-    let bytes = base64::engine::general_purpose::STANDARD.decode(text).unwrap_or_default();
-    if KEY_BYTES.contains(&bytes.len()) {
-        if bytes.len() < COROSYNC_KEY_BYTES_MIN {
-            let mut message =
-                messages::invalid_authkey(bytes.len(), COROSYNC_KEY_BYTES_MIN, *KEY_BYTES.end());
-            message.message.insert_str(0, "for Corosync, ");
-            if !force && ctx.app.engine().capabilities().external_daemons {
-                return Err(ctx.fail(Report::unless_forced(false, message)));
-            }
-            ctx.warning(message);
-        }
-        return Ok(text.to_owned());
+fn check_key_length(ctx: &Ctx, key: &str, forced: bool) -> Done {
+    let length = base64::engine::general_purpose::STANDARD.decode(key).unwrap_or_default().len();
+    if !KEY_BYTES.contains(&length) {
+        return Err(ctx.stop(messages::invalid_authkey(length, *KEY_BYTES.start(), *KEY_BYTES.end())));
     }
-    let message = messages::invalid_authkey(bytes.len(), *KEY_BYTES.start(), *KEY_BYTES.end());
-    Err(ctx.fail(Report::error(message)))
+    if length < COROSYNC_KEY_BYTES_MIN {
+        let mut message = messages::invalid_authkey(length, COROSYNC_KEY_BYTES_MIN, *KEY_BYTES.end());
+        message.message.insert_str(0, "for Corosync, ");
+        if !forced && ctx.app.engine().capabilities().external_daemons {
+            return Err(ctx.fail(Report::error(message).forceable("FORCE")));
+        }
+        ctx.warning(message);
+    }
+    Ok(())
 }

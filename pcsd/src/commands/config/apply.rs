@@ -3,15 +3,16 @@
 use crate::commands::live::{ATTEMPTS_MAX, apply};
 use crate::commands::preview::Scenario;
 use crate::commands::resource::awaited::Expectation;
-use crate::commands::{Ctx, Done, Stop, addresses, cib, resource, wait};
+use crate::commands::{Ctx, Done, Stop, addresses, checks, cib, resource, wait};
 use crate::corosync;
+use rhapsody_agents_run::installed::Installed;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
 use rhapsody_ops::Env;
 use rhapsody_ops::batch::Batch;
 use rhapsody_ops::configuration::Configuration;
-use rhapsody_ops::plan::{self, Cause, Options, Reference, Refusal, Wanted};
+use rhapsody_ops::plan::{self, Cause, Options, Plan, Reference, Refusal, Wanted};
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::work::NodeNames;
 use rhapsody_rest::files::{PutClusterFile, PutConfiguration};
@@ -51,26 +52,33 @@ pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
     let request = request.into();
     for attempt in 1..=ATTEMPTS_MAX {
         let old = cib::current(ctx).await?;
-        let (new, reports) = run_steps(ctx, &old, request.clone()).await?;
+        let (new, reports) = plan_new_cib(ctx, &old, request.clone()).await?;
         resource::check_change(ctx, &old, &new).await?;
         addresses::check(ctx, &new, &old, request.force).await?;
-        crate::commands::checks::before_change(ctx, &old, &new, request.force, false).await?;
-        let primitives = tree::primitives(&old).into_iter().map(|primitive| tree::id(&old, primitive));
-        let ids: Vec<String> = primitives.filter(|id| tree::find(&new, id).is_none()).collect();
+        checks::before_change(ctx, &old, &new, request.force, false).await?;
+        let removed = removed_primitives(&old, &new);
         let is_awaited = ctx.reports.expectation().is_some();
         let expectation = is_awaited.then(|| Expectation::of_configuration(&old, &new));
-        if !ids.is_empty() {
+        let may_retry = attempt < ATTEMPTS_MAX;
+        if !removed.is_empty() {
             report_once(ctx, reports);
-            resource::remove::stop_and_apply(ctx, Removed { ids }, &old, &new).await?;
-        } else if apply(ctx, &old, new, false, attempt < ATTEMPTS_MAX).await? {
+            resource::remove::stop_and_apply(ctx, Removed { ids: removed }, &old, &new).await?;
+        } else if apply(ctx, &old, new, false, may_retry).await? {
             report_once(ctx, reports);
         } else {
+            // The CIB was changed concurrently, so plan again.
             continue;
         }
         *ctx.reports.expectation() = expectation;
         return Ok(());
     }
     Err(Stop)
+}
+
+/// The ids of the primitives that are in `old` but not in `new`.
+fn removed_primitives(old: &Cib, new: &Cib) -> Vec<String> {
+    let ids = tree::primitives(old).into_iter().map(|primitive| tree::id(old, primitive));
+    ids.filter(|id| tree::find(new, id).is_none()).collect()
 }
 
 /// Waits for an idle cluster, and fails if a failure keeps any resource from running.
@@ -81,41 +89,45 @@ pub async fn await_resources(ctx: &Ctx, request: Idle) -> Done {
     Expectation::of_configuration(&cib, &cib).report(ctx, deadline).await
 }
 
+/// The dry run of [`run`].
 pub async fn preview(ctx: &Ctx, old: &Cib, request: impl Into<Request>) -> Done<Scenario> {
-    let (new, reports) = run_steps(ctx, old, request.into()).await?;
+    let (new, reports) = plan_new_cib(ctx, old, request.into()).await?;
     report_once(ctx, reports);
     Ok(Scenario::new(new))
 }
 
-/// Returns the new CIB and the reports of the steps. If the plan is refused, it emits the reports itself.
-async fn run_steps(ctx: &Ctx, old: &Cib, request: Request) -> Done<(Cib, Vec<Report>)> {
-    let nodes = corosync::membership(&ctx.app).unwrap_or_default().nodes;
-    let nodes =
-        nodes.into_iter().map(|node| NodeNames { name: node.name, addresses: node.addresses }).collect();
-    let (agents, mut new) = (ctx.app.agents.clone(), old.clone());
-    let planning = tokio::task::spawn_blocking(move || -> Result<_, String> {
+/// Runs the planner on a copy of `old`, and returns that copy with the reports of the steps. If the plan is refused,
+/// the reports are emitted here.
+async fn plan_new_cib(ctx: &Ctx, old: &Cib, request: Request) -> Done<(Cib, Vec<Report>)> {
+    let cluster_nodes = corosync::membership(&ctx.app).unwrap_or_default().nodes;
+    let nodes = cluster_nodes
+        .into_iter()
+        .map(|node| NodeNames { name: node.name, addresses: node.addresses })
+        .collect();
+    let agents = ctx.app.agents.clone();
+    let mut new = old.clone();
+    let planning = tokio::task::spawn_blocking(move || -> Result<(Cib, Plan), String> {
         let wanted = (*request.wanted).as_ref().map_err(String::clone)?;
-        let agents: &rhapsody_agents_run::installed::Installed = &agents;
+        let agents: &Installed = &agents;
         let env = Env { agents, now: unix_seconds() as i64, live: true, nodes };
         let options = Options { force: request.force, read_secret: &read_secret };
         let plan = plan::run(wanted, &mut Batch::new(&new), &mut new, &env, &options);
-        Ok((new, plan.reports, plan.refusal))
+        Ok((new, plan))
     });
     let planned = planning.await.map_err(|_| ctx.stop(messages::internal_error()))?;
-    let (mut new, reports, refusal) =
-        planned.map_err(|text| ctx.stop(messages::config_apply_failed(text)))?;
-    if let Some(refusal) = refusal {
-        report_once(ctx, reports);
-        return Err(ctx.stop(messages::config_apply_failed(describe(refusal))));
+    let (mut new, plan) = planned.map_err(|text| ctx.stop(messages::config_apply_failed(text)))?;
+    if let Some(refusal) = plan.refusal {
+        report_once(ctx, plan.reports);
+        return Err(ctx.stop(messages::config_apply_failed(describe_refusal(refusal))));
     }
     // All steps are one change. An upgrade of the schema has set the version itself.
     if new.schema() == old.schema() {
         new.set_version(old.version());
     }
-    Ok((new, reports))
+    Ok((new, plan.reports))
 }
 
-/// A request must not read the daemon's environment or files.
+/// Resolves no reference to a secret, because a request must not read the daemon's environment or files.
 fn read_secret(reference: &Reference) -> Result<Option<String>, String> {
     match reference {
         Reference::Env(_) => Ok(None),
@@ -123,7 +135,7 @@ fn read_secret(reference: &Reference) -> Result<Option<String>, String> {
     }
 }
 
-fn describe(refusal: Refusal) -> String {
+fn describe_refusal(refusal: Refusal) -> String {
     let problem = match refusal.cause {
         Cause::Impossible(text) => text,
         Cause::Failed(step) => format!("{} failed for {}", step.request.name(), step.subject),

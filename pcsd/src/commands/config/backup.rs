@@ -14,27 +14,33 @@ use rhapsody_rest::Nothing;
 use rhapsody_rest::files::Restore;
 use serde_json::Value;
 
+/// Returns the tarball in base64.
 pub async fn backup(ctx: &Ctx, _: Nothing) -> Done<String> {
     let bytes = backup::create(&ctx.app).map_err(|error| ctx.stop(messages::config_backup_failed(error)))?;
     Ok(BASE64_STANDARD.encode(bytes))
 }
 
+/// Restores a tarball on all of its nodes, or with `local` on this one.
 pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
     let failed = |error| ctx.stop(messages::config_restore_failed(error));
     let bytes = BASE64_STANDARD.decode(params.tarball.trim());
     let bytes = bytes.map_err(|_| failed(anyhow!("the tarball is not valid base64")))?;
     let backup = Backup::parse(&bytes).map_err(failed)?;
     if params.local {
-        backup.restore(&ctx.app, backup::Scope::Node).map_err(failed)?;
-        return Ok(());
+        return backup.restore(&ctx.app, backup::Scope::Node).map_err(failed);
     }
     let nodes = nodes_of(&backup);
     check_stopped(ctx, &nodes).await?;
-    let form = http::encode_bytes(&[("tarball", &bytes)]);
+    send_tarball(ctx, &nodes, &bytes).await
+}
+
+/// Has each node restore the tarball, and reports its result.
+async fn send_tarball(ctx: &Ctx, nodes: &[String], tarball: &[u8]) -> Done {
+    let form = http::encode_bytes(&[("tarball", tarball)]);
     let request = PeerRequest { form: Some(form), ..PeerRequest::get("remote/config_restore", &ctx.user) };
     let request = request.with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut all_ok = true;
-    for (node, response) in peers::send_all(&ctx.app, &nodes, &request).await {
+    for (node, response) in peers::send_all(&ctx.app, nodes, &request).await {
         // This route also returns its errors with status 200.
         let response = response.and_then(|text| match text.trim() {
             "Succeeded" => Ok(()),
@@ -51,14 +57,15 @@ pub async fn restore(ctx: &Ctx, params: Restore) -> Done {
     if all_ok { Ok(()) } else { Err(Stop) }
 }
 
+/// The nodes in the backup's corosync.conf.
 fn nodes_of(backup: &Backup) -> Vec<String> {
     let conf = Conf::parse(&backup.corosync_conf());
     let nodes = conf.map(|conf| conf.settings().nodes).unwrap_or_default();
     nodes.into_iter().map(|node| node.name).collect()
 }
 
-/// All nodes must answer and be stopped before the first of them is changed.
-async fn check_stopped(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
+/// Checks that all nodes respond and are stopped, before the first of them is changed.
+async fn check_stopped(ctx: &Ctx, nodes: &[String]) -> Done {
     let request = PeerRequest::get("remote/check_host", &ctx.user)
         .with_timeout(ctx.request_timeout(peers::REQUEST_TIMEOUT));
     let mut all_ok = true;
@@ -82,6 +89,7 @@ async fn check_stopped(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
     if all_ok { Ok(()) } else { Err(Stop) }
 }
 
+/// Whether a response to `check_host` shows a running cluster.
 fn is_running(host: &Value) -> bool {
     ["corosync", "pacemaker"].iter().any(|service| host["services"][service]["running"] == Value::Bool(true))
 }

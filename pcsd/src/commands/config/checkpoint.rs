@@ -1,7 +1,7 @@
 //! Checkpoints: the earlier configurations that this node has stored. The cluster does not have to run.
 
 use crate::acl_filter;
-use crate::commands::{Ctx, Done, Stop, cib};
+use crate::commands::{Ctx, Done, cib};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_rest::Nothing;
@@ -16,11 +16,8 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Checkpoints> {
 /// Returns the CIB of a checkpoint, filtered for the user.
 pub async fn get(ctx: &Ctx, params: CheckpointOf) -> Done<String> {
     let number = params.number;
-    let stored = ctx
-        .app
-        .engine()
-        .checkpoint(number)
-        .map_err(|error| ctx.stop(messages::checkpoint_unreadable(number, error)))?;
+    let stored = ctx.app.engine().checkpoint(number);
+    let stored = stored.map_err(|error| ctx.stop(messages::checkpoint_unreadable(number, error)))?;
     let xml = stored.ok_or_else(|| ctx.stop(messages::checkpoint_not_found(number)))?;
     if ctx.user.is_superuser() {
         return Ok(xml);
@@ -32,15 +29,11 @@ pub async fn get(ctx: &Ctx, params: CheckpointOf) -> Done<String> {
 }
 
 /// Returns the configuration whose ACLs apply: the live one, or the stored one if the cluster does not run.
-pub async fn newest(ctx: &Ctx) -> Result<Cib, Stop> {
+pub async fn newest(ctx: &Ctx) -> Done<Cib> {
     if ctx.app.engine().is_running() {
         return cib::whole(ctx).await;
     }
-    let newest = ctx
-        .app
-        .engine()
-        .stored_cib()
-        .map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?
-        .unwrap_or_default();
-    Cib::parse(&newest).map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))
+    let stored = ctx.app.engine().stored_cib();
+    let xml = stored.map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))?.unwrap_or_default();
+    Cib::parse(&xml).map_err(|error| ctx.stop(messages::checkpoints_unreadable(error)))
 }

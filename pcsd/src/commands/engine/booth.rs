@@ -5,15 +5,15 @@ use crate::commands::cluster::refused;
 use crate::commands::{Ctx, Done, cib, resource};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
-use rhapsody_engine::{EngineKind, migration};
+use rhapsody_engine::{EngineKind, TicketValues, migration};
 use rhapsody_host::unix_seconds;
 use rhapsody_rest::resource::Restart;
 use rhapsody_status::{Resource, Status, Ticket};
 
 /// The running booth-site resources.
 fn daemons(status: &Status) -> impl Iterator<Item = &Resource> {
-    let all = status.resources.iter().flat_map(|entry| entry.primitives());
-    all.filter(|resource| resource.active && resource.agent.ends_with(":booth-site"))
+    let primitives = status.resources.iter().flat_map(|entry| entry.primitives());
+    primitives.filter(|resource| resource.active && resource.agent.ends_with(":booth-site"))
 }
 
 /// Refuses a switch if a booth daemon could not be restarted afterwards, or while a ticket has a lease.
@@ -26,7 +26,7 @@ pub fn check(ctx: &Ctx, to: EngineKind, cib: &Cib, forced: bool) -> Done {
     check_tickets(ctx, to, cib, forced)
 }
 
-/// The granted tickets that have a lease, each with its end.
+/// The granted tickets that have a lease, each with its expiry in seconds since 1970.
 fn leases(cib: &Cib) -> Vec<(String, u64)> {
     let lease = |ticket: Ticket| {
         let expires = ticket.attributes.get("expires")?.parse::<u64>().ok()?;
@@ -39,14 +39,13 @@ fn leases(cib: &Cib) -> Vec<(String, u64)> {
 pub fn check_tickets(ctx: &Ctx, to: EngineKind, cib: &Cib, forced: bool) -> Done {
     for (ticket, _) in leases(cib) {
         let risk = format!(
-            "ticket '{ticket}' is granted to this site, which cannot give it up during the switch, so its resources \
-             could run at two sites"
+            "ticket '{ticket}' is granted to this site, which cannot release it during the switch, \
+             so its resources could run at two sites"
         );
         if !forced {
             let reason = format!("{risk}; move the ticket to another site first");
-            return Err(
-                ctx.fail(Report::error(messages::engine_switch_refused(to, &reason)).forceable("FORCE"))
-            );
+            let report = Report::error(messages::engine_switch_refused(to, &reason));
+            return Err(ctx.fail(report.forceable("FORCE")));
         }
         ctx.warning(messages::engine_switch_caveat(to, format!("The {risk}")));
     }
@@ -77,17 +76,23 @@ pub async fn is_cause_of_actions(ctx: &Ctx, to: EngineKind, cib: &Cib) -> Done<b
 
 /// Returns copies of the CIB: one for each ungranted ticket with that ticket granted, and one with all of them granted.
 fn with_tickets_granted(cib: &Cib) -> Vec<Cib> {
-    let mut grants = migration::tickets(cib);
-    let granted = Some("true".to_owned());
-    grants
-        .retain_mut(|(_, values)| values.insert("granted".to_owned(), granted.clone()).flatten() != granted);
-    let choices = grants.chunks(1).chain((grants.len() > 1).then_some(&grants[..]));
-    let grant = |choice: &[_]| {
-        let mut cib = cib.clone();
-        migration::update_tickets(&mut cib, choice.to_vec());
-        cib
+    let mut grants = Vec::new();
+    for (ticket, mut values) in migration::tickets(cib) {
+        let previous = values.insert("granted".to_owned(), Some("true".to_owned())).flatten();
+        if previous.as_deref() != Some("true") {
+            grants.push((ticket, values));
+        }
+    }
+    let copy_with = |tickets: Vec<(String, TicketValues)>| {
+        let mut copy = cib.clone();
+        migration::update_tickets(&mut copy, tickets);
+        copy
     };
-    choices.map(grant).collect()
+    let mut copies: Vec<Cib> = grants.iter().map(|grant| copy_with(vec![grant.clone()])).collect();
+    if grants.len() > 1 {
+        copies.push(copy_with(grants));
+    }
+    copies
 }
 
 /// Restarts the booth daemons, so that they use the new engine. Each finds its leases in the CIB.
@@ -107,7 +112,8 @@ mod tests {
     fn only_a_granted_ticket_with_an_end_is_a_lease() {
         let cib = Cib::parse(
             "<cib><configuration/><status><tickets><ticket_state id='a' granted='false' expires='9'/>\
-             <ticket_state id='b' granted='true' expires='9'/><ticket_state id='c' granted='true'/></tickets></status></cib>",
+             <ticket_state id='b' granted='true' expires='9'/><ticket_state id='c' granted='true'/>\
+             </tickets></status></cib>",
         );
         assert_eq!(leases(&cib.unwrap()), [("b".to_owned(), 9)]);
     }
@@ -116,7 +122,8 @@ mod tests {
     fn each_lost_ticket_and_all_of_them_are_tried_as_the_cause_of_actions() {
         let cib = Cib::parse(
             "<cib><configuration/><status><tickets><ticket_state id='a' granted='false'/>\
-             <ticket_state id='b' granted='true'/><ticket_state id='c' granted='false'/></tickets></status></cib>",
+             <ticket_state id='b' granted='true'/><ticket_state id='c' granted='false'/>\
+             </tickets></status></cib>",
         );
         let granted = |cib: &Cib| -> String {
             let tickets = Status::new(cib, 0).tickets.into_iter();

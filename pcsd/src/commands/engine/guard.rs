@@ -32,16 +32,17 @@ pub fn check_change(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool) -> Done {
     let Err(refusal) = Guard::load(&ctx.app.paths).check_change(old, new) else { return Ok(()) };
     let is_interrupted =
         !ctx.app.lease.is_held() && Guard::age(&ctx.app.paths).is_some_and(|age| age > BETWEEN_STEPS);
-    match (is_interrupted, forced) {
-        (false, _) => Err(ctx.stop(refusal)),
-        (true, false) => Err(ctx.fail(Report::error(refusal).forceable("FORCE"))),
-        (true, true) => {
-            ctx.warning(refusal);
-            Ok(())
-        }
+    if !is_interrupted {
+        return Err(ctx.stop(refusal));
     }
+    if !forced {
+        return Err(ctx.fail(Report::error(refusal).forceable("FORCE")));
+    }
+    ctx.warning(refusal);
+    Ok(())
 }
 
+/// Refuses a change of the status, such as a cleanup or a ticket grant, if the guard forbids it.
 pub fn check_status_change(ctx: &Ctx) -> Done {
     Guard::load(&ctx.app.paths).check_status_change().map_err(|refusal| ctx.stop(refusal))
 }

@@ -5,7 +5,7 @@ use crate::app::App;
 use crate::cluster_files;
 use anyhow::Context;
 use rhapsody_api::core::{Event, EventData};
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, secrets};
 use rhapsody_engine::{TicketValues, migration, node_state};
 use rhapsody_host::{Paths, files};
 use serde::{Deserialize, Serialize};
@@ -30,22 +30,25 @@ pub fn path(paths: &Paths) -> PathBuf {
     paths.run().join("engine-switch-status.json")
 }
 
-/// Stops the engine if it runs, and returns its last attributes and tickets.
+/// Stops the engine if it runs, and returns its last attributes and tickets. While it stops, they are collected from
+/// both its events and its CIB.
 pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
-    let (engine, node) = (app.engine(), cluster_files::own_name(app));
+    let engine = app.engine();
+    let node = cluster_files::own_name(app);
     let mut last: LastStatus = state::read(&path(&app.paths))?.unwrap_or_default();
     let mut events = engine.subscribe(0).await.ok();
-    let is_unbroken = engine.uptime().zip(state::age(&app.paths)).is_some_and(|(up, age)| up > age);
-    last.read(app, &node, is_unbroken).await?;
+    let ran_throughout =
+        engine.uptime().zip(state::age(&app.paths)).is_some_and(|(uptime, switch_age)| uptime > switch_age);
+    last.merge_live_cib(app, &node, ran_throughout).await?;
     let follow = async {
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             while let Some(event) = events.as_mut().and_then(|events| events.try_recv().ok()) {
-                last.apply(&event, &node);
+                last.merge_event(&event, &node);
             }
             // From here on a missing value does not count as deleted, because the engine erases the attributes of a
             // node that leaves.
-            last.read(app, &node, false).await?;
+            last.merge_live_cib(app, &node, false).await?;
         }
     };
     tokio::select! {
@@ -56,23 +59,21 @@ pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
     while let Some(events) = &mut events
         && let Ok(Some(event)) = tokio::time::timeout(POLL_INTERVAL, events.recv()).await
     {
-        last.apply(&event, &node);
+        last.merge_event(&event, &node);
     }
     last.save(&app.paths)?;
     Ok(last)
 }
 
 impl LastStatus {
-    /// Merges the live CIB's values and saves the result. `is_unbroken` means that the engine has run since the switch
+    /// Merges the live CIB's values and saves the result. `ran_throughout` means that the engine has run since the switch
     /// began.
-    async fn read(&mut self, app: &App, node: &str, is_unbroken: bool) -> anyhow::Result<()> {
-        let Some(cib) =
-            app.engine().snapshot().await.ok().and_then(|snapshot| Cib::parse(&snapshot.cib).ok())
-        else {
-            return Ok(());
-        };
+    async fn merge_live_cib(&mut self, app: &App, node: &str, ran_throughout: bool) -> anyhow::Result<()> {
+        let Ok(snapshot) = app.engine().snapshot().await else { return Ok(()) };
+        let Ok(cib) = Cib::parse(&snapshot.cib) else { return Ok(()) };
         let state = cib.node_state(node);
-        if is_unbroken
+        // If the file exists, an earlier attempt has begun to stop the engine, which then erases attributes.
+        if ran_throughout
             && !path(&app.paths).exists()
             && state.is_some_and(|state| node_state::is_online(&cib, state))
         {
@@ -85,15 +86,16 @@ impl LastStatus {
     }
 
     /// Merges the value that an event reports.
-    fn apply(&mut self, event: &Event, node: &str) {
+    fn merge_event(&mut self, event: &Event, node: &str) {
         match event.data() {
             // Events hide the values of secrets.
             EventData::Attribute { node: event_node, name, value: Some(value), .. }
-                if event_node == node && !value.contains("****") =>
+                if event_node == node && !value.contains(secrets::HIDDEN) =>
             {
                 self.attributes.insert(name, value);
             }
             EventData::Ticket { ticket, values } => {
+                // An event without values means that the ticket was removed.
                 let revoked = || [("granted".to_owned(), Some("false".to_owned()))].into();
                 self.tickets.entry(ticket).or_default().extend(values.unwrap_or_else(revoked));
             }

@@ -2,23 +2,26 @@
 
 mod absent;
 mod booth;
+mod census;
 pub mod guard;
 mod last_status;
 pub mod node;
 mod preflight;
 mod state;
 mod steps;
+mod task;
 
 use super::{Ctx, Done};
 use crate::app::App;
-use absent::Census;
-use node::Task;
+use census::Census;
 use rhapsody_api::messages;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::cluster::engine::{EngineInfo, EngineSwitch, SwitchProgress};
 use rhapsody_status::Warning;
 use state::{Finished, State, Step};
+use task::Task;
 
+/// This node's engine, and the target of an unfinished switch.
 pub async fn show(ctx: &Ctx, _: Nothing) -> Done<EngineInfo> {
     let state =
         state::load(&ctx.app.paths).map_err(|error| ctx.stop(messages::cluster_request_failed(error)))?;
@@ -33,13 +36,14 @@ pub fn unfinished(app: &App) -> Option<rhapsody_api::Message> {
     state::load(&app.paths).ok()?.map(|state| messages::engine_switch_unfinished(state.to, state.from))
 }
 
+/// Like [`unfinished`], as a warning of the status.
 pub fn warning(app: &App) -> Option<Warning> {
     Some(Warning { code: "ENGINE_SWITCH_UNFINISHED", text: unfinished(app)?.message })
 }
 
 /// Begins or continues a switch. If one to the other engine is unfinished, it is reversed.
 pub async fn switch(ctx: &Ctx, request: EngineSwitch) -> Done<SwitchProgress> {
-    let (to, forced) = (request.engine, request.force_flags.force());
+    let to = request.engine;
     let census = Census::take(ctx).await?;
     let recorded = census.unfinished();
     let continues = recorded.as_ref().is_some_and(|state| state.to == to);
@@ -47,35 +51,45 @@ pub async fn switch(ctx: &Ctx, request: EngineSwitch) -> Done<SwitchProgress> {
         Some(state) if continues => state,
         Some(state) => state.reversed(),
         None => {
-            let has_caught_up = census.catch_up(ctx, &request).await?;
-            if !has_caught_up {
-                census.require_all(ctx, to)?;
-            }
-            if has_caught_up || census.facts.iter().all(|(_, facts)| facts.engine == to) {
+            let Some(state) = plan_new_switch(ctx, &census, &request).await? else {
                 ctx.info(messages::engine_in_use(to));
                 return Ok(SwitchProgress { finished: true });
-            }
-            State {
-                serial: census.last_finished().serial,
-                ..preflight::check(ctx, to, &census.facts, forced).await?
-            }
+            };
+            state
         }
     };
-    let is_recorded = !census.leave_out(ctx, &mut state, &request).await? && continues;
+    let has_lost_nodes = absent::leave_out(ctx, &census, &mut state, &request).await?;
+    let is_recorded = continues && !has_lost_nodes;
     if request.dry_run {
         ctx.info(messages::engine_switch_possible(to));
         Step::ALL.into_iter().filter(|step| *step >= state.step).for_each(|step| ctx.info(step.message(to)));
         return Ok(SwitchProgress { finished: true });
     }
     let from = state.from;
-    let finished = advance(ctx, &mut state, is_recorded, &request).await;
-    Ok(SwitchProgress {
-        finished: finished.map_err(|_| ctx.stop(messages::engine_switch_unfinished(to, from)))?,
-    })
+    let finished = advance(ctx, &mut state, is_recorded, &request)
+        .await
+        .map_err(|_| ctx.stop(messages::engine_switch_unfinished(to, from)))?;
+    Ok(SwitchProgress { finished })
 }
 
-/// Runs steps, and returns whether none is left. A step is announced when it is recorded as the next one, so that a
-/// client which requests one at a time shows it while it runs.
+/// Returns the initial state of a switch. Returns `None` if the cluster has the requested engine already; nodes that
+/// missed the end of the last switch then catch up.
+async fn plan_new_switch(ctx: &Ctx, census: &Census, request: &EngineSwitch) -> Done<Option<State>> {
+    let to = request.engine;
+    if census.catch_up(ctx, request).await? {
+        return Ok(None);
+    }
+    census.require_all(ctx, to)?;
+    if census.facts.iter().all(|(_, facts)| facts.engine == to) {
+        return Ok(None);
+    }
+    let state = preflight::check(ctx, to, &census.facts, request.force_flags.force()).await?;
+    Ok(Some(State { serial: census.last_finished().serial, ..state }))
+}
+
+/// Runs steps, and returns whether none is left. A step runs only once all nodes have recorded it; `is_recorded` says
+/// whether they have for `state`. It is announced when it is recorded, so that a client which requests one step at a
+/// time shows it while it runs.
 async fn advance(ctx: &Ctx, state: &mut State, mut is_recorded: bool, request: &EngineSwitch) -> Done<bool> {
     loop {
         if is_recorded {
@@ -91,7 +105,7 @@ async fn advance(ctx: &Ctx, state: &mut State, mut is_recorded: bool, request: &
         }
     }
     let finished = Finished { serial: state.serial, enabled: state.enabled.clone() };
-    node::everywhere(ctx, state, Task::Finish(finished)).await?;
+    task::everywhere(ctx, state, Task::Finish(finished)).await?;
     for node in &state.left_out {
         let text = format!("When node '{node}' is back, repeat the command to bring it in");
         ctx.warning(messages::engine_switch_caveat(state.to, text));
@@ -103,5 +117,5 @@ async fn advance(ctx: &Ctx, state: &mut State, mut is_recorded: bool, request: &
 /// Stores the state on all participating nodes, under the next serial number.
 async fn record(ctx: &Ctx, state: &mut State) -> Done {
     state.serial += 1;
-    node::everywhere(ctx, state, Task::Record(Some(state.clone()))).await
+    task::everywhere(ctx, state, Task::Record(Some(state.clone()))).await
 }

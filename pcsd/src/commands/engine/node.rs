@@ -1,99 +1,19 @@
-//! The tasks that each node performs for an engine switch.
+//! Performs the tasks of an engine switch on this node.
 
 use super::guard;
 use super::last_status::{self, LastStatus};
-use super::state::{self, Finished, State};
+use super::state::{self, Finished};
+use super::task::{Facts, Task};
 use crate::app::App;
 use crate::cluster_files;
-use crate::commands::hosts::unreachable_report;
-use crate::commands::{Ctx, Done};
-use crate::peers;
+use crate::commands::{Ctx, Done, quorum_device};
 use anyhow::{Context, ensure};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_engine::migration::guard::Guard;
 use rhapsody_engine::{EngineError, EngineKind, migration};
-use rhapsody_rest::ENGINE_SWITCH_PART;
 use rhapsody_rest::cluster::engine::SwitchPart;
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::time::Duration;
-
-const TASK_TIMEOUT: Duration = Duration::from_secs(300);
-
-#[derive(Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Task {
-    /// Returns [`Facts`].
-    Describe,
-    /// Returns the reasons why this engine could not run this CIB here.
-    Check(EngineKind, String),
-    /// Stores the state of the switch, and sets the guard for its step.
-    Record(Option<State>),
-    /// Returns [`LastStatus`].
-    Stop,
-    StopMembership,
-    /// Returns the stored configurations of both engines, except those from before the switch.
-    Stored,
-    /// Gives the saved configuration and the systemd units to the new engine.
-    Install,
-    Start,
-    Enable,
-    /// Records the end of the switch, and removes the guard.
-    Finish(Finished),
-    /// Completes the switch to this engine on a node that missed its end.
-    CatchUp(EngineKind, Finished),
-}
-
-/// A node's description of itself, from which a switch is planned or continued.
-#[derive(Serialize, Deserialize)]
-pub struct Facts {
-    pub engine: EngineKind,
-    /// True if the cluster starts at boot.
-    pub enabled: bool,
-    pub has_rebooted: bool,
-    pub corosync_conf: String,
-    pub state: Option<State>,
-    pub finished: Finished,
-    /// The digest of the configuration that the other engine has stored.
-    pub leftover: Option<String>,
-}
-
-/// Sends a task to the nodes, and returns each node's result.
-pub async fn send_task<T: DeserializeOwned>(ctx: &Ctx, nodes: &[String], task: Task) -> peers::Responses<T> {
-    let timeout = ctx.request_timeout(if matches!(task, Task::Describe) {
-        peers::REQUEST_TIMEOUT
-    } else {
-        TASK_TIMEOUT
-    });
-    let request = SwitchPart { task: json!(task) };
-    let responses = peers::call_all(&ctx.app, nodes, ENGINE_SWITCH_PART, &request, &ctx.user, timeout).await;
-    let read =
-        |value| serde_json::from_value(value).map_err(|error| peers::PeerError::Refused(error.to_string()));
-    responses.into_iter().map(|(node, response)| (node, response.and_then(read))).collect()
-}
-
-/// Runs a task on all these nodes at once. It fails, naming them, if any of them does.
-pub async fn run_on<T: DeserializeOwned>(ctx: &Ctx, nodes: &[String], task: Task) -> Done<Vec<(String, T)>> {
-    let (mut results, mut outcome) = (Vec::new(), Ok(()));
-    for (node, response) in send_task(ctx, nodes, task).await {
-        match response {
-            Ok(result) => results.push((node, result)),
-            Err(error) => outcome = Err(ctx.fail(unreachable_report(&node, ENGINE_SWITCH_PART.name, &error))),
-        }
-    }
-    outcome.map(|()| results)
-}
-
-/// The nodes that take part in a switch.
-pub fn participants(ctx: &Ctx, state: &State) -> Done<Vec<String>> {
-    Ok(ctx.nodes()?.into_iter().filter(|node| !state.left_out.contains(node)).collect())
-}
-
-pub async fn everywhere(ctx: &Ctx, state: &State, task: Task) -> Done {
-    run_on::<()>(ctx, &participants(ctx, state)?, task).await.map(drop)
-}
 
 /// Runs a task that the node with the command has sent.
 pub async fn handle_task(ctx: &Ctx, request: SwitchPart) -> Done<Value> {
@@ -106,35 +26,8 @@ pub async fn handle_task(ctx: &Ctx, request: SwitchPart) -> Done<Value> {
 async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
     let engine = app.engine();
     match serde_json::from_value(task)? {
-        Task::Describe => {
-            let conf = crate::corosync::text(&app.paths)?.context("this node has no corosync.conf")?;
-            return Ok(json!(Facts {
-                engine: engine.capabilities().engine,
-                enabled: engine.is_enabled(),
-                has_rebooted: state::has_rebooted(&app.paths),
-                corosync_conf: conf,
-                state: state::load(&app.paths)?,
-                finished: state::finished(&app.paths)?,
-                leftover: stored_by_other_engine(app).as_deref().map(digest),
-            }));
-        }
-        Task::Check(target, cib) => {
-            let target = app.engines.get(target);
-            if let Err(error) = target.check_installed() {
-                return Ok(json!([error.to_string()]));
-            }
-            let cib = Cib::parse(&cib)?;
-            let secrets = crate::secrets::needed(&cib);
-            let mut obstacles = target.obstacles(cib, cluster_files::own_name(app)).await?;
-            let store = app.secrets.store();
-            let unusable = secrets
-                .iter()
-                .filter(|name| store.value(name).is_ok())
-                .filter_map(|name| store.verified(name).err());
-            obstacles.extend(unusable.map(|error| format!("{error:#}; run 'cibsecret sync'")));
-            obstacles.extend(crate::commands::quorum_device::switch_obstacle(app, target.capabilities()));
-            return Ok(json!(obstacles));
-        }
+        Task::Describe => return Ok(json!(describe(app)?)),
+        Task::Check(target, cib) => return Ok(json!(obstacles(app, target, &cib).await?)),
         Task::Record(state) => {
             // Record the current engine now, because it cannot be detected once it is stopped.
             app.engines.record(engine.capabilities().engine)?;
@@ -143,12 +36,7 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
         }
         Task::Stop => return Ok(json!(stop(app).await?)),
         Task::StopMembership => engine.stop_membership().await?,
-        Task::Stored => {
-            let leftovers = state::load(&app.paths)?.and_then(|state| state.leftovers);
-            let is_new = |xml: &String| leftovers.is_some_and(|known| !known.contains(&digest(xml)));
-            let stored = [engine.stored_cib()?, stored_by_other_engine(app).filter(is_new)];
-            return Ok(json!(stored.into_iter().flatten().collect::<Vec<_>>()));
-        }
+        Task::Stored => return Ok(json!(stored_cibs(app)?)),
         Task::Finish(finished) => state::finish(&app.paths, &finished)?,
         Task::CatchUp(to, finished) => catch_up(app, to, &finished).await?,
         Task::Install => install(app).await?,
@@ -162,12 +50,53 @@ async fn perform(app: &App, task: Value) -> anyhow::Result<Value> {
     Ok(Value::Null)
 }
 
+fn describe(app: &App) -> anyhow::Result<Facts> {
+    let engine = app.engine();
+    let corosync_conf = crate::corosync::text(&app.paths)?.context("this node has no corosync.conf")?;
+    Ok(Facts {
+        engine: engine.capabilities().engine,
+        enabled: engine.is_enabled(),
+        has_rebooted: state::has_rebooted(&app.paths),
+        corosync_conf,
+        state: state::load(&app.paths)?,
+        finished: state::finished(&app.paths)?,
+        leftover: stored_by_other_engine(app).as_deref().map(digest),
+    })
+}
+
+/// The reasons why the `target` engine could not run this CIB on this node.
+async fn obstacles(app: &App, target: EngineKind, xml: &str) -> anyhow::Result<Vec<String>> {
+    let target = app.engines.get(target);
+    if let Err(error) = target.check_installed() {
+        return Ok(vec![error.to_string()]);
+    }
+    let cib = Cib::parse(xml)?;
+    let secrets = crate::secrets::needed(&cib);
+    let mut obstacles = target.obstacles(cib, cluster_files::own_name(app)).await?;
+    let store = app.secrets.store();
+    let unusable =
+        secrets.iter().filter(|name| store.value(name).is_ok()).filter_map(|name| store.verified(name).err());
+    obstacles.extend(unusable.map(|error| format!("{error:#}; run 'cibsecret sync'")));
+    obstacles.extend(quorum_device::switch_obstacle(app, target.capabilities()));
+    Ok(obstacles)
+}
+
+/// The configuration that this engine has stored, and that of the other engine unless it may predate the switch.
+fn stored_cibs(app: &App) -> anyhow::Result<Vec<String>> {
+    let leftovers = state::load(&app.paths)?.and_then(|state| state.leftovers);
+    let is_new = |xml: &String| leftovers.is_some_and(|digests| !digests.contains(&digest(xml)));
+    let stored = [app.engine().stored_cib()?, stored_by_other_engine(app).filter(is_new)];
+    Ok(stored.into_iter().flatten().collect())
+}
+
+/// Stops and disables the engine. It must be in maintenance mode, so that the resources keep running.
 async fn stop(app: &App) -> anyhow::Result<LastStatus> {
     let engine = app.engine();
     match engine.snapshot().await {
         Ok(snapshot) => ensure!(
             migration::is_in_maintenance(&Cib::parse(&snapshot.cib)?),
-            "somebody has ended maintenance mode, so stopping would stop resources; set maintenance-mode=true again"
+            "maintenance mode has been ended, so stopping would stop resources; \
+             set maintenance-mode=true again"
         ),
         Err(EngineError::NotRunning | EngineError::Lost(_)) => {}
         Err(error) => return Err(error.into()),
@@ -218,6 +147,7 @@ async fn catch_up(app: &App, to: EngineKind, finished: &Finished) -> anyhow::Res
     state::finish(&app.paths, finished)
 }
 
+/// Gives the saved configuration and the resources' systemd units to the new engine, and selects it.
 async fn install(app: &App) -> anyhow::Result<()> {
     let state = state::load(&app.paths)?.context("no switch is in progress on this node")?;
     ensure!(!app.engine().is_running(), "the cluster was started again on this node");

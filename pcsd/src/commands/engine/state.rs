@@ -30,6 +30,7 @@ impl Step {
         Step::ALL.get(self as usize + 1).copied()
     }
 
+    /// The progress message that announces this step.
     pub fn message(self, target: EngineKind) -> Message {
         messages::engine_switch_step(target, self as usize + 1, Step::ALL.len(), self.description())
     }
@@ -46,6 +47,7 @@ impl Step {
     }
 }
 
+/// A switch in progress.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct State {
     /// Orders the nodes' copies: the one with the highest number is current.
@@ -80,7 +82,9 @@ pub struct State {
 /// The last switch that this node has finished. A node that missed its end still has an older [`State`].
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Finished {
+    /// The last [`State::serial`] of that switch.
     pub serial: u64,
+    /// The nodes that start the cluster at boot.
     pub enabled: Vec<String>,
 }
 
@@ -88,10 +92,12 @@ impl State {
     /// Returns the state that rolls the switch back from its current step.
     pub fn reversed(self) -> State {
         let step = match self.step {
+            // The old engine still runs, and only has to leave maintenance mode.
             Step::Freeze => Step::Resume,
+            // The new engine has the complete state, so the way back is a whole switch.
             Step::Resume => Step::Freeze,
             // The saved state is still the only complete one.
-            _ => Step::Stop,
+            Step::Stop | Step::Install | Step::Start | Step::Restore => Step::Stop,
         };
         State { from: self.to, to: self.from, step, is_reversed: true, ..self }
     }
@@ -101,6 +107,7 @@ fn path(paths: &Paths) -> PathBuf {
     paths.state().join("engine-switch.json")
 }
 
+/// A file in the run directory, which a boot removes. It is written when a switch begins.
 fn boot_marker(paths: &Paths) -> PathBuf {
     paths.run().join("engine-switch")
 }
@@ -119,6 +126,7 @@ fn finished_path(paths: &Paths) -> PathBuf {
     paths.state().join("engine-switch-finished.json")
 }
 
+/// The switch that is in progress on this node.
 pub fn load(paths: &Paths) -> anyhow::Result<Option<State>> {
     read(&path(paths))
 }
@@ -127,12 +135,14 @@ pub fn finished(paths: &Paths) -> anyhow::Result<Finished> {
     read(&finished_path(paths)).map(Option::unwrap_or_default)
 }
 
+/// Reads a JSON file, if it exists.
 pub fn read<T: serde::de::DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
     let context = || format!("cannot read {}", path.display());
     let bytes = files::read_optional(path).with_context(context)?;
     bytes.map(|bytes| serde_json::from_slice(&bytes).with_context(context)).transpose()
 }
 
+/// Records the end of the switch, and removes its guard and its state.
 pub fn finish(paths: &Paths, finished: &Finished) -> anyhow::Result<()> {
     let path = finished_path(paths);
     files::write_whole(&path, &serde_json::to_vec(finished)?, 0o600)
@@ -144,6 +154,7 @@ pub fn finish(paths: &Paths, finished: &Finished) -> anyhow::Result<()> {
 /// Stores the state, or removes it if `state` is `None` because the switch is finished.
 pub fn store(paths: &Paths, state: Option<&State>) -> anyhow::Result<()> {
     if state.is_some_and(|state| state.step == Step::Freeze) {
+        // A switch begins, so discard the status that an earlier one has saved.
         files::remove(&super::last_status::path(paths))?;
         let marker = boot_marker(paths);
         files::write_volatile(&marker, b"", 0o600)

@@ -1,8 +1,8 @@
 //! The steps of an engine switch, as run by the node that received the command.
 
 use super::last_status::LastStatus;
-use super::node::{self, Task, everywhere, participants};
 use super::state::{State, Step};
+use super::task::{self, Facts, Task, everywhere, participants};
 use crate::commands::cluster::refused;
 use crate::commands::{Ctx, Done, Stop, cib, live, wait};
 use rhapsody_api::{Report, messages};
@@ -16,7 +16,8 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(180);
 const IDLE_WAIT: Wait = Wait::For(Duration::from_secs(600));
 /// How long to wait for planned actions to disappear. Attributes with a write delay reach the CIB late.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const JOIN_POLL_INTERVAL: Duration = Duration::from_millis(250);
+const SETTLE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Runs the step that `state` names.
 pub async fn run(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
@@ -53,6 +54,7 @@ pub async fn run(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
     }
 }
 
+/// Sets `maintenance-mode`, or removes it for `None`, and retries after a concurrent change.
 async fn set_maintenance(ctx: &Ctx, value: Option<&str>) -> Done {
     for attempt in 1..=live::ATTEMPTS_MAX {
         let old = cib::whole(ctx).await?;
@@ -77,20 +79,13 @@ async fn stop(ctx: &Ctx, state: &mut State) -> Done {
     // No node may stop before all of them refuse changes, also after a reboot or a manual start.
     state.serial += 1;
     everywhere(ctx, state, Task::Record(Some(State { step: Step::Stop, ..state.clone() }))).await?;
-    let (nodes, mut saved) = (participants(ctx, state)?, parse(ctx, &state.cib)?);
-    let statuses = node::run_on::<LastStatus>(ctx, &nodes, Task::Stop).await?;
-    for (node, last) in &statuses {
-        if last.is_complete {
-            migration::forget_status(&mut saved, node);
-        }
-        last.attributes
-            .iter()
-            .for_each(|(name, value)| migration::set_attribute(&mut saved, node, name, value));
-    }
-    migration::update_tickets(&mut saved, statuses.into_iter().flat_map(|(_, last)| last.tickets).collect());
+    let nodes = participants(ctx, state)?;
+    let mut saved = parse(ctx, &state.cib)?;
+    let statuses = task::run_on::<LastStatus>(ctx, &nodes, Task::Stop).await?;
+    merge_statuses(&mut saved, statuses);
     everywhere(ctx, state, Task::StopMembership).await?;
     // The configuration may have changed since it was saved, on any node and under either engine.
-    for (_, stored) in node::run_on::<Vec<String>>(ctx, &nodes, Task::Stored).await? {
+    for (_, stored) in task::run_on::<Vec<String>>(ctx, &nodes, Task::Stored).await? {
         for xml in stored {
             migration::adopt_if_newer(&mut saved, parse(ctx, &xml)?);
         }
@@ -99,8 +94,21 @@ async fn stop(ctx: &Ctx, state: &mut State) -> Done {
     Ok(())
 }
 
-/// The nodes that have not joined.
-pub fn absent(cib: &Cib, nodes: &[String]) -> Vec<String> {
+/// Merges each node's last attributes and tickets into the saved CIB.
+fn merge_statuses(saved: &mut Cib, statuses: Vec<(String, LastStatus)>) {
+    for (node, last) in &statuses {
+        if last.is_complete {
+            migration::forget_status(saved, node);
+        }
+        for (name, value) in &last.attributes {
+            migration::set_attribute(saved, node, name, value);
+        }
+    }
+    migration::update_tickets(saved, statuses.into_iter().flat_map(|(_, last)| last.tickets).collect());
+}
+
+/// Those of the nodes that are offline or have not completed their join.
+pub fn not_joined(cib: &Cib, nodes: &[String]) -> Vec<String> {
     let has_joined = |state| node_state::is_online(cib, state) && cib.attr(state, "join") == Some("member");
     nodes.iter().filter(|node| !cib.node_state(node).is_some_and(has_joined)).cloned().collect()
 }
@@ -108,27 +116,29 @@ pub fn absent(cib: &Cib, nodes: &[String]) -> Vec<String> {
 /// Starts the new engine, waits for the nodes to join, and fences those that were left out.
 async fn start(ctx: &Ctx, state: &mut State) -> Done {
     everywhere(ctx, state, Task::Start).await?;
-    let (nodes, deadline) = (participants(ctx, state)?, Instant::now() + ctx.timeout_at_least(JOIN_TIMEOUT));
+    let nodes = participants(ctx, state)?;
+    let deadline = Instant::now() + ctx.timeout_at_least(JOIN_TIMEOUT);
     loop {
-        let absent = absent(&cib::whole(ctx).await?, &nodes);
-        if absent.is_empty() {
+        let missing = not_joined(&cib::whole(ctx).await?, &nodes);
+        if missing.is_empty() {
             super::absent::fence(ctx, state).await?;
             return wait::idle_quietly(ctx, IDLE_WAIT).await;
         }
         if Instant::now() >= deadline {
-            return Err(ctx.stop(messages::wait_for_node_startup_timed_out(&absent)));
+            return Err(ctx.stop(messages::wait_for_node_startup_timed_out(&missing)));
         }
-        sleep(POLL_INTERVAL).await;
+        sleep(JOIN_POLL_INTERVAL).await;
     }
 }
 
 /// Restores the saved node attributes and tickets, and the start at boot.
 async fn restore(ctx: &Ctx, state: &State) -> Done {
-    let (engine, mut saved) = (ctx.app.engine(), parse(ctx, &state.cib)?);
-    // Skip rebooted nodes, since a reboot clears transient attributes. An old promotion score would promote stale data.
+    let engine = ctx.app.engine();
+    let mut saved = parse(ctx, &state.cib)?;
     let mut nodes = participants(ctx, state)?;
-    let facts = node::run_on::<node::Facts>(ctx, &nodes, Task::Describe).await?;
+    let facts = task::run_on::<Facts>(ctx, &nodes, Task::Describe).await?;
     let mut updates = migration::attributes_to_restore(&saved, &cib::whole(ctx).await?);
+    // Skip rebooted nodes, since a reboot clears transient attributes. An old promotion score would promote stale data.
     updates.retain(|update| {
         facts.iter().any(|(node, facts)| update.node.as_ref() == Some(node) && !facts.has_rebooted)
     });
@@ -141,12 +151,13 @@ async fn restore(ctx: &Ctx, state: &State) -> Done {
         engine.set_ticket(ticket, Some(values)).await.map_err(|error| refused(ctx, &error))?;
     }
     nodes.retain(|node| state.enabled.contains(node));
-    node::run_on::<()>(ctx, &nodes, Task::Enable).await.map(drop)
+    task::run_on::<()>(ctx, &nodes, Task::Enable).await.map(drop)
 }
 
 /// Leaves maintenance mode, unless the new engine would then act on resources.
 async fn resume(ctx: &Ctx, state: &State, forced: bool) -> Done {
-    let (maintenance, deadline) = (state.maintenance.as_deref(), Instant::now() + SETTLE_TIMEOUT);
+    let maintenance = state.maintenance.as_deref();
+    let deadline = Instant::now() + SETTLE_TIMEOUT;
     let (actions, forced) = loop {
         wait::idle_quietly(ctx, IDLE_WAIT).await?;
         let mut cib = cib::whole(ctx).await?;
@@ -158,7 +169,7 @@ async fn resume(ctx: &Ctx, state: &State, forced: bool) -> Done {
         if super::booth::is_cause_of_actions(ctx, state.to, &cib).await? {
             break (actions, true);
         }
-        sleep(4 * POLL_INTERVAL).await;
+        sleep(SETTLE_POLL_INTERVAL).await;
     };
     refuse_actions(ctx, state.to, &actions, forced)?;
     set_maintenance(ctx, maintenance).await?;
@@ -171,6 +182,7 @@ pub async fn planned_actions(ctx: &Ctx, engine: EngineKind, cib: Cib) -> Done<Ve
     Ok(migration::planned_actions(&cib, &simulation.map_err(|error| refused(ctx, &error))?))
 }
 
+/// Fails if the new engine would take any action, or only warns if `forced`.
 pub fn refuse_actions(ctx: &Ctx, to: EngineKind, actions: &[String], forced: bool) -> Done {
     if actions.is_empty() {
         return Ok(());

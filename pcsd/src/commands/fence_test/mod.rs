@@ -26,7 +26,9 @@ use std::collections::BTreeMap;
 struct Facts {
     cib: Cib,
     conf: Conf,
+    /// The time for evaluating rules, in seconds since 1970.
     now: i64,
+    /// The cluster nodes and the remote nodes.
     nodes: Vec<String>,
     /// The online cluster nodes, this one first.
     members: Vec<String>,
@@ -47,17 +49,16 @@ impl Facts {
     fn new(cib: Cib, conf: Conf, nodes: Vec<String>, members: Vec<String>) -> Facts {
         let now = jiff::Timestamp::now().as_second();
         let devices = devices::devices(&cib, members.first().map_or("", String::as_str), now);
-        let (unreachable, probes, watchdogs) = Default::default();
         Facts {
             cib,
             conf,
             now,
             nodes,
             members,
-            unreachable,
+            unreachable: Vec::new(),
             devices,
-            probes,
-            watchdogs,
+            probes: Vec::new(),
+            watchdogs: BTreeMap::new(),
             external_daemons: false,
             is_forced: false,
         }
@@ -103,6 +104,7 @@ pub async fn run(ctx: &Ctx, request: Test) -> Done<Vec<TestedNode>> {
     test(ctx, request, false).await
 }
 
+/// Like [`run`], but also queries devices whose monitor that could disturb.
 pub async fn run_forced(ctx: &Ctx, request: Test) -> Done<Vec<TestedNode>> {
     test(ctx, request, true).await
 }
@@ -116,8 +118,8 @@ async fn test(ctx: &Ctx, request: Test, is_forced: bool) -> Done<Vec<TestedNode>
         None => facts.nodes.clone(),
     };
     let quorum = ctx.app.engine().quorum().await.map_err(|error| cluster::refused(ctx, &error))?;
-    if let Some(reason) =
-        reboot::refusal(&facts.conf, &quorum, request.node.as_deref()).filter(|_| request.really)
+    if request.really
+        && let Some(reason) = reboot::refusal(&facts.conf, &quorum, request.node.as_deref())
     {
         return Err(ctx.stop(messages::fencing_test_refused(&reason)));
     }
@@ -138,22 +140,26 @@ async fn test(ctx: &Ctx, request: Test, is_forced: bool) -> Done<Vec<TestedNode>
     Ok(tested)
 }
 
+/// Collects the configuration and the membership, without querying any device.
 async fn read_cluster(ctx: &Ctx) -> Done<Facts> {
     let cib = cib::current(ctx).await?;
     let conf = crate::corosync::text(&ctx.app.paths).ok().flatten().and_then(|text| Conf::parse(&text).ok());
     let conf = conf.ok_or_else(|| ctx.stop(messages::unable_to_read_corosync_config_no_cluster()))?;
     let view = ctx.app.engine().members().await.map_err(|error| cluster::refused(ctx, &error))?;
-    let mut members: Vec<_> = view.members.iter().filter(|m| m.online).map(|m| m.name.clone()).collect();
+    let mut members: Vec<_> =
+        view.members.iter().filter(|member| member.online).map(|member| member.name.clone()).collect();
     members.sort_by_key(|name| *name != view.local);
-    // A guest node has no such resource. It is fenced by stopping its machine.
-    let is_remote = |name: &&str| {
-        cib.resources().is_some_and(|all| {
-            cib.descendants(all)
-                .any(|e| cib.attr(e, "id") == Some(name) && cib.attr(e, "type") == Some("remote"))
-        })
-    };
-    let remote = node_state::all(&cib).map(|(name, _)| name).filter(is_remote).map(str::to_owned);
+    let remote =
+        node_state::all(&cib).filter(|(name, _)| is_remote_node(&cib, name)).map(|(name, _)| name.to_owned());
     let nodes = view.members.into_iter().map(|member| member.name).chain(remote).collect();
     let external_daemons = ctx.app.engine().capabilities().external_daemons;
     Ok(Facts { external_daemons, ..Facts::new(cib, conf, nodes, members) })
+}
+
+/// Whether the node has an `ocf:pacemaker:remote` resource. A guest node has none: it is fenced by stopping its
+/// machine.
+fn is_remote_node(cib: &Cib, name: &str) -> bool {
+    let Some(resources) = cib.resources() else { return false };
+    cib.descendants(resources)
+        .any(|element| cib.attr(element, "id") == Some(name) && cib.attr(element, "type") == Some("remote"))
 }

@@ -26,6 +26,7 @@ const CONCURRENT_DEVICES: usize = 8;
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(300);
 /// The prefix of a failure reason if the query did not run, and so proves nothing about the device.
 pub(super) const NOT_ASKED: &str = "unknown, because ";
+/// The reason why a device is skipped; see [`Facts::may_query`].
 pub(super) const MAY_DISTURB_MONITOR: &str = "a query could make Pacemaker's monitor of the device fail";
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const REASON_CHARS_MAX: usize = 300;
@@ -49,11 +50,13 @@ pub(super) fn request_for(facts: &Facts, member: &str, targets: &[String]) -> Pr
     let mut request = ProbeDevices::default();
     for target in targets.iter().filter(|target| *target != member) {
         let levels = facts.levels(target);
-        for device in
-            facts.devices.iter().filter(|device| !sbd::is_watchdog(device) && facts.may_query(device))
-        {
-            let responses =
-                facts.probes_of(&device.id, target).filter(|p| !matches!(p.result, ProbeResult::Failed(_)));
+        for device in &facts.devices {
+            if sbd::is_watchdog(device) || !facts.may_query(device) {
+                continue;
+            }
+            let responses = facts
+                .probes_of(&device.id, target)
+                .filter(|probe| !matches!(probe.result, ProbeResult::Failed(_)));
             if levels.iter().flatten().any(|used| used.device == device.id)
                 && responses.count() < RESPONSES_WANTED
                 && !is_banned(&facts.cib, &device.id, member, facts.now)
@@ -70,7 +73,8 @@ pub(super) async fn query_member(ctx: &Ctx, member: &str, request: ProbeDevices)
     if member == cluster_files::own_name(&ctx.app) {
         return query_locally(ctx, request).await.ok();
     }
-    let (names, timeout) = ([member.to_owned()], ctx.request_timeout(MEMBER_TIMEOUT));
+    let names = [member.to_owned()];
+    let timeout = ctx.request_timeout(MEMBER_TIMEOUT);
     let responses = peers::call_all(&ctx.app, &names, STONITH_TEST_PART, &request, &ctx.user, timeout).await;
     let (_, response) = responses.into_iter().next()?;
     response.inspect_err(|error| warn_unreachable(ctx, member, STONITH_TEST_PART.name, error)).ok()
@@ -82,17 +86,17 @@ pub async fn query_locally(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     query_devices(ctx, request, 1).await
 }
 
-/// Queries the requested devices. Each query gets the device's timeout divided by `divisor`.
-pub async fn query_devices(ctx: &Ctx, request: ProbeDevices, divisor: u64) -> Done<Probed> {
+/// Queries the requested devices. Each query gets the device's timeout divided by `timeout_divisor`.
+pub async fn query_devices(ctx: &Ctx, request: ProbeDevices, timeout_divisor: u64) -> Done<Probed> {
     let cib = cib::whole(ctx).await?;
-    let (here, now) = (cluster_files::own_name(&ctx.app), jiff::Timestamp::now().as_second());
+    let here = cluster_files::own_name(&ctx.app);
+    let now = jiff::Timestamp::now().as_second();
     let timeout_ms = ClusterOptions::at(&cib, now).duration_ms("fencing-timeout");
     let mut jobs = Vec::new();
     for (id, targets) in request.targets {
         let Some(device) = devices::device(&cib, &id, &here, now) else { continue };
         let (app, here) = (ctx.app.clone(), here.clone());
-        let job =
-            move || Prober { divisor, ..Prober::new(&app, device, timeout_ms) }.probe_all(&here, targets);
+        let job = move || Prober::new(&app, device, timeout_ms, timeout_divisor).probe_all(&here, targets);
         jobs.push(async move { tokio::task::spawn_blocking(job).await.unwrap_or_default() });
     }
     Ok(Probed { probes: stream::iter(jobs).buffered(CONCURRENT_DEVICES).concat().await, boot: boot_id() })
@@ -108,25 +112,26 @@ pub fn boot_id() -> Option<String> {
 struct Prober<'a> {
     app: &'a App,
     device: Device,
-    name: AgentName,
+    agent_name: AgentName,
     /// The agent's metadata. It becomes an error after a timeout or a refused permit, so that a dead or busy device is
     /// waited for only once.
     agent: Result<Agent, String>,
+    /// The cluster's `fencing-timeout`, for a device without a timeout of its own.
     default_timeout_ms: u64,
-    divisor: u64,
+    timeout_divisor: u64,
     /// The duration of the last query.
     last_query_ms: u64,
 }
 
 impl Prober<'_> {
-    fn new(app: &App, device: Device, default_timeout_ms: u64) -> Prober<'_> {
-        let name = AgentName::stonith(&device.agent);
-        let agent = match app.agents.metadata_text(&name) {
+    fn new(app: &App, device: Device, default_timeout_ms: u64, timeout_divisor: u64) -> Prober<'_> {
+        let agent_name = AgentName::stonith(&device.agent);
+        let agent = match app.agents.metadata_text(&agent_name) {
             Ok(text) if text.contains("<resource-agent") => Ok(Agent::read(&text)),
             Ok(_) => Err(format!("{} is not a fence agent", device.agent)),
             Err(reason) => Err(format!("{}: {reason}", device.agent)),
         };
-        Prober { app, device, name, agent, default_timeout_ms, divisor: 1, last_query_ms: 0 }
+        Prober { app, device, agent_name, agent, default_timeout_ms, timeout_divisor, last_query_ms: 0 }
     }
 
     fn probe_all(mut self, here: &str, targets: Vec<String>) -> Vec<DeviceProbe> {
@@ -142,27 +147,32 @@ impl Prober<'_> {
         targets.into_iter().map(probe).collect()
     }
 
+    /// Queries the power state of a target, or only the device if its agent has no `status` action.
     fn probe(&mut self, target: &str) -> Result<ProbeResult, String> {
         let agent = self.agent.clone()?;
-        let is_listed = match self.device.check(target, &agent) {
-            Check::List => match self.query("list", None) {
-                Ok(list) => parse_list(&list.stdout).contains(&self.device.port(target).to_ascii_lowercase()),
-                Err(reason)
-                    if self.device.must_list() || !agent.has_status || reason.starts_with(NOT_ASKED) =>
-                {
-                    return Err(reason);
-                }
-                Err(_) => true,
-            },
-            check => check != Check::No,
-        };
-        if !is_listed {
+        if !self.covers(target, &agent)? {
             return Ok(ProbeResult::NotListed);
         }
         if !agent.has_status {
             return self.query("monitor", None).map(|_| ProbeResult::Reachable);
         }
         Ok(if self.query("status", Some(target))?.is_off { ProbeResult::Off } else { ProbeResult::On })
+    }
+
+    /// Whether the target may be among the device's targets, according to its `pcmk_host_check`.
+    fn covers(&mut self, target: &str, agent: &Agent) -> Result<bool, String> {
+        let check = self.device.check(target, agent);
+        if check != Check::List {
+            return Ok(check != Check::No);
+        }
+        match self.query("list", None) {
+            Ok(list) => Ok(parse_list(&list.stdout).contains(&self.device.port(target).to_ascii_lowercase())),
+            Err(reason) if self.device.must_list() || !agent.has_status || reason.starts_with(NOT_ASKED) => {
+                Err(reason)
+            }
+            // `status` is the fallback for a failed `list`.
+            Err(_) => Ok(true),
+        }
     }
 
     /// Runs a query with one retry, as real fencing does.
@@ -180,7 +190,7 @@ impl Prober<'_> {
     /// device. Pacemaker has no permits.
     fn query_with_permit(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
         self.agent.as_ref().map_err(String::clone)?;
-        let timeout_ms = self.device.timeout_ms(action, self.default_timeout_ms) / self.divisor;
+        let timeout_ms = self.device.timeout_ms(action, self.default_timeout_ms) / self.timeout_divisor;
         if self.app.engine().capabilities().external_daemons {
             return self.query_once(action, target, timeout_ms, |_| ());
         }
@@ -196,6 +206,7 @@ impl Prober<'_> {
         Err(reason)
     }
 
+    /// Runs the agent, and passes its process id to `started`.
     fn query_once(
         &mut self,
         action: &str,
@@ -204,11 +215,13 @@ impl Prober<'_> {
         started: impl FnOnce(u32),
     ) -> Result<Reply, String> {
         let params = self.device.call(action, target, &self.agent.clone()?);
-        let query = Query { device: &self.device.id, agent: &self.name, action, params, timeout_ms };
+        let query = Query { device: &self.device.id, agent: &self.agent_name, action, params, timeout_ms };
         let began = Instant::now();
         let reply = self.app.agents.query_fence_device_announced(&self.app.paths, query, started);
         self.last_query_ms = began.elapsed().as_millis() as u64;
-        if let Some(reason) = reply.as_ref().err().filter(|_| self.last_query_ms >= timeout_ms) {
+        if let Err(reason) = &reply
+            && self.last_query_ms >= timeout_ms
+        {
             self.agent = Err(reason.clone());
         }
         reply

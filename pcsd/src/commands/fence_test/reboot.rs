@@ -7,14 +7,16 @@ use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_conf::{Conf, TieBreaker};
 use rhapsody_engine::node_state;
+use rhapsody_fencing::devices::Device;
 use rhapsody_rest::fencing::{ProbeDevices, TestedNode};
 use rhapsody_rest::state::Members;
 use std::time::{Duration, Instant};
 
+/// How long to wait for the node to rejoin, unless the request says otherwise.
 const WAIT_DEFAULT_S: u64 = 600;
 const WAIT_MAX_S: u64 = 86_400;
 /// A node must stay online this long, because the CIB may still show its state from before the fencing.
-const STABLE: Duration = Duration::from_secs(2);
+const STABLE_PERIOD: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Whether the cluster keeps quorum if it loses the node `without`.
@@ -54,30 +56,25 @@ pub async fn run(
     tested: &mut TestedNode,
     wait_s: Option<u64>,
 ) -> Result<(), String> {
-    let (engine, node) = (ctx.app.engine(), tested.node.as_str());
-    let level = tested.levels.iter().find(|level| level.works);
-    let devices: Vec<_> =
-        level.iter().flat_map(|level| &level.devices).filter_map(|used| facts.device(&used.device)).collect();
-    let boot = boot_of(ctx, node).await;
+    let engine = ctx.app.engine();
+    let node = tested.node.as_str();
+    let devices = first_working_level(facts, tested);
+    let boot_before = boot_id_of(ctx, node).await;
     let before = engine.members().await.map_err(|error| error.to_string())?;
     // Check quorum again, because the earlier checks may have taken minutes.
     let quorum = engine.quorum().await.map_err(|error| error.to_string())?;
-    let cancelled = || ctx.reports.is_abandoned().then(|| "the command was cancelled".to_owned());
-    if let Some(reason) = refusal(&facts.conf, &quorum, Some(node)).or_else(cancelled) {
+    if let Some(reason) = refusal(&facts.conf, &quorum, Some(node)) {
         return Err(reason);
+    }
+    if ctx.reports.is_abandoned() {
+        return Err("the command was cancelled".to_owned());
     }
 
     let began = Instant::now();
     engine.fence(node.to_owned(), FenceAction::Reboot).await.map_err(|error| error.to_string())?;
     let fenced_ms = began.elapsed().as_millis() as u64;
     tested.fenced_after_ms = Some(fenced_ms);
-    for device in devices.iter().filter(|device| !sbd::is_watchdog(device)) {
-        let acting_ms = fenced_ms.saturating_sub(device.longest_delay_ms(node));
-        // Warn if the device took more than three quarters of its timeout.
-        if acting_ms > facts.timeout_ms(device) / 4 * 3 {
-            ctx.warning(messages::fencing_at_risk("timeout", risks::too_short(facts, device, acting_ms)));
-        }
-    }
+    warn_of_slow_devices(ctx, facts, &devices, node, fenced_ms);
 
     let wait_s = wait_s.unwrap_or(WAIT_DEFAULT_S).min(WAIT_MAX_S);
     let rejoined = await_rejoin(ctx, node, &before, Duration::from_secs(wait_s)).await.ok_or_else(|| {
@@ -89,43 +86,66 @@ pub async fn run(
     tested.rejoined_after_ms = Some((rejoined - began).as_millis() as u64);
     // Rejoining does not prove a reboot: a node that learns that it was declared fenced also leaves and rejoins.
     let cuts_power = devices.iter().any(|device| !device.unfences);
-    if cuts_power && boot.is_some() && boot == boot_of(ctx, node).await {
+    if cuts_power && boot_before.is_some() && boot_before == boot_id_of(ctx, node).await {
         tested.can_be_fenced = false;
         return Err("the device reported success, but the node did not reboot".to_owned());
     }
     Ok(())
 }
 
-async fn boot_of(ctx: &Ctx, node: &str) -> Option<String> {
+/// The devices of the first fencing level that has passed the test.
+fn first_working_level<'a>(facts: &'a Facts, tested: &TestedNode) -> Vec<&'a Device> {
+    let Some(level) = tested.levels.iter().find(|level| level.works) else { return Vec::new() };
+    level.devices.iter().filter_map(|used| facts.device(&used.device)).collect()
+}
+
+/// Warns of each device that took more than three quarters of its timeout, not counting its delay.
+fn warn_of_slow_devices(ctx: &Ctx, facts: &Facts, devices: &[&Device], node: &str, fenced_ms: u64) {
+    for device in devices.iter().filter(|device| !sbd::is_watchdog(device)) {
+        let acting_ms = fenced_ms.saturating_sub(device.longest_delay_ms(node));
+        if acting_ms > facts.timeout_ms(device) / 4 * 3 {
+            ctx.warning(messages::fencing_at_risk("timeout", risks::too_short(facts, device, acting_ms)));
+        }
+    }
+}
+
+/// Fetches a node's [`probe::boot_id`], with a request that queries no device.
+async fn boot_id_of(ctx: &Ctx, node: &str) -> Option<String> {
     probe::query_member(ctx, node, ProbeDevices::default()).await?.boot
 }
 
-/// Returns when the node rejoined, once it has stayed online for [`STABLE`]. Returns `None` after the timeout.
+/// Returns when the node rejoined, once it has stayed online for [`STABLE_PERIOD`]. Returns `None` after the timeout.
 async fn await_rejoin(ctx: &Ctx, node: &str, before: &Members, timeout: Duration) -> Option<Instant> {
-    let (deadline, mut since) = (Instant::now() + timeout, None::<Instant>);
-    while (since.is_some() || Instant::now() < deadline) && !ctx.reports.is_abandoned() {
-        let is_back = has_rejoined(ctx, node, before).await == Some(true);
-        since = is_back.then(|| since.unwrap_or_else(Instant::now));
-        if since.is_some_and(|at| at.elapsed() >= STABLE) {
-            return since;
+    let deadline = Instant::now() + timeout;
+    let mut online_since: Option<Instant> = None;
+    while (online_since.is_some() || Instant::now() < deadline) && !ctx.reports.is_abandoned() {
+        if has_rejoined(ctx, node, before).await {
+            let since = *online_since.get_or_insert_with(Instant::now);
+            if since.elapsed() >= STABLE_PERIOD {
+                return Some(since);
+            }
+        } else {
+            online_since = None;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     None
 }
 
-async fn has_rejoined(ctx: &Ctx, node: &str, before: &Members) -> Option<bool> {
-    let current = ctx.app.engine().members().await.ok()?;
-    let incarnation =
-        |view: &Members| Some(view.members.iter().find(|m| m.name == node && m.online)?.incarnation);
-    let is_new = match incarnation(&current)? {
+/// Whether the node has become a member again since the view `before`, and is online in the CIB.
+async fn has_rejoined(ctx: &Ctx, node: &str, before: &Members) -> bool {
+    let Ok(current) = ctx.app.engine().members().await else { return false };
+    let is_new = match online_incarnation(&current, node) {
+        None => return false,
         // Corosync has no incarnations.
-        0 => current.view != before.view,
-        new => Some(new) != incarnation(before),
+        Some(0) => current.view != before.view,
+        incarnation => incarnation != online_incarnation(before, node),
     };
-    let cib = Cib::parse(&ctx.app.engine().snapshot().await.ok()?.cib).ok()?;
-    Some(
-        is_new
-            && node_state::all(&cib).any(|(name, state)| name == node && node_state::is_online(&cib, state)),
-    )
+    let Ok(snapshot) = ctx.app.engine().snapshot().await else { return false };
+    let Ok(cib) = Cib::parse(&snapshot.cib) else { return false };
+    is_new && node_state::all(&cib).any(|(name, state)| name == node && node_state::is_online(&cib, state))
+}
+
+fn online_incarnation(view: &Members, node: &str) -> Option<u64> {
+    view.members.iter().find(|member| member.name == node && member.online).map(|member| member.incarnation)
 }

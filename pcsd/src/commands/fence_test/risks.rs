@@ -6,7 +6,7 @@ use rhapsody_api::core::Quorum;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::duration;
 use rhapsody_fencing::devices::Device;
-use rhapsody_rest::fencing::{ProbeResult, TestedNode};
+use rhapsody_rest::fencing::{ProbeResult, TestedDevice, TestedNode};
 
 /// A reboot is about this many requests to the device: status, off, status, on.
 const REQUESTS_PER_REBOOT: u64 = 4;
@@ -19,77 +19,118 @@ const DELAY_MARGIN_S: u64 = 10;
 /// The embedded core's time slots decide a race only with a device that is this fast.
 const SLOT_MS: u64 = 1000;
 
-/// Returns the warnings for the nodes that can be fenced, and for the cluster as a whole.
-pub fn all(facts: &Facts, quorum: &Quorum, tested: &[TestedNode]) -> Vec<Message> {
-    let mut risks = IndexSet::new();
-    for TestedNode { node, levels, .. } in tested.iter().filter(|node| node.can_be_fenced) {
-        if !reboot::keeps_quorum(&facts.conf, quorum, node) && !ignores_quorum(facts) {
-            risks.insert((
-                "quorum",
-                format!("If {node} fails, the other nodes have no quorum and will not fence it"),
-            ));
-        }
-        if sbd::attribute(facts, node, rhapsody_options::WITNESS_DISK_ATTRIBUTE).is_some() {
-            risks.insert((
-                "quorum",
-                "The quorum device cannot write its disk, and may give no vote after a restart".to_owned(),
-            ));
-        }
-        for used in levels.iter().flat_map(|level| &level.devices) {
-            let (id, detail) = (&used.device, &used.detail);
-            let Some(device) = facts.device(id).filter(|_| used.works) else {
-                risks.insert(("device", format!("'{id}' cannot fence {node}: {detail}")));
-                continue;
-            };
-            for probe in facts.probes_of(id, node) {
-                if let Some(problem) = verdict::problem(facts, probe) {
-                    risks.insert((
-                        "device",
-                        format!("'{id}' can fence {node} only from some nodes; {problem}"),
-                    ));
-                } else if probe.result == ProbeResult::Reachable {
-                    risks.insert((
-                        "device",
-                        format!("'{id}' has no status action, so only --really can check its targets"),
-                    ));
-                }
-            }
-            let timeouts =
-                timeout(facts, device, node).into_iter().chain(sbd::timeout_risk(facts, device, node));
-            risks.extend(timeouts.map(|text| ("timeout", text)));
-        }
+/// The warnings found so far, in order and without repetitions. Each is a kind and a text.
+#[derive(Default)]
+struct Risks(IndexSet<(&'static str, String)>);
+
+impl Risks {
+    fn add(&mut self, kind: &'static str, text: String) {
+        self.0.insert((kind, text));
     }
-    risks.extend(race(facts).map(|text| ("race", text)));
-    risks.into_iter().map(|(kind, text)| messages::fencing_at_risk(kind, text)).collect()
 }
 
+/// Returns the warnings for the nodes that can be fenced, and for the cluster as a whole.
+pub fn all(facts: &Facts, quorum: &Quorum, tested: &[TestedNode]) -> Vec<Message> {
+    let mut risks = Risks::default();
+    for TestedNode { node, levels, .. } in tested.iter().filter(|node| node.can_be_fenced) {
+        add_quorum_risks(&mut risks, facts, quorum, node);
+        for device in levels.iter().flat_map(|level| &level.devices) {
+            add_device_risks(&mut risks, facts, device, node);
+        }
+    }
+    if let Some(text) = race(facts) {
+        risks.add("race", text);
+    }
+    risks.0.into_iter().map(|(kind, text)| messages::fencing_at_risk(kind, text)).collect()
+}
+
+fn add_quorum_risks(risks: &mut Risks, facts: &Facts, quorum: &Quorum, node: &str) {
+    if !reboot::keeps_quorum(&facts.conf, quorum, node) && !ignores_quorum(facts) {
+        risks.add("quorum", format!("If {node} fails, the other nodes have no quorum and will not fence it"));
+    }
+    if sbd::attribute(facts, node, rhapsody_options::WITNESS_DISK_ATTRIBUTE).is_some() {
+        let text = "The quorum device cannot write its disk, and may give no vote after a restart";
+        risks.add("quorum", text.to_owned());
+    }
+}
+
+fn add_device_risks(risks: &mut Risks, facts: &Facts, tested: &TestedDevice, node: &str) {
+    let id = &tested.device;
+    let Some(device) = facts.device(id).filter(|_| tested.works) else {
+        risks.add("device", format!("'{id}' cannot fence {node}: {}", tested.detail));
+        return;
+    };
+    for probe in facts.probes_of(id, node) {
+        if let Some(problem) = verdict::problem(facts, probe) {
+            risks.add("device", format!("'{id}' can fence {node} only from some nodes; {problem}"));
+        } else if probe.result == ProbeResult::Reachable {
+            risks.add(
+                "device",
+                format!("'{id}' has no status action, so only --really can check its targets"),
+            );
+        }
+    }
+    for text in [timeout(facts, device, node), sbd::timeout_risk(facts, device, node)].into_iter().flatten() {
+        risks.add("timeout", text);
+    }
+}
+
+/// Whether `no-quorum-policy` is `ignore`.
 pub fn ignores_quorum(facts: &Facts) -> bool {
     facts.options().choice("no-quorum-policy") == "ignore"
 }
 
 /// Returns a delay that the agent applies itself, from the parameter `name`.
-fn wait_ms(device: &Device, name: &str) -> u64 {
+fn agent_delay_ms(device: &Device, name: &str) -> u64 {
     device.param(name).and_then(duration::parse_ms).unwrap_or(0)
 }
 
 /// Returns a warning if the device is estimated to need longer than its timeout.
 pub fn timeout(facts: &Facts, device: &Device, node: &str) -> Option<String> {
     let probe = facts.probes_of(&device.id, node).find(|probe| verdict::problem(facts, probe).is_none())?;
-    let acting_ms = probe
-        .msgwait_s
-        .map_or(probe.elapsed_ms * REQUESTS_PER_REBOOT, |s| u64::from(s) * MS_PER_MSGWAIT_SECOND);
-    let needed_ms =
-        acting_ms.saturating_add(wait_ms(device, "delay")).saturating_add(wait_ms(device, "power_wait"));
+    let acting_ms = match probe.msgwait_s {
+        Some(msgwait_s) => u64::from(msgwait_s) * MS_PER_MSGWAIT_SECOND,
+        None => probe.elapsed_ms * REQUESTS_PER_REBOOT,
+    };
+    let needed_ms = acting_ms
+        .saturating_add(agent_delay_ms(device, "delay"))
+        .saturating_add(agent_delay_ms(device, "power_wait"));
     (needed_ms > facts.timeout_ms(device)).then(|| too_short(facts, device, needed_ms))
 }
 
+/// The warning about a timeout that is too short. It suggests twice the time that the device needs.
 pub fn too_short(facts: &Facts, device: &Device, needed_ms: u64) -> String {
-    let (needed, timeout) = (needed_ms.div_ceil(1000), facts.timeout_ms(device) / 1000);
-    let (id, action) = (&device.id, facts.action());
+    let needed_s = needed_ms.div_ceil(1000);
+    let timeout_s = facts.timeout_ms(device) / 1000;
     format!(
-        "'{id}' needs about {needed} s to fence, and its timeout is {timeout} s; set pcmk_{action}_timeout={}s",
-        needed * 2
+        "'{}' needs about {needed_s} s to fence, and its timeout is {timeout_s} s; set pcmk_{}_timeout={}s",
+        device.id,
+        facts.action(),
+        needed_s * 2
     )
+}
+
+/// The range of the delay before a device acts on a node.
+#[derive(PartialEq)]
+struct Delay {
+    min_ms: u64,
+    max_ms: u64,
+}
+
+impl Delay {
+    /// Adds the agent's own `delay` to `pcmk_delay_base` and `pcmk_delay_max`.
+    fn new(device: &Device, node: &str) -> Delay {
+        let agent_ms = agent_delay_ms(device, "delay");
+        Delay {
+            min_ms: device.delay_ms(node, 0).saturating_add(agent_ms),
+            max_ms: device.longest_delay_ms(node).saturating_add(agent_ms),
+        }
+    }
+
+    /// The time by which one of the two delays is certain to end before the other.
+    fn gap_ms(&self, other: &Delay) -> u64 {
+        self.min_ms.saturating_sub(other.max_ms).max(other.min_ms.saturating_sub(self.max_ms))
+    }
 }
 
 /// Returns a warning if both sides of a split can fence each other at the same time.
@@ -104,28 +145,34 @@ pub fn race(facts: &Facts) -> Option<String> {
     if !facts.conf.settings().quorum.two_node || priority_decides(facts) {
         return None;
     }
-    let first_device =
-        |node| facts.device(&facts.levels(node).first()?.first()?.device).filter(|d| !sbd::is_watchdog(d));
-    let (device_a, device_b) = (first_device(a)?, first_device(b)?);
-    let delays = |device: &Device, node| {
-        [device.delay_ms(node, 0), device.longest_delay_ms(node)]
-            .map(|ms| ms.saturating_add(wait_ms(device, "delay")))
-    };
-    let ([min_a, max_a], [min_b, max_b]) = (delays(device_a, a), delays(device_b, b));
-    let lead_ms = min_a.saturating_sub(max_b).max(min_b.saturating_sub(max_a));
+    let (device_a, device_b) = (first_device(facts, a)?, first_device(facts, b)?);
+    let (delay_a, delay_b) = (Delay::new(device_a, a), Delay::new(device_b, b));
     let probes = facts.probes_of(&device_a.id, a).chain(facts.probes_of(&device_b.id, b));
     let power_off_ms = REQUESTS_UNTIL_OFF * probes.map(|probe| probe.elapsed_ms).max()?;
-    let has_slots = !facts.external_daemons && [max_a, min_b, max_b] == [min_a; 3] && power_off_ms <= SLOT_MS;
-    (lead_ms <= power_off_ms && !has_slots).then(|| {
-        let (id, delay) = (&device_a.id, max_b.saturating_add(power_off_ms) / 1000 + DELAY_MARGIN_S);
-        format!("Fence race: in a split, {a} and {b} can fence each other at the same time. Add a quorum device, or \
-                 give '{id}' pcmk_delay_base={a}:{delay}s and no pcmk_delay_max")
-    })
+
+    let delays_decide = delay_a.gap_ms(&delay_b) > power_off_ms;
+    let has_same_fixed_delay = delay_a == delay_b && delay_a.min_ms == delay_a.max_ms;
+    let time_slots_decide = !facts.external_daemons && has_same_fixed_delay && power_off_ms <= SLOT_MS;
+    if delays_decide || time_slots_decide {
+        return None;
+    }
+    let suggested_s = delay_b.max_ms.saturating_add(power_off_ms) / 1000 + DELAY_MARGIN_S;
+    Some(format!(
+        "Fence race: in a split, {a} and {b} can fence each other at the same time. Add a quorum device, or \
+         give '{}' pcmk_delay_base={a}:{suggested_s}s and no pcmk_delay_max",
+        device_a.id
+    ))
+}
+
+/// The device that is tried first to fence the node, unless that is the watchdog.
+fn first_device<'a>(facts: &'a Facts, node: &str) -> Option<&'a Device> {
+    let levels = facts.levels(node);
+    facts.device(&levels.first()?.first()?.device).filter(|device| !sbd::is_watchdog(device))
 }
 
 /// Whether `priority-fencing-delay` can decide a fence race.
 fn priority_decides(facts: &Facts) -> bool {
     let cib = &facts.cib;
     facts.options().duration_ms("priority-fencing-delay") > 0
-        && cib.descendants(cib.root()).any(|e| cib.attr(e, "name") == Some("priority"))
+        && cib.descendants(cib.root()).any(|element| cib.attr(element, "name") == Some("priority"))
 }

@@ -3,6 +3,7 @@
 use super::{Facts, risks};
 use crate::commands::{self, Ctx, Done};
 use rhapsody_cib::sbd::{self, DISKS_ATTRIBUTE, MISFIT_ATTRIBUTE};
+use rhapsody_conf::Conf;
 use rhapsody_engine::node_state;
 use rhapsody_fencing::devices::Device;
 use rhapsody_host::Paths;
@@ -12,7 +13,7 @@ use rhapsody_watchdog::sysconfig::{self, Settings};
 use rhapsody_watchdog::{ATTRIBUTE, Announcement, LOST_DISKS_ATTRIBUTE, timing};
 use std::collections::BTreeMap;
 
-/// corosync-qdevice's default `timeout`, of which qnetd waits 1.2 times before it drops a silent node.
+/// corosync-qdevice's default `timeout`.
 const QDEVICE_TIMEOUT_MS: u64 = 10_000;
 
 /// A node's armed watchdog.
@@ -41,35 +42,48 @@ pub fn attribute<'a>(facts: &'a Facts, node: &str, name: &str) -> Option<&'a str
 
 /// Collects the watchdogs that the nodes have announced, or else the configuration of their running sbd daemons.
 pub async fn watchdogs(ctx: &Ctx, facts: &Facts) -> Done<BTreeMap<String, Watchdog>> {
-    let announced = |node: &String| {
-        let paths = |name| sysconfig::disks(attribute(facts, node, name).unwrap_or_default());
-        let (mut disks, lost) = (paths(DISKS_ATTRIBUTE), paths(LOST_DISKS_ATTRIBUTE));
-        disks.retain(|disk| !lost.contains(disk));
-        Some((
-            node.clone(),
-            Watchdog { armed: Announcement::parse(attribute(facts, node, ATTRIBUTE)?)?, disks },
-        ))
-    };
-    let mut by_node: BTreeMap<_, _> = facts.nodes.iter().filter_map(announced).collect();
+    let mut by_node: BTreeMap<String, Watchdog> = facts
+        .nodes
+        .iter()
+        .filter_map(|node| Some((node.clone(), announced_watchdog(facts, node)?)))
+        .collect();
     let is_used = facts.devices.iter().any(|device| is_watchdog(device) || sbd::is_sbd(&device.agent));
-    let may_run_daemon =
-        |node: &str| facts.external_daemons || attribute(facts, node, DISKS_ATTRIBUTE).is_some();
-    if !is_used || !facts.members.iter().any(|node| may_run_daemon(node) && !by_node.contains_key(node)) {
+    let is_any_unknown =
+        facts.members.iter().any(|node| may_run_daemon(facts, node) && !by_node.contains_key(node));
+    if !is_used || !is_any_unknown {
         return Ok(by_node);
     }
     let states = commands::sbd::status(ctx, Nothing {}).await?;
-    for (node, text) in commands::sbd::config(ctx, Nothing {}).await? {
-        let is_running =
-            may_run_daemon(&node) && states.get(&node).is_some_and(|state| state.running == Some(true));
-        if let Some(Ok(Settings { timeout_s, disks, slot, .. })) =
-            text.filter(|_| is_running).map(|text| Settings::parse(&text))
+    for (node, config) in commands::sbd::config(ctx, Nothing {}).await? {
+        if may_run_daemon(facts, &node)
+            && states.get(&node).is_some_and(|state| state.running == Some(true))
+            && let Some(watchdog) = config.and_then(|config| configured_watchdog(&config, &node))
         {
-            let armed =
-                Announcement { timeout_s, disks: disks.len(), slot: slot.unwrap_or_else(|| node.clone()) };
-            by_node.entry(node).or_insert(Watchdog { armed, disks });
+            by_node.entry(node).or_insert(watchdog);
         }
     }
     Ok(by_node)
+}
+
+/// The watchdog that a node has announced in its attributes.
+fn announced_watchdog(facts: &Facts, node: &str) -> Option<Watchdog> {
+    let armed = Announcement::parse(attribute(facts, node, ATTRIBUTE)?)?;
+    let mut disks = sysconfig::disks(attribute(facts, node, DISKS_ATTRIBUTE).unwrap_or_default());
+    let lost = sysconfig::disks(attribute(facts, node, LOST_DISKS_ATTRIBUTE).unwrap_or_default());
+    disks.retain(|disk| !lost.contains(disk));
+    Some(Watchdog { armed, disks })
+}
+
+/// The watchdog that an sbd daemon with this configuration file has armed.
+fn configured_watchdog(config: &str, node: &str) -> Option<Watchdog> {
+    let Settings { timeout_s, disks, slot, .. } = Settings::parse(config).ok()?;
+    let armed = Announcement { timeout_s, disks: disks.len(), slot: slot.unwrap_or_else(|| node.to_owned()) };
+    Some(Watchdog { armed, disks })
+}
+
+/// Whether the sbd daemon, which announces no watchdog, may be running on the node.
+fn may_run_daemon(facts: &Facts, node: &str) -> bool {
+    facts.external_daemons || attribute(facts, node, DISKS_ATTRIBUTE).is_some()
 }
 
 /// The longest `msgwait` in the headers of an sbd device's disks.
@@ -99,17 +113,17 @@ pub fn check_wait(facts: &Facts, node: &str) -> Result<String, String> {
     if facts.conf.settings().quorum.two_node || risks::ignores_quorum(facts) {
         return Err("with two_node or no-quorum-policy=ignore, both sides of a split keep running".to_owned());
     }
-    let wait_ms = match (facts.external_daemons, configured_ms) {
-        (false, _) => {
-            let lease_ms = facts
-                .conf
-                .witness()
-                .map_or(0, |witness| witness.lease_ms().max(facts.conf.settings().token_ms));
-            configured_ms.max(timing::wait_ms(armed.timeout_s) + lease_ms)
-        }
+    let wait_ms = if !facts.external_daemons {
+        // A node that is cut off may keep the quorum device's vote until its lease ends.
+        let witness = facts.conf.witness();
+        let lease_ms = witness.map_or(0, |witness| witness.lease_ms().max(facts.conf.settings().token_ms));
+        configured_ms.max(timing::wait_ms(armed.timeout_s) + lease_ms)
+    } else if configured_ms == 0 {
         // Without a positive `stonith-watchdog-timeout`, Pacemaker waits twice the watchdog's timeout.
-        (true, 0) => 2000 * u64::from(armed.timeout_s),
-        (true, _) => timing::check_wait(configured_ms, armed.timeout_s).map(|()| configured_ms)?,
+        2 * u64::from(armed.timeout_s) * 1000
+    } else {
+        timing::check_wait(configured_ms, armed.timeout_s)?;
+        configured_ms
     };
     Ok(format!(
         "armed with a timeout of {} s; the others wait {:.1} s",
@@ -139,14 +153,21 @@ pub fn timeout_risk(facts: &Facts, device: &Device, node: &str) -> Option<String
     let problem = if let Some(misfit) = attribute(facts, node, MISFIT_ATTRIBUTE) {
         misfit.to_owned()
     } else if is_watchdog(device) && facts.external_daemons {
-        let qdevice =
-            facts.conf.root().sections("quorum").flat_map(|quorum| quorum.sections("device")).last();
-        let timeout_ms = qdevice.map(|section| section.get("timeout").and_then(|ms| ms.parse().ok()));
-        let vote_ms = timeout_ms.map_or(0, |ms| ms.unwrap_or(QDEVICE_TIMEOUT_MS).saturating_mul(6) / 5);
-        timing::check_recovery(timeout_s, facts.conf.settings().token_ms, vote_ms).err()?
-    } else {
-        timing::check_msgwait(facts.probes_of(&device.id, node).find_map(|probe| probe.msgwait_s)?, timeout_s)
+        timing::check_recovery(timeout_s, facts.conf.settings().token_ms, qdevice_vote_ms(&facts.conf))
             .err()?
+    } else {
+        let msgwait_s = facts.probes_of(&device.id, node).find_map(|probe| probe.msgwait_s)?;
+        timing::check_msgwait(msgwait_s, timeout_s).err()?
     };
     Some(format!("On {node}, {problem}"))
+}
+
+/// How long qnetd waits before it drops a silent node: 1.2 times the quorum device's `timeout`, or 0 without a device.
+fn qdevice_vote_ms(conf: &Conf) -> u64 {
+    let Some(device) = conf.root().sections("quorum").flat_map(|quorum| quorum.sections("device")).last()
+    else {
+        return 0;
+    };
+    let timeout_ms: u64 = device.get("timeout").and_then(|ms| ms.parse().ok()).unwrap_or(QDEVICE_TIMEOUT_MS);
+    timeout_ms.saturating_mul(6) / 5
 }

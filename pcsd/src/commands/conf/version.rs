@@ -1,0 +1,75 @@
+//! Gives a changed corosync.conf its `config_version`, and detects that another change was made in the meantime.
+
+use super::push::{QUERY_TIMEOUT, names};
+use crate::commands::{Ctx, Done, quorum_view};
+use crate::peers::{self, PeerRequest};
+use rhapsody_api::{Report, messages};
+use rhapsody_conf::Conf;
+use std::cmp::Ordering;
+
+/// Gives the changed file the version that follows `before`. Fails if a node has a file that is newer, or that is
+/// different at the same version, because another change would be lost.
+pub async fn with_next_version(ctx: &Ctx, before: &Conf, mut after: Conf, nodes: &[String]) -> Done<Conf> {
+    let version = before.config_version();
+    // With node discovery each node records the nodes that it has found, so their files may differ.
+    let lists_nodes = !crate::corosync::leaves_nodes_to_be_found(&ctx.app.paths);
+    let mut outcome = Ok(());
+    for (node, their_conf) in fetch_files(ctx, nodes).await {
+        let message = match their_conf.config_version().cmp(&version) {
+            Ordering::Greater => messages::corosync_config_differs_newer(&ctx.app.host),
+            Ordering::Equal if lists_nodes && their_conf.canonical() != before.canonical() => {
+                messages::corosync_config_differs(&ctx.app.host)
+            }
+            _ => continue,
+        };
+        outcome = Err(ctx.fail(Report::error(message).on_node(node)));
+    }
+    outcome?;
+    after.succeed(version.max(after.config_version()));
+    check_valid(ctx, &after)?;
+    check_enough_reached(ctx, before, &after, nodes).await?;
+    Ok(after)
+}
+
+/// Fails if the unreachable nodes have most of the remaining votes and no reached node has quorum. The unreachable ones
+/// may then be running with a file that the reached ones do not know.
+async fn check_enough_reached(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &[String]) -> Done {
+    let remaining = names(after);
+    let (mut reached_votes, mut unreachable_votes) = (0u64, 0u64);
+    for node in before.settings().nodes.into_iter().filter(|node| remaining.contains(&node.name)) {
+        if nodes.contains(&node.name) {
+            reached_votes += u64::from(node.votes);
+        } else {
+            unreachable_votes += u64::from(node.votes);
+        }
+    }
+    if reached_votes >= unreachable_votes
+        || quorum_view::query(ctx, nodes).await.iter().any(|view| view.is_quorate)
+    {
+        return Ok(());
+    }
+    Err(ctx.stop(messages::corosync_config_too_few_nodes(nodes)))
+}
+
+/// Gives the file a version above that of every node that responds, so that none rejects it as old.
+pub async fn with_newest_version(ctx: &Ctx, mut conf: Conf, nodes: &[String]) -> Done<Conf> {
+    let versions =
+        fetch_files(ctx, nodes).await.into_iter().map(|(_, their_conf)| their_conf.config_version());
+    conf.succeed(versions.fold(conf.config_version(), u64::max));
+    check_valid(ctx, &conf)?;
+    Ok(conf)
+}
+
+/// Validates the file before it is sent, since no node would accept an invalid one.
+fn check_valid(ctx: &Ctx, conf: &Conf) -> Done {
+    crate::corosync::check(&conf.tidy())
+        .map_err(|error| ctx.stop(messages::corosync_config_invalid_not_sent(&format!("{error:#}"))))
+}
+
+/// The corosync.conf of each node that responds with a valid one.
+async fn fetch_files(ctx: &Ctx, nodes: &[String]) -> Vec<(String, Conf)> {
+    let request = PeerRequest::get("remote/get_corosync_conf", &ctx.user)
+        .with_timeout(ctx.timeout_at_least(QUERY_TIMEOUT));
+    let responses = peers::send_all(&ctx.app, nodes, &request).await.into_iter();
+    responses.filter_map(|(node, response)| Some((node, Conf::parse(&response.ok()?).ok()?))).collect()
+}
