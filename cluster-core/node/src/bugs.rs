@@ -16,6 +16,7 @@ pub fn with_bug<T>(bug: impl Into<&'static str>, run: impl FnOnce() -> T) -> T {
     result
 }
 
+/// Use [`planted!`] instead. A bug in `config` takes precedence over the one of the thread.
 pub(crate) fn is_planted(config: Option<&Config>, bug: &'static str) -> bool {
     cfg!(debug_assertions)
         && config.and_then(|config| config.bug).map(Into::into).or(PLANTED.get()) == Some(bug)

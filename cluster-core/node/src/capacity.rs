@@ -6,6 +6,7 @@ use rhapsody_cib::ClusterOptions;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// The processors and the load of a machine, as it reports them to the other members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Capacity {
     cores: u32,
@@ -19,12 +20,14 @@ impl Capacity {
     }
 
     fn limit(self, options: &ClusterOptions<'_>) -> u32 {
-        let unthrottled = option(options, "node-action-limit").unwrap_or(2 * self.cores);
+        let unthrottled = positive_option(options, "node-action-limit").unwrap_or(2 * self.cores);
         // The threshold applies only if it is set explicitly, because a node is most likely to be busy just when it has
         // to take over.
-        let Some(threshold) = option(options, "load-threshold") else { return unthrottled };
-        // The load in percent of the threshold. As in Pacemaker, the limit falls to a half, a quarter, and then one.
-        let limit = match u64::from(self.load) * 100 / (u64::from(threshold) * u64::from(self.cores.max(1))) {
+        let Some(threshold) = positive_option(options, "load-threshold") else { return unthrottled };
+        let percent_of_threshold =
+            u64::from(self.load) * 100 / (u64::from(threshold) * u64::from(self.cores.max(1)));
+        // As in Pacemaker, the limit falls to a half, a quarter, and then one.
+        let limit = match percent_of_threshold {
             0..=120 => unthrottled,
             121..=160 => unthrottled / 2,
             161..=200 => unthrottled / 4,
@@ -34,7 +37,8 @@ impl Capacity {
     }
 }
 
-fn option(options: &ClusterOptions<'_>, name: &str) -> Option<u32> {
+/// A cluster property that is set to a positive number or percentage.
+fn positive_option(options: &ClusterOptions<'_>, name: &str) -> Option<u32> {
     options.configured(name)?.trim().trim_end_matches('%').parse().ok().filter(|number| *number > 0)
 }
 
@@ -51,7 +55,8 @@ impl Capacities {
         self.0.insert(node, capacity);
     }
 
-    /// A machine that has not reported is assumed to be like this one, and idle.
+    /// How many operations may run on `node` at once. A machine that has not reported is assumed to be like this one,
+    /// and idle.
     pub fn limit(&self, config: &Config, node: &str, options: &ClusterOptions<'_>) -> u32 {
         config.id_of(node).and_then(|id| self.get(id)).unwrap_or(Capacity::new(config, 0)).limit(options)
     }
@@ -65,7 +70,7 @@ mod tests {
     /// The node has eight processors.
     #[test]
     fn action_limit_and_load_throttle_a_node() {
-        for (name, value, load, at_once, when_idle) in [
+        for (name, value, load, limit_under_load, limit_when_idle) in [
             ("other", "1", 5000, 16, 16),
             ("node-action-limit", "3", 0, 3, 3),
             ("load-threshold", "50%", 400, 16, 16),
@@ -79,9 +84,9 @@ mod tests {
             ));
             single.handle(Input::Load(load));
             single.run_transition((1..=20).map(|n| action(n, "start", &format!("r{n}"), "")).collect());
-            assert_eq!(single.executing.len(), at_once, "{name} {load}");
+            assert_eq!(single.executing.len(), limit_under_load, "{name} {load}");
             single.handle(Input::Load(0));
-            assert_eq!(single.executing.len(), when_idle, "{name} {load}");
+            assert_eq!(single.executing.len(), limit_when_idle, "{name} {load}");
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::{Bug, Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Only the [`CorosyncConf`] changes while the node runs.
+/// The identity and the settings of this node. Only the [`CorosyncConf`] changes while the node runs.
 #[derive(Debug, Clone)]
 pub struct Config {
     pub id: NodeId,
@@ -35,7 +35,8 @@ pub struct CorosyncConf {
     pub version: u64,
     /// All nodes of the nodelist, including this one, in any order.
     pub nodes: Vec<Peer>,
-    /// With `consensus`, the silence after which a peer is [lost](crate::heartbeat::lost_after_ms).
+    /// `token`. Together with `consensus`, it is the silence after which a peer is
+    /// [lost](crate::heartbeat::lost_after_ms).
     pub token_ms: u64,
     pub quorum: QuorumConfig,
     /// The nodelist was discovered on the network, and may be incomplete. The daemon merges different lists of one
@@ -93,14 +94,15 @@ impl CorosyncConf {
         let mut nodes: Vec<(NodeId, u32)> = self.nodes.iter().map(|peer| (peer.id, peer.votes)).collect();
         nodes.sort_unstable();
         let quorum = &self.quorum;
-        let standing = (quorum.last_man_standing, quorum.auto_tie_breaker, &quorum.auto_tie_breaker_node);
+        let split_rules = (quorum.last_man_standing, quorum.auto_tie_breaker, &quorum.auto_tie_breaker_node);
         let settings = format!(
-            "{nodes:?} {} {} {} {standing:?}",
+            "{nodes:?} {} {} {} {split_rules:?}",
             quorum.expected_votes,
             quorum.two_node,
             quorum.waits_for_all()
         );
         let digest = rhapsody_cib::digest::md5_hex(settings.as_bytes());
+        // Four hexadecimal digits are 16 bits.
         u16::from_str_radix(&digest[..4], 16).unwrap_or(0).max(1)
     }
 
@@ -119,17 +121,19 @@ impl CorosyncConf {
 }
 
 impl Config {
+    /// The nodelist's entry with this id.
     pub fn peer(&self, id: NodeId) -> Option<&Peer> {
-        self.corosync.nodes.iter().find(|p| p.id == id)
+        self.corosync.nodes.iter().find(|peer| peer.id == id)
     }
 
     /// The name of a node, or its id if it is not in the nodelist.
     pub fn name_of(&self, id: NodeId) -> String {
-        self.peer(id).map_or_else(|| id.to_string(), |p| p.name.clone())
+        self.peer(id).map_or_else(|| id.to_string(), |peer| peer.name.clone())
     }
 
+    /// The id of the node with this name in the nodelist.
     pub fn id_of(&self, name: &str) -> Option<NodeId> {
-        self.corosync.nodes.iter().find(|p| p.name == name).map(|p| p.id)
+        self.corosync.nodes.iter().find(|peer| peer.name == name).map(|peer| peer.id)
     }
 
     /// See [`crate::heartbeat::suspect_after_ms`].

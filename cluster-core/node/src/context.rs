@@ -17,7 +17,7 @@ use std::ops::Deref;
 pub(crate) struct Env {
     pub config: Config,
     pub now: Now,
-    /// Also has the nodes that are in the status but not in corosync.conf.
+    /// The names of the nodes in corosync.conf, and of those that are only in the status.
     pub names: BTreeMap<NodeId, String>,
     /// The `request` for the next [`Output::Schedule`].
     pub next_schedule: u64,
@@ -25,7 +25,7 @@ pub(crate) struct Env {
 
 impl Env {
     pub fn new(config: Config) -> Env {
-        let names = config.corosync.nodes.iter().map(|p| (p.id, p.name.clone())).collect();
+        let names = config.corosync.nodes.iter().map(|peer| (peer.id, peer.name.clone())).collect();
         Env { config, now: Now { mono_ms: 0, wall_ms: 0 }, names, next_schedule: 1 }
     }
 
@@ -43,11 +43,12 @@ impl Env {
 
     /// The other node, if corosync.conf lists exactly two.
     pub fn two_node_peer(&self) -> Option<NodeId> {
-        let [one, other] = &self.config.corosync.nodes[..] else { return None };
-        Some(if one.id == self.me() { other.id } else { one.id })
+        let [first, second] = &self.config.corosync.nodes[..] else { return None };
+        Some(if first.id == self.me() { second.id } else { first.id })
     }
 
-    /// Identifies the incarnation of the DC in transition keys. It has 36 characters, like Pacemaker's UUID.
+    /// Identifies the incarnation of the DC in transition keys. Like Pacemaker's, it has the form of a version 4
+    /// UUID, whose free digits are the node id and the incarnation.
     pub fn transition_uuid(&self) -> String {
         let incarnation = self.config.incarnation;
         format!(
@@ -72,7 +73,7 @@ impl Env {
         self.names.retain(|id, _| status.nodes.contains_key(id) || self.config.peer(*id).is_some());
     }
 
-    /// A node that started after another was removed from corosync.conf knows its name only from the CIB.
+    /// Adds the names of nodes that are in the status, but were removed from corosync.conf before this node started.
     pub fn learn_names_from_cib(&mut self, cib: &Cib, status: &Status) {
         let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children_named(nodes, "node"));
         let named = nodes.filter_map(|e| Some((cib.attr(e, "id")?.parse().ok()?, cib.attr(e, "uname")?)));

@@ -4,6 +4,7 @@
 use std::cell::Cell;
 
 thread_local! {
+    /// The mark that a test waits for. A hit clears it.
     static WATCHED: Cell<Option<&'static str>> = const { Cell::new(None) };
 }
 

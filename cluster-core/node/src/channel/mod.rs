@@ -5,39 +5,46 @@
 //! node that resets a session has lost messages of its view, and must leave that view.
 
 mod congestion;
+mod receiver;
 mod rtt;
 mod sender;
 
 use crate::{DATAGRAM_MAX, Incarnation, format};
-use sender::Sender;
+use receiver::Receiver;
+use sender::{Outgoing, Pacing, Sender};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 
 /// The maximum number of unacknowledged segments.
 const WINDOW: u64 = 256;
 /// How many segments after a gap an acknowledgement can name.
 const SACK_BITS: u64 = 64;
-/// The payload bytes of a datagram, allowing for the longest header.
-const PAYLOAD: usize = DATAGRAM_MAX - 96;
+/// The room for the longest encoding of a [`Packet`] without its payload.
+const HEADER_BYTES_MAX: usize = 96;
+/// The payload bytes of a datagram.
+const PAYLOAD: usize = DATAGRAM_MAX - HEADER_BYTES_MAX;
 /// A peer with a longer backlog is treated as not receiving.
 const QUEUE_BYTES_MAX: usize = 128 << 20;
 /// The maximum size of a message.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
-const ACK_DELAY_MS: u64 = 4;
-/// This many unacknowledged segments are acknowledged without the delay.
-const ACK_EVERY_SEGMENTS: u32 = 3;
+/// The retransmission timeout is limited so that this many probes go out within `token`.
+const PROBES_PER_TOKEN: u64 = 4;
+/// The bounds of that limit, for a very short or long `token`.
+const TIMEOUT_LIMIT_MIN_MS: u64 = 50;
+const TIMEOUT_LIMIT_MAX_MS: u64 = 1000;
 
 /// The queue to this peer is full.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the queue to the peer is full")]
 pub struct Full;
 
-/// Counters for statistics.
+/// Numbers of datagrams, for statistics.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Counters {
     pub sent: u64,
+    /// Those of `sent` that repeated a segment.
     pub resent: u64,
     pub received: u64,
+    /// Those of `received` whose segment had arrived before, or was outside the window.
     pub duplicates: u64,
     /// Datagrams that were unreadable, or from an earlier incarnation or session.
     pub stale: u64,
@@ -50,8 +57,10 @@ struct Packet {
     from: Incarnation,
     #[serde(rename = "t")]
     to: Incarnation,
+    /// The session of `data`.
     #[serde(rename = "s")]
     session: u64,
+    /// The session of the opposite direction, to which `ack` and `sack` refer.
     #[serde(rename = "p")]
     ack_session: u64,
     /// The next segment that the sender of this packet expects.
@@ -86,18 +95,12 @@ struct Segment {
 pub struct Channel {
     own_incarnation: Incarnation,
     peer: Incarnation,
-    // Sending.
     session: u64,
     sender: Sender,
+    /// Messages that [`overtake`](Self::overtake) the stream.
     urgent: Vec<Vec<u8>>,
-    // Receiving.
     peer_session: u64,
-    expected: u64,
-    /// Segments that have arrived after a gap.
-    early: BTreeMap<u64, Segment>,
-    partial: Vec<u8>,
-    unacked: u32,
-    ack_at: Option<u64>,
+    receiver: Receiver,
     progress_at: u64,
     pub counters: Counters,
 }
@@ -113,7 +116,7 @@ impl Channel {
             self.peer = peer;
             self.peer_session = 0;
             self.reset();
-            self.restart_receiving();
+            self.receiver = Receiver::default();
         }
     }
 
@@ -130,7 +133,8 @@ impl Channel {
     }
 
     pub(crate) fn set_token(&mut self, token_ms: u64) {
-        self.sender.rtt.timeout_max_ms = (token_ms / 4).clamp(50, 1000);
+        self.sender.rtt.timeout_max_ms =
+            (token_ms / PROBES_PER_TOKEN).clamp(TIMEOUT_LIMIT_MIN_MS, TIMEOUT_LIMIT_MAX_MS);
     }
 
     /// When a long message or a queue last advanced, in either direction. Single short messages do not count, so
@@ -141,14 +145,6 @@ impl Channel {
 
     pub(crate) fn backlog_bytes(&self) -> usize {
         self.sender.backlog_bytes
-    }
-
-    fn restart_receiving(&mut self) {
-        self.expected = 0;
-        self.early.clear();
-        self.partial = Vec::new();
-        self.ack_at = None;
-        self.unacked = 0;
     }
 
     /// Queues a message. [`poll`](Self::poll) returns its datagrams.
@@ -164,7 +160,9 @@ impl Channel {
     /// Returns false if it should be sent as usual.
     pub(crate) fn overtake(&mut self, message: &[u8]) -> bool {
         let overtakes = self.peer != 0 && self.sender.backlog_bytes > PAYLOAD && message.len() <= PAYLOAD;
-        self.urgent.extend(overtakes.then(|| message.to_vec()));
+        if overtakes {
+            self.urgent.push(message.to_vec());
+        }
         overtakes
     }
 
@@ -182,7 +180,7 @@ impl Channel {
         self.counters.received += 1;
         if packet.session > self.peer_session {
             self.peer_session = packet.session;
-            self.restart_receiving();
+            self.receiver = Receiver::default();
         }
         if packet.ack_session == self.session && self.sender.acknowledge(now, packet.ack, packet.sack) {
             self.progress_at = now;
@@ -195,65 +193,45 @@ impl Channel {
     }
 
     fn handle_segment(&mut self, now: u64, segment: Segment, more_is_queued: bool) -> Vec<Vec<u8>> {
-        let number = segment.number;
-        let in_window = number >= self.expected && number < self.expected + 2 * WINDOW;
-        if !in_window || self.early.contains_key(&number) {
+        if !self.receiver.is_new(segment.number) {
             // The peer has retransmitted it, so our acknowledgement was lost.
             self.counters.duplicates += 1;
-            self.ack_at = Some(now);
+            self.receiver.ack_at = Some(now);
             return Vec::new();
         }
         if more_is_queued || !segment.last {
             self.progress_at = now;
         }
-        self.unacked += 1;
-        let has_gap = number != self.expected || !self.early.is_empty();
-        let urgent = segment.last || has_gap || self.unacked >= ACK_EVERY_SEGMENTS;
-        let at = if urgent { now } else { now + ACK_DELAY_MS };
-        self.ack_at = Some(self.ack_at.map_or(at, |old| old.min(at)));
-        self.early.insert(number, segment);
-        let mut messages = Vec::new();
-        while let Some(segment) = self.early.remove(&self.expected) {
-            self.expected += 1;
-            if self.partial.len() + segment.bytes.len() > MESSAGE_BYTES_MAX {
-                self.partial = Vec::new();
-                continue;
-            }
-            self.partial.extend_from_slice(&segment.bytes);
-            if segment.last {
-                messages.push(std::mem::take(&mut self.partial));
-            }
-        }
-        messages
+        self.receiver.accept(now, segment)
     }
 
     /// Datagrams to send now.
     pub fn poll(&mut self, now: u64) -> Vec<Vec<u8>> {
-        self.datagrams(now, false)
+        self.take_datagrams(now, Pacing::ObeyWindow)
     }
 
     /// Returns the last datagrams of an exiting process, which cannot wait for the congestion window.
     pub(crate) fn flush(&mut self, now: u64) -> Vec<Vec<u8>> {
-        self.datagrams(now, true)
+        self.take_datagrams(now, Pacing::IgnoreWindow)
     }
 
-    fn datagrams(&mut self, now: u64, ignores_window: bool) -> Vec<Vec<u8>> {
+    fn take_datagrams(&mut self, now: u64, pacing: Pacing) -> Vec<Vec<u8>> {
         if self.peer == 0 {
             return Vec::new();
         }
-        let segments: Vec<_> = std::iter::from_fn(|| self.sender.next_segment(now, ignores_window)).collect();
+        let segments: Vec<_> = std::iter::from_fn(|| self.sender.next_segment(now, pacing)).collect();
         let urgent = std::mem::take(&mut self.urgent);
         let mut packets: Vec<_> = urgent.into_iter().map(|message| self.packet(None, message)).collect();
-        for (segment, repeated) in segments {
+        for Outgoing { segment, repeated } in segments {
             self.counters.resent += u64::from(repeated);
             packets.push(self.packet(Some(segment), Vec::new()));
         }
-        if packets.is_empty() && self.ack_at.is_some_and(|at| now >= at) {
+        // Every packet carries the acknowledgement, so an empty one is needed only if there is no other.
+        if packets.is_empty() && self.receiver.ack_at.is_some_and(|at| now >= at) {
             packets.push(self.packet(None, Vec::new()));
         }
         if !packets.is_empty() {
-            self.ack_at = None;
-            self.unacked = 0;
+            self.receiver.on_ack_sent();
             self.counters.sent += packets.len() as u64;
         }
         packets
@@ -264,24 +242,17 @@ impl Channel {
         if self.peer == 0 {
             return None;
         }
-        [self.sender.deadline(), self.ack_at].into_iter().flatten().min()
+        [self.sender.deadline(), self.receiver.ack_at].into_iter().flatten().min()
     }
 
     fn packet(&self, data: Option<Segment>, urgent: Vec<u8>) -> Vec<u8> {
-        let mut sack = 0;
-        for number in self.early.keys() {
-            let ahead = number.saturating_sub(self.expected + 1);
-            if *number > self.expected && ahead < SACK_BITS {
-                sack |= 1 << ahead;
-            }
-        }
         format::write(&Packet {
             from: self.own_incarnation,
             to: self.peer,
             session: self.session,
             ack_session: self.peer_session,
-            ack: self.expected,
-            sack,
+            ack: self.receiver.expected,
+            sack: self.receiver.sack(),
             data,
             queued: self.sender.has_queue(),
             urgent,

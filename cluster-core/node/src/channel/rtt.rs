@@ -2,7 +2,10 @@
 
 /// Covers the receiver's delayed acknowledgement and the scheduling of both processes.
 const TIMEOUT_MIN_MS: u64 = 20;
+/// The timeout doubles at most this often.
 const BACKOFF_MAX: u32 = 8;
+/// The upper limit of the timeouts until the channel knows `token`.
+const TIMEOUT_MAX_DEFAULT_MS: u64 = 250;
 
 pub(super) struct Rtt {
     /// In microseconds, so that small steps are not rounded away. `None` before the first sample.
@@ -17,17 +20,25 @@ pub(super) struct Rtt {
 
 impl Default for Rtt {
     fn default() -> Rtt {
-        Rtt { smoothed_us: None, variation_us: 0, latest_ms: 0, backoff: 0, timeout_max_ms: 250 }
+        Rtt {
+            smoothed_us: None,
+            variation_us: 0,
+            latest_ms: 0,
+            backoff: 0,
+            timeout_max_ms: TIMEOUT_MAX_DEFAULT_MS,
+        }
     }
 }
 
 impl Rtt {
+    /// Adds a measurement. As in the RFC, it has a weight of 1/8 in the mean and 1/4 in the variation.
     pub fn sample(&mut self, rtt_ms: u64) {
-        let us = rtt_ms * 1000;
+        let rtt_us = rtt_ms * 1000;
         self.variation_us =
-            self.smoothed_us.map_or(us / 2, |old| (3 * self.variation_us + old.abs_diff(us)) / 4);
-        self.smoothed_us = Some(self.smoothed_us.map_or(us, |old| (7 * old + us) / 8));
-        (self.latest_ms, self.backoff) = (rtt_ms, 0);
+            self.smoothed_us.map_or(rtt_us / 2, |mean| (3 * self.variation_us + mean.abs_diff(rtt_us)) / 4);
+        self.smoothed_us = Some(self.smoothed_us.map_or(rtt_us, |mean| (7 * mean + rtt_us) / 8));
+        self.latest_ms = rtt_ms;
+        self.backoff = 0;
     }
 
     pub fn back_off(&mut self) {
@@ -44,9 +55,10 @@ impl Rtt {
         (measured << self.backoff).min(self.timeout_max_ms)
     }
 
-    /// The age at which a segment that a later one has overtaken counts as lost.
+    /// The age at which a segment that a later one has overtaken counts as lost: 9/8 of a round trip (RFC 9002, section
+    /// 6.1.2), plus the variation and one tick of the clock.
     pub fn loss_delay_ms(&self) -> u64 {
-        (self.smoothed_ms().max(self.latest_ms) * 9 / 8 + self.variation_us / 1000 + 1)
-            .min(self.timeout_max_ms)
+        let round_trip_ms = self.smoothed_ms().max(self.latest_ms);
+        (round_trip_ms * 9 / 8 + self.variation_us / 1000 + 1).min(self.timeout_max_ms)
     }
 }

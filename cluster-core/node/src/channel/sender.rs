@@ -17,22 +17,40 @@ struct InFlight {
     repeated: bool,
 }
 
+/// A segment that is to be sent now.
+pub(super) struct Outgoing {
+    pub segment: Segment,
+    /// It was sent before.
+    pub repeated: bool,
+}
+
+/// Whether the congestion window limits what is sent.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pacing {
+    ObeyWindow,
+    IgnoreWindow,
+}
+
 #[derive(Default)]
 pub(super) struct Sender {
     next_number: u64,
+    /// Segments that were never sent.
     queue: VecDeque<Segment>,
     in_flight: BTreeMap<u64, InFlight>,
+    /// Segments that have to be retransmitted.
     lost: BTreeMap<u64, Segment>,
     /// The payload bytes in `queue`, `in_flight` and `lost`.
     pub backlog_bytes: usize,
-    /// Includes the headers.
+    /// The bytes in `in_flight`, including their headers.
     in_flight_bytes: usize,
     /// The peer has all segments below this one.
     acknowledged: u64,
+    /// The number of the last transmission.
     transmissions: u64,
     /// The latest transmission that has arrived.
     delivered: u64,
     probe_at: u64,
+    /// When the next overtaken segment counts as lost.
     loss_at: Option<u64>,
     pub rtt: Rtt,
     window: Window,
@@ -60,39 +78,17 @@ impl Sender {
         !self.queue.is_empty() || !self.lost.is_empty()
     }
 
-    /// Returns true if a long message or a queue has advanced.
+    /// Handles the `ack` and `sack` of a packet. Returns true if a long message or a queue has advanced.
     pub fn acknowledge(&mut self, now: u64, ack: u64, sack: u64) -> bool {
         if ack > self.next_number {
             return false;
         }
         self.acknowledged = self.acknowledged.max(ack);
-        let has_arrived = |n: &u64| *n < ack || (*n > ack && sack >> (*n - ack - 1) & 1 == 1);
-        let reported = ..=ack + SACK_BITS;
-        let flying = self.in_flight.range(reported).map(|(n, _)| *n);
-        let arrived: Vec<u64> =
-            flying.chain(self.lost.range(reported).map(|(n, _)| *n)).filter(has_arrived).collect();
-        let newest =
-            arrived.iter().filter_map(|n| self.in_flight.get(n)).max_by_key(|sent| sent.transmission);
-        if let Some(sent) = newest {
-            let rtt_ms = now.saturating_sub(sent.sent_at);
-            if !sent.repeated {
-                self.rtt.sample(rtt_ms);
-                self.window.on_rtt(rtt_ms, sent.transmission, self.transmissions);
-            }
-            // An acknowledgement this early is for the first copy, which was only late.
-            if !sent.repeated || rtt_ms >= self.rtt.smoothed_ms() / 2 {
-                self.delivered = self.delivered.max(sent.transmission);
-            }
-            self.probe_at = now + self.rtt.timeout_ms();
-        }
+        let arrived = self.newly_arrived(ack, sack);
+        self.measure_round_trip(now, &arrived);
         let mut has_advanced = false;
         for number in arrived {
-            let flying = self.in_flight.remove(&number).map(|sent| {
-                self.in_flight_bytes -= cost(&sent.segment);
-                self.window.on_acknowledged(sent.transmission, cost(&sent.segment));
-                sent.segment
-            });
-            if let Some(segment) = flying.or_else(|| self.lost.remove(&number)) {
+            if let Some(segment) = self.remove_arrived(number) {
                 self.backlog_bytes -= segment.bytes.len();
                 has_advanced |= !segment.last || self.has_queue();
             }
@@ -101,6 +97,42 @@ impl Sender {
         has_advanced
     }
 
+    /// The numbers of the segments, in flight or presumed lost, that an acknowledgement covers.
+    fn newly_arrived(&self, ack: u64, sack: u64) -> Vec<u64> {
+        let has_arrived =
+            |&number: &u64| number < ack || (number > ack && (sack >> (number - ack - 1)) & 1 == 1);
+        let reported = ..=ack + SACK_BITS;
+        let in_flight = self.in_flight.range(reported).map(|(number, _)| *number);
+        let lost = self.lost.range(reported).map(|(number, _)| *number);
+        in_flight.chain(lost).filter(has_arrived).collect()
+    }
+
+    /// Updates the round-trip time and the timers from the latest transmission among the `arrived` segments.
+    fn measure_round_trip(&mut self, now: u64, arrived: &[u64]) {
+        let transmissions = arrived.iter().filter_map(|number| self.in_flight.get(number));
+        let Some(sent) = transmissions.max_by_key(|sent| sent.transmission) else { return };
+        let rtt_ms = now.saturating_sub(sent.sent_at);
+        if !sent.repeated {
+            self.rtt.sample(rtt_ms);
+            self.window.on_rtt(rtt_ms, sent.transmission, self.transmissions);
+        }
+        // An acknowledgement this early is for the first copy, which was only late.
+        let is_for_first_copy = sent.repeated && rtt_ms < self.rtt.smoothed_ms() / 2;
+        if !is_for_first_copy {
+            self.delivered = self.delivered.max(sent.transmission);
+        }
+        self.probe_at = now + self.rtt.timeout_ms();
+    }
+
+    /// Removes an acknowledged segment, and credits it to the window if it was in flight.
+    fn remove_arrived(&mut self, number: u64) -> Option<Segment> {
+        let Some(sent) = self.in_flight.remove(&number) else { return self.lost.remove(&number) };
+        self.in_flight_bytes -= cost(&sent.segment);
+        self.window.on_acknowledged(sent.transmission, cost(&sent.segment));
+        Some(sent.segment)
+    }
+
+    /// Moves the segments that were overtaken long enough ago to `lost`, and sets the timer for the others.
     fn detect_losses(&mut self, now: u64) {
         let delay = self.rtt.loss_delay_ms();
         // The peer cannot report segments that are further ahead.
@@ -116,19 +148,19 @@ impl Sender {
         }
     }
 
-    /// The next segment to send now, and whether it was sent before.
-    pub fn next_segment(&mut self, now: u64, ignores_window: bool) -> Option<(Segment, bool)> {
+    /// Takes the next segment to send now: a lost one, a new one, or else a probe.
+    pub fn next_segment(&mut self, now: u64, pacing: Pacing) -> Option<Outgoing> {
         if self.loss_at.is_some_and(|at| now >= at) {
             self.detect_losses(now);
         }
         let repeated = !self.lost.is_empty();
-        let fits = self.queue.front().is_some_and(|next| next.number < self.acknowledged + WINDOW);
+        let has_new = self.queue.front().is_some_and(|next| next.number < self.acknowledged + WINDOW);
         // The first missing segment bypasses the window, because it holds up the acknowledgements that would open it.
-        let is_exempt = ignores_window || self.lost.contains_key(&self.acknowledged);
-        if !((repeated || fits)
-            && (is_exempt || self.window.admits(now, self.in_flight_bytes, self.transmissions)))
-        {
-            return self.probe(now).map(|segment| (segment, true));
+        let is_exempt = pacing == Pacing::IgnoreWindow || self.lost.contains_key(&self.acknowledged);
+        let may_send = (repeated || has_new)
+            && (is_exempt || self.window.try_admit(now, self.in_flight_bytes, self.transmissions));
+        if !may_send {
+            return self.probe(now).map(|segment| Outgoing { segment, repeated: true });
         }
         let segment = self.lost.pop_first().map(|(_, segment)| segment).or_else(|| self.queue.pop_front())?;
         self.transmissions += 1;
@@ -137,7 +169,7 @@ impl Sender {
         let sent =
             InFlight { segment: segment.clone(), transmission: self.transmissions, sent_at: now, repeated };
         self.in_flight.insert(segment.number, sent);
-        Some((segment, repeated))
+        Some(Outgoing { segment, repeated })
     }
 
     /// Repeats the latest transmission. Whichever copy is acknowledged, the earlier ones are then overtaken.

@@ -2,55 +2,79 @@
 
 use super::*;
 
+const INCARNATION_A: Incarnation = 10;
+const INCARNATION_B: Incarnation = 20;
+
+/// Both ends of a stream.
 fn connected() -> (Channel, Channel) {
-    let (mut a, mut b) = (Channel::new(10), Channel::new(20));
-    a.set_peer(20);
-    b.set_peer(10);
+    let (mut a, mut b) = (Channel::new(INCARNATION_A), Channel::new(INCARNATION_B));
+    a.set_peer(INCARNATION_B);
+    b.set_peer(INCARNATION_A);
     (a, b)
 }
 
-/// Exchanges packets until `until`, and returns the messages that `b` receives. `loss` percent are lost, some are
-/// duplicated, and all are delayed by up to 30 ms.
-fn carry(a: &mut Channel, b: &mut Channel, loss: u64, seed: u64, until: u64) -> Vec<Vec<u8>> {
+/// Gives `a` the acknowledgements that `b` has due, without loss or delay.
+fn return_acks(a: &mut Channel, b: &mut Channel, now: u64) {
+    for bytes in b.poll(now) {
+        a.receive(now, &bytes);
+    }
+}
+
+struct InTransit {
+    arrives_at: u64,
+    to_b: bool,
+    bytes: Vec<u8>,
+}
+
+/// Exchanges datagrams for 30 s over a link that loses, duplicates, delays and reorders them. Returns the messages
+/// that `b` receives.
+fn exchange_over_bad_link(a: &mut Channel, b: &mut Channel, seed: u64) -> Vec<Vec<u8>> {
+    const LOSS_PERCENT: u64 = 30;
+    const DUPLICATE_ONE_IN: u64 = 10;
+    const DELAY_MAX_MS: u64 = 30;
     let mut rng = fastrand::Rng::with_seed(seed);
-    let mut in_transit: Vec<(u64, bool, Vec<u8>)> = Vec::new();
-    let mut got = Vec::new();
-    for now in 0..until {
-        let mut due: Vec<_> = in_transit.extract_if(.., |p| p.0 <= now).collect();
+    let mut in_transit: Vec<InTransit> = Vec::new();
+    let mut received = Vec::new();
+    for now in 0..30_000 {
+        let mut due: Vec<_> = in_transit.extract_if(.., |datagram| datagram.arrives_at <= now).collect();
         if rng.u64(..2) == 0 {
             due.reverse();
         }
-        for (_, to_b, bytes) in due {
+        for InTransit { to_b, bytes, .. } in due {
             assert!(bytes.len() <= DATAGRAM_MAX);
             if to_b {
-                got.extend(b.receive(now, &bytes));
+                received.extend(b.receive(now, &bytes));
             } else {
                 a.receive(now, &bytes);
             }
         }
-        for (to_b, packets) in [(true, a.poll(now)), (false, b.poll(now))] {
-            for bytes in packets {
-                if rng.u64(..100) >= loss {
-                    in_transit.push((now + 1 + rng.u64(..30), to_b, bytes.clone()));
-                    if rng.u64(..10) == 0 {
-                        in_transit.push((now + 1 + rng.u64(..60), to_b, bytes));
-                    }
+        for (to_b, datagrams) in [(true, a.poll(now)), (false, b.poll(now))] {
+            for bytes in datagrams {
+                if rng.u64(..100) < LOSS_PERCENT {
+                    continue;
+                }
+                let arrives_at = now + 1 + rng.u64(..DELAY_MAX_MS);
+                in_transit.push(InTransit { arrives_at, to_b, bytes: bytes.clone() });
+                if rng.u64(..DUPLICATE_ONE_IN) == 0 {
+                    let arrives_at = now + 1 + rng.u64(..2 * DELAY_MAX_MS);
+                    in_transit.push(InTransit { arrives_at, to_b, bytes });
                 }
             }
         }
     }
-    got
+    received
 }
 
 #[test]
 fn messages_arrive_once_and_in_order_despite_loss() {
     for seed in 0..20 {
         let (mut a, mut b) = connected();
+        // From one byte to about ten segments.
         let sent: Vec<Vec<u8>> = (0..50u8).map(|i| vec![i; 1 + usize::from(i) * 211]).collect();
-        for m in &sent {
-            a.send(m).unwrap();
+        for message in &sent {
+            a.send(message).unwrap();
         }
-        assert_eq!(carry(&mut a, &mut b, 30, seed, 30_000), sent, "seed {seed}");
+        assert_eq!(exchange_over_bad_link(&mut a, &mut b, seed), sent, "seed {seed}");
         assert_eq!((a.backlog_bytes(), a.deadline()), (0, None));
     }
 }
@@ -60,10 +84,10 @@ fn earlier_incarnation_is_ignored() {
     let (mut a, mut b) = connected();
     a.send(b"old").unwrap();
     let old = a.poll(0);
-    let mut restarted = Channel::new(21);
-    restarted.set_peer(10);
+    let mut restarted = Channel::new(INCARNATION_B + 1);
+    restarted.set_peer(INCARNATION_A);
     assert!(restarted.receive(1, &old[0]).is_empty());
-    b.set_peer(11);
+    b.set_peer(INCARNATION_A + 1);
     assert!(b.receive(1, &old[0]).is_empty());
     assert_eq!((restarted.counters.stale, b.counters.stale), (1, 1));
 }
@@ -104,6 +128,7 @@ fn a_narrow_link_is_filled_but_not_flooded() {
     for queue_ms in [60, 200, 10_000] {
         let (mut a, mut b) = connected();
         a.send(&vec![7; 300_000]).unwrap();
+        // The datagrams in the link's queue, each with the time at which it leaves.
         let mut queue: Vec<(u64, Vec<u8>)> = Vec::new();
         let (mut dropped, mut longest_wait) = (0, 0);
         // The link alone needs about 5 s.
@@ -117,11 +142,14 @@ fn a_narrow_link_is_filled_but_not_flooded() {
                     queue.push((free_at + bytes.len() as u64 / BYTES_PER_MS, bytes));
                 }
             }
-            queue.extract_if(.., |(at, _)| *at <= now).for_each(|(_, bytes)| drop(b.receive(now, &bytes)));
-            b.poll(now).iter().for_each(|bytes| drop(a.receive(now, bytes)));
+            for (_, bytes) in queue.extract_if(.., |(at, _)| *at <= now) {
+                b.receive(now, &bytes);
+            }
+            return_acks(&mut a, &mut b, now);
         }
         assert_eq!(a.backlog_bytes(), 0, "{queue_ms}");
-        assert!(dropped < a.counters.sent / 5 && longest_wait < 400, "{queue_ms}: {dropped} {longest_wait}");
+        assert!(dropped < a.counters.sent / 5, "{queue_ms}: {dropped} datagrams were dropped");
+        assert!(longest_wait < 400, "{queue_ms}: a datagram waited for {longest_wait} ms");
     }
 }
 
@@ -129,11 +157,12 @@ fn a_narrow_link_is_filled_but_not_flooded() {
 fn a_stalled_receiver_gets_only_probes() {
     let (mut a, mut b) = connected();
     (0..500).for_each(|_| a.send(&[1; 100]).unwrap());
+    // For one second, `b` reads nothing.
     let mut waiting: Vec<_> = (0..1000).flat_map(|now| a.poll(now)).collect();
     for now in 1000..1100 {
         for bytes in std::mem::take(&mut waiting) {
             b.receive(now, &bytes);
-            b.poll(now).iter().for_each(|bytes| drop(a.receive(now, bytes)));
+            return_acks(&mut a, &mut b, now);
             waiting.extend(a.poll(now));
         }
     }

@@ -7,7 +7,7 @@ use crate::coverage::cover;
 use crate::membership::view::ViewId;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
-use crate::{Exit, NodeId, Output, watchdog};
+use crate::{Exit, Incarnation, NodeId, Output, watchdog};
 use rhapsody_protocol::{CoreError, EventData, Response};
 use std::collections::BTreeSet;
 
@@ -20,32 +20,18 @@ pub(crate) struct Detaching {
     pub deadline: u64,
     /// The view in which the others were asked.
     requested_in: Option<ViewId>,
+    /// The members that have agreed in that view.
     agreed: BTreeSet<NodeId>,
 }
 
 impl Clients {
+    /// Handles a client's request to detach. Further requests get the result of the first.
     pub fn begin_detaching(&mut self, cx: &mut Context, request: u64) {
         if let Some(detaching) = &mut self.detaching {
             detaching.requests.push(request);
             return;
         }
-        let others = cx.view().map(|view| view.ids()).unwrap_or_default();
-        let nodes = &cx.status().nodes;
-        let is_shutting_down =
-            |id: &NodeId| nodes.get(id).is_some_and(|state| state.attributes.contains_key("shutdown"));
-        let others: BTreeSet<NodeId> =
-            others.into_iter().filter(|id| *id != cx.me() && !is_shutting_down(id)).collect();
-        let is_needed_for_quorum = cx.quorate() && !others.is_empty() && !cx.would_have_quorum(&others);
-        let refusal = match cx.lost_peer().map(|id| cx.name(id)) {
-            Some(name) => Some(format!(
-                "{name} is lost and not fenced, and would not wait for this node; try again when it is fenced or back"
-            )),
-            None if is_needed_for_quorum => Some(
-                "without this node the others have no quorum and would stop what they run; bring more nodes up first".to_owned(),
-            ),
-            None => cx.watchdog.detach_refusal(&cx.watchdog_reads()),
-        };
-        if let Some(text) = refusal {
+        if let Some(text) = cx.detach_refusal() {
             cx.output(Output::Reply { id: request, response: Response::Error(CoreError::Refused { text }) });
             return;
         }
@@ -58,17 +44,14 @@ impl Clients {
         });
     }
 
+    /// Asks the members for their agreement, exits when all have given it, and gives up at the deadline.
     pub fn tick_detaching(&mut self, cx: &mut Context) {
-        let Some(detaching) = &self.detaching else { return };
+        let Some(detaching) = &mut self.detaching else { return };
         let timed_out = cx.now.mono_ms >= detaching.deadline;
-        let (requested_in, agreed) = (detaching.requested_in, detaching.agreed.clone());
         let (node, incarnation) = (cx.me(), cx.config.incarnation);
-        let Some((view, members)) = cx.view().map(|view| (view.id, view.ids())) else {
-            // Without a view, no member relies on this node and none can be asked.
-            match cx.watchdog.detach_refusal(&cx.watchdog_reads()) {
-                _ if !timed_out => {}
-                Some(text) => self.respond_to_detach(cx, &Response::Error(CoreError::Refused { text })),
-                None => self.finish_detaching(cx),
+        let Some(view) = cx.view() else {
+            if timed_out {
+                self.detach_without_view(cx);
             }
             return;
         };
@@ -78,19 +61,25 @@ impl Clients {
                         something; nothing was changed"
                 .to_owned();
             self.respond_to_detach(cx, &Response::Error(CoreError::Refused { text }));
-        } else if requested_in != Some(view) {
+        } else if detaching.requested_in != Some(view.id) {
             // Repeated in each view, because the entry may have been lost with the last one.
-            if let Some(detaching) = &mut self.detaching {
-                detaching.requested_in = Some(view);
-                detaching.agreed.clear();
-            }
+            detaching.requested_in = Some(view.id);
+            detaching.agreed.clear();
             cx.submit(Entry::Away { node, incarnation, detached: true });
             cx.emit(Effect::DetachRequested);
-        } else if members.iter().all(|id| *id == node || agreed.contains(id))
+        } else if cx.other_members().all(|id| detaching.agreed.contains(&id))
             && !cx.local.is_busy()
             && cx.watchdog.allows_detach(&cx.watchdog_reads())
         {
             self.finish_detaching(cx);
+        }
+    }
+
+    /// Without a view, no member relies on this node and none can be asked. Only the watchdog can object.
+    fn detach_without_view(&mut self, cx: &mut Context) {
+        match cx.watchdog.detach_refusal(&cx.watchdog_reads()) {
+            Some(text) => self.respond_to_detach(cx, &Response::Error(CoreError::Refused { text })),
+            None => self.finish_detaching(cx),
         }
     }
 
@@ -116,7 +105,7 @@ impl Clients {
     }
 
     /// Records that a member has agreed to wait for this node.
-    pub fn handle_will_wait(&mut self, cx: &Reads, from: NodeId, view: ViewId, incarnation: u64) {
+    pub fn handle_will_wait(&mut self, cx: &Reads, from: NodeId, view: ViewId, incarnation: Incarnation) {
         if let Some(detaching) = &mut self.detaching
             && detaching.requested_in == Some(view)
             && incarnation == cx.config.incarnation
@@ -127,6 +116,30 @@ impl Clients {
 }
 
 impl Reads<'_> {
+    /// Why this node cannot begin to detach.
+    fn detach_refusal(&self) -> Option<String> {
+        if let Some(name) = self.lost_peer().map(|id| self.name(id)) {
+            return Some(format!(
+                "{name} is lost and not fenced, and would not wait for this node; try again when it is \
+                 fenced or back"
+            ));
+        }
+        if self.is_needed_for_quorum() {
+            let text = "without this node the others have no quorum and would stop what they run; bring more \
+                        nodes up first";
+            return Some(text.to_owned());
+        }
+        self.watchdog.detach_refusal(&self.watchdog_reads())
+    }
+
+    /// Whether the other members that are not shutting down would lose quorum without this node.
+    fn is_needed_for_quorum(&self) -> bool {
+        let is_shutting_down =
+            |id: NodeId| self.state_of(id).is_some_and(|state| state.attributes.contains_key("shutdown"));
+        let staying: BTreeSet<NodeId> = self.other_members().filter(|id| !is_shutting_down(*id)).collect();
+        self.quorate() && !staying.is_empty() && !self.would_have_quorum(&staying)
+    }
+
     fn watchdog_reads(&self) -> watchdog::Reads<'_> {
         watchdog::Reads { cluster: self.cluster, local: self.local }
     }

@@ -26,7 +26,9 @@ use std::collections::BTreeMap;
 
 #[derive(Default)]
 pub(crate) struct Clients {
+    /// The requests that are forwarded to the DC, by id.
     pending: BTreeMap<u64, Pending>,
+    /// The requests to reload corosync.conf, by id.
     reloads: BTreeMap<u64, Reload>,
     detaching: Option<Detaching>,
 }
@@ -57,13 +59,14 @@ impl Clients {
     pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
         match entry {
             Entry::Fenced { node, .. } => {
-                self.on_fencing_ended(cx, *node, None);
+                self.on_fencing_ended(cx, *node, Ok(()));
                 self.retry_reloads(cx);
             }
             Entry::FenceEvent { event: Some(event), .. } if event.state != FenceState::Pending => {
                 let Some(node) = cx.id_of(&event.target) else { return };
                 let reason = event.reason.as_deref().unwrap_or_default();
-                self.on_fencing_ended(cx, node, (event.state == FenceState::Failed).then_some(reason));
+                let result = if event.state == FenceState::Failed { Err(reason) } else { Ok(()) };
+                self.on_fencing_ended(cx, node, result);
             }
             Entry::Prepare { stamp, origin, .. } => self.on_prepared(cx, *origin, stamp),
             Entry::Dismiss { node } if *node == cx.me() => self.on_dismissed(cx),
@@ -77,13 +80,14 @@ impl Clients {
             return cx.emit(Effect::DismissedUnexpectedly);
         }
         let peers: Vec<NodeId> =
-            cx.config.corosync.nodes.iter().map(|p| p.id).filter(|id| *id != cx.me()).collect();
+            cx.config.corosync.nodes.iter().map(|peer| peer.id).filter(|id| *id != cx.me()).collect();
         for peer in peers {
             cx.send(peer, Message::Leave);
         }
         cx.output(Output::Exit(Exit::Left));
     }
 
+    /// Forgets a forwarded request whose client has disconnected.
     pub fn abandon(&mut self, id: u64) {
         self.pending.remove(&id);
     }

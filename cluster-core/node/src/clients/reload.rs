@@ -1,12 +1,13 @@
 //! Clients that wait for a new corosync.conf to be in force.
 
-use super::{Clients, Context};
+use super::{Clients, Context, Reads};
 use crate::Output;
 use crate::config::CorosyncConf;
 use crate::coverage::cover;
 use crate::replica::entry::Entry;
 use rhapsody_protocol::{CoreError, Response};
 
+/// How long a reload may wait to be in force.
 const TIMEOUT_MS: u64 = 30_000;
 
 pub(super) struct Reload {
@@ -17,42 +18,23 @@ pub(super) struct Reload {
 impl Clients {
     /// Handles a request to put this node's corosync.conf, which the daemon has read, in force.
     pub fn handle_reload(&mut self, cx: &mut Context, id: u64, corosync: CorosyncConf) {
-        let in_force = cx.config.corosync.version;
-        let is_newer = corosync.version > in_force;
-        let refusal = if let Some(text) = cx.device_change_refusal(&corosync).filter(|_| is_newer) {
-            cover!(DeviceChangeRefused);
-            Some(CoreError::Refused { text: text.to_owned() })
-        } else if is_newer && cx.would_stay_without_quorum(&corosync) {
-            let text = "this part of the cluster has no quorum, and the new corosync.conf changes the quorum: it applies once a quorum of the nodes has it. Bring more nodes up; where they are gone for \
-                        good, 'rhapsody quorum expected-votes' says how many votes are left";
-            Some(CoreError::Refused { text: text.to_owned() })
-        } else if cx.view().is_none() {
-            Some(CoreError::NotReady { text: "no view is installed; try again".to_owned() })
-        } else if !is_newer && corosync.text != cx.config.corosync.text {
-            let text = format!(
-                "corosync.conf was changed, but its config_version {} is not greater than the {in_force} in force; \
-                 'rhapsody cluster sync corosync' makes it the newest and sends it to all nodes",
-                corosync.version
-            );
-            Some(CoreError::Refused { text })
+        if let Some(error) = cx.reload_refusal(&corosync) {
+            cx.output(Output::Reply { id, response: Response::Error(error) });
+        } else if corosync.version > cx.config.corosync.version {
+            self.submit_reload(cx, id, corosync);
         } else {
-            None
-        };
-        match refusal {
-            Some(error) => cx.output(Output::Reply { id, response: Response::Error(error) }),
-            None if !is_newer => cx.output(Output::Reply { id, response: Response::Done }),
-            None => self.submit_reload(cx, id, corosync),
+            cx.output(Output::Reply { id, response: Response::Done });
         }
     }
 
-    /// If the file removes a node, waits for that node to finish shutting down or to be fenced. The wait is short if
-    /// the node is a member, or its fencing has already failed.
+    /// Submits the file to the DC. If it removes a node, the reload first waits for that node to finish shutting down
+    /// or to be fenced. The wait is short if the node is a member, or its fencing has already failed.
     fn submit_reload(&mut self, cx: &mut Context, id: u64, corosync: CorosyncConf) {
         let blocked = cx.blocked_removal(&corosync);
         let is_wait_short =
             blocked.as_ref().is_some_and(|blocked| blocked.runs || cx.fencer.has_failed(&blocked.name));
-        let timeout = if is_wait_short { 2 * cx.token_ms() } else { TIMEOUT_MS };
-        let deadline = cx.now.mono_ms + timeout;
+        let timeout_ms = if is_wait_short { 2 * cx.token_ms() } else { TIMEOUT_MS };
+        let deadline = cx.now.mono_ms + timeout_ms;
         self.reloads.insert(id, Reload { corosync: corosync.clone(), deadline });
         if blocked.is_none() {
             cx.submit(Entry::CorosyncConf(Box::new(corosync)));
@@ -71,6 +53,7 @@ impl Clients {
         }
     }
 
+    /// Fails the reloads whose deadline has passed.
     pub fn tick_reloads(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         for (&id, reload) in self.reloads.iter().filter(|(_, reload)| now >= reload.deadline) {
@@ -80,5 +63,35 @@ impl Clients {
             cx.output(Output::Reply { id, response: Response::Error(error) });
         }
         self.reloads.retain(|_, reload| now < reload.deadline);
+    }
+}
+
+impl Reads<'_> {
+    /// Why this file cannot be put in force.
+    fn reload_refusal(&self, corosync: &CorosyncConf) -> Option<CoreError> {
+        let in_force = &self.config.corosync;
+        let is_newer = corosync.version > in_force.version;
+        if let Some(text) = self.device_change_refusal(corosync).filter(|_| is_newer) {
+            cover!(DeviceChangeRefused);
+            return Some(CoreError::Refused { text: text.to_owned() });
+        }
+        if is_newer && self.would_stay_without_quorum(corosync) {
+            let text = "this part of the cluster has no quorum, and the new corosync.conf changes the \
+                        quorum: it applies once a quorum of the nodes has it. Bring more nodes up; where \
+                        they are gone for good, 'rhapsody quorum expected-votes' says how many votes are left";
+            return Some(CoreError::Refused { text: text.to_owned() });
+        }
+        if self.view().is_none() {
+            return Some(CoreError::NotReady { text: "no view is installed; try again".to_owned() });
+        }
+        if !is_newer && corosync.text != in_force.text {
+            let text = format!(
+                "corosync.conf was changed, but its config_version {} is not greater than the {} in force; \
+                 'rhapsody cluster sync corosync' makes it the newest and sends it to all nodes",
+                corosync.version, in_force.version
+            );
+            return Some(CoreError::Refused { text });
+        }
+        None
     }
 }
