@@ -14,9 +14,22 @@ const DELAY_MAX_MS: u64 = 5_000;
 /// A failure that comes this long after the last retry time starts again with the first delay.
 const FORGET_MS: u64 = 60_000;
 
-/// The delayed operations, by node, resource and operation key.
+/// The next permitted attempt of each operation that has failed recently.
 #[derive(Default)]
-pub(super) struct Backoff(BTreeMap<(NodeId, String, String), Retry>);
+pub(super) struct Backoff(BTreeMap<FailedOperation, Retry>);
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct FailedOperation {
+    node: NodeId,
+    resource: String,
+    key: String,
+}
+
+impl FailedOperation {
+    fn new(node: NodeId, resource: &str, key: &str) -> FailedOperation {
+        FailedOperation { node, resource: resource.to_owned(), key: key.to_owned() }
+    }
+}
 
 struct Retry {
     delay_ms: u64,
@@ -24,23 +37,24 @@ struct Retry {
 }
 
 impl Backoff {
+    /// A failure starts or doubles the operation's delay, and any other result ends it.
     pub fn record(&mut self, outcome: &Outcome, now: u64) {
-        let key = (outcome.node, outcome.resource.id.clone(), outcome.record.key.clone());
-        let last = self.0.remove(&key).filter(|retry| now < retry.at + FORGET_MS);
+        let operation = FailedOperation::new(outcome.node, &outcome.resource.id, &outcome.record.key);
+        let last = self.0.remove(&operation).filter(|retry| now < retry.at + FORGET_MS);
         if outcome.blocks_dependents() && outcome.record.has_failed() {
             self.0.retain(|_, retry| now < retry.at + FORGET_MS);
             let delay_ms = last.map_or(DELAY_FIRST_MS, |retry| (2 * retry.delay_ms).min(DELAY_MAX_MS));
-            self.0.insert(key, Retry { delay_ms, at: now + delay_ms });
+            self.0.insert(operation, Retry { delay_ms, at: now + delay_ms });
         }
     }
 
     /// After a cleanup the administrator expects an attempt at once.
     pub fn reset(&mut self, node: NodeId, resource: &str) {
-        self.0.retain(|(failed_on, id, _), _| *failed_on != node || id != resource);
+        self.0.retain(|operation, _| operation.node != node || operation.resource != resource);
     }
 
     pub fn retry_at(&self, node: NodeId, resource: &str, key: &str) -> Option<u64> {
-        self.0.get(&(node, resource.to_owned(), key.to_owned())).map(|retry| retry.at)
+        self.0.get(&FailedOperation::new(node, resource, key)).map(|retry| retry.at)
     }
 }
 
@@ -68,6 +82,7 @@ mod tests {
     #[test]
     fn only_the_failing_operation_waits_and_only_until_it_succeeds() {
         let mut single = SingleNode::new(RESOURCES);
+        // Enough failures to reach the longest delay.
         for _ in 0..8 {
             single.run_transition(vec![action(1, "promote", "a", "")]);
             single.advance(super::DELAY_MAX_MS);

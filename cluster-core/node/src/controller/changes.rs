@@ -6,13 +6,14 @@ use crate::coverage::cover;
 use crate::invariant::{Checked, ensure};
 use crate::membership::view::ViewId;
 use crate::replica::config::{Configuration, Stamp};
-use crate::replica::disk::{SLOW_MS, STALL_MS};
+use crate::replica::disk::{SLOW_MS, STALL_MS, VIEWS_AHEAD};
 use crate::replica::entry::{Change, Entry, Origin};
 use crate::{Cib, NodeId};
 use rhapsody_cib::{Version, patch, time, unsupported};
 use rhapsody_protocol::{ConfigVersion, CoreError, EventData, Response};
 use std::collections::{BTreeSet, VecDeque};
 
+/// The maximum number of changes that wait for their turn.
 const QUEUE_MAX: usize = 1000;
 
 #[derive(Default)]
@@ -21,6 +22,7 @@ pub(super) struct Changes {
     pub stage: Stage,
 }
 
+/// The progress of the current change.
 #[derive(Default)]
 pub(super) enum Stage {
     #[default]
@@ -37,7 +39,9 @@ pub(crate) struct ChangeRequest {
     pub patch: String,
     /// `None` if the patch applies to any version.
     pub base: Option<ConfigVersion>,
+    /// The change is accepted without quorum.
     pub force: bool,
+    /// The author, for `update-user`.
     pub user: Option<String>,
     /// The configuration that an earlier view prepared for this request. If the current configuration descends from it,
     /// the DC commits an empty change. The disks then hold the request's change as of this view, so no copy from an
@@ -45,6 +49,7 @@ pub(crate) struct ChangeRequest {
     pub prepared: Option<Stamp>,
 }
 
+/// A change that was sent to the members, and is not decided yet.
 pub(super) struct Preparing {
     pub stamp: Stamp,
     /// The view that prepared it, or adopted it last.
@@ -55,6 +60,7 @@ pub(super) struct Preparing {
     /// The members whose disks have failed to store it.
     pub refused: BTreeSet<NodeId>,
     pub since: u64,
+    /// The change needs no quorum of disks.
     pub force: bool,
     /// A new view has put it in force; only the acknowledgement is missing.
     pub committed: bool,
@@ -70,28 +76,28 @@ impl Changes {
     pub fn preparing(&self) -> Option<&Preparing> {
         if let Stage::Preparing(change) = &self.stage { Some(change) } else { None }
     }
+
+    /// Resets the stage, whichever it is, and returns the change that was being prepared.
+    pub fn take_preparing(&mut self) -> Option<Preparing> {
+        if let Stage::Preparing(change) = std::mem::take(&mut self.stage) { Some(change) } else { None }
+    }
 }
 
 impl Controller {
     pub(super) fn changes_deadline(&self, cx: &Reads) -> Option<u64> {
-        let changes = Some(&self.changes).filter(|changes| !changes.is_idle())?;
+        if self.changes.is_idle() {
+            return None;
+        }
+        let now = cx.now.mono_ms;
         if self.worked_in_step {
-            return Some(cx.now.mono_ms);
+            return Some(now);
         }
         let race_until = cx.fence_race_until();
-        let due = changes.preparing().filter(|_| cx.view_uses_current_conf());
-        let next_decision_at = |change: &Preparing| match cx.slow_disks_at(change) {
-            at if at > cx.now.mono_ms => at,
-            at => at.max(change.since + STALL_MS),
-        };
-        let due = due.map(|change| {
-            if race_until > cx.now.mono_ms {
-                race_until
-            } else {
-                change.recording_until.unwrap_or(next_decision_at(change))
-            }
-        });
-        due.or(Some(race_until.max(cx.durability_deadline())).filter(|at| *at > cx.now.mono_ms))
+        match self.changes.preparing().filter(|_| cx.view_uses_current_conf()) {
+            Some(_) if race_until > now => Some(race_until),
+            Some(change) => Some(change.recording_until.unwrap_or_else(|| cx.next_decision_at(change))),
+            None => Some(race_until.max(cx.durability_deadline())).filter(|at| *at > now),
+        }
     }
 
     pub(super) fn queue_change(&mut self, cx: &mut Context, request: ChangeRequest) {
@@ -144,112 +150,70 @@ impl Controller {
             return Err(CoreError::NoQuorum);
         }
         let current = cx.replica.committed();
-        let current_version =
-            ConfigVersion { admin_epoch: current.stamp.admin_epoch, epoch: current.stamp.epoch };
-        let is_already_applied =
-            request.prepared.as_ref().is_some_and(|stamp| current.lineage.has_gone_on_from(stamp));
-        if !is_already_applied && request.base.is_some_and(|base| base != current_version) {
+        let current_version = config_version(&current.stamp);
+        if !cx.is_already_applied(&request) && request.base.is_some_and(|base| base != current_version) {
             return Err(CoreError::Stale { now: current_version });
         }
-        let Some(view) = cx.view().map(|v| v.id) else {
+        let Some(view) = cx.view() else {
             return Err(CoreError::NotReady { text: "no view is installed; try again".to_owned() });
         };
-        if let Some(origin) = request.origin.filter(|_| request.patch.is_empty() && !cx.needs_empty_change())
-        {
-            let refusal =
-                cx.fence_race_refusal(&current.cib).map(|text| Response::Error(CoreError::Refused { text }));
-            cx.respond(origin, refusal.unwrap_or(Response::Done));
+        let has_nothing_to_write = request.patch.is_empty() && !cx.needs_empty_change();
+        if has_nothing_to_write && let Some(origin) = request.origin {
+            if let Some(text) = cx.fence_race_refusal(&current.cib) {
+                return Err(CoreError::Refused { text });
+            }
+            cx.respond(origin, Response::Done);
             return Ok(());
         }
-        if let Some(view) = cx.view().filter(|_| cx.awaits_disks()) {
+        if cx.awaits_disks() {
             let lagging: Vec<String> =
                 cx.members_not_durable(view).into_iter().map(|id| cx.name(id)).collect();
             let text = format!("the change cannot be stored on {}; check their disks", lagging.join(", "));
             return Err(CoreError::NotDurable { text });
         }
         if let Stage::Validated(cib) = stage {
-            self.prepare_change(cx, &request, *cib, view);
-            return Ok(());
+            self.prepare_change(cx, &request, *cib, view.id);
+        } else {
+            self.changes.stage = Stage::Validated(Box::new(cx.validated_cib(&request)?));
+            self.changes.queue.push_front(request);
         }
-        let mut cib = current.cib.clone();
-        if !is_already_applied && !request.patch.is_empty() {
-            if request.origin.is_some() {
-                cx.list_first_nodes(&mut cib);
-            }
-            patch::apply(&mut cib, &request.patch).map_err(|e| CoreError::Invalid { text: e.to_string() })?;
-        }
-        cx.keep_members(&mut cib);
-        cx.keep_have_watchdog(&mut cib);
-        if let Some(error) = cib.errors_since(&current.cib).first() {
-            return Err(CoreError::Invalid { text: error.to_string() });
-        }
-        let refusal = cx
-            .fence_race_refusal(&cib)
-            .or_else(|| cx.node_removal_refusal(&cib))
-            .or_else(|| unsupported::unsafe_since(&cib, &current.cib).map(|setting| setting.to_string()))
-            .or_else(|| cx.watchdog_refusal(&cib))
-            .or_else(|| cx.adds_unread_sbd_device(&cib));
-        if let Some(text) = refusal.filter(|_| request.origin.is_some()) {
-            return Err(CoreError::Refused { text });
-        }
-        self.changes.stage = Stage::Validated(Box::new(cib));
-        self.changes.queue.push_front(request);
         Ok(())
     }
 
+    /// Gives the validated `cib` its version, and sends it to the members' disks.
     fn prepare_change(&mut self, cx: &mut Context, request: &ChangeRequest, mut cib: Cib, view: ViewId) {
         cover!(EmptyChangeWritten, request.patch.is_empty());
-        cx.finish_cib(&mut cib, request.user.as_deref(), request.origin);
+        cx.set_version_and_author(&mut cib, request.user.as_deref(), request.origin);
         let next = Configuration::new(cib, view, Some(&cx.replica.committed().lineage));
-        let change = match patch::diff(cx.cib(), &next.cib) {
-            Some(text) => Change::Patch(text),
-            None => Change::Whole(next.cib.to_xml()),
-        };
-        let stamp = next.stamp.clone();
-        // If the patch does not reproduce the result, the whole document is sent.
-        let change = match &change {
-            Change::Patch(text) if !cx.patch_reproduces(text, &stamp) => Change::Whole(next.cib.to_xml()),
-            _ => change,
-        };
+        let (change, stamp) = (cx.encode_change(&next), next.stamp.clone());
         cx.emit(Effect::Prepared(Box::new(next), request.origin));
-        let since = cx.now.mono_ms;
-        let force = request.force || !cx.quorate();
         self.changes.stage = Stage::Preparing(Preparing {
             stamp: stamp.clone(),
             view,
             origin: request.origin,
             stored: BTreeSet::new(),
             refused: BTreeSet::new(),
-            since,
-            force,
+            since: cx.now.mono_ms,
+            force: request.force || !cx.quorate(),
             committed: false,
             recording_until: None,
         });
         cx.sequence(Entry::Prepare { stamp, change, origin: request.origin });
         if planted!(cx.config, AcknowledgesBeforeSync)
-            && let Stage::Preparing(change) = std::mem::take(&mut self.changes.stage)
+            && let Some(change) = self.changes.take_preparing()
         {
             cx.sequence(Entry::Commit { stamp: change.stamp.clone() });
-            self.respond_applied(cx, change.origin, &change.stamp);
+            cx.respond_applied(&change);
         }
     }
 
-    pub(super) fn respond_applied(&mut self, cx: &mut Context, origin: Option<Origin>, stamp: &Stamp) {
-        if let Some(origin) = origin {
-            let version = ConfigVersion { admin_epoch: stamp.admin_epoch, epoch: stamp.epoch };
-            cx.respond(origin, Response::Applied { version });
-        }
-    }
-
+    /// Decides the prepared change when a wait for it may be over.
     pub fn tick_changes(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        let due = self.changes_deadline(cx).is_some_and(|at| now >= at);
-        if due
-            || self
-                .changes
-                .preparing()
-                .is_some_and(|change| change.recording_until.is_some() || now >= cx.slow_disks_at(change))
-        {
+        let is_due = self.changes_deadline(cx).is_some_and(|at| now >= at);
+        let is_polled =
+            |change: &Preparing| change.recording_until.is_some() || now >= cx.slow_disks_at(change);
+        if is_due || self.changes.preparing().is_some_and(is_polled) {
             self.decide_change(cx);
         }
     }
@@ -265,7 +229,56 @@ impl Controller {
     }
 }
 
+fn config_version(stamp: &Stamp) -> ConfigVersion {
+    ConfigVersion { admin_epoch: stamp.admin_epoch, epoch: stamp.epoch }
+}
+
+impl Context<'_> {
+    /// Acknowledges the change, if a client has requested it.
+    pub(super) fn respond_applied(&mut self, change: &Preparing) {
+        if let Some(origin) = change.origin {
+            self.respond(origin, Response::Applied { version: config_version(&change.stamp) });
+        }
+    }
+}
+
 impl Reads<'_> {
+    /// Whether an earlier view has put the request's change in force; see [`ChangeRequest::prepared`].
+    fn is_already_applied(&self, request: &ChangeRequest) -> bool {
+        request
+            .prepared
+            .as_ref()
+            .is_some_and(|stamp| self.replica.committed().lineage.has_gone_on_from(stamp))
+    }
+
+    /// The configuration that results from the request, if it is valid. A client's change must also be safe.
+    fn validated_cib(&self, request: &ChangeRequest) -> Result<Cib, CoreError> {
+        let current = self.cib();
+        let is_from_client = request.origin.is_some();
+        let mut cib = current.clone();
+        if !self.is_already_applied(request) && !request.patch.is_empty() {
+            if is_from_client {
+                self.list_first_nodes(&mut cib);
+            }
+            patch::apply(&mut cib, &request.patch).map_err(|e| CoreError::Invalid { text: e.to_string() })?;
+        }
+        self.keep_members(&mut cib);
+        self.keep_have_watchdog(&mut cib);
+        if let Some(error) = cib.errors_since(current).first() {
+            return Err(CoreError::Invalid { text: error.to_string() });
+        }
+        let refusal = self
+            .fence_race_refusal(&cib)
+            .or_else(|| self.node_removal_refusal(&cib))
+            .or_else(|| unsupported::unsafe_since(&cib, current).map(|setting| setting.to_string()))
+            .or_else(|| self.watchdog_refusal(&cib))
+            .or_else(|| self.adds_unread_sbd_device(&cib));
+        match refusal {
+            Some(text) if is_from_client => Err(CoreError::Refused { text }),
+            _ => Ok(cib),
+        }
+    }
+
     /// Until when changes wait for a quorum of disks to have the view's number.
     fn durability_deadline(&self) -> u64 {
         let wait_ms = if self.replica.disk_refuses() { SLOW_MS } else { STALL_MS };
@@ -291,6 +304,12 @@ impl Reads<'_> {
         change.since + wait_ms
     }
 
+    /// When the change stops waiting for slow disks, and after that, when it stops waiting for stalled ones.
+    fn next_decision_at(&self, change: &Preparing) -> u64 {
+        let slow_at = self.slow_disks_at(change);
+        if slow_at > self.now.mono_ms { slow_at } else { slow_at.max(change.since + STALL_MS) }
+    }
+
     /// Whether a request that changes nothing must still be written, once in a view.
     ///
     /// An absent node may hold a prepared change that was never acknowledged, which would otherwise win when it
@@ -299,16 +318,26 @@ impl Reads<'_> {
     fn needs_empty_change(&self) -> bool {
         let Some(view) = self.view().filter(|_| self.quorate()) else { return false };
         if view.needs_vote() {
-            let remembers = self.witness().grant().is_some_and(|grant| grant.views.is_some());
-            return remembers && !self.witness().has_recorded(self.replica.committed().stamp.revision());
+            let witness_has_storage = self.witness().grant().is_some_and(|grant| grant.views.is_some());
+            return witness_has_storage
+                && !self.witness().has_recorded(self.replica.committed().stamp.revision());
         }
-        let knows_all = self.quorum_memory().ordered == 0
+        let are_votes_overridden = self.quorum_memory().ordered != 0;
+        let has_all_acknowledged_changes = !are_votes_overridden
             && self.two_node_peer().is_none_or(|other| {
                 self.quorum_memory().met.contains(&other) && self.options().fencing_enabled()
             });
-        knows_all
+        has_all_acknowledged_changes
             && view.members.len() < self.config.corosync.nodes.len()
             && self.replica.committed().stamp.made_in != view.id
+    }
+
+    /// A patch from the committed configuration to `next`, or the whole document if no patch reproduces it.
+    fn encode_change(&self, next: &Configuration) -> Change {
+        match patch::diff(self.cib(), &next.cib) {
+            Some(text) if self.patch_reproduces(&text, &next.stamp) => Change::Patch(text),
+            _ => Change::Whole(next.cib.to_xml()),
+        }
     }
 
     fn patch_reproduces(&self, text: &str, stamp: &Stamp) -> bool {
@@ -327,15 +356,20 @@ impl Reads<'_> {
     /// version. None are skipped where the higher version wins a merge.
     fn epochs_to_skip(&self) -> u64 {
         let nodes = self.config.corosync.nodes.len();
-        let view = self.view().filter(|view| view.members.len() < nodes && view.witness.is_none());
-        let view = view.filter(|_| nodes > 2 && self.quorate() && !self.ignores_quorum());
-        let views =
-            view.map(|view| view.id.counter.saturating_sub(self.replica.committed().stamp.made_in.counter));
-        views.filter(|views| *views >= crate::replica::disk::VIEWS_AHEAD / 2).unwrap_or(0)
+        let Some(view) = self.view() else { return 0 };
+        let has_absent_nodes = view.members.len() < nodes;
+        let applies = has_absent_nodes
+            && view.witness.is_none()
+            && nodes > 2
+            && self.quorate()
+            && !self.ignores_quorum();
+        let views_since_change =
+            view.id.counter.saturating_sub(self.replica.committed().stamp.made_in.counter);
+        // A gap of half the reserved numbers counts as the sign of a power cut.
+        if applies && views_since_change >= VIEWS_AHEAD / 2 { views_since_change } else { 0 }
     }
 
-    /// Raises the epoch and records the author.
-    fn finish_cib(&self, cib: &mut Cib, user: Option<&str>, origin: Option<Origin>) {
+    fn set_version_and_author(&self, cib: &mut Cib, user: Option<&str>, origin: Option<Origin>) {
         let before = &self.replica.committed().stamp;
         let requested = cib.version();
         let epoch = if requested.admin_epoch > before.admin_epoch {

@@ -1,6 +1,6 @@
 //! `cleanup` and `refresh`: failures, or whole histories, are erased, so that the resources are probed again.
 
-use super::Context;
+use super::{Context, Reads};
 use crate::coverage::cover;
 use crate::local::started;
 use crate::ocf::Task;
@@ -11,16 +11,72 @@ use crate::{Cib, NodeId};
 use rhapsody_protocol::{CoreError, Response};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// A client's request to clean up or refresh.
 pub(crate) struct Cleanup {
     /// `None`: all resources.
     pub resource: Option<String>,
     /// Selects only the named resource, and not the group or clone that contains it.
     pub strict: bool,
+    /// `None`: all nodes that are online.
     pub node: Option<String>,
     /// The operation, as it appears in the name of a fail count: `monitor_10000`.
     pub operation: Option<String>,
     /// A refresh, which also erases histories without failures.
     pub is_refresh: bool,
+}
+
+/// A request, resolved against the view and the configuration.
+struct Scope {
+    request: Cleanup,
+    only_node: Option<NodeId>,
+    online: BTreeSet<NodeId>,
+    /// `None`: all resources.
+    selection: Option<Selection>,
+    in_maintenance: bool,
+}
+
+/// A history that is to be erased.
+struct Erasure<'a> {
+    node: NodeId,
+    history_id: &'a str,
+    /// The node also forgets that it has started the resource, and so will not stop it.
+    releases: bool,
+}
+
+impl Scope {
+    fn selects_node(&self, node: NodeId) -> bool {
+        self.only_node.map_or_else(|| self.online.contains(&node), |only| only == node)
+    }
+
+    fn selects_history(&self, history_id: &str) -> bool {
+        self.selection.as_ref().is_none_or(|selection| selection.matches_history(history_id))
+    }
+
+    /// Whether the request names a resource that is not in the configuration.
+    fn names_deleted_resource(&self) -> bool {
+        self.selection.as_ref().is_some_and(|selection| !selection.configured)
+    }
+
+    /// To rename a running resource, the user refreshes its old name in maintenance mode, which releases it.
+    fn releases(&self) -> bool {
+        self.request.is_refresh && self.in_maintenance && self.names_deleted_resource()
+    }
+
+    /// Whether the selected operation, or any if none is selected, has failed or has a fail count.
+    fn selects_failure(&self, state: &NodeState, history_id: &str, history: &History) -> bool {
+        let operation = self.request.operation.as_deref();
+        let is_failed_record = |op: &OpRecord| {
+            operation.is_none_or(|selected| selected == format!("{}_{}", op.task, op.interval_ms))
+                && op.has_failed()
+        };
+        // A fail count is named `fail-count-RESOURCE#OPERATION`.
+        let mut fail_counts =
+            state.attributes.keys().filter_map(|name| name.strip_prefix("fail-count-")?.rsplit_once('#'));
+        history.ops.values().any(is_failed_record)
+            || fail_counts.any(|(resource, failed)| {
+                base(resource) == base(history_id) && operation.is_none_or(|selected| selected == failed)
+            })
+    }
 }
 
 impl Context<'_> {
@@ -36,136 +92,146 @@ impl Context<'_> {
 
     /// Sequences the entries that erase the selected histories and fail counts, and responds to the client.
     pub(super) fn clean(&mut self, origin: Origin, request: Cleanup) {
-        let only_node = match &request.node {
-            Some(name) => match self.id_of(name) {
-                Some(id) => Some(id),
-                None => {
-                    self.respond(origin, Response::Error(CoreError::UnknownNode { node: name.clone() }));
-                    return;
+        let scope = match self.cleanup_scope(request) {
+            Ok(scope) => scope,
+            Err(error) => return self.respond(origin, Response::Error(error)),
+        };
+        for (&node, state) in self.status().nodes.iter().filter(|(node, _)| scope.selects_node(**node)) {
+            for (history_id, history) in state.resources.iter().filter(|(id, _)| scope.selects_history(id)) {
+                if let Some(erasure) = self.erasure_of(&scope, node, state, history_id, history) {
+                    self.erase(&scope, &erasure);
                 }
-            },
+            }
+        }
+        self.respond(origin, Response::Done);
+    }
+
+    fn erase(&mut self, scope: &Scope, erasure: &Erasure) {
+        let Erasure { node, history_id, releases } = *erasure;
+        // The names of fail counts may lack the instance number.
+        let is_single_instance =
+            scope.selection.as_ref().is_some_and(|selection| !selection.instances.is_empty());
+        let counted_as = if is_single_instance { history_id } else { base(history_id) };
+        for entry in self.clear_failures(node, counted_as, scope.request.operation.as_deref()) {
+            self.sequence(entry);
+        }
+        let forget =
+            |slot| Entry::Forget { node, resource: history_id.to_owned(), slot, transition_key: None };
+        if releases {
+            self.sequence(forget(Some(started::SLOT.to_owned())));
+        }
+        self.sequence(forget(None));
+    }
+}
+
+impl Reads<'_> {
+    /// Resolves the names in the request, and refuses it if it is not safe.
+    fn cleanup_scope(&self, request: Cleanup) -> Result<Scope, CoreError> {
+        let only_node = match &request.node {
+            Some(name) => {
+                Some(self.id_of(name).ok_or_else(|| CoreError::UnknownNode { node: name.clone() })?)
+            }
             None => None,
         };
+        let online = self.nodes_to_clean();
         // Only the history shows what may still run on an absent node. Without it, the cluster would start a second
-        // copy and not fence.
-        let mut online: BTreeSet<NodeId> = self.view().map(|view| view.ids()).unwrap_or_default();
-        // A dismissed node stays a member until the next view.
-        let is_staying = |state: &NodeState| !state.detached && state.expected;
-        cover!(
-            RefreshSkipsDismissedNode,
-            online.iter().any(|id| self.state_of(*id).is_some_and(|s| !s.expected))
-        );
-        online.retain(|id| self.state_of(*id).is_none_or(is_staying));
-        // The exception is a refresh that releases a shutdown lock.
-        let is_locked = |id: &NodeId| {
-            let state = self.state_of(*id).filter(|state| !state.expected && !state.detached);
-            let mut locks = state.iter().flat_map(|state| state.resources.values());
-            request.is_refresh
-                && request.resource.is_some()
-                && locks.any(|history| history.shutdown_lock.is_some())
-        };
-        if let Some(id) = only_node.filter(|id| !online.contains(id) && !is_locked(id)) {
+        // copy and not fence. The exception is a refresh that releases a shutdown lock.
+        let may_unlock = request.is_refresh && request.resource.is_some();
+        let may_clean = |id: &NodeId| online.contains(id) || (may_unlock && self.is_down_with_lock(*id));
+        if let Some(id) = only_node.filter(|id| !may_clean(id)) {
             let text = format!(
-                "{} is not online, and what may still run there must not be forgotten; try again when it is back",
+                "{} is not online, and what may still run there must not be forgotten; try again when it is \
+                 back",
                 self.name(id)
             );
-            self.respond(origin, Response::Error(CoreError::Refused { text }));
-            return;
+            return Err(CoreError::Refused { text });
         }
-        let is_selected = |id: &NodeId| only_node.map_or_else(|| online.contains(id), |only| only == *id);
         let selection = request.resource.as_ref().map(|name| {
             Selection::of(self.cib(), name, request.strict).unwrap_or_else(|| Selection::removed(name))
         });
-        let selects = |history_id: &str| {
-            selection.as_ref().is_none_or(|selection| selection.matches_history(history_id))
+        let in_maintenance = self.options().maintenance_mode();
+        let scope = Scope { request, only_node, online, selection, in_maintenance };
+        self.check_deleted_resource(&scope)?;
+        Ok(scope)
+    }
+
+    /// The members that are neither detached nor dismissed. A dismissed node stays a member until the next view.
+    fn nodes_to_clean(&self) -> BTreeSet<NodeId> {
+        let mut members: BTreeSet<NodeId> = self.view().map(|view| view.ids()).unwrap_or_default();
+        cover!(
+            RefreshSkipsDismissedNode,
+            members.iter().any(|id| self.state_of(*id).is_some_and(|state| !state.expected))
+        );
+        members.retain(|id| self.state_of(*id).is_none_or(|state| !state.detached && state.expected));
+        members
+    }
+
+    /// Whether the node has shut down, and a resource is locked to it.
+    fn is_down_with_lock(&self, node: NodeId) -> bool {
+        self.state_of(node).is_some_and(|state| {
+            !state.expected
+                && !state.detached
+                && state.resources.values().any(|history| history.shutdown_lock.is_some())
+        })
+    }
+
+    /// A resource that is not configured must have a history, and is released only if it runs on no absent node.
+    fn check_deleted_resource(&self, scope: &Scope) -> Result<(), CoreError> {
+        let Some(name) = scope.request.resource.as_ref().filter(|_| scope.names_deleted_resource()) else {
+            return Ok(());
         };
         let nodes = &self.status().nodes;
-        if let (Some(selection), Some(name)) = (&selection, &request.resource)
-            && !selection.configured
-            && !nodes
-                .values()
-                .flat_map(|state| state.resources.keys())
-                .any(|history_id| selection.matches_history(history_id))
-        {
-            let resource = name.clone();
-            self.respond(origin, Response::Error(CoreError::UnknownResource { resource }));
-            return;
+        let mut history_ids = nodes.values().flat_map(|state| state.resources.keys());
+        if !history_ids.any(|id| scope.selects_history(id)) {
+            return Err(CoreError::UnknownResource { resource: name.clone() });
         }
-        // To rename a running resource, the user refreshes its old name in maintenance mode, which releases it.
-        let cib = self.cib();
-        let in_maintenance = self.options().maintenance_mode();
-        let releases = request.is_refresh
-            && in_maintenance
-            && selection.as_ref().is_some_and(|selection| !selection.configured);
-        let runs_selected = |state: &NodeState| {
-            state.resources.iter().any(|(history_id, history)| selects(history_id) && history.shows_active())
+        if !scope.releases() || scope.only_node.is_some() {
+            return Ok(());
+        }
+        let runs_it = |state: &NodeState| {
+            state.resources.iter().any(|(id, history)| scope.selects_history(id) && history.shows_active())
         };
-        let mut absent = nodes.iter().filter(|(id, _)| only_node.is_none() && !online.contains(id));
-        if let Some((id, _)) = absent.find(|(_, state)| releases && runs_selected(state)) {
+        if let Some((id, _)) = nodes.iter().find(|(id, state)| !scope.online.contains(id) && runs_it(state)) {
             let text = format!(
                 "it runs on {}, which is not online and would stop it; try again when that is back",
                 self.name(*id)
             );
-            return self.respond(origin, Response::Error(CoreError::Refused { text }));
+            return Err(CoreError::Refused { text });
         }
+        Ok(())
+    }
+
+    /// Decides about one selected history. `None` if it is kept.
+    fn erasure_of<'id>(
+        &self,
+        scope: &Scope,
+        node: NodeId,
+        state: &NodeState,
+        history_id: &'id str,
+        history: &History,
+    ) -> Option<Erasure<'id>> {
+        let is_refresh = scope.request.is_refresh;
         // A deleted, active resource keeps its history unless it was renamed, so that the user can still name it.
-        let is_orphan = |history_id: &str, history: &History| {
-            in_maintenance && selection.is_none() && history.shows_active() && !is_configured(cib, history_id)
-        };
-        let operation = request.operation.as_deref();
-        let mut to_erase = Vec::new();
-        for (id, state) in nodes.iter().filter(|(id, _)| is_selected(id)) {
-            for (history_id, history) in state.resources.iter().filter(|(history_id, _)| selects(history_id))
-            {
-                let has_failed = history.ops.values().any(|op| {
-                    let is_selected_operation =
-                        operation.is_none_or(|wanted| wanted == format!("{}_{}", op.task, op.interval_ms));
-                    is_selected_operation && op.has_failed()
-                }) || state.attributes.keys().any(|name| {
-                    let rest = name.strip_prefix("fail-count-").and_then(|r| r.rsplit_once('#'));
-                    rest.is_some_and(|(r, op)| {
-                        base(r) == base(history_id) && operation.is_none_or(|wanted| wanted == op)
-                    })
-                });
-                cover!(
-                    RefreshSparesMigrationTarget,
-                    self.is_migrating_to(*id, history_id, |source| !is_selected(&source))
-                );
-                // An absent node's history is erased only to release a shutdown lock.
-                let is_safe = online.contains(id) || history.shutdown_lock.is_some();
-                let is_orphan = is_orphan(history_id, history);
-                let is_renamed =
-                    request.is_refresh && is_orphan && is_found_by_another_name(cib, state, history);
-                if (has_failed || is_renamed || (request.is_refresh && !is_orphan))
-                    && is_safe
-                    && !self.is_migrating_to(*id, history_id, |source| !is_selected(&source))
-                {
-                    to_erase.push((*id, history_id.clone(), releases || is_renamed));
-                }
-            }
-        }
-        // The names of fail counts may lack the instance number.
-        let is_single_instance = selection.is_some_and(|selection| !selection.instances.is_empty());
-        for (node, history_id, releases) in to_erase {
-            for entry in self.clear_failures(
-                node,
-                if is_single_instance { &history_id } else { base(&history_id) },
-                operation,
-            ) {
-                self.sequence(entry);
-            }
-            if releases {
-                let (resource, slot) = (history_id.clone(), Some(started::SLOT.to_owned()));
-                self.sequence(Entry::Forget { node, resource, slot, transition_key: None });
-            }
-            self.sequence(Entry::Forget { node, resource: history_id, slot: None, transition_key: None });
-        }
-        self.respond(origin, Response::Done);
+        let is_orphan = scope.in_maintenance
+            && scope.selection.is_none()
+            && history.shows_active()
+            && !is_configured(self.cib(), history_id);
+        let is_renamed = is_refresh && is_orphan && is_found_by_another_name(self.cib(), state, history);
+        let is_requested =
+            scope.selects_failure(state, history_id, history) || is_renamed || (is_refresh && !is_orphan);
+        // An absent node's history is erased only to release a shutdown lock.
+        let is_safe = scope.online.contains(&node) || history.shutdown_lock.is_some();
+        // The target of a migration keeps its history for as long as the source keeps its own.
+        let is_migration_target =
+            || self.is_migrating_to(node, history_id, |source| !scope.selects_node(source));
+        cover!(RefreshSparesMigrationTarget, is_migration_target());
+        let releases = scope.releases() || is_renamed;
+        (is_requested && is_safe && !is_migration_target()).then_some(Erasure { node, history_id, releases })
     }
 }
 
-/// Whether a probe of a configured resource with the same agent and parameters has found it. Without parameters, an
-/// agent identifies a resource only by its name.
+/// Whether the resource of `old` was found by a probe of a configured one with the same agent and parameters. Without
+/// parameters, an agent identifies a resource only by its name.
 fn is_found_by_another_name(cib: &Cib, state: &NodeState, old: &History) -> bool {
     let Some(last) = old.ops.get("last_0").filter(|op| op.digest != digest_of(&BTreeMap::new(), 0)) else {
         return false;

@@ -1,12 +1,12 @@
 //! Commits or rolls back a prepared change, from the members' reports about their disks.
 
-use super::changes::Stage;
-use super::{Context, Controller, Effect};
+use super::changes::{Preparing, Stage};
+use super::{Context, Controller, Effect, Reads};
 use crate::NodeId;
 use crate::bugs::planted;
 use crate::coverage::cover;
 use crate::membership::ViewInstalled;
-use crate::membership::view::ViewId;
+use crate::membership::view::{View, ViewId};
 use crate::replica::config::Stamp;
 use crate::replica::disk::STALL_MS;
 use crate::replica::entry::Entry;
@@ -15,6 +15,27 @@ use std::collections::BTreeSet;
 
 /// How long the witness may take to store a change, which is put in force afterwards in any case.
 const RECORD_TIMEOUT_MS: u64 = 15_000;
+
+/// What the members' reports mean for a prepared change.
+enum Decision {
+    Wait,
+    Commit {
+        /// The disks that have the change are a quorum only with the witness's vote.
+        needs_witness: bool,
+        /// The members whose disks have not stored it in time.
+        slow_members: BTreeSet<NodeId>,
+    },
+    RollBack,
+}
+
+/// The state of a change at the witness.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Recording {
+    /// The witness has stored the change, or does not have to.
+    Settled,
+    Awaited,
+    TimedOut,
+}
 
 impl Controller {
     /// Handles a member's report that its disk has stored this configuration (`ok`), or has failed to.
@@ -27,15 +48,16 @@ impl Controller {
         if is_marked_failing == ok {
             cx.sequence(Entry::Persisting { node: from, ok });
         }
-        if let Stage::Preparing(change) = &mut self.changes.stage {
-            // A disk that has the change keeps it, even if a later write fails.
-            if change.stamp == *stamp && !change.stored.contains(&from) {
-                if ok {
-                    change.refused.remove(&from);
-                    change.stored.insert(from)
-                } else {
-                    change.refused.insert(from)
-                };
+        // A disk that has the change keeps it, even if a later write fails.
+        if let Stage::Preparing(change) = &mut self.changes.stage
+            && change.stamp == *stamp
+            && !change.stored.contains(&from)
+        {
+            if ok {
+                change.refused.remove(&from);
+                change.stored.insert(from);
+            } else {
+                change.refused.insert(from);
             }
         }
         self.decide_change(cx);
@@ -43,140 +65,175 @@ impl Controller {
 
     /// Commits if enough disks have the change, and rolls back if that can no longer happen.
     pub(super) fn decide_change(&mut self, cx: &mut Context) {
-        let now = cx.now.mono_ms;
-        let requester = self.changes.preparing().and_then(|change| change.origin);
-        cover!(ChangeAwaitsRace, requester.is_some() && now < cx.fence_race_until());
-        if (requester.is_some() && now < cx.fence_race_until()) || !cx.view_uses_current_conf() {
+        let Some(change) = self.changes.preparing() else { return };
+        let awaits_race = change.origin.is_some() && cx.now.mono_ms < cx.fence_race_until();
+        cover!(ChangeAwaitsRace, awaits_race);
+        if awaits_race || !cx.view_uses_current_conf() {
             return;
         }
         let Some(view) = cx.view() else { return };
-        let is_two_node = cx.has_both_nodes();
-        let votes = crate::quorum::votes(&cx.config);
-        let votes_of = |nodes: &BTreeSet<NodeId>| -> u32 { nodes.iter().filter_map(|n| votes.get(n)).sum() };
-        let Some(change) = self.changes.preparing() else { return };
-        let is_late = now >= cx.slow_disks_at(change);
-        // The members whose disks are still awaited.
-        let awaited: BTreeSet<NodeId> = view
-            .ids()
-            .into_iter()
-            .filter(|n| !change.stored.contains(n) && !change.refused.contains(n))
-            .filter(|n| is_two_node || !view.cannot_persist.contains(n))
-            .collect();
-        let majority = view.quorum.expected / 2 + 1;
-        let member_votes = votes_of(&view.ids());
-        // The change needs a quorum of votes. In a two-node cluster it needs both nodes, as long as both disks work.
-        let required_votes =
-            if is_two_node { member_votes } else { majority.max(view.quorum.quorum).min(member_votes) };
-        let dc_has_stored = change.stored.contains(&view.dc);
-        let has_required_votes = votes_of(&change.stored) >= required_votes && dc_has_stored;
-        let is_wait_over = awaited.is_empty() || is_late;
-        let minimum_votes = if change.force { 1 } else { view.quorum.quorum };
-        // A DC whose own disk fails rolls the change back before it hands over.
-        let has_failed = change.refused.contains(&view.dc)
-            || (is_wait_over
-                && votes_of(&(&view.ids() - &change.refused)) + cx.device_votes() < minimum_votes);
-        let stored_votes = votes_of(&change.stored);
-        if has_required_votes
-            || change.recording_until.is_some()
-            || (is_wait_over && dc_has_stored && stored_votes + cx.device_votes() >= minimum_votes)
-        {
-            let needs_witness =
-                view.witness.is_some() && view.quorum.quorate && stored_votes < view.quorum.quorum;
-            let Some(is_safe) = (if needs_witness { self.record_change(cx) } else { Some(true) }) else {
-                return;
-            };
-            let Stage::Preparing(change) = std::mem::take(&mut self.changes.stage) else { return };
-            for node in awaited.iter().filter(|_| is_late) {
-                cx.sequence(Entry::Persisting { node: *node, ok: false });
-            }
-            if !change.committed {
-                cx.sequence(Entry::Commit { stamp: change.stamp.clone() });
-            }
-            match change.origin.filter(|_| !is_safe) {
-                None => self.respond_applied(cx, change.origin, &change.stamp),
-                Some(origin) => {
-                    let text = "the change is in force, but the witness has not stored it; check the witness and its disk";
-                    cx.respond(origin, Response::Error(CoreError::NotReady { text: text.to_owned() }));
+        match cx.decision_on(change, view) {
+            Decision::Wait => {}
+            Decision::Commit { needs_witness, slow_members } => {
+                let recording = if needs_witness { self.record_change(cx) } else { Recording::Settled };
+                if recording != Recording::Awaited {
+                    self.commit_change(cx, &slow_members, recording);
                 }
             }
-            cx.emit(Effect::ChangeDecided);
-        } else if has_failed || (is_late && now >= change.since + STALL_MS) {
-            let Stage::Preparing(change) = std::mem::take(&mut self.changes.stage) else { return };
-            if !change.committed {
-                cx.emit(Effect::RolledBack(change.stamp.clone()));
-            }
-            // If some disks failed, the others may just not have answered yet.
-            let at_fault = |id: &NodeId| {
-                if change.refused.is_empty() {
-                    !change.stored.contains(id)
-                } else {
-                    change.refused.contains(id)
-                }
-            };
-            let refused: Vec<String> =
-                view.ids().into_iter().filter(at_fault).map(|id| cx.name(id)).collect();
-            if !change.committed {
-                cx.sequence(Entry::Withdraw { stamp: change.stamp.clone() });
-            }
-            let is_disk = !change.refused.is_empty() || !view.cannot_persist.is_empty();
-            let hint =
-                if is_disk { "check their disks" } else { "they do not answer: is this node cut off?" };
-            let missing_on = format!("not on disk on {}; {hint}", refused.join(", "));
-            // A change that a view has adopted cannot be rolled back.
-            let error = if change.committed {
-                CoreError::NotReady { text: format!("the change is in force, but {missing_on}") }
-            } else {
-                CoreError::NotDurable { text: format!("the change is {missing_on}") }
-            };
-            if let Some(origin) = change.origin {
-                cx.respond(origin, Response::Error(error));
-            }
-            cx.emit(Effect::ChangeDecided);
+            Decision::RollBack => self.roll_back_change(cx, view),
         }
     }
 
-    /// Records the change at the witness, because nodes without it could form a quorum with the witness's vote. Returns
-    /// `None` while the confirmation is awaited, and then whether the change can be acknowledged.
-    fn record_change(&mut self, cx: &mut Context) -> Option<bool> {
-        let Stage::Preparing(change) = &mut self.changes.stage else { return None };
+    fn commit_change(&mut self, cx: &mut Context, slow_members: &BTreeSet<NodeId>, recording: Recording) {
+        let Some(change) = self.changes.take_preparing() else { return };
+        for &node in slow_members {
+            cx.sequence(Entry::Persisting { node, ok: false });
+        }
+        if !change.committed {
+            cx.sequence(Entry::Commit { stamp: change.stamp.clone() });
+        }
+        match change.origin {
+            Some(origin) if recording == Recording::TimedOut => {
+                let text = "the change is in force, but the witness has not stored it; check the witness and \
+                            its disk";
+                cx.respond(origin, Response::Error(CoreError::NotReady { text: text.to_owned() }));
+            }
+            _ => cx.respond_applied(&change),
+        }
+        cx.emit(Effect::ChangeDecided);
+    }
+
+    /// Gives the change up. One that a view has adopted stays in force, and is only reported as not durable.
+    fn roll_back_change(&mut self, cx: &mut Context, view: &View) {
+        let Some(change) = self.changes.take_preparing() else { return };
+        if !change.committed {
+            cx.emit(Effect::RolledBack(change.stamp.clone()));
+            cx.sequence(Entry::Withdraw { stamp: change.stamp.clone() });
+        }
+        if let Some(origin) = change.origin {
+            let error = cx.not_stored_error(&change, view);
+            cx.respond(origin, Response::Error(error));
+        }
+        cx.emit(Effect::ChangeDecided);
+    }
+
+    /// Records the change at the witness, because nodes without it could form a quorum with the witness's vote.
+    fn record_change(&mut self, cx: &mut Context) -> Recording {
+        let Stage::Preparing(change) = &mut self.changes.stage else { return Recording::Awaited };
         let cannot_record = cx.witness().grant().is_some_and(|grant| grant.views.is_none());
         if cannot_record || cx.witness().has_recorded(change.stamp.revision()) {
-            return Some(true);
+            return Recording::Settled;
         }
         if change.recording_until.is_none() {
             cover!(ChangeAwaitsWitness);
             cx.emit(Effect::RecordAtWitness(change.stamp.revision()));
         }
-        (cx.now.mono_ms >= *change.recording_until.get_or_insert(cx.now.mono_ms + RECORD_TIMEOUT_MS))
-            .then_some(false)
+        let now = cx.now.mono_ms;
+        let until = *change.recording_until.get_or_insert(now + RECORD_TIMEOUT_MS);
+        if now >= until { Recording::TimedOut } else { Recording::Awaited }
     }
 
     /// Continues with a change that an earlier view prepared, if the new view has adopted it.
     pub(super) fn resume_change(&mut self, cx: &mut Context, installed: &ViewInstalled) {
-        let in_force = cx.replica.committed().stamp.clone();
-        let now = cx.now.mono_ms;
-        let (view, quorate) = (cx.view_id().unwrap_or_default(), cx.quorate());
-        // Between two votes, a quorate view may have existed that no member knows.
-        let votes_from = cx.witness().grant().and_then(|grant| grant.views).map_or(0, |(first, _)| first);
-        let needs_vote = cx.view().is_some_and(|view| view.needs_vote());
-        if let Stage::Preparing(mut change) = std::mem::take(&mut self.changes.stage) {
-            let is_same_vote = !needs_vote || change.view.counter >= votes_from;
-            // In a quorate view between the two another change may have been prepared, and would win.
-            let is_next = installed.follows <= std::mem::replace(&mut change.view, view);
-            if change.stamp == in_force && is_next && is_same_vote && (quorate || change.force) {
-                change.committed = true;
-                change.stored.clone_from(&installed.stored);
-                if planted!(cx.config, ForgetsStoredCopies) {
-                    change.stored.clear();
-                }
-                change.refused.clear();
-                (change.since, change.recording_until) = (now, None);
-                self.changes.stage = Stage::Preparing(change);
-                self.decide_change(cx);
-            } else if let Some(origin) = change.origin {
-                let text = "the view changed while the change was made; look whether it is there".to_owned();
-                cx.respond(origin, Response::Error(CoreError::Uncertain { text }));
+        let Some(mut change) = self.changes.take_preparing() else { return };
+        if cx.has_adopted_change(&change, installed) {
+            change.view = cx.view_id().unwrap_or_default();
+            change.committed = true;
+            change.stored.clone_from(&installed.stored);
+            if planted!(cx.config, ForgetsStoredCopies) {
+                change.stored.clear();
             }
+            change.refused.clear();
+            change.since = cx.now.mono_ms;
+            change.recording_until = None;
+            self.changes.stage = Stage::Preparing(change);
+            self.decide_change(cx);
+        } else if let Some(origin) = change.origin {
+            let text = "the view changed while the change was made; look whether it is there".to_owned();
+            cx.respond(origin, Response::Error(CoreError::Uncertain { text }));
         }
+    }
+}
+
+impl Reads<'_> {
+    fn decision_on(&self, change: &Preparing, view: &View) -> Decision {
+        let votes = crate::quorum::votes(&self.config);
+        let votes_of =
+            |nodes: &BTreeSet<NodeId>| -> u32 { nodes.iter().filter_map(|id| votes.get(id)).sum() };
+        let (now, members) = (self.now.mono_ms, view.ids());
+        let stored_votes = votes_of(&change.stored);
+        let awaited = self.awaited_disks(change, view);
+        let is_late = now >= self.slow_disks_at(change);
+        let is_wait_over = awaited.is_empty() || is_late;
+        // When the wait is over, the fewest disks that are safe will do. The quorum device's votes count for them.
+        let minimum_votes = if change.force { 1 } else { view.quorum.quorum };
+        let reaches_minimum = |disk_votes: u32| disk_votes + self.device_votes() >= minimum_votes;
+
+        let has_enough_disks = stored_votes >= self.votes_to_commit_at_once(view, votes_of(&members))
+            || (is_wait_over && reaches_minimum(stored_votes));
+        if (change.stored.contains(&view.dc) && has_enough_disks) || change.recording_until.is_some() {
+            let needs_witness =
+                view.witness.is_some() && view.quorum.quorate && stored_votes < view.quorum.quorum;
+            let slow_members = if is_late { awaited } else { BTreeSet::new() };
+            return Decision::Commit { needs_witness, slow_members };
+        }
+        // A DC whose own disk fails rolls the change back before it hands over.
+        let has_failed = change.refused.contains(&view.dc)
+            || (is_wait_over && !reaches_minimum(votes_of(&(&members - &change.refused))));
+        let has_stalled = is_late && now >= change.since + STALL_MS;
+        if has_failed || has_stalled { Decision::RollBack } else { Decision::Wait }
+    }
+
+    /// The members that have not reported yet. A disk that is known to fail is awaited only in a two-node cluster.
+    fn awaited_disks(&self, change: &Preparing, view: &View) -> BTreeSet<NodeId> {
+        let is_two_node = self.has_both_nodes();
+        view.members
+            .keys()
+            .copied()
+            .filter(|id| !change.stored.contains(id) && !change.refused.contains(id))
+            .filter(|id| is_two_node || !view.cannot_persist.contains(id))
+            .collect()
+    }
+
+    /// A change needs a quorum of votes. In a two-node cluster it needs both nodes, as long as both disks work.
+    fn votes_to_commit_at_once(&self, view: &View, member_votes: u32) -> u32 {
+        if self.has_both_nodes() {
+            return member_votes;
+        }
+        let majority = view.quorum.expected / 2 + 1;
+        majority.max(view.quorum.quorum).min(member_votes)
+    }
+
+    /// The client's error for a change that too few disks have stored.
+    fn not_stored_error(&self, change: &Preparing, view: &View) -> CoreError {
+        // If some disks failed, the others may just not have answered yet.
+        let is_at_fault = |id: &NodeId| {
+            if change.refused.is_empty() { !change.stored.contains(id) } else { change.refused.contains(id) }
+        };
+        let names: Vec<String> = view.ids().into_iter().filter(is_at_fault).map(|id| self.name(id)).collect();
+        let has_disk_failure = !change.refused.is_empty() || !view.cannot_persist.is_empty();
+        let hint =
+            if has_disk_failure { "check their disks" } else { "they do not answer: is this node cut off?" };
+        let missing_on = format!("not on disk on {}; {hint}", names.join(", "));
+        if change.committed {
+            CoreError::NotReady { text: format!("the change is in force, but {missing_on}") }
+        } else {
+            CoreError::NotDurable { text: format!("the change is {missing_on}") }
+        }
+    }
+
+    /// Whether the new view has put the change in force, and no other change can have been prepared since.
+    fn has_adopted_change(&self, change: &Preparing, installed: &ViewInstalled) -> bool {
+        // In a quorate view between the two another change may have been prepared, and would win.
+        let is_next_view = installed.follows <= change.view;
+        // Between two votes of the witness, a quorate view may have existed that no member knows.
+        let first_view_of_vote =
+            self.witness().grant().and_then(|grant| grant.views).map_or(0, |(first, _)| first);
+        let needs_vote = self.view().is_some_and(|view| view.needs_vote());
+        let is_same_vote = !needs_vote || change.view.counter >= first_view_of_vote;
+        change.stamp == self.replica.committed().stamp
+            && is_next_view
+            && is_same_vote
+            && (self.quorate() || change.force)
     }
 }

@@ -10,41 +10,50 @@ use crate::replica::entry::Entry;
 use rhapsody_protocol::PRIVATE;
 
 impl Controller {
-    /// Starts or restarts the attribute's timer.
+    /// Starts or restarts the attribute's timer. `encoded` is the value of its hidden attribute.
     pub(super) fn dampen(&mut self, cx: &Reads, name: &str, encoded: &str) {
-        let (delay_ms, now) = (parse_dampened(encoded).0, cx.now.mono_ms);
+        let (delay_ms, _) = parse_dampened(encoded);
         if delay_ms != PRIVATE {
-            self.dampened.insert(name.to_owned(), now.saturating_add(delay_ms));
+            self.dampened.insert(name.to_owned(), cx.now.mono_ms.saturating_add(delay_ms));
         }
     }
 
     /// Starts timers for the dampened values that this DC does not know yet.
     pub(super) fn adopt_dampened(&mut self, cx: &Reads) {
         let node_attributes = cx.status().nodes.values().flat_map(|state| &state.attributes);
-        let dampened = node_attributes
-            .filter_map(|(name, encoded)| Some((name.strip_prefix(DAMPENED)?.to_owned(), encoded.clone())));
-        let is_new = |(name, _): &(String, String)| !self.dampened.contains_key(name);
-        for (name, encoded) in dampened.filter(is_new).collect::<Vec<_>>() {
-            self.dampen(cx, &name, &encoded);
+        let unknown: Vec<(&str, &String)> = node_attributes
+            .filter_map(|(name, encoded)| Some((name.strip_prefix(DAMPENED)?, encoded)))
+            .filter(|(name, _)| !self.dampened.contains_key(*name))
+            .collect();
+        for (name, encoded) in unknown {
+            self.dampen(cx, name, encoded);
         }
     }
 
+    /// Writes the attributes whose timers have expired.
     pub fn tick_dampening(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        let mut entries = Vec::new();
-        let due: Vec<String> =
-            self.dampened.iter().filter(|(_, at)| now >= **at).map(|(name, _)| name.clone()).collect();
-        for name in due {
-            self.dampened.remove(&name);
-            for (node, state) in &cx.status().nodes {
-                let Some((_, value)) = state.dampened(&name).filter(|(delay, _)| *delay != PRIVATE) else {
-                    continue;
-                };
-                let changes = state.changes(&name, value, 0).into_iter();
-                entries.extend(changes.map(|(name, value)| Entry::Attribute { node: *node, name, value }));
+        self.dampened.retain(|name, due_at| {
+            let is_due = now >= *due_at;
+            if is_due {
+                cx.write_dampened(name);
+            }
+            !is_due
+        });
+    }
+}
+
+impl Context<'_> {
+    /// Moves the dampened values of this attribute, on all nodes, into the CIB.
+    fn write_dampened(&mut self, name: &str) {
+        for (&node, state) in &self.status().nodes {
+            let Some((_, value)) = state.dampened(name).filter(|(delay_ms, _)| *delay_ms != PRIVATE) else {
+                continue;
+            };
+            for (name, value) in state.changes(name, value, 0) {
+                self.sequence(Entry::Attribute { node, name, value });
             }
         }
-        entries.into_iter().for_each(|entry| cx.sequence(entry));
     }
 }
 
@@ -73,7 +82,7 @@ mod tests {
             id: 2,
             request: Request::GetAttribute { name: "pingd".to_owned(), node: None },
         });
-        let Some(Response::Attributes { values }) = single.replies.pop() else { panic!("no answer") };
+        let Some(Response::Attributes { values }) = single.replies.pop() else { panic!("no response") };
         format!("{written}/{}", values.into_iter().filter_map(|v| v.value).collect::<String>())
     }
 

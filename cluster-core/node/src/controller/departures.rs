@@ -4,11 +4,11 @@
 //! when its state is fully known.
 
 use super::{Context, Controller, Phase, Reads};
-use crate::NodeId;
 use crate::format::VERSION_0;
 use crate::ocf::Task;
 use crate::replica::absent::ABSENCE_MS;
 use crate::replica::entry::Entry;
+use crate::{Incarnation, NodeId};
 use rhapsody_protocol::EventData;
 use rhapsody_transition::{Action, ActionKind};
 use std::collections::BTreeMap;
@@ -40,15 +40,9 @@ impl Controller {
     /// A detached node that falls silent or does not return in time is lost, if fencing is enabled.
     pub(super) fn tick_detached(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        let absent: BTreeMap<NodeId, u64> = cx
-            .status()
-            .nodes
-            .iter()
-            .filter(|(_, state)| state.detached && !state.member && cx.options().fencing_enabled())
-            .map(|(id, state)| (*id, state.incarnation))
-            .collect();
-        self.absent.retain(|id, _| absent.contains_key(id));
-        for id in absent.keys() {
+        let incarnations = cx.awaited_detached_nodes();
+        self.absent.retain(|id, _| incarnations.contains_key(id));
+        for id in incarnations.keys() {
             self.absent.entry(*id).or_insert(now + ABSENCE_MS);
         }
         let late: Vec<NodeId> =
@@ -56,15 +50,15 @@ impl Controller {
         for node in late {
             let text = format!("{} detached and did not come back", cx.name(node));
             cx.event(text, EventData::Lost { node: cx.name(node) });
-            cx.sequence(Entry::Away { node, incarnation: absent[&node], detached: false });
+            cx.sequence(Entry::Away { node, incarnation: incarnations[&node], detached: false });
         }
     }
 
     /// When each detached node counts as lost.
     pub(super) fn detached_deadlines(&self, cx: &Reads) -> impl Iterator<Item = (NodeId, u64)> {
         self.absent.iter().map(|(id, until)| {
-            let silent = cx.state_of(*id).and_then(|state| cx.stand_in_lost_at(*id, state.incarnation));
-            (*id, silent.map_or(*until, |at| at.min(*until)))
+            let silent_at = cx.state_of(*id).and_then(|state| cx.stand_in_lost_at(*id, state.incarnation));
+            (*id, silent_at.map_or(*until, |at| at.min(*until)))
         })
     }
 
@@ -72,18 +66,19 @@ impl Controller {
     pub(super) fn tick_incompatible_peers(&mut self, cx: &mut Context) {
         for node in cx.membership.incompatible_peers(cx) {
             let beacon = &cx.net().rows[&node].beacon;
-            let (advertised, runs_nothing) = (beacon.incarnation, beacon.empty);
+            let (advertised_incarnation, runs_nothing) = (beacon.incarnation, beacon.empty);
             let state = cx.state_of(node);
+            // The heartbeats of version 0 do not show whether their node runs anything.
             if beacon.speaks == VERSION_0 || state.is_some_and(|state| state.member || state.fenced) {
                 continue;
             }
             if runs_nothing && state.is_none_or(|state| state.expected || state.detached) {
-                cx.sequence(Entry::Left { node, incarnation: advertised });
+                cx.sequence(Entry::Left { node, incarnation: advertised_incarnation });
             } else if !runs_nothing && state.is_none_or(|state| !state.detached) {
                 let incarnation = state.map_or(0, |state| state.incarnation);
                 cx.sequence(Entry::Away { node, incarnation, detached: true });
             }
-            // Its timeout starts when its heartbeats end.
+            // The wait for the node's return starts only when its heartbeats end.
             self.absent.remove(&node);
         }
     }
@@ -92,14 +87,29 @@ impl Controller {
     pub fn leave_without_fencing(&mut self, cx: &mut Context) {
         let Some(peer) = cx.yields_to_peer().filter(|_| cx.lost_peer().is_some()) else { return };
         let me = cx.me();
-        let runner = self.phase.runner().filter(|r| r.aborted.is_none());
-        let Some(runner) = runner else { return };
-        let may_go = runner.waiting().any(|a| Task::of(a) == Task::Shutdown && cx.action_node(a) == Some(me));
-        let has_work = runner.waiting().any(|a| a.kind == ActionKind::Resource) || self.is_busy(cx, me);
-        if may_go && !has_work && cx.fencer.may_drop_all() {
+        let Some(runner) = self.phase.runner().filter(|runner| runner.aborted.is_none()) else { return };
+        let is_own_shutdown =
+            |action: &Action| Task::of(action) == Task::Shutdown && cx.action_node(action) == Some(me);
+        let is_shutdown_scheduled = runner.waiting().any(is_own_shutdown);
+        let has_work =
+            runner.waiting().any(|action| action.kind == ActionKind::Resource) || self.is_busy(cx, me);
+        if is_shutdown_scheduled && !has_work && cx.fencer.may_drop_all() {
             let text = format!("{} may leave; {} is lost, and not fenced", cx.name(me), cx.name(peer));
             cx.event(text, EventData::Shutdown { node: cx.name(me) });
             cx.sequence(Entry::Dismiss { node: me });
         }
+    }
+}
+
+impl Reads<'_> {
+    /// The incarnations of the detached nodes that have left the view. Without fencing they never count as lost, so
+    /// none is returned.
+    fn awaited_detached_nodes(&self) -> BTreeMap<NodeId, Incarnation> {
+        self.status()
+            .nodes
+            .iter()
+            .filter(|(_, state)| state.detached && !state.member && self.options().fencing_enabled())
+            .map(|(id, state)| (*id, state.incarnation))
+            .collect()
     }
 }

@@ -3,6 +3,10 @@
 use super::Reads;
 use crate::Cib;
 use crate::fencing::devices;
+use rhapsody_cib::Element;
+
+/// An `nvpair` whose name contains one of these can change whether or how a node is fenced.
+const FENCING_WORDS: [&str; 3] = ["stonith", "fencing", "maintenance-mode"];
 
 impl Reads<'_> {
     /// Why `next` must be refused because the race is still undecided. Changes to fencing are accepted, since they may
@@ -15,6 +19,7 @@ impl Reads<'_> {
         (fencing_settings(next) == fencing_settings(self.cib())).then_some(text)
     }
 
+    /// The refusal while the peer is lost and not fenced, and so may accept changes too.
     fn undecided_race_refusal(&self) -> Option<String> {
         let name = self.name(self.lost_peer().filter(|peer| self.quorum_memory().met.contains(peer))?);
         let in_maintenance = self.options().maintenance_mode();
@@ -30,10 +35,12 @@ impl Reads<'_> {
         ))
     }
 
-    /// With `no-quorum-policy=ignore`, the loser of a race acts when it boots into the split, and wins the next race.
+    /// The refusal while this node acts alone without having seen its peer. With `no-quorum-policy=ignore`, the loser
+    /// of a race does that when it boots into the split, and wins the next race.
     fn unseen_peer_refusal(&self) -> Option<String> {
-        let acts_early = self.view()?.quorum.waiting && self.may_decide() && self.options().fencing_enabled();
-        let name = self.name(self.two_node_peer().filter(|id| acts_early && !self.is_member(*id))?);
+        let acts_despite_waiting =
+            self.view()?.quorum.waiting && self.may_decide() && self.options().fencing_enabled();
+        let name = self.name(self.two_node_peer().filter(|id| acts_despite_waiting && !self.is_member(*id))?);
         Some(format!(
             "this node has not seen {name} since its start: what was changed there meanwhile would be lost. Bring \
              it back, or continue without it with 'rhapsody quorum unblock'"
@@ -43,21 +50,27 @@ impl Reads<'_> {
 
 /// The configuration's fencing settings: devices, their constraints, levels and cluster properties.
 fn fencing_settings(cib: &Cib) -> Vec<String> {
-    let elements = || cib.descendants(cib.root());
-    let is_device = |e| cib.attr(devices::kind(cib, e), "class") == Some("stonith");
-    let holds_device = |e: &_| {
-        matches!(cib.name(*e), "primitive" | "template" | "group" | "clone")
-            && cib.descendants(*e).any(is_device)
+    let ids = ids_with_devices(cib);
+    let is_or_refers_to_device = |element: Element| {
+        let mut values = ["id", "rsc", "template"].into_iter().filter_map(|name| cib.attr(element, name));
+        values.any(|id| ids.contains(&id))
     };
-    let ids: Vec<&str> = elements().filter(holds_device).filter_map(|e| cib.attr(e, "id")).collect();
-    let concerns_fencing = |e: &_| match cib.name(*e) {
+    let concerns_fencing = |&element: &Element| match cib.name(element) {
         "fencing-topology" => true,
-        "nvpair" => cib.attr(*e, "name").is_some_and(|name| {
-            ["stonith", "fencing", "maintenance-mode"].iter().any(|word| name.contains(word))
-        }),
-        _ => ["id", "rsc", "template"]
-            .iter()
-            .any(|name| cib.attr(*e, name).is_some_and(|id| ids.contains(&id))),
+        "nvpair" => {
+            cib.attr(element, "name").is_some_and(|name| FENCING_WORDS.iter().any(|word| name.contains(word)))
+        }
+        _ => is_or_refers_to_device(element),
     };
-    elements().filter(concerns_fencing).map(|e| cib.compact(e)).collect()
+    cib.descendants(cib.root()).filter(concerns_fencing).map(|element| cib.compact(element)).collect()
+}
+
+/// The ids of the fence devices, of their templates, and of the groups and clones that contain one.
+fn ids_with_devices(cib: &Cib) -> Vec<&str> {
+    let is_device = |element: Element| cib.attr(devices::kind(cib, element), "class") == Some("stonith");
+    cib.descendants(cib.root())
+        .filter(|element| matches!(cib.name(*element), "primitive" | "template" | "group" | "clone"))
+        .filter(|resource| cib.descendants(*resource).any(is_device))
+        .filter_map(|resource| cib.attr(resource, "id"))
+        .collect()
 }

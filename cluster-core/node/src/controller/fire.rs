@@ -1,5 +1,6 @@
 //! Initiates the actions of the running transition.
 
+use super::in_flight::GRACE_MS;
 use super::{Context, Controller, Effect, InFlightOp, Phase, Reads};
 use crate::NodeId;
 use crate::bugs::planted;
@@ -15,8 +16,6 @@ use crate::transition::runner::Runner;
 use rhapsody_protocol::EventData;
 use rhapsody_transition::{Action, ActionKind};
 
-/// Added to an operation's timeout, for the network and the node's queue.
-pub(super) const GRACE_MS: u64 = 10_000;
 /// How long a shutdown waits for other members' operations.
 const SHUTDOWN_WAIT_MS: u64 = 5_000;
 /// Each action is sent to each member. After this many messages the rest waits for the next step, which is due at once,
@@ -24,10 +23,13 @@ const SHUTDOWN_WAIT_MS: u64 = 5_000;
 pub(super) const MESSAGES_PER_STEP: usize = 256;
 /// A safeguard for the loop in which each confirmed action may make others ready.
 const ROUNDS_MAX: usize = 100_000;
+/// The slot of a history that holds its last failure.
+const LAST_FAILURE_SLOT: &str = "last_failure_0";
 
 impl Controller {
+    /// Initiates the ready actions, and those that become ready by that, until all have to wait.
     pub(super) fn fire_ready(&mut self, cx: &mut Context) {
-        self.with_runner(|r| r.resume(cx.now.mono_ms));
+        self.with_runner(|runner| runner.resume(cx.now.mono_ms));
         for _ in 0..ROUNDS_MAX {
             if !cx.may_act() || cx.is_message_budget_spent() {
                 return;
@@ -38,13 +40,13 @@ impl Controller {
             ready.sort_by_cached_key(|id| {
                 runner.action(*id).is_some_and(|action| Task::of(action) == Task::Shutdown)
             });
-            let mut progress = false;
+            let mut has_fired = false;
             for id in ready {
                 let action = self.phase.runner().and_then(|runner| runner.action(id));
                 let Some(action) = action.filter(|_| !cx.is_message_budget_spent()).cloned() else { return };
-                progress |= self.fire(cx, &action);
+                has_fired |= self.try_fire(cx, &action);
             }
-            if !progress {
+            if !has_fired {
                 return;
             }
         }
@@ -56,95 +58,180 @@ impl Controller {
         }
     }
 
-    /// Initiates one action. Returns false if it has to wait.
-    fn fire(&mut self, cx: &mut Context, action: &Action) -> bool {
-        let id = action.id;
-        let node = cx.action_node(action);
+    fn confirm_action(&mut self, action: &Action) {
+        self.with_runner(|runner| runner.confirm(action.id));
+    }
+
+    fn fail_action(&mut self, action: &Action) {
+        self.with_runner(|runner| runner.fail(action.id));
+    }
+
+    /// Initiates one action. Returns false if it has to wait, as do the `try_` methods below.
+    fn try_fire(&mut self, cx: &mut Context, action: &Action) -> bool {
         match (action.kind, Task::of(action)) {
-            (ActionKind::Cluster, Task::Fence) => return self.fire_stonith(cx, action),
-            (ActionKind::Cluster, Task::Shutdown) => {
-                if node.is_some_and(|node| self.is_busy(cx, node)) || self.must_delay_shutdown(cx) {
-                    return false;
-                }
-                self.with_runner(|r| r.confirm(id));
-                if let Some(node) = node {
-                    let text = format!("{} may leave", cx.name(node));
-                    cx.event(text, EventData::Shutdown { node: cx.name(node) });
-                    cx.sequence(Entry::Dismiss { node });
-                }
-            }
-            (_, Task::ClearFailcount) => {
-                self.with_runner(|r| r.confirm(id));
-                if let (Some(node), Some(resource)) = (node, &action.resource) {
-                    for entry in cx.clear_failures(node, &resource.id, None) {
-                        cx.emit(Effect::SequenceForTransition(entry));
-                    }
-                    let history = cx.state_of(node).and_then(|state| state.resources.get(&resource.id));
-                    // A failed probe has no fail count whose removal would trigger the scheduler.
-                    if history.is_some_and(|history| history.ops.contains_key("last_failure_0")) {
-                        cover!(FailedProbeRetried);
-                        self.schedule_again(cx);
-                    }
-                    let (resource, slot) = (resource.id.clone(), Some("last_failure_0".to_owned()));
-                    cx.emit(Effect::SequenceForTransition(Entry::Forget {
-                        node,
-                        resource,
-                        slot,
-                        transition_key: None,
-                    }));
-                }
-            }
-            (_, Task::LrmDelete | Task::Delete) => {
-                self.with_runner(|r| r.confirm(id));
-                if let (Some(node), Some(resource)) = (node, &action.resource) {
-                    let resource = resource.id.clone();
-                    cx.emit(Effect::SequenceForTransition(Entry::Forget {
-                        node,
-                        resource,
-                        slot: None,
-                        transition_key: None,
-                    }));
-                }
-            }
-            (ActionKind::Resource, _) => match (node, &action.resource) {
-                (Some(node), Some(resource)) => {
-                    let state = cx.state_of(node).filter(|_| Task::of(action) == Task::Stop);
-                    let awaits_migration =
-                        state.is_some_and(|state| cx.may_yet_arrive(state, &resource.id) && cx.may_decide());
-                    if awaits_migration
-                        || cx.is_fenced_or_dismissed(node)
-                        || self.moves_to_fencing_target(cx, &resource.id)
-                        || self.awaits_related(action, node, &resource.id)
-                        || self.awaits_unplanned(cx, action, &resource.id)
-                        || self.is_changing(cx, node, &resource.id, &Task::of(action), &action.key)
-                    {
-                        return false;
-                    }
-                    // Without quorum, nothing may delay the end of a service (invariant S2 in protocol.md).
-                    let is_urgent = !cx.may_decide() && matches!(Task::of(action), Task::Stop | Task::Demote);
-                    let retry_at = self.term.backoff.retry_at(node, &resource.id, &action.key);
-                    match retry_at.max(cx.earliest_activation(action)) {
-                        Some(at) if cx.now.mono_ms < at && !is_urgent => {
-                            self.with_runner(|r| r.defer(id, at))
-                        }
-                        _ => self.fire_operation(cx, action, node),
-                    }
-                }
-                _ => {
-                    self.with_runner(|r| r.fail(id));
-                    self.abort_transition(cx, &format!("no member can perform {}", action.key));
-                }
-            },
-            _ => {
+            (ActionKind::Cluster, Task::Fence) => return self.try_fence(cx, action),
+            (ActionKind::Cluster, Task::Shutdown) => return self.try_shutdown(cx, action),
+            (_, Task::ClearFailcount) => self.clear_fail_count(cx, action),
+            (_, Task::LrmDelete | Task::Delete) => self.erase_history(cx, action),
+            (ActionKind::Resource, _) => return self.try_operation(cx, action),
+            (_, task) => {
                 // An unknown cluster action must not be skipped silently.
-                cx.event(
-                    format!("{} is not known here", Task::of(action)),
-                    EventData::UnknownAction { key: action.key.to_string() },
-                );
-                self.with_runner(|r| r.fail(id));
+                let data = EventData::UnknownAction { key: action.key.to_string() };
+                cx.event(format!("{task} is not known here"), data);
+                self.fail_action(action);
             }
         }
         true
+    }
+
+    fn try_fence(&mut self, cx: &mut Context, action: &Action) -> bool {
+        if action.node.as_ref().is_none_or(|target| cx.fencer.must_wait(cx, target, FenceAction::of(action)))
+        {
+            return false;
+        }
+        self.with_runner(|runner| runner.mark_in_flight(action.id));
+        if planted!(cx.config, StartsBeforeFenced) {
+            self.confirm_action(action);
+        }
+        cx.emit(Effect::Fence(Box::new(action.clone())));
+        true
+    }
+
+    fn try_shutdown(&mut self, cx: &mut Context, action: &Action) -> bool {
+        let node = cx.action_node(action);
+        if node.is_some_and(|node| self.is_busy(cx, node)) || self.delay_shutdown(cx) {
+            return false;
+        }
+        self.confirm_action(action);
+        if let Some(node) = node {
+            let text = format!("{} may leave", cx.name(node));
+            cx.event(text, EventData::Shutdown { node: cx.name(node) });
+            cx.sequence(Entry::Dismiss { node });
+        }
+        true
+    }
+
+    /// Starts or continues a shutdown's brief wait for the other members' operations, whose notifications would
+    /// otherwise be repeated or lost. Returns false when the wait is over.
+    fn delay_shutdown(&mut self, cx: &Reads) -> bool {
+        let now = cx.now.mono_ms;
+        let is_transition_busy = self.phase.runner().is_some_and(|runner| runner.in_flight() > 0);
+        if (is_transition_busy || !self.term.in_flight.is_empty()) && cx.shutdown_starves_watchdogs() {
+            return true;
+        }
+        let until = *self.term.leave_at.get_or_insert(now + SHUTDOWN_WAIT_MS);
+        if is_transition_busy && now < until {
+            cover!(ShutdownAwaitsOthers);
+            return true;
+        }
+        self.term.leave_at = None;
+        false
+    }
+
+    fn clear_fail_count(&mut self, cx: &mut Context, action: &Action) {
+        self.confirm_action(action);
+        let (Some(node), Some(resource)) = (cx.action_node(action), &action.resource) else { return };
+        for entry in cx.clear_failures(node, &resource.id, None) {
+            cx.emit(Effect::SequenceForTransition(entry));
+        }
+        let history = cx.state_of(node).and_then(|state| state.resources.get(&resource.id));
+        // A failed probe has no fail count whose removal would trigger the scheduler.
+        if history.is_some_and(|history| history.ops.contains_key(LAST_FAILURE_SLOT)) {
+            cover!(FailedProbeRetried);
+            self.schedule_again(cx);
+        }
+        let (resource, slot) = (resource.id.clone(), Some(LAST_FAILURE_SLOT.to_owned()));
+        cx.emit(Effect::SequenceForTransition(Entry::Forget { node, resource, slot, transition_key: None }));
+    }
+
+    fn erase_history(&mut self, cx: &mut Context, action: &Action) {
+        self.confirm_action(action);
+        let (Some(node), Some(resource)) = (cx.action_node(action), &action.resource) else { return };
+        let entry = Entry::Forget { node, resource: resource.id.clone(), slot: None, transition_key: None };
+        cx.emit(Effect::SequenceForTransition(entry));
+    }
+
+    /// Requests an operation of a resource's agent, or defers it if a delay applies.
+    fn try_operation(&mut self, cx: &mut Context, action: &Action) -> bool {
+        let (Some(node), Some(resource)) = (cx.action_node(action), &action.resource) else {
+            self.fail_action(action);
+            self.abort_transition(cx, &format!("no member can perform {}", action.key));
+            return true;
+        };
+        if self.is_held_back(cx, action, node, &resource.id) {
+            return false;
+        }
+        // Without quorum, nothing may delay the end of a service (invariant S2 in protocol.md).
+        let is_urgent = !cx.may_decide() && matches!(Task::of(action), Task::Stop | Task::Demote);
+        let retry_at = self.term.backoff.retry_at(node, &resource.id, &action.key);
+        match retry_at.max(cx.earliest_activation(action)) {
+            Some(at) if cx.now.mono_ms < at && !is_urgent => {
+                self.with_runner(|runner| runner.defer(action.id, at));
+            }
+            _ => self.fire_operation(cx, action, node),
+        }
+        true
+    }
+
+    fn fire_operation(&mut self, cx: &mut Context, action: &Action, node: NodeId) {
+        if cx.is_skipped_operation(action, node) {
+            return self.confirm_action(action);
+        }
+        let incarnation = cx.view().and_then(|view| view.members.get(&node).copied());
+        let number = self.phase.runner().map_or(0, |runner| runner.number);
+        let Some(mut intent) =
+            incarnation.and_then(|incarnation| Intent::of(cx, number, action, node, incarnation))
+        else {
+            self.fail_action(action);
+            return self.abort_transition(cx, &format!("{} is not a member", cx.name(node)));
+        };
+        if matches!(intent.task, Task::Start | Task::Promote)
+            && matches!(&self.phase, Phase::Running { frozen, .. } if frozen.contains(&intent.resource.id))
+        {
+            cover!(FrozenStartRefused);
+            return self.fail_action(action);
+        }
+        // The scheduler sets no `name` for an operation that is not configured, as for a deleted resource.
+        if intent.task == Task::Stop && action.meta("name").is_none() {
+            intent.timeout_ms =
+                intent.timeout_ms.max(cx.replica.deleted().stop_timeout_ms(&intent.resource.id));
+        }
+        self.with_runner(|runner| runner.mark_in_flight(action.id));
+        self.sequence_intent(cx, intent);
+    }
+
+    /// If an aborted transition or an earlier DC has started the same operation, its result is awaited instead.
+    fn sequence_intent(&mut self, cx: &mut Context, intent: Intent) {
+        let key = (intent.node, op_key(&intent.task, &intent.key));
+        if self.term.in_flight.contains_key(&key) {
+            if intent.task.is_reload() {
+                // The running reload may have older parameters, which the scheduler will then notice.
+                self.schedule_again(cx);
+            }
+            return;
+        }
+        let op = InFlightOp {
+            transition_key: intent.transition_key.clone(),
+            deadline: cx.now.mono_ms + intent.timeout_ms + intent.delay_ms() + GRACE_MS,
+            resource: intent.resource.id.clone(),
+            task: intent.task.clone(),
+            adopted: false,
+        };
+        self.term.in_flight.insert(key, op);
+        cx.sequence(Entry::Intent(Box::new(intent)));
+    }
+
+    /// Whether an operation whose inputs are confirmed must still wait, for something outside its transition.
+    fn is_held_back(&self, cx: &Reads, action: &Action, node: NodeId, resource: &str) -> bool {
+        let task = Task::of(action);
+        let awaits_migration = task == Task::Stop
+            && cx.state_of(node).is_some_and(|state| cx.may_yet_arrive(state, resource) && cx.may_decide());
+        awaits_migration
+            || cx.is_fenced_or_dismissed(node)
+            || self.moves_to_fencing_target(cx, resource)
+            || self.awaits_related(action, node, resource)
+            || self.awaits_unplanned(cx, action, resource)
+            || self.is_changing(cx, node, resource, &task, &action.key)
     }
 
     /// Whether the resource is to start on a node that is being fenced. It is not moved until that fencing has ended.
@@ -154,7 +241,7 @@ impl Controller {
             waiting().any(|action| {
                 matches!(Task::of(action), Task::Start | Task::Promote | Task::MigrateFrom)
                     && action.node.as_deref() == Some(node)
-                    && action.resource.as_ref().is_some_and(|r| r.id == resource)
+                    && action.resource.as_ref().is_some_and(|started| started.id == resource)
             })
         })
     }
@@ -165,7 +252,7 @@ impl Controller {
         let state = cx.state_of(node);
         let arrives = |op: &InFlightOp| state.is_some_and(|state| state.arrives_from(&op.resource).is_some());
         let mut in_flight = self.term.in_flight.iter();
-        in_flight.any(|(key, op)| (key.0 == node && op.task.is_recorded()) || arrives(op))
+        in_flight.any(|((op_node, _), op)| (*op_node == node && op.task.is_recorded()) || arrives(op))
             || state.is_some_and(|state| state.pending().next().is_some())
     }
 
@@ -176,104 +263,18 @@ impl Controller {
             return false;
         }
         let same_operation = (node, op_key(task, key));
-        let mut on_node =
-            self.term.in_flight.range((node, String::new())..).take_while(|(key, _)| key.0 == node);
-        !self.term.in_flight.contains_key(&same_operation) && on_node.any(|(_, op)| op.changes(resource))
-    }
-
-    /// A shutdown waits briefly for the other members' operations. Otherwise their notifications would be repeated or
-    /// lost.
-    fn must_delay_shutdown(&mut self, cx: &Reads) -> bool {
-        let now = cx.now.mono_ms;
-        let busy = self.phase.runner().is_some_and(|runner| runner.in_flight() > 0);
-        if (busy || !self.term.in_flight.is_empty()) && cx.shutdown_starves_watchdogs() {
-            return true;
-        }
-        let until = *self.term.leave_at.get_or_insert(now + SHUTDOWN_WAIT_MS);
-        if busy && now < until {
-            cover!(ShutdownAwaitsOthers);
-            return true;
-        }
-        self.term.leave_at = None;
-        false
-    }
-
-    fn fire_operation(&mut self, cx: &mut Context, action: &Action, node: NodeId) {
-        let id = action.id;
-        let now = cx.now.mono_ms;
-        if cx.state_of(node).is_some_and(|state| state.detached) {
-            // Nothing runs on a detached node; the action can only be the cancellation of a monitor.
-            self.with_runner(|r| r.confirm(id));
-            return;
-        }
-        let monitored = action
-            .resource
-            .as_ref()
-            .filter(|_| Task::of(action) == Task::Monitor && action.interval_ms() > 0);
-        if monitored.is_some_and(|resource| cx.is_between_halves(node, &resource.id)) {
-            cover!(MonitorSkippedDuringMigration);
-            // A monitor in the middle of a migration would report a failure on both nodes.
-            self.with_runner(|r| r.confirm(id));
-            return;
-        }
-        let incarnation = cx.view().and_then(|v| v.members.get(&node).copied());
-        let number = self.phase.runner().map_or(0, |runner| runner.number);
-        let Some(mut intent) =
-            incarnation.and_then(|incarnation| Intent::of(cx, number, action, node, incarnation))
-        else {
-            self.with_runner(|r| r.fail(id));
-            self.abort_transition(cx, &format!("{} is not a member", cx.name(node)));
-            return;
-        };
-        let activates = matches!(Task::of(action), Task::Start | Task::Promote);
-        if activates
-            && matches!(&self.phase, Phase::Running { frozen, .. } if frozen.contains(&intent.resource.id))
-        {
-            cover!(FrozenStartRefused);
-            self.with_runner(|r| r.fail(id));
-            return;
-        }
-        let op_key = (node, op_key(&Task::of(action), &action.key));
-        // The scheduler sets no `name` for an operation that is not configured, as for a deleted resource.
-        if Task::of(action) == Task::Stop && action.meta("name").is_none() {
-            intent.timeout_ms =
-                intent.timeout_ms.max(cx.replica.deleted().stop_timeout_ms(&intent.resource.id));
-        }
-        let op = InFlightOp {
-            transition_key: intent.transition_key.clone(),
-            deadline: now + intent.timeout_ms + intent.delay_ms() + GRACE_MS,
-            resource: intent.resource.id.clone(),
-            task: intent.task.clone(),
-            adopted: false,
-        };
-        self.with_runner(|r| r.mark_in_flight(id));
-        // An aborted transition or an earlier DC has started the same operation; its result is used.
-        if self.term.in_flight.contains_key(&op_key) {
-            if Task::of(action).is_reload() {
-                // The running reload may have older parameters, which the scheduler will then notice.
-                self.schedule_again(cx);
-            }
-            return;
-        }
-        self.term.in_flight.insert(op_key, op);
-        cx.sequence(Entry::Intent(Box::new(intent)));
-    }
-
-    fn fire_stonith(&mut self, cx: &mut Context, action: &Action) -> bool {
-        if action.node.as_ref().is_none_or(|target| cx.fencer.must_wait(cx, target, FenceAction::of(action)))
-        {
-            return false;
-        }
-        self.with_runner(|r| r.mark_in_flight(action.id));
-        if planted!(cx.config, StartsBeforeFenced) {
-            self.with_runner(|r| r.confirm(action.id));
-        }
-        cx.emit(Effect::Fence(Box::new(action.clone())));
-        true
+        let mut on_node = self
+            .term
+            .in_flight
+            .range((node, String::new())..)
+            .take_while(|((op_node, _), _)| *op_node == node);
+        !self.term.in_flight.contains_key(&same_operation)
+            && on_node.any(|(_, op)| op.changes_state() && op.resource == resource)
     }
 }
 
 impl Context<'_> {
+    /// Whether this step has reached [`MESSAGES_PER_STEP`], counting the messages that its effects will cause.
     fn is_message_budget_spent(&self) -> bool {
         let peers = self.other_members().count();
         let pending = self.emitted().iter().map(|emitted| match emitted {
@@ -288,13 +289,27 @@ impl Context<'_> {
 }
 
 impl Reads<'_> {
+    /// Whether an operation is confirmed without being run.
+    fn is_skipped_operation(&self, action: &Action, node: NodeId) -> bool {
+        // Nothing runs on a detached node; the action can only be the cancellation of a monitor.
+        if self.state_of(node).is_some_and(|state| state.detached) {
+            return true;
+        }
+        // A monitor in the middle of a migration would report a failure on both nodes.
+        let monitors_migration = Task::of(action) == Task::Monitor
+            && action.interval_ms() > 0
+            && action.resource.as_ref().is_some_and(|resource| self.is_between_halves(node, &resource.id));
+        cover!(MonitorSkippedDuringMigration, monitors_migration);
+        monitors_migration
+    }
+
     /// Whether a member is fenced or dismissed. It will not be in the next view, which gets a new transition.
     fn is_fenced_or_dismissed(&self, node: NodeId) -> bool {
         let Some(incarnation) = self.view().and_then(|view| view.members.get(&node)) else { return false };
-        let is_over = self.fencer.has_fenced(node, *incarnation);
-        cover!(FencedMemberSkipped, is_over);
+        let is_fenced = self.fencer.has_fenced(node, *incarnation);
+        cover!(FencedMemberSkipped, is_fenced);
         let is_dismissed = self.state_of(node).is_some_and(|state| !state.expected);
-        is_over || is_dismissed
+        is_fenced || is_dismissed
     }
 
     /// The member that performs an action (the router for a remote node).
@@ -306,8 +321,9 @@ impl Reads<'_> {
     /// The earliest time for an action that the power check would otherwise bring forward. Only a fencing shows that
     /// the check was right, so a resource that does not require fencing is activated no sooner than without it.
     fn earliest_activation(&self, action: &Action) -> Option<u64> {
-        let is_unclean =
-            |node: &&NodeId| self.state_of(**node).is_some_and(|s| s.expected && !s.member && !s.fenced);
+        let is_unclean = |node: &&NodeId| {
+            self.state_of(**node).is_some_and(|state| state.expected && !state.member && !state.fenced)
+        };
         let found_off = self.net().powered_off.keys().filter(is_unclean);
         let until = found_off.filter_map(|node| self.full_wait_until(*node)).max()?;
         let resource = action.resource.as_ref().filter(|resource| resource.class != "stonith")?;

@@ -12,7 +12,9 @@ mod departures;
 mod fence_race;
 mod fire;
 mod housekeeping;
+mod in_flight;
 mod no_quorum;
+mod node_list;
 mod outcome;
 mod receipts;
 mod related;
@@ -29,22 +31,20 @@ use crate::fencer::Fencer;
 use crate::fencing::wire::FenceAction;
 use crate::invariant::{Checked, ensure};
 use crate::membership::ViewInstalled;
-use crate::ocf::Task;
 use crate::replica::config::{Configuration, Stamp};
 use crate::replica::entry::{Entry, Origin};
+use crate::replica::provisional::PROVISIONAL;
 use crate::transition::runner::Runner;
 use crate::{Incarnation, NodeId};
 use changes::Changes;
 use fire::MESSAGES_PER_STEP;
+use in_flight::{InFlightOp, OpKey};
 use related::Related;
 use removal::StopLeases;
 use rhapsody_protocol::{CoreError, Response};
 use rhapsody_transition::Action;
 use std::collections::{BTreeMap, BTreeSet};
 use tickets::PendingTicket;
-
-/// When an operation of an earlier view is first checked for being lost. Its own timeout is not in the status.
-const ADOPTED_TIMEOUT_MS: u64 = 60_000;
 
 #[derive(Default)]
 pub(crate) struct Controller {
@@ -64,12 +64,18 @@ pub(crate) struct Controller {
     /// Until when each detached node is awaited.
     absent: BTreeMap<NodeId, u64>,
     tickets: Vec<PendingTicket>,
-    /// Clients that wait for the cluster to be idle, with their deadlines.
-    waiters: Vec<(Origin, u64)>,
+    waiters: Vec<Waiter>,
     /// The whole configuration was traversed for the current input; more such work waits for the next one.
     worked_in_step: bool,
 }
 
+/// A client that waits for the cluster to be idle.
+struct Waiter {
+    origin: Origin,
+    deadline: u64,
+}
+
+/// Where the DC is in its cycle of scheduling a transition and running it.
 #[derive(Default)]
 enum Phase {
     #[default]
@@ -105,8 +111,7 @@ impl Phase {
 struct Term {
     /// Since when the CIB differs from the input of the last transition.
     dirty_since: Option<u64>,
-    /// The operations in flight, by node and operation key.
-    in_flight: BTreeMap<(NodeId, String), InFlightOp>,
+    in_flight: BTreeMap<OpKey, InFlightOp>,
     backoff: backoff::Backoff,
     /// The numbers of entries that the transition caused, and that therefore do not abort it.
     expected_entries: BTreeSet<u64>,
@@ -120,24 +125,6 @@ struct Term {
     receipts: BTreeMap<NodeId, u64>,
     /// When [`housekeeping`] runs next; `None` if the CIB is complete.
     housekeeping_at: Option<u64>,
-}
-
-#[derive(Debug, Clone)]
-struct InFlightOp {
-    transition_key: String,
-    /// When the operation counts as lost.
-    deadline: u64,
-    resource: String,
-    task: Task,
-    /// It was started in an earlier view.
-    adopted: bool,
-}
-
-impl InFlightOp {
-    /// Whether it changes the state of this resource.
-    fn changes(&self, resource: &str) -> bool {
-        self.task.is_recorded() && self.task != Task::Monitor && self.resource == resource
-    }
 }
 
 pub(crate) struct Reads<'a> {
@@ -163,20 +150,20 @@ pub(crate) enum Effect {
     Prepared(Box<Configuration>, Option<Origin>),
     /// The prepared configuration with this stamp was rolled back.
     RolledBack(Stamp),
+    /// Has the witness store that this configuration exists.
     RecordAtWitness(rhapsody_witness::Revision),
     /// A change is decided. Its entries must be applied before the next one is built.
     ChangeDecided,
+    /// Only counted, for statistics.
     TransitionStarted,
+    /// A result of the scheduler was dropped. Only counted, for statistics.
     ScheduleWasStale,
     /// A fencing action of the running transition.
     Fence(Box<Action>),
     /// A client has requested this action on the named node.
     FenceRequested(Origin, String, FenceAction),
     /// An administrator on node `by` has confirmed that the target is down.
-    FenceConfirmed {
-        target: String,
-        by: NodeId,
-    },
+    FenceConfirmed { target: String, by: NodeId },
 }
 
 /// The work that waits for all members to confirm an entry.
@@ -196,6 +183,19 @@ impl Context<'_> {
     fn respond(&mut self, origin: Origin, response: Response) {
         self.emit(Effect::Respond(origin, response));
     }
+
+    /// Ends the [provisional](crate::replica::provisional) recoveries of all members.
+    fn end_provisional_recoveries(&mut self) {
+        for (&node, state) in self.status().nodes.iter().filter(|(_, state)| state.member) {
+            for (resource, _) in state.provisional() {
+                self.sequence(Entry::Attribute {
+                    node,
+                    name: format!("{PROVISIONAL}{resource}"),
+                    value: None,
+                });
+            }
+        }
+    }
 }
 
 impl Controller {
@@ -203,26 +203,13 @@ impl Controller {
     pub fn on_view(&mut self, cx: &mut Context, installed: &ViewInstalled) {
         let now = cx.now.mono_ms;
         self.term = Term { dirty_since: Some(now), housekeeping_at: Some(now), ..Term::default() };
-        for (id, state) in &cx.status().nodes {
-            if !cx.is_member(*id) || installed.at_rest.contains(id) {
-                continue;
-            }
-            for (resource, op) in state.pending() {
-                let adopted = InFlightOp {
-                    transition_key: op.transition_key.clone(),
-                    deadline: now + ADOPTED_TIMEOUT_MS,
-                    resource: resource.clone(),
-                    task: op.task.clone(),
-                    adopted: true,
-                };
-                self.term.in_flight.insert((*id, op.key.clone()), adopted);
-            }
-        }
+        self.adopt_operations(cx, installed);
         cx.probe_after_maintenance();
         self.adopt_dampened(cx);
         self.resume_change(cx, installed);
     }
 
+    /// Called before each input of the node.
     pub fn begin_step(&mut self) {
         self.worked_in_step = false;
     }
@@ -240,7 +227,8 @@ impl Controller {
     pub fn handle_submitted(&mut self, cx: &mut Context, entry: Entry) {
         match entry {
             Entry::Away { node, incarnation, detached: true } => {
-                _ = self.term.detaching.insert(node, incarnation)
+                // It is sequenced by `allow_detach`, once the node's state is fully known.
+                self.term.detaching.insert(node, incarnation);
             }
             Entry::Away { node, .. } => {
                 self.term.detaching.remove(&node);
@@ -260,11 +248,15 @@ impl Controller {
         self.tick_incompatible_peers(cx);
     }
 
+    /// Does the work that waits for the cluster to be idle, and responds to the clients that wait for that.
     pub fn tick_waiters(&mut self, cx: &mut Context) {
-        self.end_provisional(cx);
-        let (idle, now) = (self.is_idle(cx), cx.now.mono_ms);
-        for (origin, _) in self.waiters.extract_if(.., |(_, deadline)| idle || now >= *deadline) {
-            cx.respond(origin, if idle { Response::Done } else { Response::Error(CoreError::Timeout) });
+        let (is_idle, now) = (self.is_idle(cx), cx.now.mono_ms);
+        if is_idle {
+            cx.end_provisional_recoveries();
+        }
+        for waiter in self.waiters.extract_if(.., |waiter| is_idle || now >= waiter.deadline) {
+            let response = if is_idle { Response::Done } else { Response::Error(CoreError::Timeout) };
+            cx.respond(waiter.origin, response);
         }
     }
 
@@ -282,22 +274,20 @@ impl Controller {
         if !cx.is_dc() || cx.awaits_vote() {
             return None;
         }
-        let in_flight = self.term.in_flight.values().map(|f| f.deadline).min();
-        let waiters = self.waiters.iter().map(|(_, deadline)| *deadline).min();
-        let leave = self.term.leave_at.filter(|at| *at > cx.now.mono_ms);
-        let stop_leases = self.stop_leases.deadline();
-        let housekeeping = self.term.housekeeping_at.filter(|at| *at > cx.now.mono_ms);
+        let now = cx.now.mono_ms;
+        let if_future = |at: Option<u64>| at.filter(|at| *at > now);
         [
-            (cx.messages_sent >= MESSAGES_PER_STEP).then_some(cx.now.mono_ms),
-            housekeeping,
+            // Actions that exceeded this step's budget of messages follow at once.
+            (cx.messages_sent >= MESSAGES_PER_STEP).then_some(now),
+            if_future(self.term.housekeeping_at),
             self.detached_deadlines(cx).map(|(_, at)| at).min(),
-            in_flight,
-            waiters,
-            self.phase.runner().and_then(Runner::deadline).filter(|at| *at > cx.now.mono_ms),
+            self.term.in_flight.values().map(|op| op.deadline).min(),
+            self.waiters.iter().map(|waiter| waiter.deadline).min(),
+            if_future(self.phase.runner().and_then(Runner::deadline)),
             self.recheck_at,
             self.dampened.values().copied().min(),
-            leave,
-            stop_leases,
+            if_future(self.term.leave_at),
+            self.stop_leases.deadline(),
             self.schedule_deadline(cx),
             self.standing_deadline(cx),
             self.changes_deadline(cx),

@@ -6,12 +6,12 @@
 use super::Reads;
 use crate::Cib;
 use crate::replica::status::{History, NodeState, Status};
+use rhapsody_cib::NoQuorumPolicy;
 use std::collections::BTreeSet;
 
 impl Reads<'_> {
     fn is_frozen(&self) -> bool {
-        let freeze = self.options().no_quorum_policy() == rhapsody_cib::NoQuorumPolicy::Freeze;
-        freeze && !self.quorate()
+        self.options().no_quorum_policy() == NoQuorumPolicy::Freeze && !self.quorate()
     }
 
     /// Shows members that never had quorum in this incarnation as in standby. The other partition considers them down,
@@ -22,7 +22,8 @@ impl Reads<'_> {
             return;
         }
         for (id, state) in status.nodes.iter_mut().filter(|(_, state)| state.member && !is_active(state)) {
-            if !self.net().rows.get(id).is_some_and(|row| row.beacon.counted) {
+            let had_quorum = self.net().rows.get(id).is_some_and(|row| row.beacon.counted);
+            if !had_quorum {
                 state.set_attribute("standby", Some("on"));
             }
         }
@@ -36,13 +37,17 @@ impl Reads<'_> {
         let nodes = self.status().nodes.iter().filter(|(id, _)| view.members.contains_key(id));
         let histories: Vec<_> = nodes.flat_map(|(_, state)| &state.resources).collect();
         // A resource that has migrated to the other partition belongs to that partition.
-        let has_left = |history: &History| {
-            let target = history.departure().and_then(|to| self.id_of(&to.migration.as_ref()?.1));
+        let has_migrated_away = |history: &History| {
+            let endpoints = history.departure().and_then(|record| record.migration.as_ref());
+            let target = endpoints.and_then(|(_, target)| self.id_of(target));
             target.is_some_and(|target| !view.members.contains_key(&target))
         };
-        let were_active: BTreeSet<&String> =
-            histories.iter().filter(|(_, h)| h.shows_active() && !has_left(h)).map(|(id, _)| *id).collect();
-        histories.iter().map(|(id, _)| *id).filter(|id| !were_active.contains(id)).cloned().collect()
+        let active_here: BTreeSet<&String> = histories
+            .iter()
+            .filter(|(_, history)| history.shows_active() && !has_migrated_away(history))
+            .map(|(id, _)| *id)
+            .collect();
+        histories.iter().map(|(id, _)| *id).filter(|id| !active_here.contains(id)).cloned().collect()
     }
 
     /// Sets `no-quorum-panic`, without which the scheduler treats `no-quorum-policy=fence` as `stop`. As with
@@ -52,8 +57,8 @@ impl Reads<'_> {
         let has_lost_quorum = self.had_quorum() && !self.quorate();
         let has_lost_nodes =
             self.status().nodes.values().any(|state| !state.member && state.expected && !state.detached);
-        let has_failed = self.fencer.has_failed_since(self.installed_at());
-        if has_lost_quorum && has_lost_nodes && !has_failed {
+        let has_fencing_failed = self.fencer.has_failed_since(self.installed_at());
+        if has_lost_quorum && has_lost_nodes && !has_fencing_failed {
             let root = cib.root();
             cib.set_attr(root, "no-quorum-panic", "1");
         }

@@ -1,6 +1,5 @@
 //! How applied entries advance or abort the transition.
 
-use super::fire::GRACE_MS;
 use super::{Context, Controller, InFlightOp, Phase, Reads};
 use crate::bugs::planted;
 use crate::coverage::cover;
@@ -13,17 +12,12 @@ use crate::replica::provisional::PROVISIONAL;
 use crate::resources::is_configured;
 use crate::transition::op_key;
 use crate::{Incarnation, NodeId};
-use rhapsody_protocol::EventData;
+use rhapsody_transition::{Action, ActionId};
 
 impl Controller {
+    /// Handles the applied entry with this sequence number.
     pub fn on_entry(&mut self, cx: &mut Context, number: u64, entry: &Entry) {
         if !cx.is_dc() {
-            return;
-        }
-        let overlooks_refresh =
-            planted!(cx.config, OverlooksRefreshes) && matches!(entry, Entry::Forget { slot: None, .. });
-        if overlooks_refresh && self.phase.runner().is_some() && !self.term.expected_entries.contains(&number)
-        {
             return;
         }
         if self.term.expected_entries.remove(&number) {
@@ -31,6 +25,16 @@ impl Controller {
             self.schedule_if_freed(cx, entry);
             return;
         }
+        let overlooks_refresh = planted!(cx.config, OverlooksRefreshes)
+            && matches!(entry, Entry::Forget { slot: None, .. })
+            && self.phase.runner().is_some();
+        if !overlooks_refresh {
+            self.on_unexpected_entry(cx, entry);
+        }
+    }
+
+    /// Handles an entry that was not sequenced on behalf of the running transition.
+    fn on_unexpected_entry(&mut self, cx: &mut Context, entry: &Entry) {
         match entry {
             Entry::Outcome(outcome) => self.operation_ended(cx, outcome),
             Entry::Forget { node, transition_key: Some(key), .. } => self.cancel_ended(cx, *node, key),
@@ -40,12 +44,18 @@ impl Controller {
                 }
                 self.abort_transition(cx, &format!("the history of {resource} was changed"));
             }
-            Entry::Attribute { node, name, value } if name.starts_with(ARRIVING) => {
-                self.on_arrival(cx, *node, &name[ARRIVING.len()..], value.is_some());
+            Entry::Attribute { node, name, value: Some(_) } if name.starts_with(ARRIVING) => {
+                self.on_arrival(cx, *node, &name[ARRIVING.len()..]);
+            }
+            Entry::Attribute { name, value: None, .. } if name.starts_with(ARRIVING) => {
+                self.invalidate_schedule()
             }
             Entry::Attribute { name, value, .. } if name.starts_with(DAMPENED) => {
-                value.iter().for_each(|encoded| self.dampen(cx, &name[DAMPENED.len()..], encoded));
+                if let Some(encoded) = value {
+                    self.dampen(cx, &name[DAMPENED.len()..], encoded);
+                }
             }
+            // The mark of a provisional recovery affects only how failures are counted.
             Entry::Attribute { name, .. } if name.starts_with(PROVISIONAL) => {}
             Entry::Attribute { name, .. } => {
                 self.abort_transition(cx, &format!("attribute {name} was changed"));
@@ -75,9 +85,9 @@ impl Controller {
     }
 
     /// An arrival aborts the transition only if its migration is no longer in flight.
-    fn on_arrival(&mut self, cx: &mut Context, node: NodeId, resource: &str, arrives: bool) {
+    fn on_arrival(&mut self, cx: &mut Context, node: NodeId, resource: &str) {
         let migrates = |op: &InFlightOp| op.resource == resource && op.task.is_migration();
-        if arrives && !self.term.in_flight.values().any(migrates) {
+        if !self.term.in_flight.values().any(migrates) {
             self.abort_transition(cx, &format!("{resource} may have arrived on {}", cx.name(node)));
         }
         self.invalidate_schedule();
@@ -101,38 +111,15 @@ impl Controller {
     /// Confirms or fails the operation's action, and aborts the transition if it did not expect this result.
     fn operation_ended(&mut self, cx: &mut Context, outcome: &Outcome) {
         let record = &outcome.record;
-        let key = (outcome.node, op_key(&record.task, &record.key));
-        let mut awaited = false;
         let failed =
             outcome.blocks_dependents() || (outcome.failed && planted!(cx.config, RetriesNotifications));
-        if outcome.answers {
-            self.term.backoff.record(outcome, cx.now.mono_ms);
-            let is_same_request =
-                self.term.in_flight.get(&key).is_some_and(|op| op.transition_key == record.transition_key);
-            if is_same_request {
-                self.term.in_flight.remove(&key);
-                awaited = true;
-            } else {
-                // The result was resent from the history, where a reload is recorded under another key.
-                self.term
-                    .in_flight
-                    .retain(|key, op| key.0 != outcome.node || op.transition_key != record.transition_key);
-            }
-        }
-        let names = &cx.names;
-        let in_flight = self.phase.runner().filter(|_| awaited).and_then(|r| {
-            r.find_in_flight(|a| {
-                a.key == record.key
-                    && Task::of(a) == record.task
-                    && a.router_node.as_ref().or(a.node.as_ref()) == names.get(&outcome.node)
-            })
-        });
+        let action_id = self.take_answered_action(cx, outcome);
         // A migrated resource keeps its old parameters, and the following monitor would use the new ones.
         let has_old_params = matches!(record.task, Task::Start | Task::MigrateFrom)
-            && in_flight
+            && action_id
                 .and_then(|id| self.phase.runner()?.action(id))
                 .is_some_and(|action| digest_of(&action.params, 0) != record.digest);
-        if let (Some(id), Some(runner)) = (in_flight, self.phase.runner_mut()) {
+        if let (Some(id), Some(runner)) = (action_id, self.phase.runner_mut()) {
             if failed {
                 runner.fail(id);
             } else {
@@ -145,84 +132,52 @@ impl Controller {
         } else if has_old_params {
             cover!(StaleParametersAbort);
             self.abort_transition(cx, &format!("{} runs with earlier parameters", outcome.resource.id));
-        } else if in_flight.is_none() {
+        } else if action_id.is_none() {
             self.abort_transition(cx, &format!("{} ended on {}", record.key, cx.name(outcome.node)));
         } else {
             self.invalidate_schedule();
-            // The scheduler ignores a migration until its target is probed.
-            let mut nodes = cx.status().nodes.keys();
-            if record.task == Task::Monitor
-                && record.interval_ms == 0
-                && nodes.any(|node| cx.is_between_halves(*node, &outcome.resource.id))
-            {
-                self.schedule_again(cx);
-            }
-            // The transition that stops the source of a migration has no reload for its target.
-            if record.task == Task::Stop && cx.has_migrated_from(outcome.node, &outcome.resource.id) {
-                self.schedule_again(cx);
-            }
-            // The next transition erases the history of a deleted resource.
-            if record.task == Task::Stop && !is_configured(cx.cib(), &outcome.resource.id) {
+            if cx.needs_follow_up(outcome) {
                 self.schedule_again(cx);
             }
         }
+    }
+
+    /// Ends the request that `outcome` answers, if any, and returns its action if the running transition awaits it.
+    fn take_answered_action(&mut self, cx: &Reads, outcome: &Outcome) -> Option<ActionId> {
+        if !outcome.answers {
+            return None;
+        }
+        self.term.backoff.record(outcome, cx.now.mono_ms);
+        if !self.remove_in_flight(outcome) {
+            return None;
+        }
+        self.phase.runner()?.find_in_flight(|action| {
+            action.key == outcome.record.key
+                && Task::of(action) == outcome.record.task
+                && cx.is_performed_on(action, outcome.node)
+        })
     }
 
     /// Confirms the action that cancelled a recurring operation.
     fn cancel_ended(&mut self, cx: &Reads, node: NodeId, transition_key: &str) {
-        let op = self.term.in_flight.iter().find(|(k, f)| k.0 == node && f.transition_key == transition_key);
-        let Some(key) = op.map(|(k, _)| k.clone()) else { return };
+        let mut in_flight = self.term.in_flight.iter();
+        let cancel =
+            in_flight.find(|((op_node, _), op)| *op_node == node && op.transition_key == transition_key);
+        let Some(key) = cancel.map(|(key, _)| key.clone()) else { return };
         self.term.in_flight.remove(&key);
-        let names = &cx.names;
-        if let Some(runner) = self.phase.runner_mut() {
-            let id = runner.find_in_flight(|a| {
-                op_key(&Task::of(a), &a.key) == key.1
-                    && a.router_node.as_ref().or(a.node.as_ref()) == names.get(&node)
-            });
-            if let Some(id) = id {
-                runner.confirm(id);
-            }
+        let (_, operation) = key;
+        let is_this_cancel = |action: &Action| {
+            op_key(&Task::of(action), &action.key) == operation && cx.is_performed_on(action, node)
+        };
+        if let Some(runner) = self.phase.runner_mut()
+            && let Some(id) = runner.find_in_flight(is_this_cancel)
+        {
+            runner.confirm(id);
         }
         self.invalidate_schedule();
     }
 
-    /// Ends each [provisional](crate::replica::provisional) recovery once the DC is idle.
-    pub(super) fn end_provisional(&self, cx: &mut Context) {
-        if !self.is_idle(cx) {
-            return;
-        }
-        for (node, state) in cx.status().nodes.iter().filter(|(_, state)| state.member) {
-            for (resource, _) in state.provisional() {
-                cx.sequence(Entry::Attribute {
-                    node: *node,
-                    name: format!("{PROVISIONAL}{resource}"),
-                    value: None,
-                });
-            }
-        }
-    }
-
-    /// Declares overdue operations lost, unless they are still pending on their node. A node enforces the timeout
-    /// itself and replaces a stalled executor, so a second request would only run the operation twice.
-    pub(super) fn expire_operations(&mut self, cx: &mut Context) {
-        let now = cx.now.mono_ms;
-        let overdue: Vec<_> =
-            self.term.in_flight.iter().filter(|(_, op)| now >= op.deadline).map(|(k, _)| k.clone()).collect();
-        for key in overdue {
-            let mut pending = cx.state_of(key.0).into_iter().flat_map(|state| state.pending());
-            if let Some(op) = self.term.in_flight.get_mut(&key)
-                && pending.any(|(_, record)| record.key == key.1)
-            {
-                op.deadline = now + GRACE_MS;
-                continue;
-            }
-            self.term.in_flight.remove(&key);
-            let text = format!("{} does not answer for {}", cx.name(key.0), key.1);
-            cx.event(text.clone(), EventData::OperationLost { node: cx.name(key.0) });
-            self.abort_transition(cx, &text);
-        }
-    }
-
+    /// Confirms the transition's fencing of this node, or aborts a transition that did not expect it.
     fn fencing_confirmed(&mut self, cx: &mut Context, node: NodeId, incarnation: Incarnation) {
         // A late report about an earlier incarnation does not apply to the current one.
         if cx.state_of(node).is_some_and(|state| state.incarnation > incarnation) {
@@ -230,26 +185,22 @@ impl Controller {
         }
         let name = cx.name(node);
         // The node's operations have ended with it.
-        self.term.in_flight.retain(|key, _| key.0 != node);
-        let waits = matches!(&self.phase, Phase::Running { unplanned, .. } if !unplanned.is_empty());
-        let id = self.phase.runner().and_then(|r| {
-            r.find_in_flight(|a| {
-                Task::of(a) == Task::Fence
-                    && a.node.as_deref() == Some(name.as_str())
-                    && FenceAction::of(a).is_off_or_reboot()
-            })
-        });
-        match (id, self.phase.runner_mut()) {
-            (Some(id), Some(runner)) => {
-                runner.confirm(id);
-                self.invalidate_schedule();
-                cover!(ScheduledAfterFencing);
-                // Resources that were unmanaged there may now start elsewhere.
-                self.schedule_again(cx);
-            }
-            _ => self.abort_transition(cx, &format!("{name} was fenced")),
+        self.term.in_flight.retain(|(op_node, _), _| *op_node != node);
+        let fences_node =
+            |action: &Action| is_fencing_of(action, &name) && FenceAction::of(action).is_off_or_reboot();
+        if let Some(runner) = self.phase.runner_mut()
+            && let Some(id) = runner.find_in_flight(fences_node)
+        {
+            runner.confirm(id);
+            self.invalidate_schedule();
+            cover!(ScheduledAfterFencing);
+            // Resources that were unmanaged there may now start elsewhere.
+            self.schedule_again(cx);
+        } else {
+            self.abort_transition(cx, &format!("{name} was fenced"));
         }
-        if waits {
+        // The transition may be waiting for an unplanned operation, whose result never comes if it ran there.
+        if matches!(&self.phase, Phase::Running { unplanned, .. } if !unplanned.is_empty()) {
             self.abort_transition(cx, &format!("{name} was fenced"));
         }
         // This node has won a fence race, so a waiting change can be committed.
@@ -269,9 +220,9 @@ impl Controller {
     /// A fencing operation has ended without an [`Entry::Fenced`].
     pub fn on_fencing_finished(&mut self, cx: &mut Context, target: &str, action: FenceAction, ok: bool) {
         if let Some(runner) = self.phase.runner_mut() {
-            let id = runner.find_in_flight(|a| {
-                let same = FenceAction::of(a).is_off_or_reboot() == action.is_off_or_reboot();
-                Task::of(a) == Task::Fence && a.node.as_deref() == Some(target) && same
+            let id = runner.find_in_flight(|fencing| {
+                is_fencing_of(fencing, target)
+                    && FenceAction::of(fencing).is_off_or_reboot() == action.is_off_or_reboot()
             });
             match id {
                 Some(id) if ok => runner.confirm(id),
@@ -281,6 +232,35 @@ impl Controller {
         }
         if !ok && cx.is_dc() {
             self.abort_transition(cx, &format!("fencing of {target} failed"));
+        }
+    }
+}
+
+/// Whether the action fences or unfences this node.
+fn is_fencing_of(action: &Action, target: &str) -> bool {
+    Task::of(action) == Task::Fence && action.node.as_deref() == Some(target)
+}
+
+impl Reads<'_> {
+    /// Whether this member performs the action, for itself or for a remote node.
+    fn is_performed_on(&self, action: &Action, node: NodeId) -> bool {
+        action.router_node.as_ref().or(action.node.as_ref()) == self.names.get(&node)
+    }
+
+    /// Whether an expected result leaves work that only another transition can contain.
+    fn needs_follow_up(&self, outcome: &Outcome) -> bool {
+        let resource = &outcome.resource.id;
+        match outcome.record.task {
+            // The scheduler ignores a migration until its target is probed.
+            Task::Monitor if outcome.record.interval_ms == 0 => {
+                self.status().nodes.keys().any(|node| self.is_between_halves(*node, resource))
+            }
+            // The transition that stops the source of a migration has no reload for its target, and the one that stops a
+            // deleted resource does not erase its history.
+            Task::Stop => {
+                self.has_migrated_from(outcome.node, resource) || !is_configured(self.cib(), resource)
+            }
+            _ => false,
         }
     }
 }

@@ -7,6 +7,9 @@ use crate::membership::view::ViewId;
 use crate::replica::entry::Entry;
 use crate::wire::Message;
 
+/// Within this many `token`s and one `consensus`, the loss of a member breaks the view.
+const LOSS_DETECTION_TOKENS: u64 = 3;
+
 impl Controller {
     /// Asks all other members to confirm `entry`, which has just been sequenced.
     pub fn request_receipts(&mut self, cx: &mut Context, entry: Entry, awaiting: Awaiting) {
@@ -14,14 +17,15 @@ impl Controller {
         for member in cx.other_members() {
             cx.send(member, Message::Have { view, number });
         }
-        // Members of an older version send no receipts. By this time, the loss of one would have broken the view.
-        let until = cx.now.mono_ms + 3 * cx.token_ms() + cx.net().consensus_ms;
+        // Members of an older version send no receipts. They have the entry if the view is intact until this time.
+        let until = cx.now.mono_ms + LOSS_DETECTION_TOKENS * cx.token_ms() + cx.net().consensus_ms;
         match awaiting {
             Awaiting::Ticket(origin) => self.tickets.push(PendingTicket { origin, entry, number, until }),
             Awaiting::Standing => self.term.standing = Some(number),
         }
     }
 
+    /// Notes that a member has all entries of `view` up to this number.
     pub fn handle_receipt(&mut self, cx: &Reads, from: NodeId, view: ViewId, number: u64) {
         if cx.view_id() == Some(view) {
             self.term.receipts.insert(from, number);

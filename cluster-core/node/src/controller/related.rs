@@ -4,7 +4,7 @@
 //! none with a reload or migration. So a resource waits for operations on any resource that it is ordered with, however
 //! indirectly. After a change of membership it waits only in those cases, so that a slow start does not delay recovery.
 
-use super::{Controller, InFlightOp, Phase, Reads};
+use super::{Controller, InFlightOp, OpKey, Phase, Reads};
 use crate::NodeId;
 use crate::ocf::Task;
 use crate::resources::base;
@@ -13,24 +13,29 @@ use crate::transition::op_key;
 use rhapsody_transition::Action;
 use std::collections::{BTreeMap, BTreeSet};
 
-type OpKey = (NodeId, String);
-
+/// The operations that a transition has to wait for. A family is a set of resources that are ordered with each other.
 #[derive(Default)]
 pub(super) struct Related {
     /// The family of each resource id. Related resources have the same number.
     families: BTreeMap<String, usize>,
-    /// The operations that were in flight when the transition began, with their transition keys, by family.
-    earlier: BTreeMap<usize, Vec<(OpKey, String)>>,
+    /// The operations that were in flight when the transition began, by family.
+    earlier: BTreeMap<usize, Vec<EarlierOp>>,
     /// The same for deleted resources. One may have been renamed, and a probe of the new name would miss it while it
     /// starts.
-    removed: Vec<(OpKey, String)>,
+    removed: Vec<EarlierOp>,
+}
+
+struct EarlierOp {
+    key: OpKey,
+    /// Distinguishes it from a later operation with the same key.
+    transition_key: String,
 }
 
 impl Controller {
     /// Groups the operations in flight by the family of their resources, for a transition that is about to begin.
     pub(super) fn related(&self, cx: &Reads) -> Related {
         let in_flight = self.term.in_flight.iter();
-        let mut in_flight = in_flight.filter(|(_, op)| op.changes(&op.resource)).peekable();
+        let mut in_flight = in_flight.filter(|(_, op)| op.changes_state()).peekable();
         let mut related = Related::default();
         if in_flight.peek().is_none() {
             return related;
@@ -39,17 +44,17 @@ impl Controller {
         let serialized: BTreeSet<usize> =
             serialized(cx.cib()).filter_map(|id| related.families.get(id).copied()).collect();
         for (key, op) in in_flight {
-            let earlier = match related.families.get(base(&op.resource)) {
-                Some(family)
-                    if op.adopted && !cx.blocks_across_views(key.0, op, serialized.contains(family)) =>
-                {
-                    continue;
-                }
-                None if op.adopted && !cx.may_decide() => continue,
-                Some(family) => related.earlier.entry(*family).or_default(),
-                None => &mut related.removed,
-            };
-            earlier.push((key.clone(), op.transition_key.clone()));
+            let family = related.families.get(base(&op.resource)).copied();
+            let holds_up_family =
+                |family: usize| serialized.contains(&family) || cx.is_reload_or_viable_migration(key.0, op);
+            let is_awaited = !op.adopted || (cx.may_decide() && family.is_none_or(holds_up_family));
+            if is_awaited {
+                let operations = match family {
+                    Some(family) => related.earlier.entry(family).or_default(),
+                    None => &mut related.removed,
+                };
+                operations.push(EarlierOp { key: key.clone(), transition_key: op.transition_key.clone() });
+            }
         }
         related
     }
@@ -57,30 +62,34 @@ impl Controller {
     /// Whether the action must wait for an earlier transition's operation on a related resource.
     pub(super) fn awaits_related(&self, action: &Action, node: NodeId, resource: &str) -> bool {
         let Phase::Running { related, .. } = &self.phase else { return false };
-        let earlier = related.families.get(base(resource)).and_then(|family| related.earlier.get(family));
-        let is_in_flight = |(key, transition_key): &(_, String)| {
-            self.term.in_flight.get(key).is_some_and(|op| op.transition_key == *transition_key)
-        };
-        let awaited = match Task::of(action) {
+        let task = Task::of(action);
+        let awaited = match task {
             Task::Monitor if action.interval_ms() == 0 => Some(&related.removed),
+            // These change no state, so their order does not matter.
             Task::Monitor | Task::Cancel => None,
-            _ => earlier,
+            _ => related.families.get(base(resource)).and_then(|family| related.earlier.get(family)),
         };
+        let is_in_flight = |earlier: &EarlierOp| {
+            self.term
+                .in_flight
+                .get(&earlier.key)
+                .is_some_and(|op| op.transition_key == earlier.transition_key)
+        };
+        // An action that is in flight already must not wait for itself.
         awaited.into_iter().flatten().any(is_in_flight)
-            && !self.term.in_flight.contains_key(&(node, op_key(&Task::of(action), &action.key)))
+            && !self.term.in_flight.contains_key(&(node, op_key(&task, &action.key)))
     }
 }
 
 impl Reads<'_> {
-    /// Whether an operation of an earlier view holds up its whole family.
-    fn blocks_across_views(&self, node: NodeId, op: &InFlightOp, is_serialized: bool) -> bool {
-        // A migration may hang on a lost peer until its timeout.
+    /// A migration is viable while both of its nodes are members. Otherwise it may hang until its timeout.
+    fn is_reload_or_viable_migration(&self, node: NodeId, op: &InFlightOp) -> bool {
         let has_both_ends = || {
             let history = self.state_of(node)?.resources.get(&op.resource)?;
             let (source, target) = history.ops.get(&op.task.slot(0))?.migration.as_ref()?;
             Some(self.is_member(self.id_of(source)?) && self.is_member(self.id_of(target)?))
         };
-        self.may_decide() && (is_serialized || op.task.is_reload() || has_both_ends() == Some(true))
+        op.task.is_reload() || has_both_ends() == Some(true)
     }
 }
 
@@ -96,7 +105,8 @@ mod tests {
         for (id, waits) in [("b", true), ("c", true), ("d", true), ("e", false)] {
             let mut single = SingleNode::new(&format!(
                 "<resources><group id='g'>{a}{b}</group>{c}{d}{e}</resources><constraints>\
-                 <rsc_order id='o' first='d' then='c'/><rsc_order id='p' first='c' then='g' kind='Serialize'/></constraints>"
+                 <rsc_order id='o' first='d' then='c'/>\
+                 <rsc_order id='p' first='c' then='g' kind='Serialize'/></constraints>"
             ));
             single.run_transition(vec![action(1, "start", "a", "")]);
             let slow = single.executing.pop().unwrap();

@@ -9,15 +9,19 @@ use std::collections::BTreeMap;
 
 /// The end of each lease on the monotonic clock, by resource and holder.
 #[derive(Default)]
-pub(crate) struct StopLeases(BTreeMap<(String, u64), u64>);
+pub(crate) struct StopLeases(BTreeMap<(String, Holder), u64>);
+
+/// The number that identifies a command, so that it cannot end the lease of another.
+type Holder = u64;
 
 impl StopLeases {
     pub fn deadline(&self) -> Option<u64> {
         self.0.values().min().copied()
     }
 
+    /// Whether any holder has a lease on the resource.
     fn contains(&self, id: &str) -> bool {
-        self.0.range((id.to_owned(), 0)..=(id.to_owned(), u64::MAX)).next().is_some()
+        self.0.range((id.to_owned(), Holder::MIN)..=(id.to_owned(), Holder::MAX)).next().is_some()
     }
 }
 
@@ -28,7 +32,7 @@ impl Controller {
         cx: &mut Context,
         resources: Vec<String>,
         for_ms: u64,
-        holder: u64,
+        holder: Holder,
     ) {
         let until = cx.now.mono_ms + for_ms;
         let mut has_new_lease = false;
@@ -51,16 +55,13 @@ impl Controller {
 
     /// Drops the leases of deleted resources, so that they can be created again at once.
     pub fn forget_removed(&mut self, cx: &Reads) {
-        let cib = cx.cib();
-        if !self.stop_leases.0.is_empty() {
-            let ids: Vec<&str> = cib
-                .resources()
-                .into_iter()
-                .flat_map(|section| cib.descendants(section))
-                .filter_map(|e| cib.attr(e, "id"))
-                .collect();
-            self.stop_leases.0.retain(|(id, _), _| ids.contains(&id.as_str()));
+        if self.stop_leases.0.is_empty() {
+            return;
         }
+        let cib = cx.cib();
+        let elements = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
+        let ids: Vec<&str> = elements.filter_map(|element| cib.attr(element, "id")).collect();
+        self.stop_leases.0.retain(|(id, _), _| ids.contains(&id.as_str()));
     }
 
     /// Gives the leased resources a `target-role=Stopped` that overrides all others, in the scheduler's copy of the
@@ -76,9 +77,9 @@ impl Controller {
                 continue;
             };
             cover!(StoppedBeforeRemoval);
-            let id = format!("{id}-removal");
+            let set_id = format!("{id}-removal");
             let set = cib.append(resource, "meta_attributes");
-            cib.set_attr(set, "id", &id);
+            cib.set_attr(set, "id", &set_id);
             cib.set_attr(set, "score", "INFINITY");
             nvpair::set(cib, set, "target-role", "Stopped");
         }

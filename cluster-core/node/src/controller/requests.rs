@@ -1,13 +1,15 @@
 //! Requests that the DC handles for the clients of all members.
 
+use super::changes::ChangeRequest;
 use super::cleanup::Cleanup;
-use super::{Context, Controller, Effect, changes};
+use super::{Context, Controller, Effect, Waiter};
 use crate::NodeId;
 use crate::fencing::wire::FenceAction;
 use crate::replica::config::Stamp;
 use crate::replica::entry::{Entry, Origin};
 use crate::replica::status::NodeState;
 use rhapsody_protocol::{CoreError, EventData, Request, Response};
+use rhapsody_witness::client::Answer;
 
 impl Controller {
     /// `prepared` is the configuration that an earlier DC prepared for a retried change.
@@ -23,7 +25,7 @@ impl Controller {
                 let base = Some(base);
                 self.queue_change(
                     cx,
-                    changes::ChangeRequest { origin: Some(origin), patch, base, force, user, prepared },
+                    ChangeRequest { origin: Some(origin), patch, base, force, user, prepared },
                 );
             }
             Request::Cleanup { resource, node, operation, interval_ms, strict } => {
@@ -33,45 +35,16 @@ impl Controller {
             Request::Refresh { resource, node, strict } => {
                 cx.clean(origin, Cleanup { resource, strict, node, operation: None, is_refresh: true });
             }
-            Request::Fence { node, action } => {
-                if cx.id_of(&node).is_none() {
-                    cx.respond(origin, Response::Error(CoreError::UnknownNode { node }));
-                    return;
-                }
-                let action = match action {
-                    rhapsody_protocol::FenceAction::Reboot => FenceAction::Reboot,
-                    rhapsody_protocol::FenceAction::Off => FenceAction::Off,
-                    rhapsody_protocol::FenceAction::On => FenceAction::On,
-                };
-                cx.emit(Effect::FenceRequested(origin, node, action));
-            }
+            Request::Fence { node, action } => cx.request_fencing(origin, node, action),
             Request::ConfirmFenced { node } => cx.confirm_fenced(origin, node),
             Request::CleanFenceHistory { node } => {
                 cx.sequence(Entry::FenceHistoryCleaned { target: node });
                 cx.respond(origin, Response::Done);
             }
             Request::SetAttribute { node, name, value, dampen_ms } => {
-                let target = match &node {
-                    Some(name) => cx.id_of(name),
-                    None => Some(origin.node),
-                };
-                let Some(target) = target else {
-                    let node = node.unwrap_or_default();
-                    cx.respond(origin, Response::Error(CoreError::UnknownNode { node }));
-                    return;
-                };
-                // An absent node's own value wins when it joins.
-                let is_member = cx.view().is_some_and(|view| view.members.contains_key(&target));
-                if !is_member && !cx.may_decide() {
-                    cx.respond(origin, Response::Error(CoreError::NoQuorum));
-                    return;
-                }
-                let unknown = NodeState::default();
-                let state = cx.state_of(target).unwrap_or(&unknown);
-                for (name, value) in state.changes(&name, value.as_deref(), dampen_ms.unwrap_or(0)) {
-                    cx.sequence(Entry::Attribute { node: target, name, value });
-                }
-                cx.respond(origin, Response::Done);
+                let result =
+                    cx.set_node_attribute(origin, node, &name, value.as_deref(), dampen_ms.unwrap_or(0));
+                cx.respond(origin, result.map_or_else(Response::Error, |()| Response::Done));
             }
             Request::SetTicket { ticket, values } => {
                 self.set_ticket(cx, origin, Entry::Ticket { ticket, values })
@@ -80,7 +53,9 @@ impl Controller {
                 self.keep_stopped(cx, resources, for_ms, holder);
                 cx.respond(origin, Response::Done);
             }
-            Request::Wait { timeout_ms } => self.waiters.push((origin, cx.now.mono_ms + timeout_ms)),
+            Request::Wait { timeout_ms } => {
+                self.waiters.push(Waiter { origin, deadline: cx.now.mono_ms + timeout_ms })
+            }
             Request::ExpectedVotes { votes } => {
                 // The request is idempotent, so it can be resent to the next DC.
                 cx.sequence(Entry::ExpectedVotes { votes });
@@ -93,30 +68,66 @@ impl Controller {
 }
 
 impl Context<'_> {
+    /// Passes the request to the fencer, which responds when the operation has ended.
+    fn request_fencing(&mut self, origin: Origin, node: String, action: rhapsody_protocol::FenceAction) {
+        if self.id_of(&node).is_none() {
+            return self.respond(origin, Response::Error(CoreError::UnknownNode { node }));
+        }
+        let action = match action {
+            rhapsody_protocol::FenceAction::Reboot => FenceAction::Reboot,
+            rhapsody_protocol::FenceAction::Off => FenceAction::Off,
+            rhapsody_protocol::FenceAction::On => FenceAction::On,
+        };
+        self.emit(Effect::FenceRequested(origin, node, action));
+    }
+
+    /// Sets or deletes a transient attribute of `node`, or of the client's node if that is `None`.
+    fn set_node_attribute(
+        &mut self,
+        origin: Origin,
+        node: Option<String>,
+        name: &str,
+        value: Option<&str>,
+        dampen_ms: u64,
+    ) -> Result<(), CoreError> {
+        let target = match node {
+            Some(node) => self.id_of(&node).ok_or(CoreError::UnknownNode { node })?,
+            None => origin.node,
+        };
+        // An absent node's own value wins when it joins.
+        if !self.is_member(target) && !self.may_decide() {
+            return Err(CoreError::NoQuorum);
+        }
+        let empty = NodeState::default();
+        let state = self.state_of(target).unwrap_or(&empty);
+        for (name, value) in state.changes(name, value, dampen_ms) {
+            self.sequence(Entry::Attribute { node: target, name, value });
+        }
+        Ok(())
+    }
+
     /// Handles `quorum unblock`: the absent nodes count as confirmed down, and are no longer awaited.
     fn stop_waiting(&mut self, origin: Origin) {
         let is_waiting = self.view().is_some_and(|view| view.quorum.waiting);
-        let is_stale = !self.quorate() && self.witness().answer() == rhapsody_witness::client::Answer::Stale;
-        if is_waiting || is_stale {
-            let action = if is_stale {
-                "gave up the changes that absent nodes have"
-            } else {
-                "cancelled wait_for_all"
-            };
-            self.event(format!("an administrator {action}"), EventData::QuorumForced {});
-            let missing =
-                self.config.corosync.nodes.iter().map(|peer| peer.id).filter(|id| !self.is_member(*id));
-            for id in missing.collect::<Vec<_>>() {
-                self.confirm_down(id, origin.node);
-            }
-            self.sequence(Entry::StopWaiting);
-            self.respond(origin, Response::Done);
-        } else {
+        // The witness withholds its vote, because an absent node has a newer configuration.
+        let is_stale = !self.quorate() && self.witness().answer() == Answer::Stale;
+        if !is_waiting && !is_stale {
             let text = "the cluster is not waiting for nodes to establish quorum".to_owned();
-            self.respond(origin, Response::Error(CoreError::Refused { text }));
+            return self.respond(origin, Response::Error(CoreError::Refused { text }));
         }
+        let action =
+            if is_stale { "gave up the changes that absent nodes have" } else { "cancelled wait_for_all" };
+        self.event(format!("an administrator {action}"), EventData::QuorumForced {});
+        let absent: Vec<NodeId> =
+            self.config.corosync.nodes.iter().map(|peer| peer.id).filter(|id| !self.is_member(*id)).collect();
+        for id in absent {
+            self.confirm_down(id, origin.node);
+        }
+        self.sequence(Entry::StopWaiting);
+        self.respond(origin, Response::Done);
     }
 
+    /// Handles `stonith confirm`.
     fn confirm_fenced(&mut self, origin: Origin, node: String) {
         let Some(id) = self.id_of(&node) else {
             self.respond(origin, Response::Error(CoreError::UnknownNode { node }));

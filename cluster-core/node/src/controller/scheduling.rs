@@ -9,18 +9,27 @@ use crate::transition::basis::Basis;
 use crate::transition::runner::Runner;
 use crate::wire::Message;
 use rhapsody_protocol::EventData;
+use rhapsody_transition::Transition;
 
 /// How long an aborted transition's operations are awaited before the scheduler is called anyway.
 const DRAIN_MS: u64 = 1000;
 /// Replaces [`DRAIN_MS`] if agents have received a pre-notification and still need the post-notification.
 const NOTIFY_DRAIN_MS: u64 = 20_000;
-const SCHEDULES_PER_SECOND: usize = 20;
 /// After this time without a result, the scheduler is called again.
 const SCHEDULER_TIMEOUT_MS: u64 = 120_000;
+/// Limits the calls of the scheduler while the CIB keeps changing.
+const SCHEDULES_PER_SECOND: usize = 20;
 /// The period to which [`SCHEDULES_PER_SECOND`] applies.
 const RATE_WINDOW_MS: u64 = 1000;
 /// The delay after the scheduler has failed.
 const SCHEDULER_RETRY_MS: u64 = 10_000;
+
+/// The points of a transition that all members log.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Milestone {
+    Began,
+    Ended,
+}
 
 impl Controller {
     /// Called when the CIB has changed in a way that the transition does not expect.
@@ -43,7 +52,7 @@ impl Controller {
         let now = cx.now.mono_ms;
         self.expire_operations(cx);
         self.fire_ready(cx);
-        self.end_transition(cx);
+        self.end_transition_if_over(cx);
         if self.recheck_at.is_some_and(|at| now >= at) {
             self.recheck_at = None;
             self.term.dirty_since.get_or_insert(now);
@@ -52,22 +61,34 @@ impl Controller {
             self.phase = Phase::Idle;
             self.term.dirty_since.get_or_insert(now);
         }
-        let Some(since) = self.term.dirty_since else { return };
-        if matches!(self.phase, Phase::Scheduling { .. })
-            || (self.phase.runner().is_none() && now < self.schedule_not_before())
-            || now < since + cx.transition_delay_ms()
-        {
-            return;
+        if self.is_schedule_due(cx) {
+            self.call_scheduler(cx);
         }
-        if let Some(runner) = self.phase.runner() {
-            let is_drained = runner.in_flight() == 0;
-            let timeout = if runner.awaits_post_notification() { NOTIFY_DRAIN_MS } else { DRAIN_MS };
-            if runner.aborted.is_none() || !(is_drained || now >= since + timeout) {
-                return;
+    }
+
+    /// Whether the CIB has changed, and neither a delay nor an operation is still awaited.
+    fn is_schedule_due(&self, cx: &Reads) -> bool {
+        let Some(since) = self.term.dirty_since else { return false };
+        let now = cx.now.mono_ms;
+        let has_waited = |wait_ms: u64| now >= since + wait_ms;
+        match &self.phase {
+            Phase::Scheduling { .. } => false,
+            Phase::Idle => {
+                now >= self.schedule_not_before()
+                    && has_waited(cx.transition_delay_ms())
+                    && (self.term.in_flight.is_empty() || has_waited(DRAIN_MS))
             }
-        } else if !self.term.in_flight.is_empty() && now < since + DRAIN_MS {
-            return;
+            Phase::Running { runner, .. } => {
+                let drain_ms = || if runner.awaits_post_notification() { NOTIFY_DRAIN_MS } else { DRAIN_MS };
+                runner.aborted.is_some()
+                    && has_waited(cx.transition_delay_ms())
+                    && (runner.in_flight() == 0 || has_waited(drain_ms()))
+            }
         }
+    }
+
+    fn call_scheduler(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
         self.recent_schedules.retain(|at| now < at + RATE_WINDOW_MS);
         self.recent_schedules.push(now);
         self.term.dirty_since = None;
@@ -79,6 +100,7 @@ impl Controller {
         cx.output(Output::Schedule { request, picture: snapshot, basis, now: cx.wall_s() });
     }
 
+    /// The earliest call of the scheduler that [`SCHEDULES_PER_SECOND`] allows.
     fn schedule_not_before(&self) -> u64 {
         if self.recent_schedules.len() < SCHEDULES_PER_SECOND {
             0
@@ -107,17 +129,8 @@ impl Controller {
     }
 
     fn begin_transition(&mut self, cx: &mut Context, runner: Box<Runner>) {
-        let now = cx.now.mono_ms;
-        let wall_s = cx.wall_s();
-        let interval_ms = cx.options().duration_ms("cluster-recheck-interval");
         let transition = runner.transition();
-        let at = transition.recheck_at.map(|at| {
-            let ahead_ms = u64::try_from(at - wall_s).unwrap_or(0).max(1).saturating_mul(1000);
-            now + ahead_ms
-        });
-        cover!(RecheckScheduled, at.is_some());
-        let regular_at = (interval_ms > 0).then_some(now + interval_ms);
-        self.recheck_at = [at, regular_at].into_iter().flatten().min();
+        self.recheck_at = cx.next_recheck_at(transition);
         self.start_failure_is_fatal = Some(transition.start_failure_is_fatal);
         if transition.actions.is_empty() {
             return;
@@ -128,43 +141,46 @@ impl Controller {
             Phase::Running { runner, frozen: cx.frozen_resources(), related: self.related(cx), unplanned };
         cx.emit(Effect::TransitionStarted);
         self.limit_actions(cx);
-        self.announce_transition(cx, number, actions, false);
+        self.announce_transition(cx, Milestone::Began, number, actions);
         self.fire_ready(cx);
-        self.end_transition(cx);
+        self.end_transition_if_over(cx);
     }
 
-    fn end_transition(&mut self, cx: &mut Context) {
+    /// Ends the running transition if it has nothing left to do.
+    fn end_transition_if_over(&mut self, cx: &mut Context) {
         let Some(runner) = self.phase.runner_mut() else { return };
         if !runner.is_over() {
             return;
         }
-        let (number, left, aborted) = (runner.number, runner.left_over(), runner.aborted.is_some());
+        let (number, left_over, aborted) = (runner.number, runner.left_over(), runner.aborted.is_some());
         self.end_phase(cx);
         if !aborted {
-            self.announce_transition(cx, number, left, true);
+            self.announce_transition(cx, Milestone::Ended, number, left_over);
         }
     }
 
+    /// Handles the scheduler's result for this request.
     pub fn handle_schedule(
         &mut self,
         cx: &mut Context,
         request: u64,
         transition: Result<Box<Runner>, String>,
     ) {
-        let mut is_wanted = false;
+        let mut is_current = false;
         if let Phase::Scheduling { request: awaited, stale, .. } = self.phase
             && awaited == request
         {
-            (self.phase, is_wanted) = (Phase::Idle, !stale);
+            self.phase = Phase::Idle;
+            is_current = !stale;
             if stale {
                 self.schedule_again(cx);
                 cx.emit(Effect::ScheduleWasStale);
             }
         }
         match transition {
-            Ok(runner) if is_wanted => self.begin_transition(cx, runner),
+            Ok(runner) if is_current => self.begin_transition(cx, runner),
             Ok(runner) => cx.output(Output::Spent(runner)),
-            Err(text) if is_wanted => {
+            Err(text) if is_current => {
                 self.recheck_at = Some(cx.now.mono_ms + SCHEDULER_RETRY_MS);
                 cx.event(format!("no transition: {text}"), EventData::SchedulerFailed {});
             }
@@ -191,13 +207,16 @@ impl Controller {
         self.term.dirty_since.get_or_insert(cx.now.mono_ms);
     }
 
+    /// Applies the nodes' current [capacities](crate::capacity) to the running transition.
     pub fn limit_actions(&mut self, cx: &Reads) {
         let Some(runner) = self.phase.runner_mut() else { return };
         let options = cx.options();
         runner.limit(|node| cx.capacities.limit(&cx.config, node, &options));
     }
 
-    fn announce_transition(&mut self, cx: &mut Context, number: u32, actions: usize, ended: bool) {
+    /// `actions` is the number of actions that have not been carried out.
+    fn announce_transition(&self, cx: &mut Context, milestone: Milestone, number: u32, actions: usize) {
+        let ended = milestone == Milestone::Ended;
         for member in cx.other_members() {
             cx.send(member, Message::Transition { number, actions, ended });
         }
@@ -220,6 +239,20 @@ impl Reads<'_> {
         snapshot
     }
 
+    /// When the scheduler has to run again: at the time that `transition` names, or after `cluster-recheck-interval`.
+    fn next_recheck_at(&self, transition: &Transition) -> Option<u64> {
+        let now = self.now.mono_ms;
+        let requested_at = transition.recheck_at.map(|at_s| {
+            let ahead_s = u64::try_from(at_s - self.wall_s()).unwrap_or(0).max(1);
+            now + ahead_s.saturating_mul(1000)
+        });
+        cover!(RecheckScheduled, requested_at.is_some());
+        let interval_ms = self.options().duration_ms("cluster-recheck-interval");
+        let regular_at = (interval_ms > 0).then_some(now + interval_ms);
+        [requested_at, regular_at].into_iter().flatten().min()
+    }
+
+    /// `transition-delay`, capped so that adding it to a time cannot overflow.
     fn transition_delay_ms(&self) -> u64 {
         self.options().duration_ms("transition-delay").min(u32::MAX.into())
     }

@@ -36,10 +36,12 @@ impl Controller {
         })
     }
 
+    /// Sequences the first or the second entry of a change that is due.
     pub(super) fn tick_standing(&mut self, cx: &mut Context) {
         let Some((_, nodes)) = self.next_standing(cx).filter(|(at, _)| cx.now.mono_ms >= *at) else { return };
         self.term.standing = None;
-        if cx.quorum_memory().next_standing == nodes {
+        let is_second_entry = cx.quorum_memory().next_standing == nodes;
+        if is_second_entry {
             cx.sequence(Entry::Standing { nodes });
         } else {
             cx.emit(Effect::SequenceConfirmed(Entry::Standing { nodes }, Awaiting::Standing));

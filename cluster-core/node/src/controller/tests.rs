@@ -1,24 +1,93 @@
 //! Tests of the DC: transitions, configuration changes, shutdowns and cleanups.
 
 use super::{Controller, Effect};
-use crate::Input;
+use crate::context::Emitted;
 use crate::fixture::{Fixture, effects};
 use crate::replica::entry::{Entry, Origin};
+use crate::replica::status::NodeState;
 use crate::testing::{SingleNode, action};
+use crate::transition::ordering::order_shutdowns_after_probes;
+use crate::{Cib, Input, OpStatus};
 use rhapsody_protocol::{ConfigVersion, CoreError, Request, Response};
+use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
+
+// The exit codes of agents.
+const SUCCESS: i32 = 0;
+const ERROR: i32 = 1;
+const NOT_CONFIGURED: i32 = 6;
+const NOT_RUNNING: i32 = 7;
+
+const ONE_DUMMY: &str =
+    "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>";
+
+/// Orders an action after those with these ids.
+fn after(inputs: &[u32], action: Action) -> Action {
+    Action { inputs: inputs.iter().copied().map(ActionId).collect(), ..action }
+}
+
+fn shutdown(id: u32) -> Action {
+    Action { kind: ActionKind::Cluster, resource: None, ..action(id, "do_shutdown", "a", "") }
+}
+
+fn is_dismissed(single: &SingleNode) -> bool {
+    !single.cluster().status().nodes[&1].expected
+}
+
+/// Requests the change that `edit` makes to the configuration, and returns the response.
+fn change(single: &mut SingleNode, edit: impl Fn(&mut Cib)) -> Response {
+    let old = single.node.configuration().clone();
+    let mut new = old.clone();
+    edit(&mut new);
+    let version = old.version();
+    let base = ConfigVersion { admin_epoch: version.admin_epoch, epoch: version.epoch };
+    let patch = rhapsody_cib::patch::diff(&old, &new).unwrap();
+    let request = Request::Apply { patch, base, force: false, user: None, groups: Vec::new() };
+    single.handle(Input::Request { id: 77, request });
+    single.advance(5);
+    single.replies.pop().expect("the request is answered")
+}
+
+/// Deletes the element with this id from the configuration.
+fn delete(single: &mut SingleNode, id: &str) {
+    let response = change(single, |cib| {
+        let element = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(id));
+        cib.remove(element.unwrap());
+    });
+    assert!(!matches!(response, Response::Error(_)), "{response:?}");
+}
+
+/// A node that has started a group of the resources `a`, `b` and `c`.
+fn with_group(settings: &str) -> SingleNode {
+    let members = ["a", "b", "c"].map(|id| format!("<primitive id='{id}' class='lsb' type='x'/>")).concat();
+    let mut single = SingleNode::new(&format!(
+        "<crm_config/><nodes/><resources><group id='g'>{settings}{members}</group></resources><constraints/>"
+    ));
+    for id in ["a", "b", "c"] {
+        single.run_transition(vec![action(1, "start", id, "")]);
+        single.finish_last(SUCCESS);
+    }
+    single
+}
+
+/// Finishes one operation of each resource, and checks that they run alone and in this order.
+fn run_one_by_one(single: &mut SingleNode, ids: &[&str]) {
+    for id in ids {
+        assert_eq!(single.executing.len(), 1, "{id}");
+        assert_eq!(single.finish_last(SUCCESS).resource.id, *id);
+    }
+}
 
 #[test]
 fn refresh_during_history_deletion_triggers_the_scheduler() {
     let mut single = SingleNode::new("<resources><primitive id='a'/></resources>");
     single.run_transition(vec![action(1, "start", "a", ""), action(2, "start", "b", "")]);
-    single.finish_last(0);
-    single.finish_last(0);
-    let mut forget = action(2, "lrm_delete", "b", "");
-    forget.inputs = vec![rhapsody_transition::ActionId(1)];
+    single.finish_last(SUCCESS);
+    single.finish_last(SUCCESS);
+    let forget = after(&[1], action(2, "lrm_delete", "b", ""));
     single.run_transition(vec![action(1, "stop", "b", ""), forget]);
     let request = Request::Refresh { resource: Some("a".into()), node: None, strict: false };
     single.handle(Input::Request { id: 1, request });
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     single.advance(100);
     assert!(single.schedule_request.is_some(), "the refreshed resource must be probed");
 }
@@ -33,16 +102,14 @@ fn an_instance_is_stopped_under_the_name_it_was_started_with() {
         action
     };
     single.run_transition(vec![action(1, "start", "cx:2", "")]);
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     single.run_transition(vec![of_clone(1, "reload-agent", "cx")]);
-    assert_eq!(single.finish_last(0).resource.id, "cx:2");
-    let mut start = of_clone(2, "start", "cx");
-    start.inputs = vec![rhapsody_transition::ActionId(1)];
-    let mut monitor = of_clone(3, "monitor 10000", "cx");
-    monitor.inputs = vec![rhapsody_transition::ActionId(2)];
+    assert_eq!(single.finish_last(SUCCESS).resource.id, "cx:2");
+    let start = after(&[1], of_clone(2, "start", "cx"));
+    let monitor = after(&[2], of_clone(3, "monitor 10000", "cx"));
     single.run_transition(vec![of_clone(1, "stop", "cx"), start, monitor]);
     for (task, name) in [("stop", "cx:2"), ("start", "cx"), ("monitor", "cx")] {
-        let operation = single.finish_last(0);
+        let operation = single.finish_last(SUCCESS);
         assert_eq!((operation.task.as_str(), operation.resource.id.as_str()), (task, name));
     }
     assert_eq!(single.history("cx:2_last_0").unwrap()["operation"], "stop");
@@ -53,16 +120,15 @@ fn an_instance_is_stopped_under_the_name_it_was_started_with() {
 fn planned_history_deletion_reschedules_without_abort() {
     let mut single = SingleNode::new("<resources/>");
     single.run_transition(vec![action(1, "start", "b", "")]);
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     single.run_transition(vec![action(1, "stop", "b", "")]);
-    single.finish_last(0);
-    let mut next = action(3, "start", "c", "");
-    next.inputs = vec![rhapsody_transition::ActionId(2)];
+    single.finish_last(SUCCESS);
+    let next = after(&[2], action(3, "start", "c", ""));
     single.run_transition(vec![action(1, "lrm_delete", "b", ""), action(2, "start", "a", ""), next]);
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     single.advance(100);
     assert!(single.schedule_request.is_none());
-    assert_eq!(single.finish_last(0).resource.id, "c");
+    assert_eq!(single.finish_last(SUCCESS).resource.id, "c");
     single.advance(100);
     assert!(single.schedule_request.is_some());
 }
@@ -72,7 +138,7 @@ fn planned_history_deletion_reschedules_without_abort() {
 fn cleared_failure_triggers_the_scheduler() {
     let mut single = SingleNode::new("<resources/>");
     single.run_transition(vec![action(1, "start", "a", "")]);
-    single.finish_last(6);
+    single.finish_last(NOT_CONFIGURED);
     single.advance(100);
     single.run_transition(vec![action(1, "clear_failcount", "a", "")]);
     single.advance(100);
@@ -82,29 +148,17 @@ fn cleared_failure_triggers_the_scheduler() {
     assert!(single.schedule_request.is_none(), "no failure was left to clear");
 }
 
-fn change(single: &mut SingleNode, patch: impl Fn(&mut crate::Cib)) -> Response {
-    let old = single.node.configuration().clone();
-    let mut new = old.clone();
-    patch(&mut new);
-    let version = old.version();
-    let base = ConfigVersion { admin_epoch: version.admin_epoch, epoch: version.epoch };
-    let patch = rhapsody_cib::patch::diff(&old, &new).unwrap();
-    let request = Request::Apply { patch, base, force: false, user: None, groups: Vec::new() };
-    single.handle(Input::Request { id: 77, request });
-    single.advance(5);
-    single.replies.pop().expect("the request is answered")
-}
-
 #[test]
 fn invalid_change_is_refused() {
     let mut single = SingleNode::new("<resources><primitive id='a' class='lsb' type='x'/></resources>");
     let add = |id: &'static str, name: &'static str| {
-        move |cib: &mut crate::Cib| {
+        move |cib: &mut Cib| {
             let resources = cib.resources().unwrap();
             let e = cib.append(resources, name);
             [("id", id), ("class", "lsb"), ("type", "x")].iter().for_each(|(n, v)| cib.set_attr(e, n, v));
         }
     };
+    // A duplicate id, and an unknown element.
     for (id, name) in [("a", "primitive"), ("b", "primitiv")] {
         let response = change(&mut single, add(id, name));
         assert!(matches!(response, Response::Error(CoreError::Invalid { .. })), "{response:?}");
@@ -132,80 +186,62 @@ fn a_change_cannot_remove_a_member_from_the_node_list() {
 fn shutdown_waits_briefly_for_other_operations() {
     for (notify_ends, wait_ms) in [(true, 10), (false, 6000)] {
         let mut single = SingleNode::new("<resources/>");
-        let mut leave = action(2, "do_shutdown", "a", "");
-        (leave.kind, leave.resource) = (rhapsody_transition::ActionKind::Cluster, None);
         single.handle(Input::Request { id: 1, request: Request::Stop });
-        single.run_transition(vec![leave, action(1, "notify", "a", "")]);
-        let dismissed = |single: &SingleNode| !single.cluster().status().nodes[&1].expected;
+        single.run_transition(vec![shutdown(2), action(1, "notify", "a", "")]);
         single.advance(100);
-        assert!(!dismissed(&single));
+        assert!(!is_dismissed(&single));
         if notify_ends {
-            single.finish_last(0);
+            single.finish_last(SUCCESS);
         }
         single.advance(wait_ms);
-        assert!(dismissed(&single), "the notification ended: {notify_ends}");
+        assert!(is_dismissed(&single), "the notification ended: {notify_ends}");
     }
 }
 
 #[test]
 fn shutdown_waits_for_a_pending_stop_despite_refresh() {
-    let mut single = SingleNode::new(
-        "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
-    );
+    let mut single = SingleNode::new(ONE_DUMMY);
     single.run_transition(vec![action(1, "start", "a", "")]);
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     single.run_transition(vec![action(1, "stop", "a", "")]);
     single.handle(Input::Request {
         id: 1,
         request: Request::Refresh { resource: None, node: None, strict: false },
     });
-    let leave = || {
-        let mut leave = action(2, "do_shutdown", "a", "");
-        (leave.kind, leave.resource) = (rhapsody_transition::ActionKind::Cluster, None);
-        vec![leave]
-    };
-    let dismissed = |single: &SingleNode| !single.cluster().status().nodes[&1].expected;
     single.advance(2000);
-    single.run_transition(leave());
+    single.run_transition(vec![shutdown(2)]);
     single.advance(15_000);
-    assert!(!dismissed(&single), "the stop is under way");
+    assert!(!is_dismissed(&single), "the stop is under way");
     assert_eq!(single.history("a_last_0").unwrap()["operation"], "stop");
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     single.handle(Input::Request { id: 2, request: Request::Stop });
-    single.run_transition(leave());
+    single.run_transition(vec![shutdown(2)]);
     single.advance(100);
-    assert!(dismissed(&single));
+    assert!(is_dismissed(&single));
 }
 
 #[test]
 fn shutdown_waits_for_probes_unless_they_need_unfencing() {
-    for (first, on, waits) in [("notify", "n2", true), ("stonith", "n1", false)] {
-        let mut first = action(1, first, "b", "");
-        first.node = Some(on.to_owned());
-        let mut probe = action(2, "monitor", "a", "");
-        probe.inputs = vec![first.id];
-        let mut leave = action(3, "do_shutdown", "a", "");
-        (leave.kind, leave.resource) = (rhapsody_transition::ActionKind::Cluster, None);
-        let id = probe.id;
-        let mut transition =
-            rhapsody_transition::Transition { actions: vec![first, probe, leave], ..Default::default() };
-        crate::transition::ordering::order_shutdowns_after_probes(&mut transition);
-        assert_eq!(transition.actions[2].inputs.contains(&id), waits);
+    for (task, node, waits) in [("notify", "n2", true), ("stonith", "n1", false)] {
+        let first = Action { node: Some(node.to_owned()), ..action(1, task, "b", "") };
+        let probe = after(&[1], action(2, "monitor", "a", ""));
+        let probe_id = probe.id;
+        let mut transition = Transition { actions: vec![first, probe, shutdown(3)], ..Default::default() };
+        order_shutdowns_after_probes(&mut transition);
+        assert_eq!(transition.actions[2].inputs.contains(&probe_id), waits);
     }
 }
 
 /// An administrator disables the resource, and enables it again while it is stopping.
 #[test]
 fn stopping_resource_is_not_monitored() {
-    let mut single = SingleNode::new(
-        "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
-    );
+    let mut single = SingleNode::new(ONE_DUMMY);
     single.run_transition(vec![action(1, "start", "a", "")]);
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     single.run_transition(vec![action(1, "stop", "a", "")]);
     // The scheduler considers the resource running until the stop has ended.
     single.run_transition(vec![action(1, "monitor 10000", "a", "")]);
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     assert!(single.executing.is_empty(), "{:?}", single.executing);
     single.advance(10);
     assert!(single.schedule_request.is_some(), "the stop has ended");
@@ -221,7 +257,7 @@ fn scheduler_sees_a_member_that_never_had_quorum() {
 }
 
 #[test]
-fn a_node_keeps_its_name_when_it_has_another_number() {
+fn a_listed_node_gets_the_id_from_corosync_conf() {
     let remote = r#"<node id="r" uname="r" type="remote"/>"#;
     let single = SingleNode::new(&format!(r#"<nodes><node id="7" uname="n1"/>{remote}</nodes>"#));
     let xml = single.node.configuration().to_xml();
@@ -232,7 +268,8 @@ fn a_node_keeps_its_name_when_it_has_another_number() {
 #[test]
 fn failure_expiry_triggers_the_scheduler() {
     let mut single = SingleNode::new("<resources/>");
-    single.run_transition_until(vec![], Some(single.wall_ms as i64 / 1000 + 7));
+    let expires_at = single.wall_ms as i64 / 1000 + 7;
+    single.run_transition_until(vec![], Some(expires_at));
     single.advance(5000);
     assert!(single.schedule_request.is_none());
     single.advance(3000);
@@ -244,13 +281,13 @@ fn failure_expiry_triggers_the_scheduler() {
 fn deleted_resource_is_probed_after_cleanup() {
     let mut single = SingleNode::new("<resources/>");
     single.run_transition(vec![action(1, "start", "gone", "address=1")]);
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     single.run_transition(vec![action(1, "stop", "gone", "")]);
-    single.finish_last(1);
+    single.finish_last(ERROR);
     let cleanup =
         Request::Cleanup { resource: None, node: None, operation: None, interval_ms: None, strict: false };
     single.handle(Input::Request { id: 1, request: cleanup });
-    let probe = single.finish_last(0);
+    let probe = single.finish_last(SUCCESS);
     assert_eq!((probe.task.as_str(), probe.params["address"].as_str()), ("monitor", "1"));
     assert!(single.history("gone_last_0").is_some_and(|op| op["rc-code"] == "0"), "the scheduler stops it");
 }
@@ -258,8 +295,7 @@ fn deleted_resource_is_probed_after_cleanup() {
 #[test]
 fn keep_stopped_is_visible_only_to_the_scheduler() {
     let mut single = SingleNode::new("<resources><group id='g'><primitive id='a'/></group></resources>");
-    let stopped =
-        |cib: &crate::Cib| cib.to_xml().contains("id=\"g-removal-target-role\" name=\"target-role\"");
+    let stopped = |cib: &Cib| cib.to_xml().contains("id=\"g-removal-target-role\" name=\"target-role\"");
     let keep = Request::KeepStopped { resources: vec!["g".into()], for_ms: 1000, holder: 1 };
     single.handle(Input::Request { id: 1, request: keep });
     single.advance(10);
@@ -288,7 +324,7 @@ fn detach_waits_for_running_operations() {
     assert_eq!(a["operation"], "start", "the history is kept: {a:?}");
     let cib = single.node.cib().to_xml();
     assert!(!cib.contains("#away"), "the node's state is not known yet: {cib}");
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     single.advance(10);
     assert!(
         matches!(single.replies[..], [Response::Done]) && single.node.deadline().is_none(),
@@ -300,10 +336,9 @@ fn detach_waits_for_running_operations() {
 fn refresh_keeps_the_history_of_an_absent_node() {
     let mut single = SingleNode::new("<resources/>");
     single.run_transition(vec![action(1, "start", "a", "")]);
-    single.finish_last(0);
-    let detached =
-        crate::replica::status::NodeState { member: false, ..single.cluster().status().nodes[&1].clone() };
-    single.status_mut().nodes.insert(2, detached);
+    single.finish_last(SUCCESS);
+    let absent = NodeState { member: false, ..single.cluster().status().nodes[&1].clone() };
+    single.status_mut().nodes.insert(2, absent);
     let request = Request::Refresh { resource: None, node: None, strict: false };
     single.handle(Input::Request { id: 1, request });
     let has_history = |id: u32| single.cluster().status().nodes[&id].resources.contains_key("a");
@@ -315,26 +350,19 @@ fn refresh_keeps_the_history_of_an_absent_node() {
 fn dependent_stop_waits_for_a_slow_start() {
     let mut single = SingleNode::new("<resources/>");
     single.run_transition(vec![action(1, "start", "address", "")]);
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     single.run_transition(vec![action(1, "start", "database", "")]);
     let slow = single.executing.pop().unwrap();
-    let after = |mut action: rhapsody_transition::Action, inputs: &[u32]| {
-        action.inputs = inputs.iter().copied().map(rhapsody_transition::ActionId).collect();
-        action
-    };
-    let actions = || {
-        vec![
-            action(1, "start", "database", ""),
-            action(2, "stop", "address", ""),
-            after(action(3, "start", "address", ""), &[1, 2]),
-            action(4, "start", "another", ""),
-        ]
-    };
-    single.run_transition(actions());
-    assert_eq!(single.finish_last(0).resource.id, "another");
+    single.run_transition(vec![
+        action(1, "start", "database", ""),
+        action(2, "stop", "address", ""),
+        after(&[1, 2], action(3, "start", "address", "")),
+        action(4, "start", "another", ""),
+    ]);
+    assert_eq!(single.finish_last(SUCCESS).resource.id, "another");
     single.advance(5000);
     assert!(single.executing.is_empty(), "{:?}", single.executing);
-    single.finish(slow.id, crate::OpStatus::Done, 0);
+    single.finish(slow.id, OpStatus::Done, SUCCESS);
     assert_eq!(
         (single.executing[0].resource.id.as_str(), single.executing[0].task.as_str()),
         ("address", "stop")
@@ -347,11 +375,11 @@ fn migrated_resource_keeps_its_start_parameters() {
     let mut single = SingleNode::new("<resources/>");
     let endpoints = "CRM_meta_migrate_source=n1 CRM_meta_migrate_target=n1";
     single.run_transition(vec![action(1, "migrate_to", "vm", &format!("config=old {endpoints}"))]);
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     assert_eq!(single.node.own_attribute("#arriving-vm"), Some("n1"));
     for task in ["migrate_from", "stop"] {
         single.run_transition(vec![action(1, task, "vm", &format!("config=new {endpoints}"))]);
-        assert_eq!(single.finish_last(0).params["config"], "old", "{task}");
+        assert_eq!(single.finish_last(SUCCESS).params["config"], "old", "{task}");
         assert_eq!(single.node.own_attribute("#arriving-vm"), None);
     }
 }
@@ -359,11 +387,13 @@ fn migrated_resource_keeps_its_start_parameters() {
 /// The move of a group is rolled back while its first member is being stopped.
 #[test]
 fn unplanned_operation_blocks_the_transition() {
-    for (under_way, planned) in [("stop", ("start", "second")), ("migrate_from", ("notify", "first"))] {
+    for (under_way, planned) in
+        [("stop", action(1, "start", "second", "")), ("migrate_from", action(1, "notify", "first", ""))]
+    {
         let mut single = SingleNode::new("<resources/>");
         single.run_transition(vec![action(1, under_way, "first", "")]);
-        single.run_transition(vec![action(1, planned.0, planned.1, "")]);
-        assert_eq!(single.finish_last(0).task, under_way);
+        single.run_transition(vec![planned]);
+        assert_eq!(single.finish_last(SUCCESS).task, under_way);
         assert!(
             single.executing.is_empty() && single.schedule_request.is_some(),
             "{under_way}: the scheduler is called again"
@@ -376,7 +406,8 @@ fn unplanned_operation_blocks_the_transition() {
 fn a_change_may_keep_or_remove_an_unsafe_property_but_not_add_one() {
     let mut single = SingleNode::new(
         "<crm_config><cluster_property_set id='cib-bootstrap-options'>\
-         <nvpair id='w' name='stonith-watchdog-timeout' value='10s'/></cluster_property_set></crm_config><resources/>",
+         <nvpair id='w' name='stonith-watchdog-timeout' value='10s'/>\
+         </cluster_property_set></crm_config><resources/>",
     );
     for (name, value, is_accepted) in [
         ("batch-limit", "3", true),
@@ -410,7 +441,8 @@ fn the_node_applies_the_rules_of_cluster_properties() {
         let single = SingleNode::new(&format!(
             "<crm_config><cluster_property_set id='s'><rule id='r' score='0'>\
              <date_expression id='d' operation='lt' end='{end}'/></rule>\
-             <nvpair id='q' name='no-quorum-policy' value='ignore'/></cluster_property_set></crm_config><resources/>"
+             <nvpair id='q' name='no-quorum-policy' value='ignore'/>\
+             </cluster_property_set></crm_config><resources/>"
         ));
         assert_eq!(single.cluster().ignores_quorum(), is_in_effect);
     }
@@ -422,9 +454,7 @@ fn ticket_change_is_acknowledged_once_all_members_confirm_it() {
     let mut cx = fixture.context(fixture.controller_reads());
     let request = Request::SetTicket { ticket: "T".into(), values: None };
     controller.handle_request(&mut cx, Origin { node: 2, request: 7 }, request, None);
-    let Some(crate::context::Emitted::Effect(Effect::SequenceConfirmed(entry, awaiting))) =
-        cx.into_emitted().pop()
-    else {
+    let Some(Emitted::Effect(Effect::SequenceConfirmed(entry, awaiting))) = cx.into_emitted().pop() else {
         panic!("it is not sequenced")
     };
     assert!(matches!(entry, Entry::Ticket { .. }));
@@ -439,34 +469,6 @@ fn ticket_change_is_acknowledged_once_all_members_confirm_it() {
     assert_eq!(controller.check_invariants(cx), Ok(()));
 }
 
-fn delete(single: &mut SingleNode, id: &str) {
-    let response = change(single, |cib| {
-        let found = cib.descendants(cib.root()).find(|e| cib.attr(*e, "id") == Some(id));
-        cib.remove(found.unwrap());
-    });
-    assert!(!matches!(response, Response::Error(_)), "{response:?}");
-}
-
-/// A node that has started a group of the resources `a`, `b` and `c`.
-fn with_group(settings: &str) -> SingleNode {
-    let members = ["a", "b", "c"].map(|id| format!("<primitive id='{id}' class='lsb' type='x'/>")).concat();
-    let mut single = SingleNode::new(&format!(
-        "<crm_config/><nodes/><resources><group id='g'>{settings}{members}</group></resources><constraints/>"
-    ));
-    for id in ["a", "b", "c"] {
-        single.run_transition(vec![action(1, "start", id, "")]);
-        single.finish_last(0);
-    }
-    single
-}
-
-fn run_one_by_one(single: &mut SingleNode, ids: &[&str]) {
-    for id in ids {
-        assert_eq!(single.executing.len(), 1, "{id}");
-        assert_eq!(single.finish_last(0).resource.id, *id);
-    }
-}
-
 #[test]
 fn deleted_group_stops_in_order_and_not_past_a_failed_stop() {
     let mut single = with_group("");
@@ -478,7 +480,7 @@ fn deleted_group_stops_in_order_and_not_past_a_failed_stop() {
         action(3, "stop", "c", ""),
     ]);
     run_one_by_one(&mut single, &["c"]);
-    assert_eq!(single.finish_last(1).resource.id, "b");
+    assert_eq!(single.finish_last(ERROR).resource.id, "b");
     single.run_transition(vec![action(1, "stop", "a", "")]);
     assert!(single.executing.is_empty());
 }
@@ -487,8 +489,8 @@ fn deleted_group_stops_in_order_and_not_past_a_failed_stop() {
 fn renamed_resource_stops_after_its_dependents_and_before_its_probe() {
     let mut single = with_group("");
     delete(&mut single, "b");
-    let (probe, mut dependent) = (action(1, "monitor", "new", ""), action(2, "stop", "c", ""));
-    dependent.inputs.push(probe.id);
+    let probe = action(1, "monitor", "new", "");
+    let dependent = after(&[1], action(2, "stop", "c", ""));
     single.run_transition(vec![probe, dependent, action(3, "stop", "b", "")]);
     run_one_by_one(&mut single, &["c", "b", "new"]);
 }
@@ -498,13 +500,15 @@ fn stopped_resources_are_probed_when_maintenance_ends() {
     let mut single = with_group(
         "<meta_attributes id='m'><nvpair id='n' name='maintenance' value='true'/></meta_attributes>",
     );
-    for (task, id, rc) in [("monitor 10000", "c", 7), ("stop", "c", 0), ("stop", "b", 0)] {
+    for (task, id, rc) in
+        [("monitor 10000", "c", NOT_RUNNING), ("stop", "c", SUCCESS), ("stop", "b", SUCCESS)]
+    {
         single.run_transition(vec![action(1, task, id, "")]);
         single.finish_last(rc);
     }
     delete(&mut single, "m");
     assert!(single.history("a_last_0").is_some() && single.history("b_last_0").is_none());
-    assert_eq!(single.finish_last(7).resource.id, "c");
+    assert_eq!(single.finish_last(NOT_RUNNING).resource.id, "c");
     assert!(single.history("c_last_failure_0").is_some());
 }
 
@@ -512,8 +516,8 @@ fn stopped_resources_are_probed_when_maintenance_ends() {
 fn an_overdue_operation_runs_once() {
     for task in ["stop", "notify"] {
         let mut single = with_group("");
-        let (late, mut next) = (action(1, task, "c", ""), action(2, "stop", "b", ""));
-        next.inputs.push(late.id);
+        let late = action(1, task, "c", "");
+        let next = after(&[1], action(2, "stop", "b", ""));
         single.run_transition(vec![late.clone()]);
         single.advance(60_000);
         single.run_transition(vec![late, next]);
@@ -526,10 +530,10 @@ fn a_stop_behind_a_blocking_failure_is_not_run() {
     for (on_fail, stops) in [("block", 0), ("restart", 1)] {
         let mut single = with_group("");
         single.run_transition(vec![action(1, "monitor 10000", "c", &format!("CRM_meta_on_fail={on_fail}"))]);
-        single.finish_last(0);
+        single.finish_last(SUCCESS);
         single.advance(10_000);
         single.run_transition(vec![action(1, "stop", "c", "")]);
-        assert_eq!(single.finish_last(1).task, "monitor");
+        assert_eq!(single.finish_last(ERROR).task, "monitor");
         assert_eq!(single.executing.len(), stops);
     }
 }

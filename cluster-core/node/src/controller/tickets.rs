@@ -10,6 +10,7 @@ use rhapsody_protocol::{CoreError, Response};
 /// The first protocol version with [`Entry::TicketRestricted`].
 const RESTRICTION_VERSION: u16 = 3;
 
+/// A sequenced ticket change that waits for the members' receipts.
 pub(super) struct PendingTicket {
     pub origin: Origin,
     pub entry: Entry,
@@ -20,37 +21,24 @@ pub(super) struct PendingTicket {
 }
 
 impl Controller {
+    /// Sequences a change of a ticket. A partition that may not decide for the cluster can only restrict one.
     pub(super) fn set_ticket(&mut self, cx: &mut Context, origin: Origin, entry: Entry) {
-        // A minority must not grant a ticket that the majority revokes.
-        let refusal = if cx.view().is_some() && cx.may_decide() {
-            cx.fence_race_refusal(cx.cib()).map(|text| CoreError::Refused { text })
-        } else {
-            Some(CoreError::NoQuorum)
-        };
         // A restriction that is sequenced again is decided again, because this view may have quorum.
         let entry = match entry {
             Entry::TicketRestricted { ticket, values } => Entry::Ticket { ticket, values: Some(values) },
             entry => entry,
         };
-        let can_restrict = cx.view().is_some_and(|view| view.version >= RESTRICTION_VERSION);
-        let entry = match (refusal, entry) {
-            (None, entry) => entry,
-            // The other site takes the ticket whether or not its revocation succeeds here.
-            (_, Entry::Ticket { ticket, values: Some(values) })
-                if can_restrict && is_restriction(&values) =>
-            {
-                let entry = Entry::TicketRestricted { ticket, values };
-                if cx.status().nodes.values().any(|state| !state.member && state.has_active_service()) {
-                    cx.sequence(entry);
-                    let text = "the ticket is changed in this partition only; nodes outside of it were running \
-                                resources, and keep the ticket until they rejoin";
-                    return cx.respond(origin, Response::Error(CoreError::Refused { text: text.to_owned() }));
-                }
-                entry
-            }
-            (Some(error), _) => return cx.respond(origin, Response::Error(error)),
+        let Some(refusal) = cx.ticket_refusal() else {
+            return cx.emit(Effect::SequenceConfirmed(entry, Awaiting::Ticket(origin)));
         };
-        cx.emit(Effect::SequenceConfirmed(entry, Awaiting::Ticket(origin)));
+        let can_restrict = cx.view().is_some_and(|view| view.version >= RESTRICTION_VERSION);
+        match entry {
+            // The other site takes the ticket whether or not its revocation succeeds here.
+            Entry::Ticket { ticket, values: Some(values) } if can_restrict && is_restriction(&values) => {
+                cx.restrict_ticket(origin, Entry::TicketRestricted { ticket, values });
+            }
+            _ => cx.respond(origin, Response::Error(refusal)),
+        }
     }
 
     /// Sequences the unanswered changes again, because their entries may have been lost with the last view.
@@ -60,6 +48,7 @@ impl Controller {
         }
     }
 
+    /// Acknowledges the changes that all members have.
     pub(super) fn tick_tickets(&mut self, cx: &mut Context) {
         let (now, is_view_intact) = (cx.now.mono_ms, !cx.view_is_broken());
         let tickets = std::mem::take(&mut self.tickets);
@@ -76,5 +65,30 @@ impl Controller {
 
     pub(super) fn tickets_deadline(&self, cx: &Reads) -> Option<u64> {
         self.tickets.iter().map(|pending| pending.until).find(|at| *at > cx.now.mono_ms)
+    }
+}
+
+impl Context<'_> {
+    /// Sequences a restriction for this partition. The client gets an error if resources may run outside of it.
+    fn restrict_ticket(&mut self, origin: Origin, entry: Entry) {
+        if self.status().nodes.values().any(|state| !state.member && state.has_active_service()) {
+            self.sequence(entry);
+            let text = "the ticket is changed in this partition only; nodes outside of it were running \
+                        resources, and keep the ticket until they rejoin";
+            self.respond(origin, Response::Error(CoreError::Refused { text: text.to_owned() }));
+        } else {
+            self.emit(Effect::SequenceConfirmed(entry, Awaiting::Ticket(origin)));
+        }
+    }
+}
+
+impl Reads<'_> {
+    /// Why this partition cannot change a ticket for the whole cluster. A minority must not grant one that the majority
+    /// revokes.
+    fn ticket_refusal(&self) -> Option<CoreError> {
+        if self.view().is_none() || !self.may_decide() {
+            return Some(CoreError::NoQuorum);
+        }
+        self.fence_race_refusal(self.cib()).map(|text| CoreError::Refused { text })
     }
 }

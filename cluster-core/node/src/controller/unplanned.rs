@@ -4,15 +4,14 @@
 //! schedules the same operation again. If it does not, as when a move is reverted, it could start the second member of
 //! a group while the first stops. The operation's result then triggers a new transition.
 
-use super::{Controller, InFlightOp, Phase, Reads};
-use crate::NodeId;
+use super::{Controller, InFlightOp, OpKey, Phase, Reads};
 use crate::ocf::Task;
 use rhapsody_transition::{Action, Transition};
 
 impl Controller {
     /// The operations in flight that change a role or migrate, and that `transition` does not repeat.
     pub(super) fn unplanned_operations(&self, cx: &Reads, transition: &Transition) -> Vec<InFlightOp> {
-        let is_planned = |(node, key): &(NodeId, String)| {
+        let is_planned = |(node, key): &OpKey| {
             transition
                 .actions
                 .iter()
@@ -27,8 +26,8 @@ impl Controller {
         in_flight.map(|(_, op)| op.clone()).collect()
     }
 
-    /// Whether the action must wait for such an operation. A migration may hang on a dead peer, so it blocks only its
-    /// own resource. Without quorum, stops never wait.
+    /// Whether the action must wait for an unplanned operation. A migration may hang on a dead peer, so it blocks only
+    /// its own resource. Without quorum, stops never wait.
     pub(super) fn awaits_unplanned(&self, cx: &Reads, action: &Action, resource: &str) -> bool {
         let blocks_action = |op: &InFlightOp| {
             if op.task.is_migration() {

@@ -1,0 +1,94 @@
+//! The operations that the DC has requested, and whose results it awaits. They outlive their transition.
+
+use super::{Context, Controller, Reads};
+use crate::NodeId;
+use crate::membership::ViewInstalled;
+use crate::ocf::Task;
+use crate::replica::entry::Outcome;
+use crate::transition::op_key;
+use rhapsody_protocol::EventData;
+
+/// Added to an operation's timeout, for the network and the node's queue.
+pub(super) const GRACE_MS: u64 = 10_000;
+/// When an operation of an earlier view is first checked for being lost. Its own timeout is not in the status.
+const ADOPTED_TIMEOUT_MS: u64 = 60_000;
+
+/// The node of an operation, and its [`op_key`].
+pub(super) type OpKey = (NodeId, String);
+
+#[derive(Debug, Clone)]
+pub(super) struct InFlightOp {
+    pub transition_key: String,
+    /// When the operation counts as lost.
+    pub deadline: u64,
+    pub resource: String,
+    pub task: Task,
+    /// It was started in an earlier view.
+    pub adopted: bool,
+}
+
+impl InFlightOp {
+    /// Whether the operation changes the state of its resource.
+    pub fn changes_state(&self) -> bool {
+        self.task.is_recorded() && self.task != Task::Monitor
+    }
+}
+
+impl Controller {
+    /// Takes over the operations that the status shows as pending on the members of a new view.
+    pub(super) fn adopt_operations(&mut self, cx: &Reads, installed: &ViewInstalled) {
+        for (id, state) in &cx.status().nodes {
+            if !cx.is_member(*id) || installed.at_rest.contains(id) {
+                continue;
+            }
+            for (resource, op) in state.pending() {
+                let adopted = InFlightOp {
+                    transition_key: op.transition_key.clone(),
+                    deadline: cx.now.mono_ms + ADOPTED_TIMEOUT_MS,
+                    resource: resource.clone(),
+                    task: op.task.clone(),
+                    adopted: true,
+                };
+                self.term.in_flight.insert((*id, op.key.clone()), adopted);
+            }
+        }
+    }
+
+    /// Removes the operation that has ended with `outcome`. Returns true if it was in flight under the outcome's key.
+    pub(super) fn remove_in_flight(&mut self, outcome: &Outcome) -> bool {
+        let (record, in_flight) = (&outcome.record, &mut self.term.in_flight);
+        let key = (outcome.node, op_key(&record.task, &record.key));
+        let is_same_request =
+            in_flight.get(&key).is_some_and(|op| op.transition_key == record.transition_key);
+        if is_same_request {
+            in_flight.remove(&key);
+        } else {
+            // The result was resent from the history, where a reload is recorded under another key.
+            in_flight
+                .retain(|(node, _), op| *node != outcome.node || op.transition_key != record.transition_key);
+        }
+        is_same_request
+    }
+
+    /// Declares overdue operations lost, unless they are still pending on their node. A node enforces the timeout
+    /// itself and replaces a stalled executor, so a second request would only run the operation twice.
+    pub(super) fn expire_operations(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        let overdue = self.term.in_flight.iter().filter(|(_, op)| now >= op.deadline);
+        let overdue: Vec<OpKey> = overdue.map(|(key, _)| key.clone()).collect();
+        for key in overdue {
+            let (node, operation) = (key.0, &key.1);
+            let mut pending = cx.state_of(node).into_iter().flat_map(|state| state.pending());
+            if let Some(op) = self.term.in_flight.get_mut(&key)
+                && pending.any(|(_, record)| record.key == *operation)
+            {
+                op.deadline = now + GRACE_MS;
+                continue;
+            }
+            self.term.in_flight.remove(&key);
+            let text = format!("{} does not answer for {operation}", cx.name(node));
+            cx.event(text.clone(), EventData::OperationLost { node: cx.name(node) });
+            self.abort_transition(cx, &text);
+        }
+    }
+}
