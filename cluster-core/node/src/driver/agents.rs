@@ -2,7 +2,9 @@
 
 use super::{Driver, Effect};
 use crate::coverage::cover;
-use crate::{Agent, Executed, Input, Now, OpStatus, Operation, OperationId, agent_name, needs_agent};
+use crate::{
+    Agent, Executed, Input, Now, OcfCode, OpStatus, Operation, OperationId, agent_name, needs_agent,
+};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,8 +15,8 @@ pub(super) const DEVICES: &str = "stonith";
 const DEVICE_RETRY_MS: u64 = 1_000;
 /// The pause between two attempts to start an agent, while the system lacks descriptors or memory.
 const SPAWN_RETRY_MS: u64 = 200;
-const RC_ERROR: i32 = 1;
-const RC_NOT_RUNNING: i32 = 7;
+/// As in Pacemaker, a failed device is retried only within this many tenths of the timeout.
+const RETRY_WITHIN_TENTHS: u64 = 7;
 /// The default of `pcmk_monitor_retries`.
 const DEVICE_ATTEMPTS_DEFAULT: u32 = 2;
 
@@ -34,7 +36,7 @@ pub struct Call {
 pub struct Purpose {
     #[serde(rename = "asked_mono_ms")]
     ordered_mono_ms: u64,
-    /// A fence device and the task, which may start or stop it.
+    /// For an operation on a fence device: its id, and the task, which may start or stop it.
     #[serde(default)]
     device: Option<(String, String)>,
     /// The node needs the metadata of this resource's agent before the result.
@@ -60,6 +62,7 @@ pub(super) struct Agents {
     describing: BTreeMap<String, Vec<Executed>>,
 }
 
+/// An operation whose result has not reached the node yet.
 struct Running {
     purpose: Purpose,
     is_cancelled: bool,
@@ -67,10 +70,11 @@ struct Running {
     retry: Option<Box<Retry>>,
 }
 
+/// How an operation is repeated if its agent cannot be started, or its fence device fails.
 struct Retry {
     call: Call,
-    /// The attempts that are left. As in Pacemaker, a failed device is retried unless most of the timeout is used up.
-    attempts: u32,
+    /// Includes the current attempt.
+    attempts_left: u32,
     /// A failure is retried only before this time.
     fail_before_ms: u64,
     /// An agent that could not be started is retried until then.
@@ -80,6 +84,7 @@ struct Retry {
 }
 
 impl Agents {
+    /// `devices` is the comma-separated list that an earlier incarnation has saved under [`DEVICES`].
     pub fn with_devices(devices: &str) -> Agents {
         let devices = devices.split(',').filter(|name| !name.is_empty()).map(str::to_owned).collect();
         Agents { devices, ..Agents::default() }
@@ -100,6 +105,7 @@ impl Driver {
         self.agents.running.insert(id, Running { purpose, is_cancelled: false, retry: None });
     }
 
+    /// Calls the operation's agent, and requests its metadata at the same time if the node will need them.
     pub(super) fn execute(&mut self, operation: Operation) {
         let (id, resource) = (operation.id, &operation.resource);
         let is_device = resource.class == "stonith";
@@ -107,7 +113,7 @@ impl Driver {
         let is_probe = operation.task == "monitor" && operation.interval_ms == 0;
         if is_device && is_probe && !self.agents.devices.contains(&resource.id) {
             cover!(DeviceProbeAnswered);
-            return self.inputs.push_back(without_agent(id, OpStatus::Done, RC_NOT_RUNNING));
+            return self.inputs.push_back(without_agent(id, OpStatus::Done, OcfCode::NotRunning));
         }
         let needs_metadata = resource.class == "ocf" && needs_agent(&operation.task, operation.interval_ms);
         let purpose = Purpose {
@@ -120,16 +126,19 @@ impl Driver {
         let call = Call { operation, purpose: purpose.clone(), start_before_ms };
         let retry = Some(Box::new(Retry::new(self.now.mono_ms, call.clone())));
         self.effects.push_back(Effect::Execute(Box::new(call)));
-        purpose.described.iter().for_each(|resource| _ = self.describe(resource));
+        if let Some(resource) = &purpose.described {
+            self.request_metadata(resource);
+        }
         self.agents.running.insert(id, Running { purpose, is_cancelled: false, retry });
     }
 
+    /// Cancels an operation or a fence request. An operation that is between two attempts ends at once.
     pub(super) fn cancel(&mut self, id: u64) {
         if let Some(running) = self.agents.running.get_mut(&id) {
             running.is_cancelled = true;
             if running.retry.as_ref().is_some_and(|retry| retry.due_ms.is_some()) {
                 self.agents.running.remove(&id);
-                return self.inputs.push_back(without_agent(id, OpStatus::Cancelled, RC_ERROR));
+                return self.inputs.push_back(without_agent(id, OpStatus::Cancelled, OcfCode::Error));
             }
         }
         self.effects.push_back(Effect::Cancel(id));
@@ -146,16 +155,19 @@ impl Driver {
         }
         if running.is_cancelled && executed.status != OpStatus::NotExecuted {
             executed.status = OpStatus::Cancelled;
-        } else if running
-            .retry
-            .as_mut()
-            .is_some_and(|retry| retry.schedule(now.mono_ms, &executed, never_started))
+        } else if let Some(retry) = &mut running.retry
+            && retry.schedule(now.mono_ms, &executed, never_started)
         {
             self.agents.running.insert(executed.id, running);
             return;
         }
-        let resource = running.purpose.described.filter(|_| executed.status == OpStatus::Done);
-        match resource.and_then(|resource| self.describe(&resource)) {
+        self.deliver_result(executed, running.purpose);
+    }
+
+    /// Passes a final result to the node, or holds it until the metadata of its agent have arrived.
+    fn deliver_result(&mut self, executed: Executed, purpose: Purpose) {
+        let resource = purpose.described.filter(|_| executed.status == OpStatus::Done);
+        match resource.and_then(|resource| self.request_metadata(&resource)) {
             Some(waiting) => {
                 cover!(ResultAwaitsMetadata);
                 waiting.push(executed);
@@ -174,25 +186,33 @@ impl Driver {
         self.inputs.extend(waiting.into_iter().map(Input::Executed));
     }
 
-    /// Asks for the agent's metadata if they are unknown, and then returns the results that wait for them.
-    fn describe(&mut self, resource: &ActionResource) -> Option<&mut Vec<Executed>> {
-        let name = Some(agent_name(resource)).filter(|name| !self.agents.described.contains(name))?;
+    /// Requests the agent's metadata once. Returns the results that wait for them, or `None` if the node has them.
+    fn request_metadata(&mut self, resource: &ActionResource) -> Option<&mut Vec<Executed>> {
+        let name = agent_name(resource);
+        if self.agents.described.contains(&name) {
+            return None;
+        }
         Some(self.agents.describing.entry(name).or_insert_with(|| {
             self.effects.push_back(Effect::Describe(Box::new(resource.clone())));
             Vec::new()
         }))
     }
 
+    /// Updates the saved list of started devices after this task has succeeded.
     fn track_device(&mut self, device: &str, task: &str) {
         let devices = &mut self.agents.devices;
-        if (task == "start" && devices.insert(device.to_owned()))
-            || (task == "stop" && devices.remove(device))
-        {
+        let has_changed = match task {
+            "start" => devices.insert(device.to_owned()),
+            "stop" => devices.remove(device),
+            _ => false,
+        };
+        if has_changed {
             let names = Vec::from_iter(devices.iter().map(String::as_str)).join(",");
             self.remember(DEVICES, names);
         }
     }
 
+    /// Starts the attempts that are due.
     pub(super) fn retry_calls(&mut self) {
         for retry in self.agents.running.values_mut().filter_map(|running| running.retry.as_mut()) {
             if retry.due_ms.take_if(|at| self.now.mono_ms >= *at).is_some() {
@@ -208,11 +228,12 @@ impl Retry {
         let queries_device =
             call.purpose.device.is_some() && matches!(operation.task.as_str(), "start" | "monitor");
         let configured = operation.params.get("pcmk_monitor_retries").and_then(|n| n.trim().parse().ok());
-        // The executor refuses a later activation, which would never count as a failure.
+        // Retries end shortly before `start_before_ms`. The executor refuses a later start or promotion, and such a
+        // refusal would never count as a failure.
         let limit_ms = call.start_before_ms.map_or(u64::MAX, |at| at.saturating_sub(2 * SPAWN_RETRY_MS));
         Retry {
-            attempts: if queries_device { configured.unwrap_or(DEVICE_ATTEMPTS_DEFAULT) } else { 1 },
-            fail_before_ms: now_ms.saturating_add(operation.timeout_ms / 10 * 7),
+            attempts_left: if queries_device { configured.unwrap_or(DEVICE_ATTEMPTS_DEFAULT) } else { 1 },
+            fail_before_ms: now_ms.saturating_add(operation.timeout_ms / 10 * RETRY_WITHIN_TENTHS),
             spawn_before_ms: now_ms.saturating_add(operation.timeout_ms).min(limit_ms),
             due_ms: None,
             call,
@@ -225,9 +246,9 @@ impl Retry {
         if never_started && now_ms < self.spawn_before_ms {
             cover!(SpawnRetried);
             self.due_ms = Some(now_ms + SPAWN_RETRY_MS);
-        } else if has_failed && self.attempts > 1 && now_ms < self.fail_before_ms {
+        } else if has_failed && self.attempts_left > 1 && now_ms < self.fail_before_ms {
             cover!(DeviceRetried);
-            self.attempts -= 1;
+            self.attempts_left -= 1;
             let timeout_ms = &mut self.call.operation.timeout_ms;
             *timeout_ms = timeout_ms.saturating_sub(executed.exec_ms + DEVICE_RETRY_MS).max(1);
             // A late query of a device does no harm, so the retry has no deadline.
@@ -239,7 +260,6 @@ impl Retry {
 }
 
 /// The result of an operation that ends without a call of its agent.
-fn without_agent(id: OperationId, status: OpStatus, rc: i32) -> Input {
-    let (exit_reason, stderr) = Default::default();
-    Input::Executed(Executed { id, status, rc, exit_reason, stderr, exec_ms: 0, queue_ms: 0 })
+fn without_agent(id: OperationId, status: OpStatus, rc: OcfCode) -> Input {
+    Input::Executed(Executed::synthetic(id, status, rc, ""))
 }

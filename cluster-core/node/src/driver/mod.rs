@@ -33,9 +33,12 @@ const OWN_REQUEST: u64 = u64::MAX;
 pub enum Effect {
     /// Send these bytes to this peer.
     Datagram(NodeId, Vec<u8>),
+    /// Perform this on the connection to the witness, or run the heuristics.
     Witness(rhapsody_witness::client::Output),
+    /// Put this into the heartbeats from now on.
     Advertise(Beacon),
-    /// The request's number, the input, and the time in seconds since 1970.
+    /// Run the scheduler off the event loop. The fields are the request's number, the CIB, the basis that prepares the
+    /// resulting transition, and the time in seconds since 1970.
     Schedule(u64, Box<CibSnapshot>, Box<Basis>, i64),
     /// Drop this finished transition off the event loop.
     Spent(Box<Runner>),
@@ -49,6 +52,7 @@ pub enum Effect {
     Describe(Box<ActionResource>),
     /// Pass the present state of the watchdog's feeder to [`Driver::on_feeder_state`].
     ReadFeeder,
+    /// Run a fence agent, and report its result as [`Input::Fenced`].
     Fence(Box<FenceRequest>),
     /// End the operation or fence request of this number. Its result is still reported.
     Cancel(u64),
@@ -58,6 +62,7 @@ pub enum Effect {
     GiveUp(u64),
     /// The cluster no longer manages this resource, which may keep running.
     LeftAlone(Box<ActionResource>),
+    /// Give this to the watchdog's feeder, before any later effect is carried out.
     Watchdog(rhapsody_watchdog::feeder::Lease),
     /// A permit of [`Driver::request_permit`] was granted, refused or revoked.
     Permit(PermitEvent),
@@ -67,6 +72,7 @@ pub enum Effect {
     RememberText(String, String),
     /// The response to the client request with this id.
     Reply(u64, Response),
+    /// Append this to the journal.
     Event(Event),
     /// An event that also belongs in the daemon's own log.
     Warning(Event),
@@ -77,7 +83,7 @@ pub enum Effect {
     StoreCorosyncConf(Box<CorosyncConf>),
     /// End the process and the executor, because no resource runs here any more.
     Leave,
-    /// End the process and leave the resources running.
+    /// End the process and leave the resources running. Start the stand-in, if there is one.
     Detach(Option<Box<StandIn>>),
     /// End the process for this reason, and start the next incarnation at once.
     Restart(String),
@@ -126,7 +132,8 @@ impl Driver {
     pub fn on_input(&mut self, now: Now, mut input: Input) {
         self.now = now;
         if let Input::Request { request: Request::Apply { force, .. }, .. } = &mut input {
-            // Sites configure their first node alone. Such a change has no rank, and overrides no acknowledged one.
+            // Administrators configure the first node before the others run, so it accepts changes until it first has
+            // quorum. Such a change has no rank, and overrides no acknowledged one.
             *force |= self.node.awaits_first_quorum();
         }
         self.inputs.push_back(input);
@@ -146,12 +153,14 @@ impl Driver {
         self.node.request_permit(resource, kind, timeout_ms)
     }
 
+    /// Ends a permit of [`request_permit`](Self::request_permit), or the wait for it.
     pub fn release_permit(&mut self, now: Now, id: u64) {
         self.on_input(now, Input::Timer);
         self.node.release_permit(id);
     }
 
-    /// The node gets its next input only when the effects of the last are taken, so that none of them waits for it.
+    /// Returns the next effect, and runs the node on queued inputs when none is left. So the effects of one input never
+    /// wait for the handling of the next.
     pub fn next_effect(&mut self) -> Option<Effect> {
         loop {
             if let Some(effect) = self.effects.pop_front() {
@@ -177,6 +186,7 @@ impl Driver {
         deadlines.into_iter().flatten().min()
     }
 
+    /// Passes an output of the node on as an effect, or to the part of the driver that decides about it.
     fn route(&mut self, output: Output) {
         let effect = match output {
             Output::Datagram { to, bytes } => Effect::Datagram(to, bytes),
@@ -209,6 +219,7 @@ impl Driver {
         self.effects.push_back(effect);
     }
 
+    /// Saves a value of the driver's own in the executor.
     fn remember(&mut self, key: &str, value: String) {
         self.effects.push_back(Effect::RememberText(format!("{OWN_KEYS}{key}"), value));
     }

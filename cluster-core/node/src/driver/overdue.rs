@@ -12,11 +12,14 @@ const GRACE_MS: u64 = 10_000;
 /// A second wait, because this process may have stalled as well, and the result may be on its way.
 const RECHECK_MS: u64 = 2_000;
 
+/// The runs of agents that the executor has yet to report, by id.
 #[derive(Default)]
 pub(super) struct Runs(BTreeMap<u64, Run>);
 
 struct Run {
+    /// The time limit, including [`GRACE_MS`].
     limit_ms: u64,
+    /// When the run enters its next stage.
     due_ms: u64,
     stage: Stage,
 }
@@ -24,6 +27,7 @@ struct Run {
 #[derive(PartialEq)]
 enum Stage {
     Awaited,
+    /// The time limit has passed, and [`RECHECK_MS`] is running.
     Late,
     /// The executor was replaced because of this run.
     ExecutorReplaced,
@@ -40,7 +44,7 @@ impl Runs {
     }
 
     /// Moves the first overdue run to its next stage, and returns the effect that this needs.
-    fn overdue(&mut self, now_ms: u64) -> Option<Effect> {
+    fn escalate_overdue(&mut self, now_ms: u64) -> Option<Effect> {
         let (&id, run) = self.0.iter_mut().find(|(_, run)| now_ms >= run.due_ms)?;
         match run.stage {
             Stage::Awaited => {
@@ -48,6 +52,7 @@ impl Runs {
                 None
             }
             Stage::Late => {
+                // The next executor gets the full time limit to report each run.
                 for run in self.0.values_mut() {
                     run.due_ms = run.due_ms.max(now_ms.saturating_add(run.limit_ms));
                     if run.stage == Stage::Late {
@@ -74,7 +79,7 @@ impl Driver {
     }
 
     pub(super) fn check_runs(&mut self) {
-        self.effects.extend(self.runs.overdue(self.now.mono_ms));
+        self.effects.extend(self.runs.escalate_overdue(self.now.mono_ms));
     }
 }
 
@@ -85,14 +90,27 @@ mod tests {
     #[test]
     fn a_silent_executor_is_replaced_once_and_then_the_run_is_lost() {
         let mut runs = Runs::default();
-        runs.add(0, 1, 7000);
-        runs.add(0, 2, 92_000);
-        assert!(runs.deadline() == Some(17_000) && runs.overdue(16_999).is_none());
-        // The whole machine may have paused.
-        assert!(runs.overdue(60_000).is_none() && runs.deadline() == Some(62_000));
-        assert!(matches!(runs.overdue(62_000), Some(Effect::ReplaceExecutor(1))));
-        assert!(runs.overdue(78_999).is_none() && runs.deadline() == Some(79_000));
-        assert!(matches!(runs.overdue(79_000), Some(Effect::GiveUp(1))));
-        assert_eq!(runs.deadline(), Some(164_000));
+        let (short_run, long_run) = (1, 2);
+        let (short_limit_ms, long_limit_ms) = (7_000, 92_000);
+        runs.add(0, short_run, short_limit_ms);
+        runs.add(0, long_run, long_limit_ms);
+        let late_at = short_limit_ms + GRACE_MS;
+        assert_eq!(runs.deadline(), Some(late_at));
+        assert!(runs.escalate_overdue(late_at - 1).is_none());
+
+        // The whole machine may have paused, so even a very late run is checked once more.
+        let resumed_at = 60_000;
+        assert!(runs.escalate_overdue(resumed_at).is_none());
+        let replaced_at = resumed_at + RECHECK_MS;
+        assert_eq!(runs.deadline(), Some(replaced_at));
+        assert!(
+            matches!(runs.escalate_overdue(replaced_at), Some(Effect::ReplaceExecutor(id)) if id == short_run)
+        );
+
+        let lost_at = replaced_at + short_limit_ms + GRACE_MS;
+        assert!(runs.escalate_overdue(lost_at - 1).is_none());
+        assert_eq!(runs.deadline(), Some(lost_at));
+        assert!(matches!(runs.escalate_overdue(lost_at), Some(Effect::GiveUp(id)) if id == short_run));
+        assert_eq!(runs.deadline(), Some(replaced_at + long_limit_ms + GRACE_MS));
     }
 }

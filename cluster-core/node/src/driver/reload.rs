@@ -9,22 +9,24 @@ use rhapsody_protocol::{CoreError, EventData, Response};
 /// The delay before a failed write is retried.
 const RETRY_MS: u64 = 5000;
 
+/// The writes of corosync.conf.
 #[derive(Default)]
 pub(super) struct Storing {
     pub retry_at: Option<u64>,
     /// The number of unfinished writes.
     pending: usize,
+    /// The last write has failed, so another failure is not reported again.
     has_failed: bool,
 }
 
 impl Driver {
-    /// The `config_version` with which a file is reloaded.
+    /// The `config_version` with which a file is reloaded. `written` is the one in the file, or 0 if it has none.
     ///
     /// Members order files by it, but pcs, crmsh and templates omit it or do not raise it. Such a file gets the next
     /// version if it changes a setting. A file with an earlier version keeps it, and so is stale.
     pub fn version_of_reload(&self, written: u64, changes_a_setting: bool) -> u64 {
         let in_force = self.node.corosync().version;
-        if ![0, in_force].contains(&written) {
+        if written != 0 && written != in_force {
             return written;
         }
         cover!(ReloadRaisesVersion, changes_a_setting);
@@ -40,9 +42,9 @@ impl Driver {
         corosync: CorosyncConf,
         links: impl Fn(NodeId) -> (u8, u8),
     ) {
-        // The first node to apply the file could no longer reach that peer.
-        let is_lost = |(up, unchanged): (u8, u8)| up != 0 && up & unchanged == 0;
-        let Some(peer) = corosync.nodes.iter().find(|peer| is_lost(links(peer.id))) else {
+        // If the file changes all working links to a peer, the first node to apply it could no longer reach that peer.
+        let loses_all_links = |(up, unchanged): (u8, u8)| up != 0 && up & unchanged == 0;
+        let Some(peer) = corosync.nodes.iter().find(|peer| loses_all_links(links(peer.id))) else {
             return self.on_input(now, Input::Reload { id, corosync: Box::new(corosync) });
         };
         cover!(ReloadWouldLosePeer);
@@ -62,7 +64,8 @@ impl Driver {
     }
 
     fn store_corosync_conf(&mut self, corosync: Box<CorosyncConf>) {
-        (self.storing.pending, self.storing.retry_at) = (self.storing.pending + 1, None);
+        self.storing.pending += 1;
+        self.storing.retry_at = None;
         self.effects.push_back(Effect::StoreCorosyncConf(corosync));
     }
 

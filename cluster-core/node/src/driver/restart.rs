@@ -5,27 +5,36 @@ use crate::coverage::cover;
 use crate::{Config, Exit, Incarnation, Input, NodeId, Now, OperationId, Start, journal};
 use rhapsody_protocol::{EventData, Request};
 
+/// The executor's key for the highest incarnation that was used.
 const INCARNATION: &str = "incarnation";
+/// The executor's key for the first operation number that is not reserved.
 const NEXT_OPERATION: &str = "next_operation";
 /// Operation numbers are reserved in blocks of this size, so that not each one has to be saved.
 const OPERATION_STEP: u64 = 1000;
 /// The first protocol version whose nodes recognise a stand-in.
 const STAND_IN_VERSION: u16 = 3;
+/// The node attribute with the version of a configuration that no member has any more. `status` warns of it.
+const MISSED_CONFIGURATION: &str = "#missed-configuration";
 
 /// The state that a new node process restores from the executor and the disk.
 #[derive(Debug)]
 pub struct Resumed {
     incarnation: Incarnation,
     first_operation: OperationId,
+    /// Operation numbers below this one may be used without saving anything.
     reserved_operations: OperationId,
+    /// The started fence devices, separated by commas.
     pub(super) devices: String,
-    /// The version that this disk has lost, until it is known whether a member has it.
+    /// The `admin_epoch` and `epoch` of a configuration that this disk has lost, until it is known whether a member has
+    /// it.
     missed: Option<(u64, u64)>,
 }
 
 impl Resumed {
-    /// `stored` is the last incarnation on disk, and `remembered` looks up a key in the executor. The clock covers a
-    /// lost file, the file a clock that was set back, and the executor a full disk.
+    /// `stored` is the last incarnation on disk, and `remembered` looks up a key in the executor.
+    ///
+    /// The new incarnation is taken from three sources, because each may fail: the file may be lost or not written on a
+    /// full disk, the clock may be set back, and the executor forgets at a reboot.
     pub fn new(
         wall_ms: u64,
         stored: Option<Incarnation>,
@@ -33,9 +42,10 @@ impl Resumed {
     ) -> Resumed {
         let text = |key: &str| remembered(&format!("{OWN_KEYS}{key}"));
         let number = |key: &str| text(key).and_then(|text| text.parse::<u64>().ok());
+        let last_incarnation = stored.max(number(INCARNATION)).unwrap_or(0);
         let first_operation = number(NEXT_OPERATION).unwrap_or(1);
         Resumed {
-            incarnation: wall_ms.max(stored.max(number(INCARNATION)).unwrap_or(0) + 1),
+            incarnation: wall_ms.max(last_incarnation + 1),
             first_operation,
             reserved_operations: first_operation + OPERATION_STEP,
             devices: text(agents::DEVICES).unwrap_or_default(),
@@ -55,11 +65,13 @@ impl Resumed {
 pub struct StandIn {
     /// For [`PeerLinks::of_stand_in`](crate::links::PeerLinks::of_stand_in).
     pub config: Config,
+    /// The members of the view that the node has left.
     pub members: Vec<NodeId>,
 }
 
 impl Driver {
-    /// The driver fills in the operations of `start`. `missed` is the version of a configuration that the disk has lost.
+    /// Starts the node. The driver fills in the operations of `start`. `missed` is the `admin_epoch` and `epoch` of a
+    /// configuration that the disk has lost.
     pub fn start(&mut self, now: Now, start: Start, missed: Option<(u64, u64)>) {
         self.resumed.missed = missed;
         self.fencing.has_feeder = start.watchdog.is_some();
@@ -72,6 +84,7 @@ impl Driver {
         self.remember(NEXT_OPERATION, self.resumed.reserved_operations.to_string());
     }
 
+    /// Reserves the next block of operation numbers when `id` is beyond the current one.
     pub(super) fn reserve_operation(&mut self, id: OperationId) {
         if id >= self.resumed.reserved_operations {
             self.resumed.reserved_operations = id + OPERATION_STEP;
@@ -82,18 +95,18 @@ impl Driver {
     pub(super) fn exit(&mut self, exit: Exit) {
         let effect = match exit {
             Exit::Left => Effect::Leave,
-            Exit::Detached => Effect::Detach(self.stand_in()),
+            Exit::Detached => Effect::Detach(self.prepare_stand_in()),
             Exit::Restart { reason } => Effect::Restart(reason),
-            Exit::Outlive(known) => {
-                self.remember(INCARNATION, known.to_string());
+            Exit::Outlive(known_to_others) => {
+                self.remember(INCARNATION, known_to_others.to_string());
                 Effect::Restart("the other nodes know a later incarnation of this node".to_owned())
             }
         };
         self.effects.push_back(effect);
     }
 
-    /// The stand-in for this node, if all members support one. Its incarnation lies between this one and the next.
-    fn stand_in(&mut self) -> Option<Box<StandIn>> {
+    /// Reserves the next incarnation for a stand-in of this node, if all members support one.
+    fn prepare_stand_in(&mut self) -> Option<Box<StandIn>> {
         let view = self.node.belief().view.filter(|view| view.version >= STAND_IN_VERSION)?;
         let (incarnation, corosync) = (self.config.incarnation + 1, self.node.corosync().clone());
         self.remember(INCARNATION, incarnation.to_string());
@@ -109,10 +122,11 @@ impl Driver {
             return;
         }
         cover!(LostConfigurationReported);
-        let version = format!("{}.{}", missed.0, missed.1);
+        let (admin_epoch, epoch) = missed;
+        let version = format!("{admin_epoch}.{epoch}");
         let text = format!("no member has the configuration {version} any more");
         self.effects.push_back(Effect::Warning(journal::event_at(self.now, text, EventData::ConfigDamaged)));
-        let name = "#missed-configuration".to_owned();
+        let name = MISSED_CONFIGURATION.to_owned();
         let request = Request::SetAttribute { node: None, name, value: Some(version), dampen_ms: None };
         self.inputs.push_back(Input::Request { id: OWN_REQUEST, request });
     }
@@ -130,9 +144,8 @@ mod tests {
             })
             .incarnation()
         };
-        assert_eq!(
-            [next(100, None, None), next(50, Some(100), None), next(50, Some(101), Some(900))],
-            [100, 101, 901]
-        );
+        assert_eq!(next(100, None, None), 100, "the clock is all that is known");
+        assert_eq!(next(50, Some(100), None), 101, "the clock was set back");
+        assert_eq!(next(50, Some(101), Some(900)), 901, "the disk has missed a write");
     }
 }

@@ -14,6 +14,8 @@ const LATE_ACTION_MS: u64 = 2_000;
 const FIRST_DELAYED_ROUND: u32 = 2;
 /// The delay doubles at most this often.
 const DOUBLINGS_MAX: u32 = 5;
+/// Within this many `token`s and one `consensus` after a reboot, the loss that it causes has been noticed.
+const LOSS_DETECTION_TOKENS: u64 = 3;
 
 /// The last incarnation of a node that a transition was to fence.
 #[derive(Default)]
@@ -21,6 +23,7 @@ pub(super) struct RebootLoop {
     incarnation: Incarnation,
     /// How many incarnations in a row were lost while the one before was being rebooted.
     count: u32,
+    /// The earliest time at which this incarnation is fenced.
     not_before: u64,
     /// The last reboot that a device has reported.
     reported: Option<Reboot>,
@@ -33,43 +36,61 @@ struct Reboot {
     took_ms: u64,
 }
 
+impl Reboot {
+    /// Whether this reboot of an earlier incarnation is likely to have killed the given one.
+    fn explains_loss_of(&self, cx: &Reads, node: NodeId, incarnation: Incarnation) -> bool {
+        // The survivors of a loss may have to wait for a witness before they can fence.
+        let vote_ms = cx.config.corosync.quorum.device.as_ref().map_or(0, |device| device.vote_wait_ms);
+        let detection_ms = LOSS_DETECTION_TOKENS * cx.token_ms() + cx.net().consensus_ms + vote_ms;
+        let last_heartbeat_at = cx.net().last_heard.get(&node).copied().unwrap_or(0);
+        self.incarnation < incarnation
+            && cx.now.mono_ms < self.reported_at + detection_ms
+            && last_heartbeat_at <= self.reported_at + LATE_ACTION_MS
+    }
+}
+
+impl RebootLoop {
+    /// Handles the loss of a new incarnation. `reboot_ms` is the duration of the reboot that may have caused it; without
+    /// one, the loop has ended.
+    fn on_loss(&mut self, cx: &Reads, incarnation: Incarnation, reboot_ms: Option<u64>) {
+        self.incarnation = incarnation;
+        self.count = if reboot_ms.is_some() { self.count + 1 } else { 0 };
+        let doublings = self.count.checked_sub(FIRST_DELAYED_ROUND);
+        let factor: u64 = doublings.map_or(0, |doublings| 1 << doublings.min(DOUBLINGS_MAX));
+        cover!(RebootLoopBacksOff, factor > 0);
+        self.not_before = cx.now.mono_ms + factor * (reboot_ms.unwrap_or(0) + cx.token_ms());
+    }
+}
+
 impl Fencer {
+    /// Notes that a device has just reported the reboot of this incarnation.
     pub(super) fn note_reboot(&mut self, cx: &Reads, node: NodeId, incarnation: Incarnation, took_ms: u64) {
         self.reboot_loops.entry(node).or_default().reported =
             Some(Reboot { incarnation, reported_at: cx.now.mono_ms, took_ms });
     }
 
-    /// How long to delay the fencing of the target's current incarnation.
+    /// How long to delay the fencing of the target's current incarnation. The first call for it counts as a round.
     pub(super) fn backoff_ms(&mut self, cx: &Reads, target: &str) -> u64 {
         let Some(node) = cx.id_of(target) else { return 0 };
         let incarnation = cx.state_of(node).map_or(0, |state| state.incarnation);
-        let (now, token_ms) = (cx.now.mono_ms, cx.token_ms());
-        let mut operations =
-            self.operations.iter().filter(|op| op.target == target && op.incarnation < incarnation);
-        let running_since = operations
-            .find(|op| op.delegation().is_some() && op.action == FenceAction::Reboot)
-            .map(|op| op.since);
-        // The survivors of a loss may have to wait for a witness before they can fence.
-        let vote_ms = cx.config.corosync.quorum.device.as_ref().map_or(0, |device| device.vote_wait_ms);
-        let round = self.reboot_loops.entry(node).or_default();
-        if round.incarnation != incarnation {
-            let recent_reboot = round.reported.filter(|reboot| {
-                reboot.incarnation < incarnation
-                    && now < reboot.reported_at + 3 * token_ms + cx.net().consensus_ms + vote_ms
-            });
-            let last_heard = cx.net().last_heard.get(&node).copied().unwrap_or(0);
-            let recent_reboot =
-                recent_reboot.filter(|reboot| last_heard <= reboot.reported_at + LATE_ACTION_MS);
-            let took_ms =
-                recent_reboot.map(|reboot| reboot.took_ms).or(running_since.map(|since| now - since));
-            (round.incarnation, round.count) = (incarnation, took_ms.map_or(0, |_| round.count + 1));
-            let factor = round
-                .count
-                .checked_sub(FIRST_DELAYED_ROUND)
-                .map_or(0, |doublings| 1 << doublings.min(DOUBLINGS_MAX));
-            cover!(RebootLoopBacksOff, factor > 0);
-            round.not_before = now + factor * (took_ms.unwrap_or(0) + token_ms);
+        let now = cx.now.mono_ms;
+        let running_since = self.earlier_reboot_since(target, incarnation);
+        let reboot_loop = self.reboot_loops.entry(node).or_default();
+        if reboot_loop.incarnation != incarnation {
+            let reported =
+                reboot_loop.reported.filter(|reboot| reboot.explains_loss_of(cx, node, incarnation));
+            let reboot_ms = reported.map(|reboot| reboot.took_ms).or(running_since.map(|since| now - since));
+            reboot_loop.on_loss(cx, incarnation, reboot_ms);
         }
-        round.not_before.saturating_sub(now)
+        reboot_loop.not_before.saturating_sub(now)
+    }
+
+    /// When the reboot of an earlier incarnation began, if a device is still running it.
+    fn earlier_reboot_since(&self, target: &str, incarnation: Incarnation) -> Option<u64> {
+        self.operations
+            .iter()
+            .filter(|op| op.target == target && op.incarnation < incarnation)
+            .find(|op| op.delegation().is_some() && op.action == FenceAction::Reboot)
+            .map(|op| op.since)
     }
 }

@@ -1,9 +1,9 @@
 //! The owner's handling of call results, and the end of an operation.
 
 use super::operation::{FenceOperation, State};
-use super::{Context, Effect, Fencer, SLOW_RETRY_MS};
+use super::{Context, Effect, Fencer, Reads, failures_key};
 use crate::coverage::cover;
-use crate::fencing::wire::{End, FenceAction};
+use crate::fencing::wire::{Call, End, FenceAction};
 use crate::fencing::{UNFENCED, UNFENCED_IN};
 use crate::replica::entry::Entry;
 use crate::{Incarnation, NodeId};
@@ -15,6 +15,10 @@ const DEFERRALS_MAX: u32 = 40;
 /// The delay after a failed operation is this time, doubled for each attempt, up to [`RETRY_MAX_MS`].
 const RETRY_BASE_MS: u64 = 500;
 const RETRY_MAX_MS: u64 = 10_000;
+/// This many doublings exceed [`RETRY_MAX_MS`]. More could overflow.
+const RETRY_DOUBLINGS_MAX: u32 = 5;
+/// The retry interval after `fencing-max-attempts` failures.
+const SLOW_RETRY_MS: u64 = 60_000;
 
 impl Fencer {
     /// Handles the result of a call, from the delegate `from`.
@@ -45,24 +49,29 @@ impl Fencer {
         if self.operations[i].target_was_lost {
             self.note_possible_fabric_fencing(cx, &delegation.call, &end);
         }
+        self.apply_call_result(cx, i, from, &delegation.call, end);
+    }
+
+    /// Advances the escalation of operation `i` by the result of its call.
+    fn apply_call_result(&mut self, cx: &mut Context, i: usize, from: NodeId, call: &Call, end: End) {
         let op = &mut self.operations[i];
         match end {
             End::Done => {
                 if op.escalation.on_step_succeeded() {
                     self.record_success(cx, self.operations[i].number, from);
-                    self.operation_succeeded(cx, i, &delegation.call.device);
+                    self.operation_succeeded(cx, i, &call.device);
                 } else if op.target_was_lost {
-                    self.note_partial_level(&delegation.call);
+                    self.note_partial_level(call);
                 }
             }
             End::Failed(why) => op.escalation.on_step_failed(from, why),
             End::Cannot(why) => op.escalation.on_delegate_unable(from, why),
             End::Foreign => {
-                op.escalation.skip_level(Some(format!("{} does not fence it", delegation.call.device)));
+                op.escalation.skip_level(Some(format!("{} does not fence it", call.device)));
             }
             End::NotNow => {
                 op.deferrals += 1;
-                op.state = State::Waiting { until: now + DEFERRAL_MS };
+                op.state = State::Waiting { until: cx.now.mono_ms + DEFERRAL_MS };
                 if op.deferrals > DEFERRALS_MAX {
                     op.escalation.on_delegate_unable(from, "a member is in another view".to_owned());
                 }
@@ -87,7 +96,7 @@ impl Fencer {
         }
         cover!(
             LateReportSparesNewIncarnation,
-            node.and_then(|id| cx.state_of(id)).is_some_and(|s| s.incarnation > incarnation)
+            node.and_then(|id| cx.state_of(id)).is_some_and(|state| state.incarnation > incarnation)
         );
         cover!(PowerOnIsNotFencing, action == FenceAction::On && !for_transition);
         match node {
@@ -109,17 +118,15 @@ impl Fencer {
         attributes: Vec<(String, Option<String>)>,
     ) {
         cover!(UnfencingRecorded);
-        let now = Some(cx.wall_s().to_string());
-        let view = cx.last_view().map(|view| view.id.counter.to_string());
-        for (name, value) in
-            [(UNFENCED_IN.to_owned(), view), (UNFENCED.to_owned(), now)].into_iter().chain(attributes)
-        {
+        let in_view = (UNFENCED_IN.to_owned(), cx.last_view().map(|view| view.id.counter.to_string()));
+        let at_time = (UNFENCED.to_owned(), Some(cx.wall_s().to_string()));
+        for (name, value) in [in_view, at_time].into_iter().chain(attributes) {
             cx.emit(Effect::SubmitForTransition(Entry::Attribute { node, name, value }));
         }
         self.clear_failed_unfencing(cx, node);
     }
 
-    /// The operation has succeeded, was cancelled, or has failed.
+    /// Reports the cancellation or the failure of an operation that is over. A success was reported when it happened.
     pub(super) fn operation_ended(&mut self, cx: &mut Context, op: FenceOperation) {
         if op.escalation.has_succeeded() {
             return;
@@ -130,16 +137,7 @@ impl Fencer {
         }
         self.record_failure(cx, &op);
         let (why, target) = (&op.escalation.error, &op.target);
-        let mut attempt = 1;
-        if op.for_transition {
-            let max_attempts = cx.options().score("fencing-max-attempts");
-            let failures = self.failures.entry((target.clone(), op.action.is_off_or_reboot())).or_default();
-            failures.count += 1;
-            attempt = failures.count;
-            let wait_ms = (RETRY_BASE_MS << attempt.min(5)).min(RETRY_MAX_MS);
-            let is_exhausted = i64::from(attempt) >= i64::from(max_attempts.0);
-            failures.not_before = cx.now.mono_ms + if is_exhausted { SLOW_RETRY_MS } else { wait_ms };
-        }
+        let attempt = if op.for_transition { self.delay_next_attempt(cx, &op) } else { 1 };
         cx.event(
             format!("{target} could not be {} (attempt {attempt}): {why}", op.action.done()),
             EventData::FenceFailed {
@@ -154,6 +152,20 @@ impl Fencer {
             cx.emit(Effect::Respond(origin, Response::Error(CoreError::FenceFailed { text: why.clone() })));
         }
         cx.emit(Effect::Finished { target: op.target, action: op.action, ok: false });
+    }
+
+    /// Counts the failure, and makes the next transition wait before it tries again. Returns the number of failures.
+    fn delay_next_attempt(&mut self, cx: &Reads, op: &FenceOperation) -> u32 {
+        let max_attempts = cx.options().score("fencing-max-attempts");
+        let failures = self.failures.entry(failures_key(&op.target, op.action)).or_default();
+        failures.count += 1;
+        let wait_ms = if i64::from(failures.count) >= i64::from(max_attempts.0) {
+            SLOW_RETRY_MS
+        } else {
+            (RETRY_BASE_MS << failures.count.min(RETRY_DOUBLINGS_MAX)).min(RETRY_MAX_MS)
+        };
+        failures.not_before = cx.now.mono_ms + wait_ms;
+        failures.count
     }
 
     /// Marks the operations on this incarnation as obsolete, because it is fenced.

@@ -9,24 +9,41 @@ use crate::fencing::wire::{Call, End, FenceAction};
 use crate::fencing::{bans, devices};
 use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::wire::Message;
-use crate::{Incarnation, NodeId};
+use crate::{Cib, Incarnation, NodeId};
 
+/// A call may take one timeout each for `list`, for waiting at the device, and for the action.
+const TIMEOUTS_PER_CALL: u64 = 3;
 /// Added to the deadline of a call, for retries, metadata and the network.
 const CALL_GRACE_MS: u64 = 30_000;
 
 /// The call whose result an operation is waiting for.
 pub(crate) struct Delegation {
     pub call: Call,
+    /// The delegate.
     pub member: NodeId,
+    /// The delegate's incarnation.
     incarnation: Incarnation,
     pub deadline: u64,
+}
+
+/// What speaks against a member as the delegate, most important first. The member with the least is chosen.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Drawbacks {
+    /// With the parameters that it has on this member, the device does not cover the target.
+    excludes_target: bool,
+    /// It is the target although another member is preferred, or the reverse.
+    is_wrong_side: bool,
+    device_is_not_started: bool,
+    is_remote: bool,
+    /// Breaks ties.
+    id: NodeId,
 }
 
 impl Fencer {
     /// Members that rejoined while a device is fencing them. Those that have rebooted since are left out, because that
     /// may have been the fencing.
     pub fn members_being_fenced(&self, cx: &Reads) -> impl Iterator<Item = &str> {
-        let is_busy = |op: &&FenceOperation| {
+        let is_being_fenced = |op: &&FenceOperation| {
             op.target_was_lost
                 && op.delegation().is_some_and(|delegation| delegation.call.action.is_off_or_reboot())
         };
@@ -34,18 +51,21 @@ impl Fencer {
             let state = cx.id_of(&op.target).and_then(|id| cx.state_of(id));
             state.is_some_and(|state| state.member && state.born <= op.incarnation)
         };
-        self.operations.iter().filter(is_busy).filter(has_rejoined).map(|op| op.target.as_str())
+        self.operations.iter().filter(is_being_fenced).filter(has_rejoined).map(|op| op.target.as_str())
     }
 
     /// Sends the current step of operation `i` to this member.
     pub(super) fn delegate_to(&mut self, cx: &mut Context, i: usize, member: NodeId, step: Step) {
-        let Some((view, incarnation)) = cx.view().and_then(|v| Some((v.id, *v.members.get(&member)?))) else {
+        let Some((view, incarnation)) =
+            cx.view().and_then(|view| Some((view.id, *view.members.get(&member)?)))
+        else {
             return;
         };
         let id = self.next_id(cx.config.incarnation);
-        let device = devices::device(cx.cib(), &step.device, &cx.name(member), cx.wall_s());
+        let device = cx.device_on(&step.device, member);
         let default_ms = cx.fencing_timeout_ms();
-        let timeout_ms = device.map_or(default_ms, |d| d.timeout_ms(step.action.as_str(), default_ms));
+        let timeout_ms =
+            device.map_or(default_ms, |device| device.timeout_ms(step.action.as_str(), default_ms));
         let op = &mut self.operations[i];
         let call = Call {
             id,
@@ -63,8 +83,7 @@ impl Fencer {
                 && op.escalation.is_last(),
             then_on: op.escalation.power_ons(),
         };
-        // The deadline allows one timeout each for `list`, for waiting at the device, and for the action.
-        let deadline = cx.now.mono_ms + 3 * timeout_ms + CALL_GRACE_MS;
+        let deadline = cx.now.mono_ms + TIMEOUTS_PER_CALL * timeout_ms + CALL_GRACE_MS;
         op.state = State::Delegated(Delegation { call: call.clone(), member, incarnation, deadline });
         self.send_call(cx, member, call);
     }
@@ -106,27 +125,25 @@ impl Reads<'_> {
     /// The devices to choose from for `target`. Rules can give a device another host list on each node, so one
     /// that excludes the target here is taken as it is on a member where it does not.
     pub(super) fn devices_for(&self, target: &str) -> Vec<Device> {
-        let cib = self.cib();
-        let has_rules = |id: &str| {
-            let e = devices::elements(cib).find(|e| cib.attr(*e, "id") == Some(id));
-            let mut elements =
-                e.into_iter().flat_map(|e| [e, devices::kind(cib, e)]).flat_map(|e| cib.descendants(e));
-            elements.any(|e| cib.name(e) == "rule" || cib.attr(e, "id-ref").is_some())
-        };
-        let members = self.view().map(|view| view.ids()).unwrap_or_default();
-        let covering_variant = |id: &str| {
-            let mut variants =
-                members.iter().filter_map(|m| devices::device(cib, id, &self.name(*m), self.wall_s()));
-            variants.find(|device| !device.excludes(target))
-        };
-        let choose = |local: Device| {
-            if local.excludes(target) && has_rules(&local.id) {
-                covering_variant(&local.id).unwrap_or(local)
+        let choose_variant = |local: Device| {
+            if local.excludes(target) && may_differ_by_node(self.cib(), &local.id) {
+                self.variant_covering(&local.id, target).unwrap_or(local)
             } else {
                 local
             }
         };
-        self.own_devices().into_iter().map(choose).collect()
+        self.own_devices().into_iter().map(choose_variant).collect()
+    }
+
+    /// The device as it is on the first member on which it does not exclude the target.
+    fn variant_covering(&self, id: &str, target: &str) -> Option<Device> {
+        let mut variants = self.view()?.members.keys().filter_map(|member| self.device_on(id, *member));
+        variants.find(|device| !device.excludes(target))
+    }
+
+    /// The device, with the parameters that it has when this node runs it.
+    fn device_on(&self, id: &str, node: NodeId) -> Option<Device> {
+        devices::device(self.cib(), id, &self.name(node), self.wall_s())
     }
 
     /// Prefers a member on which the device is running. The target is the last choice for fencing, and the first for
@@ -136,32 +153,28 @@ impl Reads<'_> {
         let cib = self.cib();
         let target = self.id_of(&op.target);
         let device = self.own_device(&step.device)?;
-        let excludes = |id: NodeId| {
-            let as_seen_there = devices::device(cib, &step.device, &self.name(id), self.wall_s());
-            as_seen_there.is_some_and(|device| device.excludes(&op.target))
-        };
         let prefers_target = step.action == FenceAction::On && device.unfences;
         // A stalled target could power itself on between the two `off` calls of a later fencing.
-        let excludes_target = step.is_power_on
+        let rules_out_target = step.is_power_on
             || (step.action == FenceAction::On && !device.unfences && op.escalation.has_several_devices());
         view.members
             .keys()
             .copied()
             .filter(|id| op.escalation.may_delegate_to(&step.device, *id))
             .filter(|id| !bans::is_banned(cib, &step.device, &self.name(*id), self.wall_s()))
-            .filter(|id| !(excludes_target && Some(*id) == target))
-            .min_by_key(|id| {
-                let is_target = Some(*id) == target;
-                (
-                    excludes(*id),
-                    is_target != prefers_target,
-                    !self.device_runs_on(&step.device, *id),
-                    *id != self.me(),
-                    *id,
-                )
+            .filter(|id| !(rules_out_target && Some(*id) == target))
+            .min_by_key(|&id| Drawbacks {
+                excludes_target: self
+                    .device_on(&step.device, id)
+                    .is_some_and(|there| there.excludes(&op.target)),
+                is_wrong_side: (Some(id) == target) != prefers_target,
+                device_is_not_started: !self.device_runs_on(&step.device, id),
+                is_remote: id != self.me(),
+                id,
             })
     }
 
+    /// Whether the last start or probe of the device on this node has succeeded.
     pub(super) fn device_runs_on(&self, device: &str, node: NodeId) -> bool {
         let history = self.state_of(node).and_then(|state| state.resources.get(device));
         let last = history.and_then(|history| history.ops.get("last_0"));
@@ -171,4 +184,11 @@ impl Reads<'_> {
                 && op.rc == OcfCode::Success
         })
     }
+}
+
+/// Whether the device or its template has a rule, or a reference to a set that may have one.
+fn may_differ_by_node(cib: &Cib, id: &str) -> bool {
+    let Some(device) = devices::elements(cib).find(|e| cib.attr(*e, "id") == Some(id)) else { return false };
+    let mut elements = [device, devices::kind(cib, device)].into_iter().flat_map(|e| cib.descendants(e));
+    elements.any(|e| cib.name(e) == "rule" || cib.attr(e, "id-ref").is_some())
 }

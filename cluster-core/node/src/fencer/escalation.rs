@@ -9,6 +9,7 @@ use crate::fencing::topology::{Level, Member};
 use crate::fencing::wire::FenceAction;
 use std::collections::{BTreeSet, VecDeque};
 
+/// One action of one device.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Step {
     pub device: String,
@@ -17,20 +18,29 @@ pub(crate) struct Step {
     pub is_power_on: bool,
 }
 
+impl Step {
+    fn power_on(device: &str) -> Step {
+        Step { device: device.to_owned(), action: FenceAction::On, is_power_on: true }
+    }
+}
+
+/// The progress of an operation through its levels. A round tries each level once.
 #[derive(Debug, Default)]
 pub(crate) struct Escalation {
     levels: Vec<Level>,
+    /// `None` if the target is only powered on again.
     action: Option<FenceAction>,
     /// The levels that have not been tried in this round. `steps` has the rest of the current level.
     remaining_levels: VecDeque<Level>,
     steps: VecDeque<Step>,
     /// Devices and the delegates that failed with them. The next round uses other delegates.
     failed: BTreeSet<(String, NodeId)>,
+    /// This round has added to `failed`, so another round may succeed with other delegates.
     failed_in_round: bool,
     progress: Progress,
     /// The reason that is reported if the operation fails.
     pub error: String,
-    /// An earlier operation's `on` may arrive between two `off` calls, so all but the last `off` are repeated.
+    /// All but the last `off` of a level are repeated, because an earlier operation's `on` may arrive between two.
     pub repeats: bool,
 }
 
@@ -54,10 +64,8 @@ impl Escalation {
 
     /// An escalation that only powers the target on again, after a successful reboot.
     pub fn power_on_only(devices: &[String]) -> Escalation {
-        let on =
-            |device: &String| Step { device: device.clone(), action: FenceAction::On, is_power_on: true };
         Escalation {
-            steps: devices.iter().map(on).collect(),
+            steps: devices.iter().map(|device| Step::power_on(device)).collect(),
             progress: Progress::Succeeded,
             ..Escalation::default()
         }
@@ -81,14 +89,14 @@ impl Escalation {
         self.steps.iter().filter(|step| step.is_power_on).map(|step| step.device.clone()).collect()
     }
 
-    /// The step to run, which enters the next level if the current one is over. `None` if the operation is complete, or
-    /// nothing is left to try.
+    /// Enters the next level or round if the current one is over, and returns the step to run. `None` if the operation
+    /// is complete, or nothing is left to try.
     pub fn current_step(&mut self) -> Option<Step> {
         while self.steps.is_empty() && !self.has_succeeded() {
             self.progress = Progress::Untouched;
             match self.remaining_levels.pop_front() {
                 Some(level) => {
-                    self.steps = steps(&level, self.action?);
+                    self.steps = steps_of(&level, self.action?);
                     if self.repeats {
                         self.repeat_offs(level.len());
                     }
@@ -104,8 +112,9 @@ impl Escalation {
 
     /// Repeats all but the last `off` of a level with this many devices, before the first `on`.
     fn repeat_offs(&mut self, devices: usize) {
-        let first = self.steps.iter().take(devices.saturating_sub(1));
-        let repeated: Vec<Step> = first.filter(|step| step.action == FenceAction::Off).cloned().collect();
+        let all_but_last = self.steps.iter().take(devices.saturating_sub(1));
+        let repeated: Vec<Step> =
+            all_but_last.filter(|step| step.action == FenceAction::Off).cloned().collect();
         cover!(PowerOffRepeated, !repeated.is_empty());
         let power_ons = self.steps.split_off(devices);
         self.steps.extend(repeated.into_iter().chain(power_ons));
@@ -142,7 +151,8 @@ impl Escalation {
         self.failed.insert((step.device.clone(), member));
     }
 
-    /// Skips the level, because no delegate is left for the current device, or it does not cover the target.
+    /// Skips the level, because no delegate is left for the current device, or it does not cover the target. When
+    /// powering on, only that device is skipped.
     pub fn skip_level(&mut self, why: Option<String>) {
         let is_power_on = self.steps.pop_front().is_some_and(|step| step.is_power_on);
         if !is_power_on {
@@ -164,14 +174,14 @@ impl Escalation {
     }
 }
 
-fn steps(level: &Level, action: FenceAction) -> VecDeque<Step> {
-    let step = |m: &Member, action, is_power_on| Step { device: m.device.clone(), action, is_power_on };
+fn steps_of(level: &Level, action: FenceAction) -> VecDeque<Step> {
+    let step = |member: &Member, action| Step { device: member.device.clone(), action, is_power_on: false };
     if action != FenceAction::Reboot || level.len() < 2 {
-        return level.iter().map(|m| step(m, action, false)).collect();
+        return level.iter().map(|member| step(member, action)).collect();
     }
     cover!(LevelPowersAllOffFirst);
-    let off = level.iter().map(|m| step(m, FenceAction::Off, false));
-    let on = level.iter().filter(|m| m.comes_on).map(|m| step(m, FenceAction::On, true));
+    let off = level.iter().map(|member| step(member, FenceAction::Off));
+    let on = level.iter().filter(|member| member.comes_on).map(|member| Step::power_on(&member.device));
     off.chain(on).collect()
 }
 
@@ -189,7 +199,8 @@ mod tests {
         )
     }
 
-    /// `fails` lists the calls that fail, as `device action@member`. The delegates are members 1 and 2.
+    /// Returns the calls as `device action@member`, with those that `fails` lists in parentheses, and `fenced` where the
+    /// operation succeeds. The delegates are members 1 and 2.
     fn run(mut escalation: Escalation, fails: &[&str]) -> String {
         let mut calls = Vec::new();
         for _ in 0..50 {
@@ -222,29 +233,48 @@ mod tests {
         calls.join(", ")
     }
 
+    fn reboot(levels: &str, fails: &[&str]) -> String {
+        run(escalation(levels, FenceAction::Reboot), fails)
+    }
+
     #[test]
     fn both_power_supplies_are_switched_off_before_either_is_on() {
-        let two = |fails: &[&str]| run(escalation("a+b", FenceAction::Reboot), fails);
-        assert_eq!(two(&[]), "a off@1, b off@1, fenced, a on@1, b on@1, end");
-        // The target is off, so a failure to power it on does not fail the fencing.
-        assert_eq!(two(&["a on@1"]), "a off@1, b off@1, fenced, (a on@1), b on@1, end");
-        assert_eq!(two(&["b off@1", "b off@2"]), "a off@1, (b off@1), a off@1, (b off@2), a off@1, lost: no");
-        assert_eq!(run(escalation("a+B", FenceAction::Reboot), &[]), "a off@1, B off@1, fenced, a on@1, end");
+        assert_eq!(reboot("a+b", &[]), "a off@1, b off@1, fenced, a on@1, b on@1, end");
+        assert_eq!(reboot("a+B", &[]), "a off@1, B off@1, fenced, a on@1, end");
+    }
+
+    #[test]
+    fn only_a_reboot_by_several_devices_is_split() {
         assert_eq!(run(escalation("a+b", FenceAction::Off), &[]), "a off@1, b off@1, fenced, end");
-        assert_eq!(run(escalation("a", FenceAction::Reboot), &[]), "a reboot@1, fenced, end");
+        assert_eq!(reboot("a", &[]), "a reboot@1, fenced, end");
+    }
+
+    #[test]
+    fn a_failure_to_power_on_does_not_fail_the_fencing() {
+        assert_eq!(reboot("a+b", &["a on@1"]), "a off@1, b off@1, fenced, (a on@1), b on@1, end");
     }
 
     #[test]
     fn a_failure_tries_the_next_level_and_then_other_members() {
-        let (one, both) = (["a reboot@1"], ["a reboot@1", "b reboot@1"]);
+        assert_eq!(reboot("a b", &["a reboot@1"]), "(a reboot@1), b reboot@1, fenced, end");
         assert_eq!(
-            run(escalation("a b", FenceAction::Reboot), &one),
-            "(a reboot@1), b reboot@1, fenced, end"
+            reboot("a b", &["a reboot@1", "b reboot@1"]),
+            "(a reboot@1), (b reboot@1), a reboot@2, fenced, end"
         );
-        let want = "(a reboot@1), (b reboot@1), a reboot@2, fenced, end";
-        assert_eq!(run(escalation("a b", FenceAction::Reboot), &both), want);
-        assert_eq!(run(escalation("a+gone", FenceAction::Reboot), &[]), "a off@1, lost: gone");
-        assert_eq!(run(escalation("a+gone b", FenceAction::Reboot), &[]), "a off@1, b reboot@1, fenced, end");
-        assert_eq!(run(escalation("", FenceAction::Reboot), &[]), "lost: no device can fence it");
+    }
+
+    #[test]
+    fn a_level_needs_all_of_its_devices() {
+        assert_eq!(
+            reboot("a+b", &["b off@1", "b off@2"]),
+            "a off@1, (b off@1), a off@1, (b off@2), a off@1, lost: no"
+        );
+        assert_eq!(reboot("a+gone", &[]), "a off@1, lost: gone");
+        assert_eq!(reboot("a+gone b", &[]), "a off@1, b reboot@1, fenced, end");
+    }
+
+    #[test]
+    fn fencing_without_levels_fails() {
+        assert_eq!(reboot("", &[]), "lost: no device can fence it");
     }
 }

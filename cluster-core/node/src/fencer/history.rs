@@ -48,9 +48,9 @@ impl Fencer {
         device: &str,
         took_ms: u64,
     ) {
-        let done = action.done();
+        let past_tense = action.done();
         cx.event(
-            format!("{target} was {done} by {device} in {took_ms} ms"),
+            format!("{target} was {past_tense} by {device} in {took_ms} ms"),
             EventData::FenceSucceeded {
                 node: target.to_owned(),
                 device: device.to_owned(),
@@ -83,7 +83,7 @@ impl Fencer {
 
     /// Records an administrator's confirmation that the target is down.
     pub fn record_confirmation(&mut self, cx: &mut Context, target: &str, requested_on: NodeId) {
-        let number = self.record_start(cx, target, "off", Some(requested_on));
+        let number = self.record_start(cx, target, FenceAction::Off.as_str(), Some(requested_on));
         self.record_end(cx, number, |event| FenceEvent {
             state: FenceState::Success,
             delegate: Some(DELEGATE_MANUAL.to_owned()),
@@ -91,12 +91,19 @@ impl Fencer {
         });
     }
 
-    fn record_end(&mut self, cx: &mut Context, number: u64, end: impl FnOnce(FenceEvent) -> FenceEvent) {
+    /// Publishes the final state of a pending operation, which `with_result` makes from its current event.
+    fn record_end(
+        &mut self,
+        cx: &mut Context,
+        number: u64,
+        with_result: impl FnOnce(FenceEvent) -> FenceEvent,
+    ) {
         let Some(event) = self.history.get(&number).cloned().flatten() else { return };
         let completed = Some(cx.wall_s());
-        self.publish(cx, number, Some(FenceEvent { completed, ..end(event) }));
+        self.publish(cx, number, Some(FenceEvent { completed, ..with_result(event) }));
     }
 
+    /// Submits the state of an operation, and keeps it until it is final and sequenced. `None` removes it.
     fn publish(&mut self, cx: &mut Context, number: u64, event: Option<FenceEvent>) {
         self.history.insert(number, event.clone());
         cx.submit(Entry::FenceEvent { key: (cx.me(), number), event: event.map(Box::new) });

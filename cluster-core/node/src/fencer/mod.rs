@@ -39,8 +39,6 @@ use rhapsody_protocol::{FenceEvent, Response};
 use rhapsody_transition::Action;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The retry interval after `fencing-max-attempts` failures.
-const SLOW_RETRY_MS: u64 = 60_000;
 /// An id is the incarnation, shifted by this many bits, plus a counter.
 const ID_COUNTER_BITS: u32 = 16;
 
@@ -57,8 +55,7 @@ pub(crate) struct Fencer {
     ended: Vec<(u64, End)>,
     /// Fenced incarnations that the status does not show yet.
     confirmed: BTreeMap<NodeId, Incarnation>,
-    /// Recent failures, by target and by whether the action was `off` or `reboot`, so that failed unfencing does not
-    /// delay fencing.
+    /// Recent failures, by [`failures_key`].
     failures: BTreeMap<(String, bool), Failures>,
     /// For each target, the devices that have switched it off for a level that was not completed.
     partly_off: BTreeMap<String, BTreeSet<String>>,
@@ -110,10 +107,17 @@ pub(crate) enum Effect {
 
 pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 
+/// The consecutive failures of a transition's operations on one target.
 #[derive(Default)]
 struct Failures {
     count: u32,
+    /// The earliest time of the next attempt.
     not_before: u64,
+}
+
+/// `off` and `reboot` share their failures. Those of `on` are separate, so that failed unfencing does not delay fencing.
+fn failures_key(target: &str, action: FenceAction) -> (String, bool) {
+    (target.to_owned(), action.is_off_or_reboot())
 }
 
 impl Fencer {
@@ -130,17 +134,18 @@ impl Fencer {
         has_changed
     }
 
+    /// Whether no operation is left that a transition or a client waits for.
     pub fn is_idle(&self) -> bool {
         self.operations.iter().all(FenceOperation::is_abandoned)
     }
 
     /// Whether an `off` or `reboot` of the target has failed recently.
     pub fn has_failed(&self, target: &str) -> bool {
-        self.failures.contains_key(&(target.to_owned(), true))
+        self.failures.contains_key(&failures_key(target, FenceAction::Off))
     }
 
     fn is_backing_off(&self, target: &str, action: FenceAction, now: u64) -> bool {
-        self.failures.get(&(target.to_owned(), action.is_off_or_reboot())).is_some_and(|f| now < f.not_before)
+        self.failures.get(&failures_key(target, action)).is_some_and(|failures| now < failures.not_before)
     }
 
     /// Returns a new id. It is unique across incarnations, so that a late result cannot match a newer call.
@@ -152,9 +157,9 @@ impl Fencer {
     /// Whether a transition's fencing action must wait because of a recent failure.
     pub fn must_wait(&self, cx: &Reads, target: &str, action: FenceAction) -> bool {
         // A new incarnation of a node whose unfencing failed is tried at once, because transitions wait for it.
-        let is_new =
+        let is_first_unfencing =
             action == FenceAction::On && cx.id_of(target).is_some_and(|id| !cx.unfencing_has_failed(id));
-        !is_new && self.is_backing_off(target, action, cx.now.mono_ms)
+        !is_first_unfencing && self.is_backing_off(target, action, cx.now.mono_ms)
     }
 
     /// Starts the operation for a fencing action of the running transition.
@@ -169,9 +174,9 @@ impl Fencer {
                 order.attributes.push((name.to_owned(), value.map(str::to_owned)));
             }
         } else {
-            let delay = transition_action.meta("priority_fencing_delay").and_then(duration::parse_ms);
-            let delay = delay.unwrap_or(0);
-            order.wait_ms = self.race_wait_ms(cx, &target, delay) + cx.boot_wait_ms(&target);
+            let priority_delay_ms =
+                transition_action.meta("priority_fencing_delay").and_then(duration::parse_ms).unwrap_or(0);
+            order.wait_ms = self.race_wait_ms(cx, &target, priority_delay_ms) + cx.boot_wait_ms(&target);
             order.wait_ms += self.backoff_ms(cx, &target);
         }
         self.begin_fencing(cx, order);
@@ -185,6 +190,7 @@ impl Fencer {
         cx.submit(Entry::Fenced { node, incarnation });
     }
 
+    /// The fencing of this incarnation is sequenced, so the state that was kept for it is dropped.
     fn on_fenced(&mut self, cx: &Reads, node: NodeId, incarnation: Incarnation) {
         if self.confirmed.get(&node).is_some_and(|fenced| *fenced <= incarnation) {
             self.confirmed.remove(&node);
@@ -205,19 +211,20 @@ impl Fencer {
         self.update_slot_length(cx);
         self.republish_history(cx);
         self.redelegate(cx);
-        let status = cx.status();
-        let is_in_status = |node: &NodeId, incarnation: &Incarnation| {
-            status.nodes.get(node).is_some_and(|state| {
-                state.incarnation > *incarnation || (state.fenced && state.incarnation == *incarnation)
-            })
-        };
-        let confirmed = std::mem::take(&mut self.confirmed);
-        let confirmed: BTreeMap<_, _> =
-            confirmed.into_iter().filter(|(node, incarnation)| !is_in_status(node, incarnation)).collect();
-        for (node, incarnation) in &confirmed {
-            cx.submit(Entry::Fenced { node: *node, incarnation: *incarnation });
+        self.resubmit_confirmed(cx);
+    }
+
+    /// Submits the confirmed fencings again that the new view's status does not show, and forgets the others.
+    fn resubmit_confirmed(&mut self, cx: &mut Context) {
+        self.confirmed.retain(|&node, &mut incarnation| {
+            let is_in_status = cx.state_of(node).is_some_and(|state| {
+                state.incarnation > incarnation || (state.fenced && state.incarnation == incarnation)
+            });
+            !is_in_status
+        });
+        for (&node, &incarnation) in &self.confirmed {
+            cx.submit(Entry::Fenced { node, incarnation });
         }
-        self.confirmed = confirmed;
     }
 
     /// The new configuration may fix a device, so failed operations are retried at once.
@@ -228,7 +235,7 @@ impl Fencer {
 
     pub fn deadline(&self, cx: &Reads) -> Option<u64> {
         let now = cx.now.mono_ms;
-        let retry = self.failures.values().map(|f| f.not_before).filter(|at| *at > now).min();
+        let retry = self.failures.values().map(|failures| failures.not_before).filter(|at| *at > now).min();
         [
             retry,
             self.operations_deadline(cx),
@@ -242,6 +249,7 @@ impl Fencer {
         .min()
     }
 
+    /// Starts the operation that a client has requested.
     pub fn handle_request(&mut self, cx: &mut Context, origin: Origin, target: &str, action: FenceAction) {
         self.begin_fencing(cx, FenceOrder { origin: Some(origin), ..FenceOrder::new(target, action) });
     }
@@ -271,11 +279,11 @@ impl Fencer {
         self.undo_partial_levels(cx);
         self.advance_calls(cx);
         let ended = std::mem::take(&mut self.ended);
-        let is_due = !ended.is_empty();
+        let has_ended_calls = !ended.is_empty();
         for (id, end) in ended {
             self.handle_fence_end(cx, cx.me(), id, end);
         }
-        is_due
+        has_ended_calls
     }
 
     /// Whether a device has confirmed the fencing of this incarnation, which the status does not show yet.
@@ -316,6 +324,7 @@ impl Fencer {
 }
 
 impl Reads<'_> {
+    /// `fencing-timeout`, the timeout for devices that have none of their own.
     fn fencing_timeout_ms(&self) -> u64 {
         let positive = |text: &str| duration::parse_ms(text).filter(|ms| *ms > 0);
         self.options().parsed("fencing-timeout", positive).unwrap_or_default()
