@@ -143,7 +143,7 @@ impl Clients {
                 self.send_to_dc(cx, id);
             } else {
                 let text =
-                    "the DC was lost while it handled this request; look whether it is done".to_owned();
+                    "the DC was lost while it handled this request; check whether it took effect".to_owned();
                 self.reply_or_retry(cx, id, Response::Error(CoreError::Uncertain { text }));
             }
         }

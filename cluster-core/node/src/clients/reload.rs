@@ -76,9 +76,9 @@ impl Reads<'_> {
             return Some(CoreError::Refused { text: text.to_owned() });
         }
         if is_newer && self.would_stay_without_quorum(corosync) {
-            let text = "this part of the cluster has no quorum, and the new corosync.conf changes the \
-                        quorum: it applies once a quorum of the nodes has it. Bring more nodes up; where \
-                        they are gone for good, 'rhapsody quorum expected-votes' says how many votes are left";
+            let text = "this partition has no quorum, and the new corosync.conf changes the quorum: it \
+                        applies once a quorum of the nodes has it. Start more nodes; if they are gone for \
+                        good, set the remaining votes with 'rhapsody quorum expected-votes'";
             return Some(CoreError::Refused { text: text.to_owned() });
         }
         if self.view().is_none() {

@@ -149,7 +149,7 @@ impl Controller {
             self.changes.stage = Stage::Preparing(change);
             self.decide_change(cx);
         } else if let Some(origin) = change.origin {
-            let text = "the view changed while the change was made; look whether it is there".to_owned();
+            let text = "the view changed while the change was made; check whether it took effect".to_owned();
             cx.respond(origin, Response::Error(CoreError::Uncertain { text }));
         }
     }

@@ -29,8 +29,8 @@ impl Reads<'_> {
             "Repair the fencing"
         };
         Some(format!(
-            "{name} is lost and not fenced: it may be taking changes too, and those of one of the two would be \
-             lost. {remedy} (changes of that are taken), or if it is down for certain say so with \
+            "{name} is lost and not fenced: it may be accepting changes too, and one node's changes would \
+             be lost. {remedy} (such changes are accepted), or if it is down for certain, run \
              'rhapsody stonith confirm {name}'"
         ))
     }
@@ -42,8 +42,8 @@ impl Reads<'_> {
             self.view()?.quorum.waiting && self.may_decide() && self.options().fencing_enabled();
         let name = self.name(self.two_node_peer().filter(|id| acts_despite_waiting && !self.is_member(*id))?);
         Some(format!(
-            "this node has not seen {name} since its start: what was changed there meanwhile would be lost. Bring \
-             it back, or continue without it with 'rhapsody quorum unblock'"
+            "this node has not seen {name} since its start: what was changed there meanwhile would be \
+             lost. Bring it back, or continue without it with 'rhapsody quorum unblock'"
         ))
     }
 }
