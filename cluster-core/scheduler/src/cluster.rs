@@ -17,6 +17,7 @@ pub struct Cluster {
 /// The numbers of resource instances that a status shows. Removed resources count while they are active.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct InstanceCounts {
+    /// All primitives and instances of primitives.
     pub all: usize,
     /// The primitives that their `target-role` limits.
     pub disabled: usize,
@@ -32,7 +33,7 @@ impl Cluster {
     }
 
     /// Applies the loss policies `fence` and `freeze`, begins shutdown locks, and unmanages everything if fencing is
-    /// on without a device. Placement starts from the result.
+    /// enabled without a device. Placement starts from the result.
     pub fn for_planning(self) -> Cluster {
         Cluster { observed: observe::for_planning(&self.config, self.observed, self.now), ..self }
     }
@@ -42,6 +43,7 @@ impl Cluster {
         self.config.issues.iter().chain(&self.observed.issues)
     }
 
+    /// Counts the instances for the summary of a status.
     pub fn instance_counts(&self) -> InstanceCounts {
         let mut counts = InstanceCounts::default();
         for primitive in self.config.primitives() {

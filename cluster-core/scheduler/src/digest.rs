@@ -1,6 +1,6 @@
 //! Computes the parameters of agents and their digests, which show whether parameters changed since an operation ran.
 
-use crate::config::{Config, NodeIdx, ResourceIdx, Task, Values};
+use crate::config::{Config, NODE_NAME_ATTRIBUTE, NodeIdx, ResourceIdx, Task, Values};
 use crate::observe::{Observed, Record};
 use crate::place::Placement;
 use crate::plan::PlanContext;
@@ -49,6 +49,7 @@ impl<'a> Context<'a> {
         node.map(|node| &self.observed[node].attributes)
     }
 
+    /// The node on which a container is placed, or else the one on which it is active.
     fn host(self, container: ResourceIdx) -> Option<NodeIdx> {
         let target = self.placement.and_then(|placement| placement[container].node);
         target.or_else(|| self.observed[container].active.first().copied())
@@ -69,10 +70,10 @@ pub fn failure_is_obsolete<'a>(
     if context.config[primitive].is_removed() || context.config.bundle_of(primitive).is_some() {
         return false;
     }
-    let is_gone = record.interval_ms > 0
+    let monitor_was_removed = record.interval_ms > 0
         && context.config.operation(primitive, "monitor", record.interval_ms.into()).is_none();
     let still_counts = context.observed[primitive].fail_count(node).is_some_and(|count| count.effective > 0);
-    (is_gone && still_counts)
+    (monitor_was_removed && still_counts)
         || (context.input.doc.has_attr(record.element, "op-digest")
             && compare(context, primitive, node, record) != Change::None)
 }
@@ -91,7 +92,7 @@ pub fn parameters<'a>(
     parameters.extend(config.operation_parameters(context.input, rsc, name, interval_ms, attributes));
     // A bundle without addresses of its own is reached at the node that runs the container.
     if let Some(container) = config[rsc].container
-        && let Some(address) = parameters.get_mut("addr").filter(|address| *address == "#uname")
+        && let Some(address) = parameters.get_mut("addr").filter(|address| *address == NODE_NAME_ATTRIBUTE)
         && let Some(host) = context.host(container)
     {
         address.clone_from(&config[host].name);
@@ -107,37 +108,70 @@ pub fn compare<'a>(
     record: &Record,
 ) -> Change {
     let context = context.into();
-    let recorded = |name| context.input.doc.attr(record.element, name);
-    let interval_ms = u64::from(record.interval_ms);
-    // Every one-time operation is compared with the parameters of a start.
-    let name = if interval_ms == 0 { "start" } else { recorded("operation").unwrap_or_default() };
-    let mut parameters = parameters(context, primitive, Some(node), name, interval_ms);
-    if interval_ms > 0 {
-        let attributes = context.attributes(Some(node));
-        let mut meta = context.config.operation_meta(context.input, primitive, name, interval_ms, attributes);
-        parameters.extend(meta.swap_remove("timeout").map(|timeout| ("CRM_meta_timeout".into(), timeout)));
+    let parameters = comparable_parameters(context, primitive, node, record);
+    let change = classify_change(context, primitive, node, record, &parameters);
+    if change != Change::None && only_secrets_differ(context, primitive, record, &parameters) {
+        return Change::None;
     }
-    let is_listed = |list: &str, name: &str| list.split_whitespace().any(|listed| listed == name);
-    let needs_restart = recorded("op-restart-digest").filter(|_| interval_ms == 0).map(|digest| {
+    change
+}
+
+/// The configured parameters from which the digests of the recorded operation would be computed now.
+fn comparable_parameters(context: Context, primitive: ResourceIdx, node: NodeIdx, record: &Record) -> Values {
+    // Every one-time operation is compared with the parameters of a start.
+    if record.interval_ms == 0 {
+        return parameters(context, primitive, Some(node), "start", 0);
+    }
+    let (name, interval_ms) = (record.name(context.input.doc), u64::from(record.interval_ms));
+    let mut parameters = parameters(context, primitive, Some(node), name, interval_ms);
+    let attributes = context.attributes(Some(node));
+    let mut meta = context.config.operation_meta(context.input, primitive, name, interval_ms, attributes);
+    parameters.extend(meta.swap_remove("timeout").map(|timeout| ("CRM_meta_timeout".into(), timeout)));
+    parameters
+}
+
+fn classify_change(
+    context: Context,
+    primitive: ResourceIdx,
+    node: NodeIdx,
+    record: &Record,
+    parameters: &Values,
+) -> Change {
+    let recorded = |name| context.input.doc.attr(record.element, name);
+    // This digest covers only the parameters that the agent cannot reload.
+    let restart_digest = recorded("op-restart-digest").filter(|_| record.interval_ms == 0);
+    if let Some(restart_digest) = restart_digest {
         let non_reloadable = recorded("op-force-restart");
-        digest != digest_of(&parameters, |name| non_reloadable.is_none_or(|list| is_listed(list, name)))
-    });
-    let change = match needs_restart {
-        Some(true) => Change::Other,
-        _ if recorded("op-digest") == Some(&digest_of(&parameters, |_| true)) => return Change::None,
-        // The operation's own parameters differ, and the agent has not declared those reloadable.
-        Some(false) if recorded("op-digest") == Some(&resource_digests(context, primitive, node)[0]) => {
-            Change::Other
+        if restart_digest
+            != digest_of(parameters, |name| non_reloadable.is_none_or(|list| is_listed(list, name)))
+        {
+            return Change::Other;
         }
-        Some(false) => Change::Reloadable,
-        None => Change::Other,
-    };
-    let only_secrets_differ = context.input.sanitized
+    }
+    if recorded("op-digest") == Some(digest_of(parameters, |_| true).as_str()) {
+        return Change::None;
+    }
+    if restart_digest.is_none() {
+        return Change::Other;
+    }
+    // If only the operation's own parameters differ, a restart is needed: the agent has not declared those reloadable.
+    let [resource_digest, _public] = resource_digests(context, primitive, node);
+    if recorded("op-digest") == Some(resource_digest.as_str()) { Change::Other } else { Change::Reloadable }
+}
+
+/// Whether the parameters differ only in the private ones, which were overwritten in a sanitized document.
+fn only_secrets_differ(
+    context: Context,
+    primitive: ResourceIdx,
+    record: &Record,
+    parameters: &Values,
+) -> bool {
+    let recorded = |name| context.input.doc.attr(record.element, name);
+    context.input.sanitized
         && recorded("op-secure-digest").is_some_and(|digest| {
             let private = recorded("op-secure-params").unwrap_or(DEFAULT_PRIVATE_PARAMETERS);
-            digest == public_digest(context, primitive, &parameters, private)
-        });
-    if only_secrets_differ { Change::None } else { change }
+            digest == public_digest(context, primitive, parameters, private)
+        })
 }
 
 /// The digests of all parameters of a primitive and of its public ones, without those of any operation.
@@ -154,17 +188,22 @@ pub fn resource_digests<'a>(
     ]
 }
 
+/// The digest without the parameters that `private` lists, and without those that the cluster itself interprets.
 fn public_digest(context: Context, primitive: ResourceIdx, parameters: &Values, private: &str) -> String {
     let is_device = context.config[primitive].is_fence_device();
     digest_of(parameters, |name| {
         let is_for_cluster = is_device && (name.starts_with("pcmk_") || name == "provides");
-        !is_for_cluster
-            && !name.starts_with("CRM_meta_")
-            && !private.split_whitespace().any(|other| other == name)
+        !is_for_cluster && !name.starts_with("CRM_meta_") && !is_listed(private, name)
     })
+}
+
+fn is_listed(list: &str, name: &str) -> bool {
+    list.split_whitespace().any(|listed| listed == name)
 }
 
 fn digest_of(parameters: &Values, is_included: impl Fn(&str) -> bool) -> String {
     let pairs = parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-    op_digest(pairs.filter(|(name, _)| in_op_digest(name, true) && is_included(name)))
+    // Only the parameters of a recurring operation have `CRM_meta_timeout`, so it need not be filtered out here.
+    let recurring = true;
+    op_digest(pairs.filter(|(name, _)| in_op_digest(name, recurring) && is_included(name)))
 }

@@ -26,7 +26,7 @@ impl<'a> Input<'a> {
         Input { doc, now, utc_offset_s, live: false, sanitized: false, next_rule_change: Cell::new(None) }
     }
 
-    /// The context of a rule that is about no node, resource or operation.
+    /// The base context for evaluating rules: the time, without a node, resource or operation.
     pub fn rule_context(&self) -> RuleContext<'_> {
         RuleContext {
             now: self.now,
@@ -41,7 +41,7 @@ impl<'a> Input<'a> {
         self.next_rule_change.get()
     }
 
-    /// A child of `<configuration>`.
+    /// The child of `<configuration>` with this name.
     pub fn section(&self, name: &str) -> Option<Element> {
         self.doc.child(self.doc.child(self.doc.root(), "configuration")?, name)
     }

@@ -6,11 +6,16 @@
 //! state is in [`crate::observe`].
 
 mod bundle;
+mod clone;
 mod definition;
 mod expand;
+mod meta;
 mod node;
 mod operation;
+mod operation_options;
 mod parameters;
+mod read;
+mod remote;
 mod resource;
 mod settings;
 #[cfg(test)]
@@ -34,6 +39,9 @@ use std::ops::Index;
 
 /// The score that means "must"; its negative means "must not".
 pub const INFINITY: i32 = rhapsody_cib::Score::INFINITY.0;
+
+/// The built-in node attribute that holds the node's name.
+pub(crate) const NODE_NAME_ATTRIBUTE: &str = "#uname";
 
 /// A position in [`Config::nodes`]. Nodes are numbered in the natural order of their names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -70,8 +78,9 @@ pub struct Config {
     pub templates: IndexMap<SmolStr, Vec<SmolStr>>,
     /// `rsc_ticket` constraints, one for each resource.
     pub ticket_dependencies: Vec<TicketDependency>,
+    /// A fence device is configured. With fencing enabled, a deleted one counts until its history is gone.
     pub has_fence_device: bool,
-    /// Some resource provides or requires unfencing.
+    /// Fencing is enabled, and some resource provides or requires unfencing.
     pub unfencing: bool,
     pub issues: Vec<Issue>,
     resource_by_id: FxHashMap<SmolStr, ResourceIdx>,
@@ -89,13 +98,18 @@ impl Config {
         (0..self.resources.len() as u32).map(ResourceIdx)
     }
 
-    /// All primitives and instances of primitives.
+    /// The public name of `primitives`: all primitives and instances of primitives.
     pub fn units(&self) -> impl Iterator<Item = ResourceIdx> {
         self.primitives()
     }
 
     pub(crate) fn primitives(&self) -> impl Iterator<Item = ResourceIdx> {
         self.resource_indices().filter(|&rsc| self[rsc].is_primitive())
+    }
+
+    /// The top-level resources that appear only in the status, the latest first.
+    pub(crate) fn removed_top_level(&self) -> impl Iterator<Item = ResourceIdx> {
+        self.top.iter().rev().copied().take_while(|&rsc| self[rsc].is_removed())
     }
 
     /// Finds a node by name, ignoring case.
@@ -121,7 +135,7 @@ impl Config {
 
     /// The resource itself, then its parent, and so on.
     pub fn lineage(&self, rsc: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
-        std::iter::successors(Some(rsc), |&at| self[at].parent)
+        std::iter::successors(Some(rsc), |&child| self[child].parent)
     }
 
     /// The top-level resource that contains this one, or the resource itself.
@@ -131,13 +145,21 @@ impl Config {
 
     /// The clone that this is, or is in. For the primitive of a bundle that is the bundle's inner clone.
     pub fn clone_of(&self, rsc: ResourceIdx) -> Option<(ResourceIdx, &CloneSet)> {
-        self.lineage(rsc).find_map(|at| Some((at, self[at].as_clone()?)))
+        self.lineage(rsc).find_map(|ancestor| Some((ancestor, self[ancestor].as_clone()?)))
     }
 
     /// The bundle that this is, or is in.
     pub fn bundle_of(&self, rsc: ResourceIdx) -> Option<(ResourceIdx, &Bundle)> {
         let top = self.outermost(rsc);
         Some((top, self[top].as_bundle()?))
+    }
+
+    /// The anonymous clone that contains the primitive, or else the primitive itself.
+    pub(crate) fn anonymous_clone_or_self(&self, primitive: ResourceIdx) -> ResourceIdx {
+        match self.clone_of(primitive) {
+            Some((clone, _)) if !self[primitive].unique => clone,
+            _ => primitive,
+        }
     }
 
     /// Whether the resource is a promotable clone or part of one.
@@ -147,21 +169,22 @@ impl Config {
 
     /// The resource and everything below it, parents first.
     pub fn subtree(&self, rsc: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
-        let (mut first, mut stack) = (Some(rsc), Vec::new());
+        // The root is not put on the stack, so that the subtree of a primitive needs no allocation.
+        let (mut root, mut stack) = (Some(rsc), Vec::new());
         std::iter::from_fn(move || {
-            let at = first.take().or_else(|| stack.pop())?;
-            stack.extend(self[at].children.iter().rev());
-            Some(at)
+            let next = root.take().or_else(|| stack.pop())?;
+            stack.extend(self[next].children.iter().rev());
+            Some(next)
         })
     }
 
-    /// The primitives at or below a resource, in order.
+    /// The public name of `primitives_of`: the primitives at or below a resource, in order.
     pub fn units_of(&self, rsc: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
         self.primitives_of(rsc)
     }
 
     pub(crate) fn primitives_of(&self, rsc: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
-        self.subtree(rsc).filter(|&at| self[at].is_primitive())
+        self.subtree(rsc).filter(|&descendant| self[descendant].is_primitive())
     }
 
     /// Whether fencing is enabled and there is a fence device or a watchdog.
@@ -184,4 +207,9 @@ impl Index<ResourceIdx> for Config {
     fn index(&self, rsc: ResourceIdx) -> &Resource {
         &self.resources[rsc.index()]
     }
+}
+
+/// Collects the pairs that have a value.
+pub(crate) fn present_values<const N: usize>(pairs: [(&str, Option<&str>); N]) -> Values {
+    pairs.into_iter().filter_map(|(name, value)| Some((name.into(), value?.into()))).collect()
 }

@@ -1,11 +1,12 @@
 //! Nodes: members, remote nodes and guest nodes.
 
-use super::{ResourceIdx, Settings};
+use super::{Config, ResourceIdx, Settings};
 use crate::{Input, Issue};
 use rhapsody_xml::Element;
 use smol_str::SmolStr;
 use std::cmp::Ordering;
 
+/// How a node takes part in the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeKind {
     /// A full cluster node.
@@ -45,10 +46,9 @@ impl Node {
     }
 
     pub(super) fn new(name: &str, id: &str, kind: NodeKind) -> Node {
-        let (name, id) = (name.into(), id.into());
         Node {
-            name,
-            id,
+            name: name.into(),
+            id: id.into(),
             kind,
             element: None,
             score: 0,
@@ -61,7 +61,18 @@ impl Node {
     }
 }
 
-/// The entries of `<nodes>`.
+impl Config {
+    /// Puts the nodes into their final order and indexes them by name. No [`super::NodeIdx`] is valid before this.
+    pub(super) fn number_nodes(&mut self) {
+        self.nodes.sort_by(|a, b| natural_cmp(&a.name, &b.name));
+        for node in self.node_indices() {
+            let name = self[node].name.to_ascii_lowercase();
+            self.node_by_name.entry(name.into()).or_insert(node);
+        }
+    }
+}
+
+/// Reads the entries of `<nodes>`.
 pub(super) fn read(input: &Input, settings: &Settings, issues: &mut Vec<Issue>) -> Vec<Node> {
     let doc = input.doc;
     let mut nodes: Vec<Node> = Vec::new();
@@ -87,27 +98,34 @@ pub(super) fn read(input: &Input, settings: &Settings, issues: &mut Vec<Issue>) 
 
 /// Compares names without regard to case, and runs of digits as numbers: `n2` comes before `n10`.
 pub fn natural_cmp(a: &str, b: &str) -> Ordering {
-    fn split_number(text: &[u8]) -> (&[u8], &[u8]) {
-        text.split_at(text.iter().take_while(|c| c.is_ascii_digit()).count())
-    }
-    fn magnitude(digits: &[u8]) -> (usize, &[u8], usize) {
-        let significant = &digits[digits.iter().take_while(|&&c| c == b'0').count()..];
-        (significant.len(), significant, digits.len())
-    }
-    let (mut a, mut b) = (a.as_bytes(), b.as_bytes());
-    while let (Some(x), Some(y)) = (a.first(), b.first()) {
-        let order;
-        if x.is_ascii_digit() && y.is_ascii_digit() {
-            let (left, right) = (split_number(a), split_number(b));
-            order = magnitude(left.0).cmp(&magnitude(right.0));
-            (a, b) = (left.1, right.1);
+    let (mut left, mut right) = (a.as_bytes(), b.as_bytes());
+    while let (Some(left_byte), Some(right_byte)) = (left.first(), right.first()) {
+        let order = if left_byte.is_ascii_digit() && right_byte.is_ascii_digit() {
+            compare_numbers(take_digits(&mut left), take_digits(&mut right))
         } else {
-            order = x.to_ascii_lowercase().cmp(&y.to_ascii_lowercase());
-            (a, b) = (&a[1..], &b[1..]);
-        }
+            (left, right) = (&left[1..], &right[1..]);
+            left_byte.to_ascii_lowercase().cmp(&right_byte.to_ascii_lowercase())
+        };
         if order.is_ne() {
             return order;
         }
     }
-    a.len().cmp(&b.len())
+    left.len().cmp(&right.len())
+}
+
+/// Removes the leading digits from `text` and returns them.
+fn take_digits<'a>(text: &mut &'a [u8]) -> &'a [u8] {
+    let (digits, rest) = text.split_at(text.iter().take_while(|byte| byte.is_ascii_digit()).count());
+    *text = rest;
+    digits
+}
+
+/// Compares decimal numbers of any length. Of two equal ones, that with fewer leading zeros comes first.
+fn compare_numbers(a: &[u8], b: &[u8]) -> Ordering {
+    let (left, right) = (without_leading_zeros(a), without_leading_zeros(b));
+    left.len().cmp(&right.len()).then(left.cmp(right)).then(a.len().cmp(&b.len()))
+}
+
+fn without_leading_zeros(digits: &[u8]) -> &[u8] {
+    &digits[digits.iter().take_while(|&&digit| digit == b'0').count()..]
 }

@@ -1,13 +1,10 @@
-//! Operations of a resource (Pacemaker Explained, "Resource Operations").
+//! Reads the `<op>` entries of a resource (Pacemaker Explained, "Resource Operations").
 
-use super::{Config, ResourceIdx, Role, Values};
-use crate::{Input, Issue};
-use rhapsody_cib::{RuleContext, boolean, duration, nvpair, rules, time};
+use super::Role;
+use crate::Issue;
+use rhapsody_cib::{boolean, duration, nvpair, rules};
 use rhapsody_xml::{Document, Element};
-use smol_str::{SmolStr, ToSmolStr};
-
-/// The timeout of an operation that has none configured.
-const DEFAULT_TIMEOUT_MS: u64 = 20_000;
+use smol_str::SmolStr;
 
 /// An action of a resource agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -59,22 +56,26 @@ pub struct Operation {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum OnFail {
     Ignore,
+    /// Demote the instance without stopping it.
     Demote,
     Restart,
     /// Recover the container that the resource is in.
     RestartContainer,
     /// For a remote connection: fence its node if possible, and reconnect.
     Reconnect,
-    /// Recover it on another node.
+    /// `on-fail=migrate`: recover the resource on another node.
     Ban,
+    /// Do nothing more with the resource.
     Block,
+    /// Stop the resource, and do not start it elsewhere.
     Stop,
+    /// Put the node into standby.
     Standby,
     Fence,
 }
 
 impl OnFail {
-    fn parse(text: &str) -> Option<OnFail> {
+    pub(super) fn parse(text: &str) -> Option<OnFail> {
         Some(match text.to_ascii_lowercase().as_str() {
             "ignore" | "nothing" => OnFail::Ignore,
             "demote" => OnFail::Demote,
@@ -90,7 +91,7 @@ impl OnFail {
     }
 
     /// Whether this response is valid for the operation.
-    fn is_valid_for(self, task: Task, interval_ms: u64, role: Option<Role>) -> bool {
+    pub(super) fn is_valid_for(self, task: Task, interval_ms: u64, role: Option<Role>) -> bool {
         match self {
             OnFail::Demote => {
                 task == Task::Promote
@@ -115,8 +116,14 @@ impl Operation {
         }
     }
 
-    fn is_recurring_monitor(&self) -> bool {
+    pub(super) fn is_recurring_monitor(&self) -> bool {
         self.enabled && self.name == "monitor" && self.interval_ms > 0
+    }
+
+    /// Whether this operation takes the place of a template's. `Started`, `Unpromoted` and no role count as equal.
+    fn replaces(&self, inherited: &Operation) -> bool {
+        let role = |op: &Operation| op.role.filter(|role| !matches!(role, Role::Started | Role::Unpromoted));
+        self.name == inherited.name && role(self) == role(inherited)
     }
 }
 
@@ -136,8 +143,7 @@ pub(super) fn read(
     };
     let mut operations = operations_of(primitive);
     let mut inherited = template.map(operations_of).unwrap_or_default();
-    let role = |op: &Operation| op.role.filter(|role| !matches!(role, Role::Started | Role::Unpromoted));
-    inherited.retain(|op| !operations.iter().any(|own| own.name == op.name && role(own) == role(op)));
+    inherited.retain(|template_op| !operations.iter().any(|op| op.replaces(template_op)));
     operations.append(&mut inherited);
     operations
 }
@@ -155,11 +161,12 @@ fn read_operation(
         return None;
     };
     let interval = doc.attr(element, "interval").unwrap_or("0");
+    // The entries of a history hold the interval in 32 bits.
     let interval_ms = duration::parse_ms(interval).unwrap_or(0).min(u32::MAX.into());
     let role = doc.attr(element, "role").and_then(Role::parse);
     if let Some(text) = doc.attr(element, "on-fail") {
-        match OnFail::parse(text).filter(|on_fail| on_fail.is_valid_for(Task::parse(name), interval_ms, role))
-        {
+        let task = Task::parse(name);
+        match OnFail::parse(text).filter(|on_fail| on_fail.is_valid_for(task, interval_ms, role)) {
             None => warn(format!("has its default on-fail: '{text}' is not valid for it")),
             Some(OnFail::Fence) if !fencing => {
                 warn("has on-fail=stop in place of 'fence' because fencing is disabled".to_owned());
@@ -179,161 +186,6 @@ fn read_operation(
 }
 
 /// An attribute of an `<op>`, which may also be written as a meta-attribute.
-fn setting<'a>(doc: &'a Document, op: Element, name: &str) -> Option<&'a str> {
+pub(super) fn setting<'a>(doc: &'a Document, op: Element, name: &str) -> Option<&'a str> {
     doc.attr(op, name).or_else(|| nvpair::value(doc, op, "meta_attributes", name))
-}
-
-impl Config {
-    /// The enabled `<op>` for a task. One named `migrate` serves both halves of a migration.
-    pub fn operation(&self, rsc: ResourceIdx, name: &str, interval_ms: u64) -> Option<&Operation> {
-        let operations = &self[rsc].operations;
-        let find = |name: &str| {
-            operations.iter().find(|op| op.enabled && op.interval_ms == interval_ms && op.name == name)
-        };
-        find(name).or_else(|| matches!(name, "migrate_to" | "migrate_from").then(|| find("migrate"))?)
-    }
-
-    /// The meta-attributes of an operation, whether it has an `<op>` or not. `timeout` is always there;
-    /// it, `interval` and `start-delay` are in milliseconds.
-    pub fn operation_meta(
-        &self,
-        input: &Input,
-        rsc: ResourceIdx,
-        name: &str,
-        interval_ms: u64,
-        node: Option<&Values>,
-    ) -> Values {
-        let doc = input.doc;
-        let context = self.operation_context(input, rsc, name, interval_ms, node);
-        // Rules in meta-attributes cannot depend on the node.
-        let context = RuleContext { node: None, ..context };
-        let defaults = input.section("op_defaults");
-        let mut meta =
-            defaults.map(|e| nvpair::resolve(doc, e, "meta_attributes", &context)).unwrap_or_default();
-
-        let is_probe = name == "monitor" && interval_ms == 0;
-        if is_probe && let Some(timeout) = self.timeout_of_most_frequent_monitor(doc, rsc) {
-            meta.insert("timeout".into(), timeout);
-        }
-        // A start or stop happens even if its `<op>` is disabled, and still needs its timeout.
-        let disabled = || {
-            self[rsc].operations.iter().find(|op| interval_ms == 0 && op.interval_ms == 0 && op.name == name)
-        };
-        if let Some(op) = self.operation(rsc, name, interval_ms).or_else(disabled) {
-            meta.insert("name".into(), op.name.clone());
-            meta.extend(op.implicit_timeout_ms.map(|ms| ("timeout".into(), format!("{ms}ms").into())));
-            if let Some(element) = op.element {
-                meta.extend(nvpair::resolve(doc, element, "meta_attributes", &context));
-                meta.extend(doc.attrs(element).map(|(name, value)| (name.into(), value.into())));
-            }
-        }
-        // Starting or probing a fence device is running its monitor action.
-        if self[rsc].is_fence_device() && (is_probe || name == "start") {
-            let timeout = self.parameters(input, rsc, node).swap_remove("pcmk_monitor_timeout");
-            meta.extend(timeout.map(|timeout| ("timeout".into(), timeout)));
-        }
-
-        meta.shift_remove("id");
-        meta.shift_remove("interval");
-        if interval_ms > 0 {
-            meta.insert("interval".into(), interval_ms.to_smolstr());
-        }
-        let timeout_ms = meta.get("timeout").and_then(|text| duration::parse_ms(text)).filter(|&ms| ms > 0);
-        meta.insert("timeout".into(), timeout_ms.unwrap_or(DEFAULT_TIMEOUT_MS).to_smolstr());
-        if let Some(delay_ms) = start_delay_ms(input, &meta, interval_ms) {
-            meta.insert("start-delay".into(), delay_ms.to_smolstr());
-        }
-        meta
-    }
-
-    /// The `instance_attributes` of an operation.
-    pub fn operation_parameters(
-        &self,
-        input: &Input,
-        rsc: ResourceIdx,
-        name: &str,
-        interval_ms: u64,
-        node: Option<&Values>,
-    ) -> Values {
-        let element = self.operation(rsc, name, interval_ms).and_then(|op| op.element);
-        let context = self.operation_context(input, rsc, name, interval_ms, node);
-        element.map(|op| nvpair::resolve(input.doc, op, "instance_attributes", &context)).unwrap_or_default()
-    }
-
-    /// The response to a failure of an operation.
-    pub fn on_fail(&self, input: &Input, rsc: ResourceIdx, name: &str, interval_ms: u64) -> OnFail {
-        let task = Task::parse(name);
-        let configured = self.configured_on_fail(input, rsc, name, interval_ms).or_else(|| {
-            let monitors =
-                self[rsc].operations.iter().filter(|op| task == Task::Demote && op.is_recurring_monitor());
-            let promoted = monitors.filter(|op| op.role == Some(Role::Promoted));
-            let responses = promoted.filter_map(|op| OnFail::parse(input.doc.attr(op.element?, "on-fail")?));
-            responses.filter(|&on_fail| on_fail != OnFail::Demote).max()
-        });
-        let resource = &self[rsc];
-        let fencing = self.settings.fencing;
-        // A failed attempt to connect does not implicate the node, but a connection that broke does.
-        let was_connected =
-            resource.connects.is_some() && task != Task::Start && (task != Task::Monitor || interval_ms > 0);
-        match configured {
-            Some(OnFail::Fence) if !fencing => OnFail::Stop,
-            Some(on_fail) if on_fail != OnFail::RestartContainer => on_fail,
-            _ if resource.container.is_some() => OnFail::RestartContainer,
-            _ if was_connected && !resource.managed => OnFail::Stop,
-            _ if was_connected => OnFail::Reconnect,
-            _ if task == Task::Stop && fencing => OnFail::Fence,
-            _ if task == Task::Stop => OnFail::Block,
-            _ => OnFail::Restart,
-        }
-    }
-
-    fn configured_on_fail(
-        &self,
-        input: &Input,
-        rsc: ResourceIdx,
-        name: &str,
-        interval_ms: u64,
-    ) -> Option<OnFail> {
-        let meta = self.operation_meta(input, rsc, name, interval_ms, None);
-        let role = meta.get("role").and_then(|text| Role::parse(text));
-        // A monitor that was disabled after it failed still determines the response to that failure.
-        let disabled = self[rsc]
-            .operations
-            .iter()
-            .find(|op| !op.enabled && op.name == name && op.interval_ms == interval_ms);
-        let disabled_on_fail = disabled.and_then(|op| input.doc.attr(op.element?, "on-fail"));
-        OnFail::parse(meta.get("on-fail").map(SmolStr::as_str).or(disabled_on_fail)?)
-            .filter(|on_fail| on_fail.is_valid_for(Task::parse(name), interval_ms, role))
-    }
-
-    fn timeout_of_most_frequent_monitor(&self, doc: &Document, rsc: ResourceIdx) -> Option<SmolStr> {
-        let monitors = self[rsc].operations.iter().filter(|op| op.is_recurring_monitor());
-        let monitor = monitors.min_by_key(|op| op.interval_ms)?;
-        match monitor.element {
-            Some(element) => setting(doc, element, "timeout").map(SmolStr::new),
-            None => monitor.implicit_timeout_ms.map(|ms| format!("{ms}ms").into()),
-        }
-    }
-
-    fn operation_context<'a>(
-        &'a self,
-        input: &'a Input,
-        rsc: ResourceIdx,
-        name: &'a str,
-        interval_ms: u64,
-        node: Option<&'a Values>,
-    ) -> RuleContext<'a> {
-        let agent = self[rsc].agent().map(super::Agent::for_rules);
-        RuleContext { node, agent, operation: Some((name, interval_ms)), ..input.rule_context() }
-    }
-}
-
-/// Its `start-delay`, or the time until the next multiple of the interval after `interval-origin`.
-fn start_delay_ms(input: &Input, meta: &Values, interval_ms: u64) -> Option<u64> {
-    if let Some(text) = meta.get("start-delay") {
-        return Some(duration::parse_ms(text).unwrap_or(0));
-    }
-    let interval_s = i64::try_from(interval_ms / 1000).ok().filter(|&seconds| seconds > 0)?;
-    let (origin, _) = time::parse_with_offset(meta.get("interval-origin")?, input.now, input.utc_offset_s)?;
-    Some(origin.saturating_sub(input.now).rem_euclid(interval_s) as u64 * 1000)
 }

@@ -46,6 +46,7 @@ pub struct Definition {
     pub kind: Kind,
     /// `None` for an implicit or removed resource.
     pub element: Option<Element>,
+    /// The `<template>` that a primitive refers to.
     pub template: Option<Element>,
     /// All meta-attributes, inherited ones and defaults included.
     pub meta: Values,
@@ -54,12 +55,13 @@ pub struct Definition {
     /// Its `<op>` entries and those of its template; disabled ones too.
     pub operations: Vec<Operation>,
     pub priority: i32,
-    /// Defaults to 1 inside a clone.
+    /// `resource-stickiness`. It defaults to 1 inside a clone.
     pub stickiness: i32,
     /// `None` also for `Started`, which limits nothing.
     pub target_role: Option<Role>,
-    /// The configured value. [`crate::observe::ResourceState::managed`] is the effective one.
+    /// `is-managed`, unless in maintenance. [`crate::observe::ResourceState::managed`] is the effective one.
     pub managed: bool,
+    /// Its own `maintenance`, or the cluster's `maintenance-mode`.
     pub maintenance: bool,
     /// `globally-unique`. It is false only in an anonymous clone or bundle.
     pub unique: bool,
@@ -72,7 +74,7 @@ pub struct Definition {
     pub multiple_active: MultipleActive,
     /// 0 disables the threshold.
     pub migration_threshold: i32,
-    /// 0: failures do not expire.
+    /// 0 if failures do not expire.
     pub failure_timeout_s: i64,
     /// The `reconnect_interval` of a remote connection, or 0.
     pub reconnect_interval_ms: u64,
@@ -115,7 +117,9 @@ pub struct CloneSet {
     pub promotable: bool,
     pub promoted_max: u32,
     pub promoted_node_max: u32,
+    /// The instances start and stop one after another.
     pub ordered: bool,
+    /// In constraints with another clone, an instance depends only on the instance on its own node.
     pub interleave: bool,
 }
 
@@ -160,9 +164,13 @@ pub enum Requires {
 /// The `multiple-active` meta-attribute: the response to a resource that is active on several nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum MultipleActive {
+    /// Stop it everywhere, then start it on one node.
     StopStart,
+    /// Stop it everywhere, and leave it stopped.
     StopOnly,
+    /// Stop it on all nodes but the one where it should be active.
     StopUnexpected,
+    /// Leave it as it is, unmanaged.
     Block,
 }
 
@@ -181,7 +189,7 @@ impl Resource {
 }
 
 impl Definition {
-    /// Whether this is a primitive. This is the released name of `is_primitive`, and is unrelated to systemd.
+    /// Whether this is a primitive. It is the public name of `is_primitive`, and is unrelated to systemd.
     pub fn is_unit(&self) -> bool {
         self.is_primitive()
     }
@@ -211,7 +219,16 @@ impl Definition {
     }
 
     pub fn is_fence_device(&self) -> bool {
-        self.agent().is_some_and(|agent| agent.class == "stonith")
+        self.agent().is_some_and(Agent::is_fence_agent)
+    }
+
+    pub(super) fn is_remote_connection(&self) -> bool {
+        self.agent().is_some_and(Agent::is_remote_connection)
+    }
+
+    /// Whether a resource in a guest uses the node attributes of the guest's host.
+    pub(crate) fn uses_host_attributes(&self) -> bool {
+        self.meta("container-attribute-target") == Some("host")
     }
 
     /// A fence device with `provides=unfencing`.
@@ -243,6 +260,10 @@ impl Agent {
     /// The class, provider and type, for matching an `rsc_expression`.
     pub(super) fn for_rules(&self) -> (&str, &str, &str) {
         (&self.class, self.provider.as_deref().unwrap_or_default(), &self.name)
+    }
+
+    pub(super) fn is_fence_agent(&self) -> bool {
+        self.class == "stonith"
     }
 
     pub fn is_remote_connection(&self) -> bool {

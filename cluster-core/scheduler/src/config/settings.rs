@@ -1,8 +1,11 @@
 //! Cluster options (Pacemaker Explained, "Cluster Options").
 
-use super::{INFINITY, Values};
+use super::{INFINITY, Values, present_values};
 use crate::{Input, Issue};
 use rhapsody_cib::{ClusterOptions, Score, boolean, duration, number};
+
+/// The end of `dc-version` in a Rhapsody cluster.
+const RHAPSODY_VERSION_SUFFIX: &str = "-rhapsody";
 
 /// The values of `no-quorum-policy`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -39,10 +42,10 @@ pub enum HealthStrategy {
 /// The cluster options that the scheduler uses, with their defaults applied.
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
-    /// The text of the properties in [`AS_WRITTEN`].
+    /// The options that are needed as text; see [`Settings::property`].
     pub properties: Values,
-    /// False in a Rhapsody cluster, which has no client for Pacemaker Remote. Connections are then ordinary
-    /// resources without a node behind them, so that no node that cannot be reached holds up the rest.
+    /// Whether remote and guest nodes exist. A Rhapsody cluster has no client for Pacemaker Remote, so it treats
+    /// connections as ordinary resources. Otherwise their unreachable nodes would hold up the other resources.
     pub remote_nodes: bool,
     /// `symmetric-cluster`.
     pub symmetric: bool,
@@ -69,17 +72,20 @@ pub struct Settings {
     pub have_watchdog: bool,
     pub priority_fencing_delay_ms: u64,
     pub fence_remote_without_quorum: bool,
-    /// How long a member may take to start its cluster program before it is fenced; 0 means no limit.
+    /// How long a member may take to start its controller before it is fenced; 0 means no limit.
     pub node_pending_timeout_s: i64,
+    /// `enable-startup-probes`.
     pub startup_probes: bool,
     pub start_failure_is_fatal: bool,
     pub stop_removed_resources: bool,
     pub cancel_removed_actions: bool,
     pub shutdown_lock: bool,
-    /// 0 is no limit.
+    /// 0 means no limit.
     pub shutdown_lock_limit_s: i64,
     pub cluster_delay_ms: u64,
+    /// 0 means no limit.
     pub batch_limit: u32,
+    /// `None` means no limit.
     pub migration_limit: Option<u32>,
 }
 
@@ -91,7 +97,8 @@ impl Settings {
 
     /// Whether the DC runs Pacemaker 1 or 2, so that the history reflects the defaults of those versions.
     pub(crate) fn predates_pacemaker_3(&self) -> bool {
-        let version = self.property("dc-version").filter(|version| !version.ends_with("-rhapsody"));
+        let version =
+            self.property("dc-version").filter(|version| !version.ends_with(RHAPSODY_VERSION_SUFFIX));
         version.is_some_and(|version| version.starts_with("1.") || version.starts_with("2."))
     }
 
@@ -108,66 +115,53 @@ impl Settings {
         let sets: Vec<_> =
             input.entries("crm_config").filter(|&e| doc.name(e) == "cluster_property_set").collect();
         let options = ClusterOptions::of_sets(doc, &sets, &input.rule_context());
-        let written = |name: &str| Some((name.into(), options.configured(name)?.into()));
-        let properties = AS_WRITTEN.into_iter().filter_map(written).collect();
-        let mut read = Properties { options: &options, issues };
+        let dc_version = options.configured("dc-version").unwrap_or_default();
+        let mut reader = OptionReader { options: &options, issues };
 
-        let fencing = read.flag("fencing-enabled");
-        let health = read.choice("node-health-strategy", HEALTH_STRATEGIES);
-        let (red, yellow, green) = match health {
-            HealthStrategy::None => (0, 0, 0),
-            HealthStrategy::MigrateOnRed => (-INFINITY, 0, 0),
-            HealthStrategy::OnlyGreen => (-INFINITY, -INFINITY, 0),
-            HealthStrategy::Progressive | HealthStrategy::Custom => (
-                read.score("node-health-red"),
-                read.score("node-health-yellow"),
-                read.score("node-health-green"),
-            ),
-        };
-        let seconds = |ms: u64| (ms / 1000) as i64;
+        let fencing = reader.flag("fencing-enabled");
+        let health = reader.choice("node-health-strategy", HEALTH_STRATEGIES);
+        let ColourScores { red, yellow, green } = colour_scores(&mut reader, health);
         Settings {
-            properties,
-            remote_nodes: !options
-                .configured("dc-version")
-                .is_some_and(|version| version.ends_with("-rhapsody")),
-            symmetric: read.flag("symmetric-cluster"),
-            maintenance: read.flag("maintenance-mode"),
-            stop_all: read.flag("stop-all-resources"),
-            no_quorum: no_quorum(input, &mut read, fencing),
-            placement: read.choice("placement-strategy", PLACEMENT_STRATEGIES),
+            properties: present_values(TEXT_PROPERTIES.map(|name| (name, options.configured(name)))),
+            remote_nodes: !dc_version.ends_with(RHAPSODY_VERSION_SUFFIX),
+            symmetric: reader.flag("symmetric-cluster"),
+            maintenance: reader.flag("maintenance-mode"),
+            stop_all: reader.flag("stop-all-resources"),
+            no_quorum: no_quorum_policy(input, &mut reader, fencing),
+            placement: reader.choice("placement-strategy", PLACEMENT_STRATEGIES),
             health,
             red,
             yellow,
             green,
             health_base: if health == HealthStrategy::Progressive {
-                read.score("node-health-base")
+                reader.score("node-health-base")
             } else {
                 0
             },
             fencing,
-            fencing_action: read.choice("fencing-action", FENCING_ACTIONS),
-            fencing_timeout_ms: read.duration_ms("fencing-timeout"),
-            concurrent_fencing: read.flag("concurrent-fencing"),
-            startup_fencing: read.flag("startup-fencing"),
-            have_watchdog: read.flag("have-watchdog"),
-            priority_fencing_delay_ms: read.duration_ms("priority-fencing-delay"),
-            fence_remote_without_quorum: read.flag("fence-remote-without-quorum"),
-            node_pending_timeout_s: seconds(read.duration_ms("node-pending-timeout")),
-            startup_probes: read.flag("enable-startup-probes"),
-            start_failure_is_fatal: read.flag("start-failure-is-fatal"),
-            stop_removed_resources: read.flag("stop-removed-resources"),
-            cancel_removed_actions: read.flag("cancel-removed-actions"),
-            shutdown_lock: read.flag("shutdown-lock"),
-            shutdown_lock_limit_s: seconds(read.duration_ms("shutdown-lock-limit")),
-            cluster_delay_ms: read.duration_ms("cluster-delay"),
-            batch_limit: read.limit("batch-limit").unwrap_or(0),
-            migration_limit: read.limit("migration-limit"),
+            fencing_action: reader.choice("fencing-action", FENCING_ACTIONS),
+            fencing_timeout_ms: reader.duration_ms("fencing-timeout"),
+            concurrent_fencing: reader.flag("concurrent-fencing"),
+            startup_fencing: reader.flag("startup-fencing"),
+            have_watchdog: reader.flag("have-watchdog"),
+            priority_fencing_delay_ms: reader.duration_ms("priority-fencing-delay"),
+            fence_remote_without_quorum: reader.flag("fence-remote-without-quorum"),
+            node_pending_timeout_s: reader.duration_s("node-pending-timeout"),
+            startup_probes: reader.flag("enable-startup-probes"),
+            start_failure_is_fatal: reader.flag("start-failure-is-fatal"),
+            stop_removed_resources: reader.flag("stop-removed-resources"),
+            cancel_removed_actions: reader.flag("cancel-removed-actions"),
+            shutdown_lock: reader.flag("shutdown-lock"),
+            shutdown_lock_limit_s: reader.duration_s("shutdown-lock-limit"),
+            cluster_delay_ms: reader.duration_ms("cluster-delay"),
+            batch_limit: reader.limit("batch-limit").unwrap_or(0),
+            migration_limit: reader.limit("migration-limit"),
         }
     }
 }
 
 /// Properties whose text goes into node attributes or into the graph, or selects a default.
-const AS_WRITTEN: [&str; 4] = ["cluster-name", "cluster-delay", "dc-version", "fencing-timeout"];
+const TEXT_PROPERTIES: [&str; 4] = ["cluster-name", "cluster-delay", "dc-version", "fencing-timeout"];
 
 const HEALTH_STRATEGIES: &[(&str, HealthStrategy)] = &[
     ("none", HealthStrategy::None),
@@ -192,13 +186,33 @@ const NO_QUORUM_POLICIES: &[(&str, NoQuorum)] = &[
     ("suicide", NoQuorum::Fence),
 ];
 
+/// The scores that the values of node health attributes stand for.
+struct ColourScores {
+    red: i32,
+    yellow: i32,
+    green: i32,
+}
+
+fn colour_scores(reader: &mut OptionReader, strategy: HealthStrategy) -> ColourScores {
+    match strategy {
+        HealthStrategy::None => ColourScores { red: 0, yellow: 0, green: 0 },
+        HealthStrategy::MigrateOnRed => ColourScores { red: -INFINITY, yellow: 0, green: 0 },
+        HealthStrategy::OnlyGreen => ColourScores { red: -INFINITY, yellow: -INFINITY, green: 0 },
+        HealthStrategy::Progressive | HealthStrategy::Custom => ColourScores {
+            red: reader.score("node-health-red"),
+            yellow: reader.score("node-health-yellow"),
+            green: reader.score("node-health-green"),
+        },
+    }
+}
+
 /// A partition fences itself only if it can, and only if it has had quorum. Otherwise no cluster would ever form.
-fn no_quorum(input: &Input, read: &mut Properties, fencing: bool) -> NoQuorum {
+fn no_quorum_policy(input: &Input, reader: &mut OptionReader, fencing: bool) -> NoQuorum {
     let is_flag_set = |name| input.doc.attr(input.doc.root(), name).is_some_and(boolean::is_true);
-    match read.choice("no-quorum-policy", NO_QUORUM_POLICIES) {
+    match reader.choice("no-quorum-policy", NO_QUORUM_POLICIES) {
         NoQuorum::Fence if !fencing => {
             let text = "no-quorum-policy counts as 'stop': nodes cannot be fenced while fencing is disabled";
-            read.issues.push(Issue::warning("no-quorum-policy", text.to_owned()));
+            reader.issues.push(Issue::warning("no-quorum-policy", text.to_owned()));
             NoQuorum::Stop
         }
         NoQuorum::Fence if !is_flag_set("have-quorum") && !is_flag_set("no-quorum-panic") => NoQuorum::Stop,
@@ -207,12 +221,12 @@ fn no_quorum(input: &Input, read: &mut Properties, fencing: bool) -> NoQuorum {
 }
 
 /// Reads through [`ClusterOptions`], which has the names and defaults, and reports invalid values.
-struct Properties<'a> {
+struct OptionReader<'a> {
     options: &'a ClusterOptions<'a>,
     issues: &'a mut Vec<Issue>,
 }
 
-impl Properties<'_> {
+impl OptionReader<'_> {
     fn parsed<T>(&mut self, name: &str, parse: impl Fn(&str) -> Option<T>) -> Option<T> {
         if let Some(text) = self.options.configured(name).filter(|text| parse(text).is_none()) {
             let text =
@@ -230,15 +244,20 @@ impl Properties<'_> {
         self.parsed(name, duration::parse_ms).unwrap_or_default()
     }
 
+    fn duration_s(&mut self, name: &str) -> i64 {
+        (self.duration_ms(name) / 1000) as i64
+    }
+
     fn score(&mut self, name: &str) -> i32 {
         self.parsed(name, Score::read).unwrap_or_default().0
     }
 
-    /// A negative number is no limit.
+    /// A negative number means no limit.
     fn limit(&mut self, name: &str) -> Option<u32> {
         self.parsed(name, number::integer).and_then(|limit| limit.try_into().ok())
     }
 
+    /// Falls back to the first of `choices`.
     fn choice<T: Copy>(&mut self, name: &str, choices: &[(&str, T)]) -> T {
         let chosen =
             self.parsed(name, |text| choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(text)));

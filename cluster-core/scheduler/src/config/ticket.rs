@@ -3,7 +3,7 @@
 use super::{Config, ResourceIdx, Role};
 use crate::{Input, Issue};
 use rhapsody_cib::rules;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use smol_str::SmolStr;
 
 /// The `loss-policy` of a constraint: the response when its ticket is revoked.
@@ -11,8 +11,22 @@ use smol_str::SmolStr;
 pub enum LossPolicy {
     Stop,
     Demote,
+    /// Fence the nodes on which the resource is active.
     Fence,
+    /// Leave an active resource as it is.
     Freeze,
+}
+
+impl LossPolicy {
+    fn parse(text: &str) -> Option<LossPolicy> {
+        match text {
+            "stop" => Some(LossPolicy::Stop),
+            "demote" => Some(LossPolicy::Demote),
+            "fence" => Some(LossPolicy::Fence),
+            "freeze" => Some(LossPolicy::Freeze),
+            _ => None,
+        }
+    }
 }
 
 /// The dependency of one resource on a ticket.
@@ -27,71 +41,97 @@ pub struct TicketDependency {
     pub loss_policy: LossPolicy,
 }
 
+/// A resource, tag or template that a constraint names.
+struct Reference<'a> {
+    id: &'a str,
+    role: Option<&'a str>,
+}
+
+/// Reads all `rsc_ticket` constraints. An invalid one is reported and ignored.
 pub(super) fn read(input: &Input, config: &Config, issues: &mut Vec<Issue>) -> Vec<TicketDependency> {
-    let mut result = Vec::new();
-    for element in input.entries("constraints").filter(|&e| input.doc.name(e) == "rsc_ticket") {
-        let id = input.doc.attr(element, "id").unwrap_or_default();
-        match dependencies(input, config, element, id, issues) {
-            Ok(parsed) => result.extend(parsed),
+    let doc = input.doc;
+    let mut dependencies = Vec::new();
+    for element in input.entries("constraints").filter(|&e| doc.name(e) == "rsc_ticket") {
+        let id = doc.attr(element, "id").unwrap_or_default();
+        match read_constraint(doc, config, element, id, issues) {
+            Ok(parsed) => dependencies.extend(parsed),
             Err(why) => issues.push(Issue::error(id, format!("Constraint '{id}' is ignored: {why}"))),
         }
     }
-    result
+    dependencies
 }
 
-fn dependencies(
-    input: &Input,
+fn read_constraint(
+    doc: &Document,
     config: &Config,
     element: Element,
     id: &str,
     issues: &mut Vec<Issue>,
 ) -> Result<Vec<TicketDependency>, String> {
-    let doc = input.doc;
     let ticket = doc.attr(element, "ticket").ok_or("it names no ticket")?;
-    let mut references: Vec<(&str, Option<&str>)> = Vec::new();
-    for set in doc.children_named(element, "resource_set").filter_map(|set| rules::referenced(doc, set)) {
-        let members = doc.children_named(set, "resource_ref").filter_map(|member| doc.attr(member, "id"));
-        references.extend(members.map(|member| (member, doc.attr(set, "role"))));
+    let references = references(doc, element)?;
+    let mut configured_policy = doc.attr(element, "loss-policy").and_then(LossPolicy::parse);
+    if configured_policy == Some(LossPolicy::Fence) && !config.settings.fencing {
+        let text = format!("The loss-policy of '{id}' counts as 'stop' because fencing is disabled");
+        issues.push(Issue::warning(id, text));
+        configured_policy = Some(LossPolicy::Stop);
     }
-    if references.is_empty() {
-        references
-            .push((doc.attr(element, "rsc").ok_or("it names no resource")?, doc.attr(element, "rsc-role")));
-    }
-    let policy = match doc.attr(element, "loss-policy") {
-        Some("fence") if !config.settings.fencing => {
-            let text = format!("The loss-policy of '{id}' counts as 'stop' because fencing is disabled");
-            issues.push(Issue::warning(id, text));
-            Some(LossPolicy::Stop)
-        }
-        Some("fence") => Some(LossPolicy::Fence),
-        Some("freeze") => Some(LossPolicy::Freeze),
-        Some("demote") => Some(LossPolicy::Demote),
-        Some("stop") => Some(LossPolicy::Stop),
-        _ => None,
-    };
     let mut dependencies = Vec::new();
-    for (name, role) in references {
-        let role = role.map(|text| Role::parse(text).ok_or(format!("'{text}' is not a role"))).transpose()?;
-        let role = role.filter(|role| !matches!(role, Role::Started | Role::Unknown));
-        let default = if role == Some(Role::Promoted) { LossPolicy::Demote } else { LossPolicy::Stop };
-        let itself = [SmolStr::new(name)];
-        let listed = config.listed_under(name).filter(|_| config.resource_or_instance(name).is_none());
-        for name in listed.unwrap_or(&itself) {
-            let resource =
-                config.resource_or_instance(name).ok_or(format!("there is no resource '{name}'"))?;
-            // All instances of a cloned resource depend on the ticket.
-            let is_cloned = config.resource(name).is_none();
-            let resource =
-                config.clone_of(resource).filter(|_| is_cloned).map_or(resource, |(clone, _)| clone);
-            let loss_policy = policy.unwrap_or(default);
+    for reference in references {
+        let role = required_role(reference.role)?;
+        let default_policy = if role == Some(Role::Promoted) { LossPolicy::Demote } else { LossPolicy::Stop };
+        for resource in resolve(config, reference.id)? {
             dependencies.push(TicketDependency {
                 id: id.into(),
                 ticket: ticket.into(),
                 resource,
                 role,
-                loss_policy,
+                loss_policy: configured_policy.unwrap_or(default_policy),
             });
         }
     }
     Ok(dependencies)
+}
+
+/// The members of the constraint's sets, or else its `rsc`.
+fn references(doc: &Document, constraint: Element) -> Result<Vec<Reference<'_>>, String> {
+    let mut references = Vec::new();
+    for set in doc.children_named(constraint, "resource_set").filter_map(|set| rules::referenced(doc, set)) {
+        let ids = doc.children_named(set, "resource_ref").filter_map(|member| doc.attr(member, "id"));
+        references.extend(ids.map(|id| Reference { id, role: doc.attr(set, "role") }));
+    }
+    if references.is_empty() {
+        let id = doc.attr(constraint, "rsc").ok_or("it names no resource")?;
+        references.push(Reference { id, role: doc.attr(constraint, "rsc-role") });
+    }
+    Ok(references)
+}
+
+/// Parses the role that needs the ticket. `Started` stands for any role.
+fn required_role(text: Option<&str>) -> Result<Option<Role>, String> {
+    let Some(text) = text else { return Ok(None) };
+    match Role::parse(text) {
+        Some(Role::Started | Role::Unknown) => Ok(None),
+        Some(role) => Ok(Some(role)),
+        None => Err(format!("'{text}' is not a role")),
+    }
+}
+
+/// The resources that the id of a resource, a tag or a template stands for.
+fn resolve(config: &Config, id: &str) -> Result<Vec<ResourceIdx>, String> {
+    match config.listed_under(id) {
+        Some(listed) if config.resource_or_instance(id).is_none() => {
+            listed.iter().map(|id| resolve_resource(config, id)).collect()
+        }
+        _ => Ok(vec![resolve_resource(config, id)?]),
+    }
+}
+
+/// The id of a cloned resource selects the clone, because all instances depend on the ticket.
+fn resolve_resource(config: &Config, id: &str) -> Result<ResourceIdx, String> {
+    if let Some(resource) = config.resource(id) {
+        return Ok(resource);
+    }
+    let instance = config.resource_or_instance(id).ok_or_else(|| format!("there is no resource '{id}'"))?;
+    Ok(config.clone_of(instance).map_or(instance, |(clone, _)| clone))
 }
