@@ -3,20 +3,37 @@
 
 use super::references::{self, Set, ignored, unknown};
 use super::{Affinity, Sites, Source};
-use crate::config::{NodeIdx, ResourceIdx, Role};
+use crate::config::{Config, NODE_NAME_ATTRIBUTE, NodeIdx, ResourceIdx, Role};
 use crate::{Cluster, Input, Issue};
 use rhapsody_cib::boolean;
 use rhapsody_xml::Element;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 
-type ResourceInRole = (ResourceIdx, Option<Role>);
+/// A resource, and the role to which the constraint limits it.
+#[derive(Clone, Copy)]
+struct ResourceInRole {
+    resource: ResourceIdx,
+    role: Option<Role>,
+}
+
+/// The dependents or the primaries of a constraint without sets.
+struct Side {
+    members: Vec<ResourceInRole>,
+    is_tag_or_template: bool,
+}
 
 /// One of the pairs of resources that a constraint expands to.
 struct Pair {
     dependent: ResourceInRole,
     primary: ResourceInRole,
     score: i32,
+}
+
+impl Pair {
+    fn is_self_reference(&self) -> bool {
+        self.dependent.resource == self.primary.resource
+    }
 }
 
 /// Reads all `rsc_colocation` constraints. An invalid one is reported and ignored.
@@ -30,72 +47,60 @@ pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Af
             issues.push(ignored(id, &reason));
             Vec::new()
         });
-        // Colocating a tag with one of its own members is a common way to keep the tag together, and is no mistake.
-        let is_self_reference =
-            |pair: &&Pair| pair.dependent.0 == pair.primary.0 && (pair.score < 0 || pairs.len() == 1);
-        if let Some(pair) = pairs.iter().find(is_self_reference) {
-            let name = &config[pair.primary.0].id;
-            let text = format!("Colocation '{id}' places '{name}' relative to itself, which has no effect");
-            issues.push(Issue::warning(id, text));
-        }
-        let attribute = doc.attr(element, "node-attribute").filter(|&name| name != "#uname");
+        issues.extend(self_reference_warning(config, id, &pairs));
+        let attribute = doc.attr(element, "node-attribute").filter(|&name| name != NODE_NAME_ATTRIBUTE);
         let sites = attribute
             .map(|name| sites_by_attribute.entry(name).or_insert_with(|| sites(cluster, name)).clone());
         let influence = doc.attr(element, "influence").and_then(boolean::parse);
-        let has_effect = |pair: &Pair| pair.score != 0 && pair.dependent.0 != pair.primary.0;
-        affinities.extend(pairs.into_iter().filter(has_effect).map(|pair| Affinity {
-            dependent: pair.dependent.0,
-            dependent_role: pair.dependent.1,
-            primary: pair.primary.0,
-            primary_role: pair.primary.1,
-            score: pair.score,
+        let effective_pairs = pairs.into_iter().filter(|pair| pair.score != 0 && !pair.is_self_reference());
+        affinities.extend(effective_pairs.map(|Pair { dependent, primary, score }| Affinity {
+            dependent: dependent.resource,
+            dependent_role: dependent.role,
+            primary: primary.resource,
+            primary_role: primary.role,
+            score,
             sites: sites.clone(),
-            influence: influence.unwrap_or(config[pair.dependent.0].critical),
+            influence: influence.unwrap_or(config[dependent.resource].critical),
             source: Source::Colocation(id.into()),
         }));
     }
     affinities
 }
 
-/// Groups the nodes by their value of `node-attribute`, ignoring case. Nodes without a value form one group.
-fn sites(cluster: &Cluster, attribute: &str) -> Arc<Sites> {
-    let mut first_with: FxHashMap<Option<String>, NodeIdx> = FxHashMap::default();
-    let site = |node: NodeIdx| {
-        *first_with.entry(cluster.observed[node].attr(attribute).map(str::to_ascii_lowercase)).or_insert(node)
-    };
-    Arc::new(Sites {
-        attribute: attribute.into(),
-        of_node: cluster.config.node_indices().map(site).collect(),
-    })
+fn self_reference_warning(config: &Config, id: &str, pairs: &[Pair]) -> Option<Issue> {
+    // Colocating a tag with one of its own members is a common way to keep the tag together, and is no mistake.
+    let pair = pairs.iter().find(|pair| pair.is_self_reference() && (pair.score < 0 || pairs.len() == 1))?;
+    let name = &config[pair.primary.resource].id;
+    let text = format!("Colocation '{id}' places '{name}' relative to itself, which has no effect");
+    Some(Issue::warning(id, text))
 }
 
-fn pairs(input: &Input, cluster: &Cluster, element: Element) -> Result<Vec<Pair>, String> {
-    let doc = input.doc;
-    let score_of = |element| {
-        let parse =
-            |text| cluster.config.settings.score(text).ok_or_else(|| format!("'{text}' is not a score"));
-        doc.attr(element, "score").map(parse).transpose()
+/// Groups the nodes by their value of `node-attribute`, ignoring case. Nodes without a value form one group.
+fn sites(cluster: &Cluster, attribute: &str) -> Arc<Sites> {
+    let mut first_by_value: FxHashMap<Option<String>, NodeIdx> = FxHashMap::default();
+    let of_node = cluster.config.node_indices().map(|node| {
+        let value = cluster.observed[node].attr(attribute).map(str::to_ascii_lowercase);
+        *first_by_value.entry(value).or_insert(node)
+    });
+    Arc::new(Sites { attribute: attribute.into(), of_node: of_node.collect() })
+}
+
+/// Expands a constraint into pairs. The error is the reason for ignoring it.
+fn pairs(input: &Input, cluster: &Cluster, constraint: Element) -> Result<Vec<Pair>, String> {
+    let score_of = |element: Element| {
+        input.doc.attr(element, "score").map(|text| references::score(&cluster.config, text)).transpose()
     };
-    let score = score_of(element)?.unwrap_or(0);
-    let sets = references::sets(input, cluster, element)?;
+    let score = score_of(constraint)?.unwrap_or(0);
+    let sets = references::sets(input, cluster, constraint)?;
     if sets.is_empty() {
-        return pairs_without_sets(input, cluster, element, score);
+        return pairs_without_sets(input, cluster, constraint, score);
     }
     let mut pairs = Vec::new();
     for set in &sets {
         pairs.extend(pairs_within_set(input, set, score_of(set.element)?.unwrap_or(score)));
     }
     for adjacent in sets.windows(2) {
-        // One member represents a sequential set, because the others are already colocated with it.
-        let (mut dependents, mut primaries) =
-            (members_with_role(input, &adjacent[0]), members_with_role(input, &adjacent[1]));
-        if is_sequential(input, &adjacent[0]) {
-            dependents.truncate(1);
-        }
-        if is_sequential(input, &adjacent[1]) {
-            primaries.drain(..primaries.len().saturating_sub(1));
-        }
-        pairs.extend(product(&dependents, &primaries, score));
+        pairs.extend(pairs_between_sets(input, &adjacent[0], &adjacent[1], score));
     }
     Ok(pairs)
 }
@@ -103,24 +108,45 @@ fn pairs(input: &Input, cluster: &Cluster, element: Element) -> Result<Vec<Pair>
 fn pairs_without_sets(
     input: &Input,
     cluster: &Cluster,
-    element: Element,
+    constraint: Element,
     score: i32,
 ) -> Result<Vec<Pair>, String> {
-    let doc = input.doc;
-    let side = |name: &str, role: &str| {
-        let id = doc.attr(element, name).ok_or_else(|| format!("'{name}' is missing"))?;
-        let role = references::role(doc.attr(element, role));
-        let resources = references::resources(cluster, id).map_err(unknown)?;
-        let is_list = references::resource(cluster, id).is_none();
-        Ok::<_, String>((
-            resources.into_iter().map(|rsc| (rsc, role)).collect::<Vec<ResourceInRole>>(),
-            is_list,
-        ))
-    };
-    match (side("rsc", "rsc-role")?, side("with-rsc", "with-rsc-role")?) {
-        ((_, true), (_, true)) => Err("two tags or templates cannot be colocated".to_owned()),
-        ((dependents, _), (primaries, _)) => Ok(product(&dependents, &primaries, score)),
+    let dependents = read_side(input, cluster, constraint, "rsc", "rsc-role")?;
+    let primaries = read_side(input, cluster, constraint, "with-rsc", "with-rsc-role")?;
+    if dependents.is_tag_or_template && primaries.is_tag_or_template {
+        return Err("two tags or templates cannot be colocated".to_owned());
     }
+    Ok(product(&dependents.members, &primaries.members, score))
+}
+
+fn read_side(
+    input: &Input,
+    cluster: &Cluster,
+    constraint: Element,
+    id_attribute: &str,
+    role_attribute: &str,
+) -> Result<Side, String> {
+    let id =
+        input.doc.attr(constraint, id_attribute).ok_or_else(|| format!("'{id_attribute}' is missing"))?;
+    let role = references::role(input.doc.attr(constraint, role_attribute));
+    let resources = references::resources(cluster, id).map_err(unknown)?;
+    Ok(Side {
+        members: resources.into_iter().map(|resource| ResourceInRole { resource, role }).collect(),
+        is_tag_or_template: references::resource(cluster, id).is_none(),
+    })
+}
+
+/// One member represents a sequential set, because the others are already colocated with it.
+fn pairs_between_sets(input: &Input, dependent_set: &Set, primary_set: &Set, score: i32) -> Vec<Pair> {
+    let mut dependents = members_with_role(input, dependent_set);
+    if is_sequential(input, dependent_set) {
+        dependents.truncate(1);
+    }
+    let mut primaries = members_with_role(input, primary_set);
+    if is_sequential(input, primary_set) {
+        primaries.drain(..primaries.len().saturating_sub(1));
+    }
+    product(&dependents, &primaries, score)
 }
 
 /// The members of a sequential set form a chain; with a negative score each avoids all before it.
@@ -130,8 +156,10 @@ fn pairs_within_set(input: &Input, set: &Set, score: i32) -> Vec<Pair> {
     }
     let mut members = members_with_role(input, set);
     if score < 0 {
-        return (0..members.len()).flat_map(|at| product(&members[at..=at], &members[..at], score)).collect();
+        let avoids_earlier = |position: usize| product(&[members[position]], &members[..position], score);
+        return (0..members.len()).flat_map(avoids_earlier).collect();
     }
+    // With `ordering=group`, the default, each member follows the one before it. Otherwise it follows the next one.
     if input.doc.attr(set.element, "ordering").is_some_and(|ordering| ordering != "group") {
         members.reverse();
     }
@@ -145,7 +173,7 @@ fn product(dependents: &[ResourceInRole], primaries: &[ResourceInRole], score: i
 
 fn members_with_role(input: &Input, set: &Set) -> Vec<ResourceInRole> {
     let role = references::role(input.doc.attr(set.element, "role"));
-    set.members.iter().map(|&member| (member, role)).collect()
+    set.members.iter().map(|&resource| ResourceInRole { resource, role }).collect()
 }
 
 fn is_sequential(input: &Input, set: &Set) -> bool {

@@ -8,9 +8,8 @@ use crate::config::Config;
 pub fn modes(config: &Config, locations: &[Location]) -> Discovery {
     let mut discovery = Discovery::default();
     for location in locations.iter().filter(|location| location.discovery != DiscoveryMode::Always) {
-        for preference in
-            location::lower(config, location).iter().filter(|preference| preference.effect == Effect::Admit)
-        {
+        let preferences = location::lower(config, location);
+        for preference in preferences.iter().filter(|preference| preference.effect == Effect::Admit) {
             let nodes = preference.scores.iter().map(|&(node, _)| node);
             if location.discovery == DiscoveryMode::Exclusive {
                 discovery.exclusive.entry(preference.resource).or_default().extend(nodes);

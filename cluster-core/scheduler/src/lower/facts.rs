@@ -49,14 +49,16 @@ pub enum Effect {
 pub enum Source {
     /// Every node is a candidate in a symmetric cluster.
     Symmetry,
+    /// A location constraint, and the rule in it that gave the score.
     Location {
         id: SmolStr,
         rule: Option<SmolStr>,
     },
+    /// The colocation constraint with this id.
     Colocation(SmolStr),
-    /// A member is with the one before it.
+    /// A member of this group runs with the member before it.
     Group(ResourceIdx),
-    /// The parts of a replica belong together.
+    /// The resources of one replica of this bundle run together.
     Bundle(ResourceIdx),
     /// The resource runs inside this one.
     Container(ResourceIdx),
@@ -64,31 +66,40 @@ pub enum Source {
     RemoteNode,
     /// The node of a replica runs the bundle's primitive and nothing else.
     BundleNode,
+    /// `resource-discovery=exclusive` names only other nodes.
     ExclusiveDiscovery,
     Stickiness,
+    /// An unmanaged resource stays where it is active.
     Unmanaged,
+    /// The node's health attributes.
     Health,
     /// The fail count has reached `migration-threshold`.
     Threshold {
         count: i32,
         threshold: i32,
     },
+    /// A failed operation bans the resource.
     Failure(BanCause),
     /// A failure limits the role (`on-fail=stop` or `demote`).
     OnFail,
+    /// `multiple-active=stop_only`, for a resource that is active on several nodes.
     MultipleActive,
     ShutdownLock,
+    /// The ticket with this id is not granted, or is in standby.
     Ticket(SmolStr),
     TargetRole,
     /// The resource is no longer configured.
     Removed,
     /// The remote node of a connection is shutting down.
     Shutdown,
+    /// `stop-all-resources`.
     StopAll,
+    /// `no-quorum-policy`, in a partition without quorum.
     NoQuorum,
     PromotionScore,
     /// The limits of a clone or bundle, and the nodes that are closed to it.
     InstanceLimit,
+    /// The node has too little free capacity.
     Utilization,
 }
 
@@ -105,7 +116,7 @@ pub struct Affinity {
     pub dependent_role: Option<Role>,
     pub primary_role: Option<Role>,
     pub score: i32,
-    /// `None`: together means on the same node.
+    /// The groups of nodes that `node-attribute` forms. With `None`, together means on the same node.
     pub sites: Option<Arc<Sites>>,
     /// The dependent's preferences count for the primary even while that is active.
     pub influence: bool,
@@ -116,7 +127,7 @@ pub struct Affinity {
 #[derive(Debug)]
 pub struct Sites {
     pub attribute: SmolStr,
-    /// For each node, the first node that has its value.
+    /// For each node, the first node with the same value, which represents their site.
     pub of_node: Vec<NodeIdx>,
 }
 
@@ -130,7 +141,7 @@ pub struct Item {
     pub dependents: Vec<AffinityIdx>,
     /// The instance with the higher priority is placed first.
     pub priority: i32,
-    /// The highest role that it may have, and why.
+    /// The highest role that the resource may have, and the reason for that limit.
     pub ceiling: Option<(Role, Source)>,
 }
 
@@ -142,7 +153,7 @@ pub enum Shape {
     Unit,
     /// The members are placed in order.
     Members(Box<Members>),
-    /// Copies with a limit for each node.
+    /// A clone or a bundle, whose instances are spread over the nodes.
     Copies(Box<Copies>),
 }
 
@@ -150,7 +161,7 @@ pub enum Shape {
 #[derive(Debug, Clone)]
 pub struct Members {
     pub members: Vec<ResourceIdx>,
-    /// Each has a mandatory affinity to the one before it.
+    /// Each member has a mandatory affinity to the member before it (`collocated`).
     pub chained: bool,
 }
 
@@ -158,21 +169,25 @@ pub struct Members {
 #[derive(Debug, Clone)]
 pub struct Copies {
     pub instances: Vec<Instance>,
+    /// `clone-max`, or `replicas`.
     pub max: u32,
+    /// `clone-node-max`, or `replicas-per-host`.
     pub node_max: u32,
     /// As a dependent, each instance follows one instance of the primary.
     pub interleave: bool,
-    /// As a primary, it is followed in that way regardless of the dependent's `interleave`.
+    /// As a primary, it is followed instance by instance even without the dependent's `interleave`. True for bundles.
     pub always_paired: bool,
-    /// Placed after the instances: the other parts of a bundle's replicas.
+    /// The addresses, connections and inner resources of a bundle, which are placed after its containers.
     pub attendants: Vec<ResourceIdx>,
+    /// `None` unless the instances are promotable.
     pub promotion: Option<Promotion>,
 }
 
 /// One instance of a clone, or one replica of a bundle.
 #[derive(Debug, Clone, Copy)]
 pub struct Instance {
-    /// The resource that occupies a slot. Its node is the instance's location for colocations.
+    /// The resource that counts against the limits: the clone's child, or the replica's container. Its node is the
+    /// instance's location for colocations.
     pub seat: ResourceIdx,
     /// The resource that has the role: the same as `seat`, or the primitive inside a bundle's container.
     pub actor: ResourceIdx,
@@ -183,9 +198,11 @@ pub struct Instance {
 pub struct Promotion {
     /// The clone whose instances are promoted; in a bundle, the inner one.
     pub clone: ResourceIdx,
+    /// `promoted-max`.
     pub max: u32,
+    /// `promoted-node-max`.
     pub node_max: u32,
-    /// For each actor, the node attributes that hold its promotion score.
+    /// For each [`Instance::actor`], the node attributes that hold its promotion score.
     pub attributes: FxHashMap<ResourceIdx, Vec<ScoreAttribute>>,
     /// Tickets that the promoted role needs and does not have.
     pub vetoes: Vec<Source>,
@@ -205,7 +222,9 @@ pub struct ScoreAttribute {
 /// The `resource-discovery` modes of each resource that a constraint names, and of its descendants.
 #[derive(Debug, Clone, Default)]
 pub struct Discovery {
+    /// The nodes on which a resource is never probed.
     pub(super) never: FxHashSet<(ResourceIdx, NodeIdx)>,
+    /// The only nodes on which a resource is probed.
     pub(super) exclusive: FxHashMap<ResourceIdx, Vec<NodeIdx>>,
 }
 
@@ -231,21 +250,24 @@ impl Facts {
         &self.affinities[index.0 as usize]
     }
 
+    /// The instances of a clone or bundle; `None` for any other resource.
     pub fn copies(&self, resource: ResourceIdx) -> Option<&Copies> {
         if let Shape::Copies(copies) = &self.item(resource).shape { Some(copies) } else { None }
     }
 
+    /// The members of a group or of a bundle's inner clone; `None` for any other resource.
     pub fn members(&self, resource: ResourceIdx) -> Option<&Members> {
         if let Shape::Members(members) = &self.item(resource).shape { Some(members) } else { None }
     }
 }
 
 impl Affinity {
+    /// Whether the score is plus or minus infinity.
     pub fn is_mandatory(&self) -> bool {
         self.score.abs() >= INFINITY
     }
 
-    /// The dependent runs only together with the primary.
+    /// Whether the dependent can run only together with the primary.
     pub fn binds(&self) -> bool {
         self.score >= INFINITY
     }

@@ -7,26 +7,36 @@ use crate::config::{Config, INFINITY, Kind, NodeIdx, ResourceIdx, Role};
 use crate::{Cluster, Input, Issue};
 use regex::Regex;
 use rhapsody_cib::{RuleContext, rules};
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use smol_str::SmolStr;
 
 /// Only `%0` to `%9` refer to the capture groups of `rsc-pattern`.
-const CAPTURES_MAX: usize = 10;
+const MAX_CAPTURES: usize = 10;
 
 /// The scores that one constraint, or one of its rules, gives to one resource.
 pub struct Location {
     pub resource: ResourceIdx,
     pub scores: NodeScores,
+    /// The scores are for the promoted role.
     pub for_promotion: bool,
     pub discovery: DiscoveryMode,
     pub source: Source,
 }
 
+/// The values of `resource-discovery`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum DiscoveryMode {
     Always,
     Never,
     Exclusive,
+}
+
+/// The attributes of an `<rsc_location>` that all its locations share.
+struct Constraint<'a> {
+    doc: &'a Document,
+    id: SmolStr,
+    role: Option<&'a str>,
+    discovery: DiscoveryMode,
 }
 
 /// A resource that a constraint is about.
@@ -38,10 +48,11 @@ struct Subject<'a> {
     captures: Vec<String>,
 }
 
+/// Reads all `rsc_location` constraints. An invalid one is reported and ignored.
 pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Location> {
     let mut locations = Vec::new();
     for element in input.entries("constraints").filter(|&e| input.doc.name(e) == "rsc_location") {
-        match constraint(input, cluster, element) {
+        match read_constraint(input, cluster, element) {
             Ok(parsed) => locations.extend(parsed),
             Err(reason) => issues.push(ignored(input.doc.attr(element, "id").unwrap_or_default(), &reason)),
         }
@@ -49,53 +60,70 @@ pub fn read(input: &Input, cluster: &Cluster, issues: &mut Vec<Issue>) -> Vec<Lo
     locations
 }
 
-fn constraint(input: &Input, cluster: &Cluster, element: Element) -> Result<Vec<Location>, String> {
+fn read_constraint(input: &Input, cluster: &Cluster, element: Element) -> Result<Vec<Location>, String> {
     let (doc, config) = (input.doc, &cluster.config);
-    let id = SmolStr::new(doc.attr(element, "id").unwrap_or_default());
-    let discovery = match doc.attr(element, "resource-discovery") {
-        Some(mode) if mode.eq_ignore_ascii_case("never") => DiscoveryMode::Never,
-        Some(mode) if mode.eq_ignore_ascii_case("exclusive") => DiscoveryMode::Exclusive,
-        _ => DiscoveryMode::Always,
-    };
+    let constraint = Constraint::read(doc, element);
     let subjects = subjects(input, cluster, element)?;
-    let location = |subject: &Subject, scores, role: Option<&str>, rule: Option<&str>| Location {
-        resource: subject.resource,
-        scores,
-        for_promotion: references::role(role.or(subject.role).or(doc.attr(element, "role")))
-            == Some(Role::Promoted),
-        discovery,
-        source: Source::Location { id: id.clone(), rule: rule.map(SmolStr::new) },
-    };
-
     if let (Some(name), Some(score)) = (doc.attr(element, "node"), doc.attr(element, "score")) {
         let node = config.node(name).ok_or_else(|| format!("no node '{name}'"))?;
-        let scores = NodeScores::from([(node, parse_score(config, score)?)]);
-        return Ok(subjects.iter().map(|subject| location(subject, scores.clone(), None, None)).collect());
+        let scores = NodeScores::from([(node, references::score(config, score)?)]);
+        return Ok(subjects
+            .iter()
+            .map(|subject| constraint.location(None, subject, scores.clone()))
+            .collect());
     }
     let mut locations = Vec::new();
     for rule in doc.children_named(element, "rule") {
         let rule = rules::referenced(doc, rule)
             .ok_or_else(|| format!("no rule '{}'", doc.attr(rule, "id-ref").unwrap_or_default()))?;
-        let reads_resource = doc.descendants(rule).any(|e| {
-            doc.attr(e, "value-source").is_some_and(|source| source != "literal") || doc.has_attr(e, "id-ref")
-        });
-        let mut shared: Option<NodeScores> = None;
+        let reads_resource = may_read_resource(doc, rule);
+        // A rule that does not depend on the resource is evaluated only once.
+        let mut previous: Option<NodeScores> = None;
         for subject in &subjects {
-            let scores = match shared.take().filter(|_| !reads_resource && subject.captures.is_empty()) {
-                Some(scores) => scores,
-                None => rule_scores(input, cluster, rule, subject, reads_resource)?,
+            let scores = match previous.take() {
+                Some(scores) if !reads_resource && subject.captures.is_empty() => scores,
+                _ => rule_scores(input, cluster, rule, subject, reads_resource)?,
             };
-            locations.push(location(subject, scores.clone(), doc.attr(rule, "role"), doc.attr(rule, "id")));
-            shared = Some(scores);
+            locations.push(constraint.location(Some(rule), subject, scores.clone()));
+            previous = Some(scores);
         }
     }
     Ok(locations)
 }
 
-fn parse_score(config: &Config, text: &str) -> Result<i32, String> {
-    config.settings.score(text).ok_or_else(|| format!("'{text}' is not a score"))
+impl<'a> Constraint<'a> {
+    fn read(doc: &'a Document, element: Element) -> Constraint<'a> {
+        let discovery = match doc.attr(element, "resource-discovery") {
+            Some(mode) if mode.eq_ignore_ascii_case("never") => DiscoveryMode::Never,
+            Some(mode) if mode.eq_ignore_ascii_case("exclusive") => DiscoveryMode::Exclusive,
+            _ => DiscoveryMode::Always,
+        };
+        let id = SmolStr::new(doc.attr(element, "id").unwrap_or_default());
+        Constraint { doc, id, role: doc.attr(element, "role"), discovery }
+    }
+
+    /// The role of the rule takes precedence over that of the set, and that over the role of the constraint.
+    fn location(&self, rule: Option<Element>, subject: &Subject, scores: NodeScores) -> Location {
+        let rule_attr = |name: &str| self.doc.attr(rule?, name);
+        let role = rule_attr("role").or(subject.role).or(self.role);
+        Location {
+            resource: subject.resource,
+            scores,
+            for_promotion: references::role(role) == Some(Role::Promoted),
+            discovery: self.discovery,
+            source: Source::Location { id: self.id.clone(), rule: rule_attr("id").map(SmolStr::new) },
+        }
+    }
 }
 
+/// Whether the rule compares with parameters or meta-attributes, or refers to another rule that might.
+fn may_read_resource(doc: &Document, rule: Element) -> bool {
+    doc.descendants(rule).any(|e| {
+        doc.attr(e, "value-source").is_some_and(|source| source != "literal") || doc.has_attr(e, "id-ref")
+    })
+}
+
+/// The resources that a constraint names with `rsc`, `rsc-pattern` or sets.
 fn subjects<'a>(input: &Input<'a>, cluster: &Cluster, element: Element) -> Result<Vec<Subject<'a>>, String> {
     let doc = input.doc;
     let plain = |resource, role| Subject { resource, role, captures: Vec::new() };
@@ -105,7 +133,7 @@ fn subjects<'a>(input: &Input<'a>, cluster: &Cluster, element: Element) -> Resul
         subjects.extend(named.into_iter().map(|resource| plain(resource, None)));
     }
     if let Some(pattern) = doc.attr(element, "rsc-pattern") {
-        subjects.extend(matching(&cluster.config, pattern)?);
+        subjects.extend(subjects_matching(&cluster.config, pattern)?);
     }
     for set in references::sets(input, cluster, element)? {
         subjects.extend(set.members.iter().map(|&resource| plain(resource, doc.attr(set.element, "role"))));
@@ -113,8 +141,8 @@ fn subjects<'a>(input: &Input<'a>, cluster: &Cluster, element: Element) -> Resul
     Ok(subjects)
 }
 
-/// A pattern matches top-level resources only.
-fn matching(config: &Config, pattern: &str) -> Result<Vec<Subject<'static>>, String> {
+/// The top-level resources that `rsc-pattern` matches. A leading `!` inverts the pattern.
+fn subjects_matching(config: &Config, pattern: &str) -> Result<Vec<Subject<'static>>, String> {
     let (inverted, expression) = pattern.strip_prefix('!').map_or((false, pattern), |rest| (true, rest));
     let regex = Regex::new(expression).map_err(|_| format!("invalid pattern '{pattern}'"))?;
     let subject = |&resource: &ResourceIdx| {
@@ -130,6 +158,7 @@ fn matching(config: &Config, pattern: &str) -> Result<Vec<Subject<'static>>, Str
     Ok(config.top.iter().filter_map(subject).collect())
 }
 
+/// The scores of the nodes on which the rule holds. The subject's parameters are evaluated only if `reads_resource`.
 fn rule_scores(
     input: &Input,
     cluster: &Cluster,
@@ -138,7 +167,7 @@ fn rule_scores(
     reads_resource: bool,
 ) -> Result<NodeScores, String> {
     let (doc, config) = (input.doc, &cluster.config);
-    let fixed = doc.attr(rule, "score").map(|text| parse_score(config, text)).transpose()?;
+    let fixed_score = doc.attr(rule, "score").map(|text| references::score(config, text)).transpose()?;
     let attribute = doc.attr(rule, "score-attribute").map(|name| with_captures(name, &subject.captures));
     let on_node = |node: NodeIdx| {
         let state = &cluster.observed[node];
@@ -159,14 +188,14 @@ fn rule_scores(
             Some(value) => config.settings.score(value).or(Some(0)),
             None => Some(-INFINITY),
         };
-        Some((node, fixed.or_else(by_attribute)?))
+        Some((node, fixed_score.or_else(by_attribute)?))
     };
     Ok(config.node_indices().filter_map(on_node).collect())
 }
 
 /// Replaces `%0`, `%1` and so on in an attribute name by the captured texts.
 fn with_captures(name: &str, captures: &[String]) -> String {
-    let numbered = captures.iter().enumerate().take(CAPTURES_MAX);
+    let numbered = captures.iter().enumerate().take(MAX_CAPTURES);
     numbered.fold(name.to_owned(), |name, (number, text)| name.replace(&format!("%{number}"), text))
 }
 
@@ -176,6 +205,7 @@ pub fn lower(config: &Config, location: &Location) -> Vec<Preference> {
     if !location.for_promotion {
         return distribute(config, Preference::new(*resource, scores.clone(), Effect::Admit, source.clone()));
     }
+    // In a bundle, the instances of the inner clone are promoted.
     let promoted = config[*resource].as_bundle().and_then(|bundle| bundle.inner).unwrap_or(*resource);
     let preference = Preference::new(*resource, scores.clone(), Effect::Promote, source.clone());
     vec![Preference { resource: promoted, ..preference }]
@@ -185,14 +215,14 @@ pub fn lower(config: &Config, location: &Location) -> Vec<Preference> {
 pub fn distribute(config: &Config, preference: Preference) -> Vec<Preference> {
     let mut pending = vec![preference];
     let mut preferences = Vec::new();
-    while let Some(next) = pending.pop() {
-        let resource = &config[next.resource];
-        let copy_for = |resource| Preference { resource, ..next.clone() };
+    while let Some(current) = pending.pop() {
+        let resource = &config[current.resource];
+        let copy_for = |resource| Preference { resource, ..current.clone() };
         match &resource.kind {
             Kind::Primitive(_) => {}
             // The score counts once, for the first member; the others are admitted to follow it.
             Kind::Group(_) => {
-                let admitted: NodeScores = next.scores.iter().map(|&(node, _)| (node, 0)).collect();
+                let admitted: NodeScores = current.scores.iter().map(|&(node, _)| (node, 0)).collect();
                 pending.extend(resource.children.first().map(|&first| copy_for(first)));
                 let later = resource.children.iter().skip(1);
                 pending
@@ -205,7 +235,7 @@ pub fn distribute(config: &Config, preference: Preference) -> Vec<Preference> {
                 pending.extend(on_hosts.flatten().map(copy_for));
             }
         }
-        preferences.push(next);
+        preferences.push(current);
     }
     preferences
 }

@@ -55,11 +55,12 @@ impl Preference {
     }
 
     /// Copies the preference to the resource and all its descendants.
-    fn throughout(self, config: &Config) -> impl Iterator<Item = Preference> {
+    fn for_subtree(self, config: &Config) -> impl Iterator<Item = Preference> {
         config.subtree(self.resource).map(move |resource| Preference { resource, ..self.clone() })
     }
 }
 
+/// A score of minus infinity for each of the nodes.
 fn banned(nodes: impl IntoIterator<Item = NodeIdx>) -> NodeScores {
     nodes.into_iter().map(|node| (node, -INFINITY)).collect()
 }

@@ -2,7 +2,7 @@
 
 use super::{Effect, Item, Preference, Promotion, ScoreAttribute, Shape, Source, ticket};
 use crate::Cluster;
-use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
+use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx, Role};
 use rhapsody_cib::Score;
 use rustc_hash::FxHashMap;
 use smol_str::format_smolstr;
@@ -11,25 +11,30 @@ use smol_str::format_smolstr;
 pub fn for_clone(cluster: &Cluster, clone: ResourceIdx) -> Option<Promotion> {
     let config = &cluster.config;
     let limits = config[clone].as_clone().filter(|limits| limits.promotable)?;
-    let attribute = |primitive: ResourceIdx| {
-        let resource = &config[primitive];
-        let recorded_id = cluster.observed[primitive].history_id.as_ref().unwrap_or(&resource.id);
-        let ids = [Some(recorded_id), (!resource.unique).then_some(&resource.name)];
-        ScoreAttribute {
-            unit: primitive,
-            names: ids.into_iter().flatten().map(|id| format_smolstr!("master-{id}")).collect(),
-            on_host: resource.meta("container-attribute-target") == Some("host"),
-        }
-    };
-    let of_instance =
-        |&instance: &ResourceIdx| (instance, config.primitives_of(instance).map(attribute).collect());
+    let attributes = config[clone].children.iter().map(|&instance| {
+        let of_primitives =
+            config.primitives_of(instance).map(|primitive| score_attribute(cluster, primitive));
+        (instance, of_primitives.collect::<Vec<_>>())
+    });
     Some(Promotion {
         clone,
         max: limits.promoted_max,
         node_max: limits.promoted_node_max,
-        attributes: config[clone].children.iter().map(of_instance).collect(),
+        attributes: attributes.collect(),
         vetoes: ticket::vetoes(cluster, clone),
     })
+}
+
+/// The attribute is named after the id in the history. For an anonymous instance, the id without a number counts too.
+fn score_attribute(cluster: &Cluster, primitive: ResourceIdx) -> ScoreAttribute {
+    let resource = &cluster.config[primitive];
+    let recorded_id = cluster.observed[primitive].history_id.as_ref().unwrap_or(&resource.id);
+    let ids = [Some(recorded_id), (!resource.unique).then_some(&resource.name)];
+    ScoreAttribute {
+        unit: primitive,
+        names: ids.into_iter().flatten().map(|id| format_smolstr!("master-{id}")).collect(),
+        on_host: resource.uses_host_attributes(),
+    }
 }
 
 impl ScoreAttribute {
@@ -39,7 +44,8 @@ impl ScoreAttribute {
         Some(cluster.config.settings.score(text).unwrap_or(0))
     }
 
-    /// An instance with a history is not drawn to a node by the score that another instance has set there.
+    /// Whether the score on the node counts for this instance. An instance with a history is not drawn to a node by
+    /// the score that another instance has set there.
     pub fn applies(&self, cluster: &Cluster, node: NodeIdx) -> bool {
         let Cluster { config, observed, .. } = cluster;
         let state = &observed[self.unit];
@@ -58,42 +64,60 @@ impl ScoreAttribute {
     }
 }
 
-/// Instances prefer the nodes on which they could be promoted.
+/// Instances prefer the nodes on which they could be promoted. `earlier` shows on which nodes they may run.
 pub fn preferences(cluster: &Cluster, items: &[Item], earlier: &[Preference]) -> Vec<Preference> {
     let config = &cluster.config;
-    let mut totals: FxHashMap<(ResourceIdx, NodeIdx), Score> = FxHashMap::default();
-    for preference in earlier.iter().filter(|preference| {
-        preference.effect != Effect::Promote && config.is_promotable(preference.resource)
-    }) {
-        for &(node, score) in preference.scores.iter().filter(|&&(_, score)| score != 0) {
-            *totals.entry((preference.resource, node)).or_default() += Score(score);
-        }
-    }
-    let may_run = |primitive, node| totals.get(&(primitive, node)).is_none_or(|&total| total >= Score::ZERO);
+    let totals = placement_totals(config, earlier);
     let mut preferences = Vec::new();
     for item in items {
         let Shape::Copies(copies) = &item.shape else { continue };
         let Some(promotion) = &copies.promotion else { continue };
+        // The instances of a bundle are left out: each is tied to the node of its replica.
         for instance in copies.instances.iter().filter(|instance| instance.seat == instance.actor) {
             let Some(attributes) = promotion.attributes.get(&instance.actor) else { continue };
-            let on_node = |node: NodeIdx| {
-                let counted = attributes.iter().filter(|attribute| may_run(attribute.unit, node));
-                let scores = counted.filter_map(|attribute| {
-                    attribute.read(cluster, node).filter(|_| attribute.applies(cluster, node))
-                });
-                let sum = scores.fold(0, i32::saturating_add).min(INFINITY);
-                (sum > 0 && (cluster.can_host(node) || config[node].is_remote())).then_some((node, sum))
-            };
-            let scores = config.node_indices().filter_map(on_node).collect();
+            let scores = config
+                .node_indices()
+                .map(|node| (node, instance_score(cluster, attributes, &totals, node)))
+                .filter(|&(node, score)| score > 0 && (cluster.can_host(node) || config[node].is_remote()))
+                .collect();
             preferences.push(Preference::new(instance.seat, scores, Effect::Adjust, Source::PromotionScore));
         }
     }
     preferences
 }
 
+/// The sum of the placement scores of a resource on a node.
+type Totals = FxHashMap<(ResourceIdx, NodeIdx), Score>;
+
+/// Adds up the preferences of the promotable resources, other than those for promotion.
+fn placement_totals(config: &Config, preferences: &[Preference]) -> Totals {
+    let mut totals = Totals::default();
+    for preference in preferences {
+        if preference.effect == Effect::Promote || !config.is_promotable(preference.resource) {
+            continue;
+        }
+        for &(node, score) in preference.scores.iter().filter(|&&(_, score)| score != 0) {
+            *totals.entry((preference.resource, node)).or_default() += Score(score);
+        }
+    }
+    totals
+}
+
+/// The sum of the promotion scores of an instance's primitives, as far as they may run on the node.
+fn instance_score(cluster: &Cluster, attributes: &[ScoreAttribute], totals: &Totals, node: NodeIdx) -> i32 {
+    let may_run =
+        |primitive: ResourceIdx| totals.get(&(primitive, node)).is_none_or(|&total| total >= Score::ZERO);
+    let sum = attributes
+        .iter()
+        .filter(|attribute| may_run(attribute.unit))
+        .filter_map(|attribute| attribute.read(cluster, node).filter(|_| attribute.applies(cluster, node)))
+        .fold(0, i32::saturating_add);
+    sum.min(INFINITY)
+}
+
 /// The instance with the best promotion score chooses its node first.
 pub fn raise_priorities(items: &mut [Item], preferences: &[Preference]) {
-    for preference in preferences.iter().filter(|p| p.source == Source::PromotionScore) {
+    for preference in preferences.iter().filter(|preference| preference.source == Source::PromotionScore) {
         let priority = &mut items[preference.resource.index()].priority;
         *priority = preference.scores.iter().map(|&(_, score)| score).fold(*priority, i32::max);
     }

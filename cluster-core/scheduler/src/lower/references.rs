@@ -1,22 +1,22 @@
-//! Resolves the ids in constraints (Pacemaker Explained, "Using Templates in Constraints", "Using Tags in Constraints
-//! and Resource Sets").
+//! Resolves the ids, roles and scores in constraints (Pacemaker Explained, "Using Templates in Constraints", "Using
+//! Tags in Constraints and Resource Sets").
 
-use crate::config::{ResourceIdx, Role};
+use crate::config::{Config, ResourceIdx, Role};
 use crate::{Cluster, Input, Issue};
 use rhapsody_cib::rules;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 
 /// Finds a resource by id. The id of a clone's primitive selects the clone, if a history is recorded under that id.
 pub fn resource(cluster: &Cluster, id: &str) -> Option<ResourceIdx> {
     let config = &cluster.config;
-    config.resource(id).or_else(|| {
-        let top = config.outermost(config.resource_or_instance(id)?);
-        let is_known = |primitive: ResourceIdx| cluster.observed[primitive].history_id.as_deref() == Some(id);
-        config
-            .primitives_of(top)
-            .any(|primitive| !config[primitive].unique && is_known(primitive))
-            .then_some(top)
-    })
+    if let Some(rsc) = config.resource(id) {
+        return Some(rsc);
+    }
+    let top = config.outermost(config.resource_or_instance(id)?);
+    let is_recorded_under_id = |primitive: ResourceIdx| {
+        !config[primitive].unique && cluster.observed[primitive].history_id.as_deref() == Some(id)
+    };
+    config.primitives_of(top).any(is_recorded_under_id).then_some(top)
 }
 
 /// Resolves the id of a resource, tag or template. The error is the unknown id.
@@ -35,21 +35,27 @@ pub struct Set {
     pub members: Vec<ResourceIdx>,
 }
 
-/// The sets of a constraint.
+/// The sets of a constraint. The error is the reason for ignoring the constraint.
 pub fn sets(input: &Input, cluster: &Cluster, constraint: Element) -> Result<Vec<Set>, String> {
     let doc = input.doc;
-    let set = |element| {
-        let element = rules::referenced(doc, element).ok_or_else(|| {
-            format!("no resource set '{}'", doc.attr(element, "id-ref").unwrap_or_default())
-        })?;
-        let mut members = Vec::new();
-        for reference in doc.children_named(element, "resource_ref") {
-            members
-                .extend(resources(cluster, doc.attr(reference, "id").unwrap_or_default()).map_err(unknown)?);
-        }
-        Ok(Set { element, members })
+    doc.children_named(constraint, "resource_set").map(|set| read_set(doc, cluster, set)).collect()
+}
+
+fn read_set(doc: &Document, cluster: &Cluster, set: Element) -> Result<Set, String> {
+    let Some(element) = rules::referenced(doc, set) else {
+        return Err(format!("no resource set '{}'", doc.attr(set, "id-ref").unwrap_or_default()));
     };
-    doc.children_named(constraint, "resource_set").map(set).collect()
+    let mut members = Vec::new();
+    for reference in doc.children_named(element, "resource_ref") {
+        let id = doc.attr(reference, "id").unwrap_or_default();
+        members.extend(resources(cluster, id).map_err(unknown)?);
+    }
+    Ok(Set { element, members })
+}
+
+/// Parses the score of a constraint, set or rule. The error is the reason for ignoring the constraint.
+pub(super) fn score(config: &Config, text: &str) -> Result<i32, String> {
+    config.settings.score(text).ok_or_else(|| format!("'{text}' is not a score"))
 }
 
 /// The reason for ignoring a constraint that names an unknown resource.

@@ -2,7 +2,9 @@
 
 use super::{Effect, NodeScores, Preference, Source, banned, location};
 use crate::config::{INFINITY, MultipleActive, NoQuorum, NodeIdx, OnFail, ResourceIdx, Role};
+use crate::observe::FailCount;
 use crate::{Cluster, Input, digest};
+use rustc_hash::FxHashSet;
 
 /// The health of a node is a location for every resource (Pacemaker Explained, "Node Health Strategy").
 pub fn health(cluster: &Cluster) -> Vec<Preference> {
@@ -24,21 +26,17 @@ pub fn health(cluster: &Cluster) -> Vec<Preference> {
 pub fn stickiness(cluster: &Cluster) -> impl Iterator<Item = Preference> {
     cluster.config.primitives().filter_map(|primitive| {
         let (resource, state) = (&cluster.config[primitive], &cluster.observed[primitive]);
-        let is_held =
+        let is_pinned =
             !resource.managed || state.maintenance || (state.blocked && state.on_fail == Some(OnFail::Block));
         let (score, effect, source) = match state.active.len() {
-            1.. if is_held => (INFINITY, Effect::Admit, Source::Unmanaged),
+            1.. if is_pinned => (INFINITY, Effect::Admit, Source::Unmanaged),
             1 if state.managed && resource.stickiness != 0 => {
                 (resource.stickiness, Effect::Adjust, Source::Stickiness)
             }
             _ => return None,
         };
-        Some(Preference::new(
-            primitive,
-            state.active.iter().map(|&node| (node, score)).collect(),
-            effect,
-            source,
-        ))
+        let scores = state.active.iter().map(|&node| (node, score)).collect();
+        Some(Preference::new(primitive, scores, effect, source))
     })
 }
 
@@ -49,31 +47,24 @@ pub fn failures(input: &Input, cluster: &Cluster) -> Vec<Preference> {
     let everywhere = banned(config.node_indices());
     let mut preferences = Vec::new();
     let mut ban = |rsc, scores, source| {
-        preferences.extend(Preference::new(rsc, scores, Effect::Admit, source).throughout(config));
+        preferences.extend(Preference::new(rsc, scores, Effect::Admit, source).for_subtree(config));
     };
     for failure_ban in &observed.bans {
         let scores = failure_ban.node.map_or_else(|| everywhere.clone(), |node| banned([node]));
         ban(failure_ban.resource, scores, Source::Failure(failure_ban.cause));
     }
-    let mut reached = rustc_hash::FxHashSet::default();
+    let mut threshold_bans = FxHashSet::default();
     for primitive in config.primitives() {
         let (resource, state) = (&config[primitive], &observed[primitive]);
-        let threshold = resource.migration_threshold;
         // The instances of an anonymous clone are interchangeable, so a node is closed to all of them.
-        let banned_resource =
-            config.clone_of(primitive).filter(|_| !resource.unique).map_or(primitive, |(clone, _)| clone);
-        for count in
-            state.fail_counts.iter().filter(|_| threshold > 0 && resource.managed && !state.failure_ignored)
-        {
-            if count.effective >= threshold
-                && !failure_will_be_cleared(input, cluster, primitive, count.node)
-                && reached.insert((banned_resource, count.node))
+        let banned_resource = config.anonymous_clone_or_self(primitive);
+        for count in &state.fail_counts {
+            if has_reached_threshold(input, cluster, primitive, count)
+                && threshold_bans.insert((banned_resource, count.node))
             {
-                ban(
-                    banned_resource,
-                    banned([count.node]),
-                    Source::Threshold { count: count.effective, threshold },
-                );
+                let source =
+                    Source::Threshold { count: count.effective, threshold: resource.migration_threshold };
+                ban(banned_resource, banned([count.node]), source);
             }
         }
         if state.active.len() > 1
@@ -86,12 +77,27 @@ pub fn failures(input: &Input, cluster: &Cluster) -> Vec<Preference> {
     preferences
 }
 
-/// The fail count is about to be cleared, because the parameters have changed since the failure.
+/// Whether the fail count bans the primitive from its node under `migration-threshold`.
+fn has_reached_threshold(
+    input: &Input,
+    cluster: &Cluster,
+    primitive: ResourceIdx,
+    count: &FailCount,
+) -> bool {
+    let resource = &cluster.config[primitive];
+    let threshold = resource.migration_threshold;
+    let has_threshold = threshold > 0 && resource.managed && !cluster.observed[primitive].failure_ignored;
+    has_threshold
+        && count.effective >= threshold
+        && !failure_will_be_cleared(input, cluster, primitive, count.node)
+}
+
+/// Whether the fail count is about to be cleared, because the configuration has changed since the failure.
 fn failure_will_be_cleared(input: &Input, cluster: &Cluster, primitive: ResourceIdx, node: NodeIdx) -> bool {
+    let Some(history) = cluster.observed[primitive].history(node) else { return false };
     let context = digest::Context::before_placement(input, cluster);
-    let mut records =
-        cluster.observed[primitive].history(node).into_iter().flat_map(|h| cluster.observed.records(h));
-    records.any(|record| digest::failure_is_obsolete(context, primitive, node, record))
+    let records = cluster.observed.records(history);
+    records.iter().any(|record| digest::failure_is_obsolete(context, primitive, node, record))
 }
 
 /// Bans each resource with a `shutdown-lock` from all nodes but the one that it is locked to.
@@ -108,7 +114,7 @@ pub fn locks(cluster: &Cluster) -> impl Iterator<Item = Preference> {
 pub fn ceiling(cluster: &Cluster, rsc: ResourceIdx) -> Option<(Role, Source)> {
     let Cluster { config, observed, .. } = cluster;
     let (resource, state) = (&config[rsc], &observed[rsc]);
-    let without_quorum = match config.settings.no_quorum {
+    let quorum_forbids_promotion = match config.settings.no_quorum {
         _ if observed.quorate => false,
         NoQuorum::Demote => true,
         NoQuorum::Freeze => state.role != Role::Promoted,
@@ -120,7 +126,7 @@ pub fn ceiling(cluster: &Cluster, rsc: ResourceIdx) -> Option<(Role, Source)> {
         state.role_limit.map(|role| (role, Source::OnFail)),
         resource.connects.filter(|&node| observed[node].shutdown).map(|_| (Role::Stopped, Source::Shutdown)),
         config.settings.stop_all.then_some((Role::Stopped, Source::StopAll)),
-        without_quorum.then_some((Role::Unpromoted, Source::NoQuorum)),
+        quorum_forbids_promotion.then_some((Role::Unpromoted, Source::NoQuorum)),
     ];
     let limits =
         limits.into_iter().flatten().filter(|(role, _)| matches!(role, Role::Stopped | Role::Unpromoted));

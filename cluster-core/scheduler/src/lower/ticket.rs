@@ -10,11 +10,12 @@ pub fn bans(cluster: &Cluster) -> Vec<Preference> {
     let config = &cluster.config;
     let everywhere = banned(config.node_indices());
     let mut preferences = Vec::new();
-    for dependency in missing(cluster) {
+    for dependency in unmet_dependencies(cluster) {
         let revoked = !cluster.observed.tickets.get(&dependency.ticket).is_some_and(|ticket| ticket.granted);
         let needed_to_run = dependency.role != Some(Role::Promoted);
         let must_stop = |&primitive: &ResourceIdx| match dependency.loss_policy {
             LossPolicy::Stop => true,
+            // A resource that was active when its ticket was revoked stays as it is.
             LossPolicy::Freeze if revoked && !cluster.observed[primitive].active.is_empty() => false,
             LossPolicy::Fence | LossPolicy::Freeze | LossPolicy::Demote => needed_to_run,
         };
@@ -26,21 +27,19 @@ pub fn bans(cluster: &Cluster) -> Vec<Preference> {
     preferences
 }
 
-/// The tickets without which no instance of the clone is promoted.
+/// The missing tickets that keep every instance of the clone from being promoted.
 pub fn vetoes(cluster: &Cluster, clone: ResourceIdx) -> Vec<Source> {
     let top = cluster.config.outermost(clone);
-    let of_role = missing(cluster)
-        .filter(|dependency| dependency.resource == top && dependency.role == Some(Role::Promoted));
-    of_role.map(|dependency| Source::Ticket(dependency.ticket.clone())).collect()
+    unmet_dependencies(cluster)
+        .filter(|dependency| dependency.resource == top && dependency.role == Some(Role::Promoted))
+        .map(|dependency| Source::Ticket(dependency.ticket.clone()))
+        .collect()
 }
 
 /// The dependencies whose ticket is not granted, or is in standby.
-fn missing(cluster: &Cluster) -> impl Iterator<Item = &TicketDependency> {
+fn unmet_dependencies(cluster: &Cluster) -> impl Iterator<Item = &TicketDependency> {
     cluster.config.ticket_dependencies.iter().filter(|dependency| {
-        !cluster
-            .observed
-            .tickets
-            .get(&dependency.ticket)
-            .is_some_and(|ticket| ticket.granted && !ticket.standby)
+        let ticket = cluster.observed.tickets.get(&dependency.ticket);
+        ticket.is_none_or(|ticket| !ticket.granted || ticket.standby)
     })
 }

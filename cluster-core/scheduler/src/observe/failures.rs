@@ -19,29 +19,35 @@ pub(super) struct FailCounts {
 #[derive(Clone, Copy, Default)]
 struct Count {
     failures: i32,
-    last: Option<i64>,
+    last_failure: Option<i64>,
+}
+
+impl Count {
+    /// Parses `fail-count-ID#OPERATION` or `last-failure-ID#OPERATION`, and returns the count with the `ID`.
+    fn parse<'a>(name: &'a str, value: &str) -> Option<(&'a str, Count)> {
+        let (suffix, count) = if let Some(suffix) = name.strip_prefix("fail-count-") {
+            let failures = Score::read(value).map_or(0, |score| score.0.max(0));
+            (suffix, Count { failures, last_failure: None })
+        } else {
+            let suffix = name.strip_prefix("last-failure-")?;
+            (suffix, Count { failures: 0, last_failure: number::integer(value).filter(|&time| time > 0) })
+        };
+        let (id, _operation) = suffix.split_once('#')?;
+        Some((id, count))
+    }
+
+    fn merge(&mut self, other: Count) {
+        self.failures = (self.failures + other.failures).min(INFINITY);
+        self.last_failure = self.last_failure.max(other.last_failure);
+    }
 }
 
 impl FailCounts {
     pub fn read(attributes: &Values) -> FailCounts {
         let mut counts = FailCounts::default();
-        for (name, value) in attributes {
-            let (subject, count) = if let Some(subject) = name.strip_prefix("fail-count-") {
-                (
-                    subject,
-                    Count { failures: Score::read(value).map_or(0, |score| score.0.max(0)), last: None },
-                )
-            } else if let Some(subject) = name.strip_prefix("last-failure-") {
-                (subject, Count { failures: 0, last: number::integer(value).filter(|&time| time > 0) })
-            } else {
-                continue;
-            };
-            let Some((id, _operation)) = subject.split_once('#') else { continue };
-            for (map, key) in [(&mut counts.by_id, id), (&mut counts.by_name, without_instance(id))] {
-                let sum = map.entry(key.into()).or_default();
-                sum.failures = (sum.failures + count.failures).min(INFINITY);
-                sum.last = sum.last.max(count.last);
-            }
+        for (id, count) in attributes.iter().filter_map(|(name, value)| Count::parse(name, value)) {
+            counts.by_id.entry(id.into()).or_default().merge(count);
+            counts.by_name.entry(without_instance(id).into()).or_default().merge(count);
         }
         counts
     }
@@ -58,9 +64,10 @@ impl FailCounts {
         let resource = &config[primitive];
         let count =
             if resource.unique { self.by_id.get(&resource.id) } else { self.by_name.get(&resource.name) }?;
-        let expired = timeout_s > 0 && count.last.is_some_and(|last| now > last.saturating_add(timeout_s));
+        let expired =
+            timeout_s > 0 && count.last_failure.is_some_and(|last| now > last.saturating_add(timeout_s));
         let effective = if expired { 0 } else { count.failures };
-        Some(FailCount { node, effective, recorded: count.failures, last_failure: count.last })
+        Some(FailCount { node, effective, recorded: count.failures, last_failure: count.last_failure })
     }
 }
 
@@ -74,24 +81,12 @@ pub(super) fn assign_counts(
     now: i64,
 ) {
     for (node, counts) in config.node_indices().zip(counts).filter(|(_, counts)| !counts.by_id.is_empty()) {
-        let timeout_s = |primitive: ResourceIdx| {
-            let is_same = |other: ResourceIdx| {
-                other == primitive
-                    || (!config[primitive].unique && config[other].name == config[primitive].name)
-            };
-            let never_expires = || unexpiring.iter().any(|&(other, at)| at == node && is_same(other));
-            Some(config[primitive].failure_timeout_s)
-                .filter(|&seconds| seconds > 0 && !never_expires())
-                .unwrap_or(0)
-        };
-        let count_of = |primitive| counts.fail_count(config, primitive, node, timeout_s(primitive), now);
+        let timeout_of = |primitive| timeout_on_node_s(config, unexpiring, primitive, node);
+        let count_of = |primitive| counts.fail_count(config, primitive, node, timeout_of(primitive), now);
         for primitive in config.primitives() {
             let mut count = count_of(primitive);
-            if let Some(FailCount { effective: 1.., last_failure: Some(last), .. }) = count
-                && let seconds @ 1.. = timeout_s(primitive)
-            {
-                observed.recheck_not_after(Some(last.saturating_add(seconds).max(now + 1)));
-            }
+            let expiry = count.and_then(|count| expiry_time(&count, timeout_of(primitive)));
+            observed.recheck_not_after(expiry.map(|time| time.max(now + 1)));
             // A failure inside a container counts as one of the container, except in a bundle.
             let contents =
                 config[primitive].contents.iter().filter(|_| config.bundle_of(primitive).is_none());
@@ -105,6 +100,32 @@ pub(super) fn assign_counts(
     }
 }
 
+/// The primitive's `failure-timeout`, or 0 if `unexpiring` lists it, or another instance of its anonymous clone, with
+/// this node.
+fn timeout_on_node_s(
+    config: &Config,
+    unexpiring: &[(ResourceIdx, NodeIdx)],
+    primitive: ResourceIdx,
+    node: NodeIdx,
+) -> i64 {
+    let resource = &config[primitive];
+    let applies = |&(listed, listed_node): &(ResourceIdx, NodeIdx)| {
+        listed_node == node
+            && (listed == primitive || (!resource.unique && config[listed].name == resource.name))
+    };
+    if resource.failure_timeout_s > 0 && !unexpiring.iter().any(applies) {
+        resource.failure_timeout_s
+    } else {
+        0
+    }
+}
+
+/// The time at which a fail count that is still in effect expires, if it ever does.
+fn expiry_time(count: &FailCount, timeout_s: i64) -> Option<i64> {
+    let last_failure = count.last_failure?;
+    (count.effective > 0 && timeout_s > 0).then(|| last_failure.saturating_add(timeout_s))
+}
+
 /// Strips the instance number: `db:1` becomes `db`.
 pub fn without_instance(id: &str) -> &str {
     match id.rsplit_once(':') {
@@ -113,8 +134,14 @@ pub fn without_instance(id: &str) -> &str {
     }
 }
 
-/// The `failure-timeout` that holds for a history. A failure that blocks the resource must be cleared manually.
-pub(super) fn timeout_s(input: &Input, config: &Config, primitive: ResourceIdx, records: &[Record]) -> i64 {
+/// The `failure-timeout` that holds for a history. It is 0 after a failure with an explicit `on-fail=block`, which must
+/// be cleared manually.
+pub(super) fn effective_timeout_s(
+    input: &Input,
+    config: &Config,
+    primitive: ResourceIdx,
+    records: &[Record],
+) -> i64 {
     let resource = &config[primitive];
     let blocks = |record: &Record| {
         let (name, interval_ms) = (record.name(input.doc), record.interval_ms.into());

@@ -3,7 +3,7 @@
 
 use super::builder::StateBuilder;
 use super::failures::without_instance;
-use crate::config::{NodeIdx, ResourceIdx};
+use crate::config::{Config, NodeIdx, ResourceIdx};
 use rhapsody_xml::Element;
 
 /// The resource that a history belongs to.
@@ -27,28 +27,19 @@ impl Owner {
 }
 
 impl StateBuilder<'_> {
-    /// Adds a removed resource if the configuration has none for the history.
-    pub fn owner(&mut self, node: NodeIdx, history: Element, id: &str) -> Option<Owner> {
+    /// Finds the owner of a history, and adds a removed resource if the configuration has none.
+    pub fn find_or_add_owner(&mut self, node: NodeIdx, history: Element, id: &str) -> Option<Owner> {
         let config = &self.config;
-        let name = without_instance(id);
-        let first = config.resource_or_instance(name).filter(|&rsc| config[rsc].is_primitive());
-        if let Some(first) = first.filter(|&first| !config[first].unique)
-            && let Some((clone, _)) = config.clone_of(first)
-        {
-            let replica = config[node].reserved_for.filter(|&primitive| config[primitive].name == name);
-            return Some(replica.map_or(Owner::Anonymous { clone, first }, Owner::Primitive));
+        if let Some(owner) = anonymous_owner(config, node, without_instance(id)) {
+            return Some(owner);
         }
-        let exact = if name == id { first.filter(|&rsc| config[rsc].id == id) } else { config.resource(id) };
-        match exact.or_else(|| config.resource(id)) {
-            Some(rsc) if config[rsc].is_primitive() => Some(Owner::Primitive(rsc)),
-            // The history is of a primitive, but its id belongs to a group or a clone.
-            Some(_) => {
-                let removed = config.top.iter().rev().take_while(|&&rsc| config[rsc].is_removed());
-                let removed = removed.copied().find(|&rsc| config[rsc].id == id);
-                removed.or_else(|| self.add_removed(history)).map(Owner::Primitive)
-            }
-            None => self.add_removed(history).map(Owner::Primitive),
-        }
+        let primitive = match config.resource(id) {
+            Some(rsc) if config[rsc].is_primitive() => Some(rsc),
+            // The id now belongs to a collection. Another node's history may have added the removed primitive already.
+            Some(_) => config.removed_top_level().find(|&rsc| config[rsc].id == id),
+            None => None,
+        };
+        primitive.or_else(|| self.add_removed(history)).map(Owner::Primitive)
     }
 
     fn add_removed(&mut self, history: Element) -> Option<ResourceIdx> {
@@ -57,39 +48,57 @@ impl StateBuilder<'_> {
         primitive
     }
 
-    /// The instance that is already active on the node, else the first idle one, else an additional one.
-    pub fn instance(&mut self, clone: ResourceIdx, first: ResourceIdx, node: NodeIdx) -> ResourceIdx {
-        let (config, observed) = (&self.config, &self.observed);
-        let first_instance = config[clone].children[0];
+    /// Chooses the instance of an anonymous clone that a history on the node belongs to: the one that is already
+    /// active there, else the first idle one, else a new surplus one. Returns that instance's counterpart of `first`.
+    pub fn assign_instance(&mut self, clone: ResourceIdx, first: ResourceIdx, node: NodeIdx) -> ResourceIdx {
+        let first_instance = self.config[clone].children[0];
         // All instances have the same layout.
         let offset = first.0 - first_instance.0;
         let primitive_in = |instance: ResourceIdx| ResourceIdx(instance.0 + offset);
-        let location = |instance: ResourceIdx| {
-            let members = config[instance].children.iter().copied().chain([instance]);
-            members.into_iter().find_map(|primitive| observed[primitive].active.first().copied())
-        };
-        let instances = || config[clone].children.iter().copied();
-        let mut active_here = instances().filter(|&instance| location(instance) == Some(node)).peekable();
-        let chosen = if active_here.peek().is_some() {
+
+        let mut instances = self.config[clone].children.iter().copied();
+        let is_active_here = |instance: ResourceIdx| self.node_of_instance(instance) == Some(node);
+        let existing = if instances.clone().any(is_active_here) {
             // An old history may have the same primitive active twice on a node, under different numbers.
-            active_here.find(|&instance| observed[primitive_in(instance)].active.is_empty())
+            instances.find(|&instance| {
+                is_active_here(instance) && self.observed[primitive_in(instance)].active.is_empty()
+            })
         } else {
-            // An instance that needs no fencing starts elsewhere at once, if there is room, and its number must be
-            // free for that.
-            let is_lost =
-                (!observed[node].online || observed[node].is_unclean()) && config[node].container.is_none();
-            let is_everywhere =
-                config[clone].as_clone().is_some_and(|clone| clone.max as usize == config.nodes.len());
-            let needs_surplus_instance = is_lost && !config[first].needs_fencing() && !is_everywhere;
-            let is_idle = |&instance: &ResourceIdx| {
-                location(instance).is_none() && !observed[primitive_in(instance)].blocked
-            };
-            instances()
-                .filter(is_idle)
-                .find(|&instance| !needs_surplus_instance || config[instance].is_removed())
+            let only_surplus = self.needs_surplus_instance(clone, first, node);
+            instances.find(|&instance| {
+                let is_idle = self.node_of_instance(instance).is_none()
+                    && !self.observed[primitive_in(instance)].blocked;
+                is_idle && (!only_surplus || self.config[instance].is_removed())
+            })
         };
-        let chosen = chosen.or_else(|| self.config.add_surplus_instance(clone)).unwrap_or(first_instance);
+        let instance = existing.or_else(|| self.config.add_surplus_instance(clone)).unwrap_or(first_instance);
         self.add_missing_states();
-        primitive_in(chosen)
+        primitive_in(instance)
     }
+
+    /// The first node on which an instance has been found active. For a group, that of its first active member.
+    fn node_of_instance(&self, instance: ResourceIdx) -> Option<NodeIdx> {
+        let mut members = self.config[instance].children.iter().copied().chain([instance]);
+        members.find_map(|primitive| self.observed[primitive].active.first().copied())
+    }
+
+    /// An instance on a lost node that needs no fencing starts elsewhere at once, if there is room. Its number must be
+    /// free for that, so the lost copy counts as a surplus instance.
+    fn needs_surplus_instance(&self, clone: ResourceIdx, primitive: ResourceIdx, node: NodeIdx) -> bool {
+        let (config, state) = (&self.config, &self.observed[node]);
+        let is_lost = (!state.online || state.is_unclean()) && config[node].container.is_none();
+        let is_everywhere =
+            config[clone].as_clone().is_some_and(|clone| clone.max as usize == config.nodes.len());
+        is_lost && !config[primitive].needs_fencing() && !is_everywhere
+    }
+}
+
+/// The owner of a history if `name` is the primitive of an anonymous clone. On the node of a bundle's replica, the
+/// instance is already known.
+fn anonymous_owner(config: &Config, node: NodeIdx, name: &str) -> Option<Owner> {
+    let first =
+        config.resource_or_instance(name).filter(|&rsc| config[rsc].is_primitive() && !config[rsc].unique)?;
+    let (clone, _) = config.clone_of(first)?;
+    let replica_instance = config[node].reserved_for.filter(|&primitive| config[primitive].name == name);
+    Some(replica_instance.map_or(Owner::Anonymous { clone, first }, Owner::Primitive))
 }

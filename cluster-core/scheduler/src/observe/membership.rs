@@ -1,10 +1,9 @@
-//! Reads the state of nodes from `<node_state>` and their attributes (Pacemaker Explained, "Node State", "Special
-//! node attributes" and "Tracking Node Health").
+//! Reads the state of nodes from their `<node_state>` (Pacemaker Explained, "Node State").
 
-use super::{NodeState, Observed};
+use super::{NodeState, Observed, attributes};
 use crate::Input;
-use crate::config::{Config, HealthStrategy, INFINITY, NoQuorum, Node, NodeIdx, NodeKind, Settings, Values};
-use rhapsody_cib::{RuleContext, Score, boolean, number, nvpair};
+use crate::config::{Config, NoQuorum, Node, NodeIdx, NodeKind, Settings};
+use rhapsody_cib::{boolean, number};
 use rhapsody_xml::Element;
 
 /// Fills in `nodes` and `dc`. Returns the nodes that have a `<node_state>`, in document order.
@@ -22,136 +21,82 @@ pub(super) fn read(input: &Input, config: &Config, observed: &mut Observed) -> V
             reported.push(node);
         }
     }
-    for (at, element) in config.node_indices().zip(elements) {
-        let node = &config[at];
-        let attributes = attributes(input, settings, node, element, observed.dc == Some(at));
-        let mut state = from_attributes(settings, node, attributes);
+    for (index, element) in config.node_indices().zip(elements) {
+        let node = &config[index];
+        let is_dc = observed.dc == Some(index);
+        let mut state =
+            attributes::interpret(settings, node, attributes::read(input, settings, node, element, is_dc));
         state.element = element;
         match element {
             Some(element) if node.is_remote() => {
-                let is_flag_set = |name| doc.attr(element, name).is_some_and(is_set);
+                let is_flag_set = |name| doc.attr(element, name).is_some_and(is_true_or_time);
                 state.was_fenced = is_flag_set("node_fenced");
                 state.told_maintenance = is_flag_set("node_in_maintenance");
             }
-            Some(element) => {
-                let report = Report::read(input, element, &state);
-                let deadline = report.joining_deadline(settings);
-                observed.recheck_not_after(deadline.filter(|&at| at > input.now));
-                state.expected_up = report.expected && !state.shutdown;
-                let membership = if node.is_quorum_only {
-                    Membership::online_if(report.member == Some(true))
-                } else if settings.fencing {
-                    report.with_fencing(deadline.is_some_and(|at| at <= input.now))
-                } else {
-                    report.without_fencing()
-                };
-                membership.apply(&mut state);
-                if state.online && !observed.quorate && settings.no_quorum == NoQuorum::Fence {
-                    state.mark_unclean("cluster does not have quorum");
-                }
-            }
-            None => {
-                state.unseen = true;
-                let may_run_resources = node.kind == NodeKind::Member
-                    || (node.kind == NodeKind::Remote && node.connection.is_some());
-                if may_run_resources && settings.fencing && settings.startup_fencing {
-                    state.mark_unclean("node is unclean");
-                }
-            }
+            Some(element) => read_member(input, settings, node, element, &mut state, observed),
+            None => mark_unseen(settings, node, &mut state),
         }
         observed.nodes.push(state);
     }
     reported
 }
 
-/// A boolean, or a time where 0 means "no".
-fn is_set(text: &str) -> bool {
-    boolean::parse(text).unwrap_or_else(|| number::integer(text).is_some_and(|time| time > 0))
-}
-
-fn attributes(
+/// Decides whether a member is online, joining, offline or unclean.
+fn read_member(
     input: &Input,
     settings: &Settings,
     node: &Node,
-    state: Option<Element>,
-    is_dc: bool,
-) -> Values {
-    let doc = input.doc;
-    let kind = match node.kind {
-        NodeKind::Member => "cluster",
-        NodeKind::Remote => "remote",
-        NodeKind::Guest => "container",
+    element: Element,
+    state: &mut NodeState,
+    observed: &mut Observed,
+) {
+    let report = Report::read(input, element, state);
+    let deadline = report.joining_deadline(settings);
+    observed.recheck_not_after(deadline.filter(|&time| time > input.now));
+    state.expected_up = report.expected && !state.shutdown;
+    let membership = if node.is_quorum_only {
+        Membership::online_if(report.member == Some(true))
+    } else if settings.fencing {
+        let is_overdue = deadline.is_some_and(|time| time <= input.now);
+        report.membership_with_fencing(is_overdue)
+    } else {
+        report.membership_without_fencing()
     };
-    let cluster_name = settings.property("cluster-name");
-    let built_in = [
-        ("#uname", Some(node.name.as_str())),
-        ("#id", Some(node.id.as_str())),
-        ("#kind", Some(kind)),
-        ("#is_dc", Some(if is_dc { "true" } else { "false" })),
-        ("#cluster-name", cluster_name),
-    ];
-    let mut attributes: Values =
-        built_in.into_iter().filter_map(|(name, value)| Some((name.into(), value?.into()))).collect();
-    let transient =
-        state.filter(|_| !node.is_removed).and_then(|state| doc.child(state, "transient_attributes"));
-    for owner in [node.element, transient].into_iter().flatten() {
-        let context = RuleContext { node: Some(&attributes), ..input.rule_context() };
-        let values = nvpair::resolve(doc, owner, "instance_attributes", &context);
-        attributes.extend(values);
-    }
-    if let Some(site) = attributes.get("site-name").cloned().or(cluster_name.map(Into::into)) {
-        attributes.entry("#site-name".into()).or_insert(site);
-    }
-    attributes
-}
-
-fn from_attributes(settings: &Settings, node: &Node, attributes: Values) -> NodeState {
-    let get = |name: &str| attributes.get(name).map(|value| value.as_str());
-    let health = || {
-        let values = attributes.iter().filter(|(name, _)| name.starts_with("#health"));
-        values.map(|(_, value)| value.as_str())
-    };
-    let sum = || {
-        let scores = health().map(|value| Score(settings.score(value).unwrap_or(0)));
-        scores.fold(Score(settings.health_base), |sum, score| sum + score).0
-    };
-    // Probes may be skipped on a remote node only if fencing can stop resources that would go unnoticed.
-    let may_skip_probes = node.kind == NodeKind::Guest || (node.is_remote() && settings.fencing);
-    NodeState {
-        standby: get("standby").is_some_and(boolean::is_true),
-        maintenance: get("maintenance").is_some_and(boolean::is_true),
-        shutdown: get("shutdown").is_some_and(|time| time != "0"),
-        discovery: !may_skip_probes || get("resource-discovery-enabled").is_none_or(boolean::is_true),
-        health: (settings.health != HealthStrategy::None).then(sum),
-        worst_health: health().map(|value| colour(settings, value)).min().unwrap_or(1),
-        attributes,
-        ..NodeState::default()
+    membership.apply(state);
+    if state.online && !observed.quorate && settings.no_quorum == NoQuorum::Fence {
+        state.mark_unclean("cluster does not have quorum");
     }
 }
 
-/// -1 for red, 0 for yellow, 1 for green. A number has the colour whose score it does not exceed.
-fn colour(settings: &Settings, value: &str) -> i32 {
-    let number = || settings.score(value).unwrap_or(INFINITY);
-    match value.to_ascii_lowercase().as_str() {
-        "red" => -1,
-        "yellow" => 0,
-        "green" => 1,
-        _ if number() <= settings.red => -1,
-        _ if number() <= settings.yellow && settings.yellow != 0 => 0,
-        _ => 1,
+/// Resources may be active on a node that has never reported, so `startup-fencing` fences it.
+fn mark_unseen(settings: &Settings, node: &Node, state: &mut NodeState) {
+    state.unseen = true;
+    let may_run_resources =
+        node.kind == NodeKind::Member || (node.kind == NodeKind::Remote && node.connection.is_some());
+    if may_run_resources && settings.fencing && settings.startup_fencing {
+        state.mark_unclean("node is unclean");
     }
+}
+
+/// Reads a flag that is written either as a boolean, or as the time since which it holds. A time of 0 means false.
+fn is_true_or_time(text: &str) -> bool {
+    boolean::parse(text).unwrap_or_else(|| number::integer(text).is_some_and(|time| time > 0))
 }
 
 /// The membership fields of a member's `<node_state>`.
 struct Report<'a> {
-    /// Whether the node is in the membership; `None` if that was never reported.
+    /// `in_ccm`: whether the node is in the membership; `None` if that was never reported.
     member: Option<bool>,
+    /// The time at which it became a member, if `in_ccm` holds one.
     member_since: Option<i64>,
-    /// Its cluster program runs.
+    /// `crmd`: its controller runs.
     running: bool,
+    /// The phase of its joining the DC: `down`, `pending`, `member`, `banned` or `nack`.
     join: &'a str,
+    /// It is expected to be a member, because it has joined and has not shut down since.
     expected: bool,
     shutdown: bool,
+    /// The node attribute `terminate` requests its fencing.
     terminate: bool,
 }
 
@@ -159,38 +104,47 @@ struct Report<'a> {
 #[derive(Clone, Copy)]
 enum Membership {
     Online,
-    Joining { online: bool },
+    Joining {
+        online: bool,
+    },
     Offline,
-    Unclean { why: &'static str, online: bool },
+    /// It has dropped out of the membership, and has to be fenced.
+    Lost,
+    /// It has to be fenced for another reason.
+    Unclean {
+        why: &'static str,
+        online: bool,
+    },
 }
-
-const LOST_REASON: &str = "peer is no longer part of the cluster";
 
 impl<'a> Report<'a> {
     fn read(input: &Input<'a>, element: Element, state: &NodeState) -> Report<'a> {
         let attr = |name| input.doc.attr(element, name);
         Report {
-            member: attr("in_ccm").map(is_set),
+            member: attr("in_ccm").map(is_true_or_time),
+            // The value 1 is a boolean, not a time.
             member_since: attr("in_ccm").and_then(number::integer).filter(|&time| time > 1),
-            running: attr("crmd").is_some_and(|text| text == "online" || is_set(text)),
+            running: attr("crmd").is_some_and(|text| text == "online" || is_true_or_time(text)),
             join: attr("join").unwrap_or("down"),
             expected: attr("expected") == Some("member"),
             shutdown: state.shutdown,
-            terminate: state.attr("terminate").is_some_and(is_set),
+            terminate: state.attr("terminate").is_some_and(is_true_or_time),
         }
     }
 
-    /// The deadline for a member whose cluster program has not started yet.
+    /// The deadline for a member whose controller has not started yet (`node-pending-timeout`).
     fn joining_deadline(&self, settings: &Settings) -> Option<i64> {
         let since = self.member_since.filter(|_| !self.running && !self.expected)?;
         (settings.node_pending_timeout_s > 0).then(|| since.saturating_add(settings.node_pending_timeout_s))
     }
 
-    fn with_fencing(&self, is_overdue: bool) -> Membership {
+    /// The first arm that matches decides. `is_overdue` says that the joining deadline has passed.
+    fn membership_with_fencing(&self, is_overdue: bool) -> Membership {
         let member = self.member == Some(true);
         let unclean = |why| Membership::Unclean { why, online: member };
         let is_expected_or_terminated = self.expected || self.terminate;
         match self {
+            // A node that was asked to shut down may leave.
             Report { shutdown: true, .. } => Membership::online_if(self.running),
             Report { member: None, .. } => unclean("peer has not been seen by the cluster"),
             Report { join: "banned" | "nack", .. } => unclean("peer failed Pacemaker membership criteria"),
@@ -201,11 +155,12 @@ impl<'a> Report<'a> {
                 Membership::Joining { online: member }
             }
             _ if !is_expected_or_terminated => Membership::Offline,
+            // Fencing was requested, but the node is already known to be down.
             Report { expected: false, member: Some(false), running: false, join: "down", .. } => {
                 Membership::Offline
             }
             Report { terminate: true, .. } => unclean("fencing was requested"),
-            Report { member: Some(false), .. } => unclean(LOST_REASON),
+            Report { member: Some(false), .. } => Membership::Lost,
             Report { running: false, .. } => unclean("peer process is no longer available"),
             Report { join: "member", .. } => Membership::Online,
             Report { join: "pending" | "down", .. } => Membership::Joining { online: true },
@@ -213,7 +168,7 @@ impl<'a> Report<'a> {
         }
     }
 
-    fn without_fencing(&self) -> Membership {
+    fn membership_without_fencing(&self) -> Membership {
         match self {
             Report { member: None | Some(false), .. } => Membership::Offline,
             Report { running: true, .. } => Membership::online_if(self.join == "member"),
@@ -234,27 +189,19 @@ impl Membership {
         match self {
             Membership::Online => state.online = true,
             Membership::Joining { online } => {
-                (state.online, state.pending, state.standby) = (online, true, true)
+                state.online = online;
+                state.pending = true;
+                state.standby = true;
             }
             Membership::Offline => {}
+            Membership::Lost => {
+                state.is_lost = true;
+                state.mark_unclean("peer is no longer part of the cluster");
+            }
             Membership::Unclean { why, online } => {
                 state.online = online;
-                state.is_lost = why == LOST_REASON;
                 state.mark_unclean(why);
             }
         }
-    }
-}
-
-impl NodeState {
-    /// Marks the node unclean. The first reason stays.
-    pub(super) fn mark_unclean(&mut self, why: &str) {
-        self.unclean.get_or_insert_with(|| why.to_owned());
-    }
-}
-
-impl Observed {
-    pub(super) fn recheck_not_after(&mut self, time: Option<i64>) {
-        self.recheck_at = self.recheck_at.into_iter().chain(time).min();
     }
 }

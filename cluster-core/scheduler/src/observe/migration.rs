@@ -28,9 +28,7 @@ struct Peer {
 impl Peer {
     fn read(subject: Subject, record: &Record) -> Option<Peer> {
         let doc = subject.input.doc;
-        let side = if record.task == Task::MigrateTo { "migrate_target" } else { "migrate_source" };
-        let node =
-            subject.config.node(doc.attr(record.element, side)?).filter(|&node| node != subject.node)?;
+        let node = other_node(subject, record).filter(|&node| node != subject.node)?;
         let state = &subject.nodes[node.index()];
         let mut histories = state.element.into_iter().flat_map(|state| subject.input.histories(state));
         let history = histories.find(|&history| doc.attr(history, "id") == Some(subject.id));
@@ -38,37 +36,42 @@ impl Peer {
         Some(Peer { node, is_online: state.online, records })
     }
 
-    /// The newest half of a migration with the subject's node.
-    fn half(&self, subject: Subject, task: Task) -> Option<&Record> {
-        let side = if task == Task::MigrateTo { "migrate_target" } else { "migrate_source" };
-        let names_subject = |record: &Record| {
-            let name = subject.input.doc.attr(record.element, side);
-            name.and_then(|name| subject.config.node(name)) == Some(subject.node)
-        };
-        self.records.iter().rev().find(|record| record.task == task && names_subject(record))
+    /// The peer's newest `migrate_to` or `migrate_from` whose other node is the subject's.
+    fn newest_half(&self, subject: Subject, task: Task) -> Option<&Record> {
+        self.records
+            .iter()
+            .rfind(|record| record.task == task && other_node(subject, record) == Some(subject.node))
     }
 
     /// Whether the peer has recorded the primitive's state since the migration. Its own history then decides.
-    fn has_newer_state(&self, own_half: Option<&Record>, other_half: &Record) -> bool {
-        self.records.iter().filter(|record| determines_state(record)).any(|record| match own_half {
+    fn has_newer_state(&self, peer_half: Option<&Record>, subject_half: &Record) -> bool {
+        self.records.iter().filter(|record| determines_state(record)).any(|record| match peer_half {
             Some(half) => is_later(record, half),
             // Call ids of different nodes are hardly comparable, but there are no times to compare.
-            None if record.time == 0 || other_half.time == 0 => is_later(record, other_half),
-            None => record.time > other_half.time,
+            None if record.time == 0 || subject_half.time == 0 => is_later(record, subject_half),
+            None => record.time > subject_half.time,
         })
     }
 
+    /// Whether the last operation that determines the state on the peer is an ordinary start.
     fn has_started(&self) -> bool {
         let last = self.records.iter().rfind(|record| determines_state(record));
         last.is_some_and(|record| record.task == Task::Start)
     }
 
-    /// Without a result in its history the peer is going to be probed.
-    fn is_known(&self) -> bool {
+    /// Whether the peer's history has any result. Without one, the peer is going to be probed.
+    fn has_results(&self) -> bool {
         self.records.iter().any(|record| record.result != Verdict::Pending)
     }
 }
 
+/// The target that a `migrate_to` names, or the source that a `migrate_from` names.
+fn other_node(subject: Subject, record: &Record) -> Option<NodeIdx> {
+    let attribute = if record.task == Task::MigrateTo { "migrate_target" } else { "migrate_source" };
+    subject.config.node(subject.input.doc.attr(record.element, attribute)?)
+}
+
+/// Whether the entry alone says if the primitive is active on its node, regardless of earlier entries.
 fn determines_state(record: &Record) -> bool {
     match record.task {
         Task::Start | Task::Stop | Task::MigrateTo | Task::MigrateFrom => true,
@@ -76,7 +79,7 @@ fn determines_state(record: &Record) -> bool {
     }
 }
 
-/// Compares two entries of the same node.
+/// Compares two entries by call id. A pending entry is later than any finished one.
 fn is_later(record: &Record, than: &Record) -> bool {
     match (record.result, than.result) {
         (_, Verdict::Pending) => false,
@@ -106,25 +109,30 @@ pub(super) fn handle_success(
 ) -> Role {
     let Some(target) = Peer::read(subject, record) else { return Role::Started };
     let superseded = is_superseded(record, records);
-    let arrival = target.half(subject, Task::MigrateFrom);
+    let arrival = target.newest_half(subject, Task::MigrateFrom);
     let target_has_newer_state = target.has_newer_state(arrival, record);
     if superseded && (arrival.is_some() || target_has_newer_state) {
         return Role::Started;
     }
     let may_be_on_target = target.is_online && !target_has_newer_state;
     match arrival.map(|arrival| arrival.result) {
+        // The migration is complete, except for the stop on the source.
         Some(Verdict::Done) => {
             migration_effects.to_stop_on = Some(subject.node);
             return Role::Stopped;
         }
-        Some(Verdict::Pending) | None if target.is_online && !target.is_known() => {}
+        // The probe of the target will show whether the primitive has arrived.
+        Some(Verdict::Pending) | None if target.is_online && !target.has_results() => {}
+        // `migrate_from` is still to come. The migration can continue only while its source is online.
         Some(Verdict::Pending) | None if may_be_on_target => {
             migration_effects.active_on = Some(target.node);
             if subject.nodes[subject.node.index()].online {
                 migration_effects.half_done = Some(Migration { source: subject.node, target: target.node });
             }
         }
+        // `migrate_from` did not succeed, and may have left the primitive on the target.
         _ if may_be_on_target => migration_effects.active_on = Some(target.node),
+        // The target is offline or has changed its state since, so the migration cannot be completed.
         _ => migration_effects.failed |= !superseded,
     }
     Role::Started
@@ -133,8 +141,8 @@ pub(super) fn handle_success(
 /// Handles a failure of either half, after which the primitive may be active on both nodes.
 pub(super) fn handle_failure(subject: Subject, record: &Record, migration_effects: &mut MigrationEffects) {
     let Some(peer) = Peer::read(subject, record) else { return };
-    let other = if record.task == Task::MigrateTo { Task::MigrateFrom } else { Task::MigrateTo };
-    if peer.is_known() && !peer.has_newer_state(peer.half(subject, other), record) {
+    let peer_task = if record.task == Task::MigrateTo { Task::MigrateFrom } else { Task::MigrateTo };
+    if peer.has_results() && !peer.has_newer_state(peer.newest_half(subject, peer_task), record) {
         migration_effects.active_on = peer.is_online.then_some(peer.node);
         migration_effects.is_suspect = peer.is_online && !peer.has_started();
     }

@@ -14,8 +14,10 @@ pub mod rc {
     pub const NOT_INSTALLED: i32 = 5;
     pub const NOT_CONFIGURED: i32 = 6;
     pub const NOT_RUNNING: i32 = 7;
+    /// The resource is running in the promoted role.
     pub const PROMOTED: i32 = 8;
     pub const FAILED_PROMOTED: i32 = 9;
+    /// The resource is running, but is more likely to fail soon. A monitor with this result counts as successful.
     pub const DEGRADED: i32 = 190;
     pub const DEGRADED_PROMOTED: i32 = 191;
 }
@@ -34,6 +36,9 @@ pub(super) mod execution {
     pub const NO_SECRETS: i32 = 11;
 }
 
+/// The call id of an entry that is still pending.
+const PENDING_CALL_ID: i32 = -1;
+
 /// The entries of an `<lrm_resource>`, oldest first.
 pub fn records_of(doc: &Document, history: Element) -> Vec<Record> {
     let mut records = Vec::new();
@@ -41,32 +46,40 @@ pub fn records_of(doc: &Document, history: Element) -> Vec<Record> {
     records
 }
 
+/// Like [`records_of`], but appends to `records`.
 pub(super) fn append(doc: &Document, history: Element, records: &mut Vec<Record>) {
     let first = records.len();
     records.extend(doc.children_named(history, "lrm_rsc_op").filter_map(|element| read(doc, element)));
-    let records = &mut records[first..];
+    sort_oldest_first(doc, &mut records[first..]);
+}
+
+fn sort_oldest_first(doc: &Document, records: &mut [Record]) {
     records.sort_by_key(|record| (record.call_id < 0, record.call_id, record.time));
     // An entry has no call id while it is pending. It is newer than all but those that were planned later.
-    for at in records.partition_point(|record| record.call_id >= 0)..records.len() {
-        let pending = records[at];
-        if let Some(later) = records[..at].iter().position(|record| is_planned_after(doc, record, &pending)) {
-            records[later..=at].rotate_right(1);
+    let first_pending = records.partition_point(|record| record.call_id >= 0);
+    for position in first_pending..records.len() {
+        let pending = records[position];
+        if let Some(later) =
+            records[..position].iter().position(|record| is_planned_after(doc, record, &pending))
+        {
+            records[later..=position].rotate_right(1);
         }
     }
 }
 
+/// Reads an `<lrm_rsc_op>` in one pass over its attributes. Returns `None` if it lacks an operation or a result.
 fn read(doc: &Document, element: Element) -> Option<Record> {
     let (mut task, mut status, mut rc, mut expected) = (None, None, None, None);
-    let (mut interval_ms, mut call_id, mut time, mut is_last_failure) = (0, -1, 0, false);
+    let (mut interval_ms, mut call_id, mut time, mut is_last_failure) = (0, PENDING_CALL_ID, 0, false);
     for (name, value) in doc.attrs(element) {
         match name {
             "id" => is_last_failure = value.ends_with("_last_failure_0"),
             "operation" => task = Some(Task::parse(value)),
             "op-status" => status = value.parse().ok(),
             "rc-code" => rc = value.parse().ok(),
-            "transition-key" => expected = value.split(':').nth(2).and_then(|rc| rc.parse().ok()),
+            "transition-key" => expected = expected_rc_in(value),
             "interval" => interval_ms = value.parse().unwrap_or(0),
-            "call-id" => call_id = value.parse().unwrap_or(-1),
+            "call-id" => call_id = value.parse().unwrap_or(PENDING_CALL_ID),
             "last-rc-change" => time = value.parse().unwrap_or(0),
             _ => {}
         }
@@ -77,7 +90,8 @@ fn read(doc: &Document, element: Element) -> Option<Record> {
         rc::DEGRADED_PROMOTED if task == Task::Monitor => rc::PROMOTED,
         rc => rc,
     };
-    let result = verdict(task == Task::Monitor && interval_ms == 0, status?, rc, expected);
+    let is_probe = task == Task::Monitor && interval_ms == 0;
+    let result = verdict(is_probe, status?, rc, expected);
     Some(Record { element, task, interval_ms, call_id, time, result, rc, is_last_failure })
 }
 
@@ -91,6 +105,7 @@ fn verdict(is_probe: bool, status: i32, rc: i32, expected: Option<i32>) -> Verdi
         }
         (execution::DONE | execution::ERROR, _) => match rc {
             rc::OK | rc::NOT_RUNNING | rc::PROMOTED if Some(rc) == expected => Verdict::Done,
+            // A probe has done its job if it finds any definite state.
             rc::OK | rc::NOT_RUNNING | rc::PROMOTED if is_probe => Verdict::Done,
             rc::OK if expected.is_none() => Verdict::Done,
             _ => Verdict::Failed,
@@ -101,22 +116,32 @@ fn verdict(is_probe: bool, status: i32, rc: i32, expected: Option<i32>) -> Verdi
 
 /// Whether the record is from a later transition of the same DC, or is the result of the pending action itself.
 fn is_planned_after(doc: &Document, record: &Record, pending: &Record) -> bool {
-    let key = |record: &Record| doc.attr(record.element, "transition-key");
-    match (transition(doc, record), transition(doc, pending)) {
-        (Some((number, dc)), Some((pending_number @ 0.., pending_dc)))
-            if dc == pending_dc && record.call_id >= 0 =>
-        {
-            let is_same_operation = (record.task, record.interval_ms) == (pending.task, pending.interval_ms);
-            number > pending_number || (is_same_operation && key(record) == key(pending))
-        }
-        _ => false,
+    let (Some(key), Some(pending_key)) = (record.transition_key(doc), pending.transition_key(doc)) else {
+        return false;
+    };
+    let (Some((number, dc)), Some((pending_number, pending_dc))) =
+        (transition_in(key), transition_in(pending_key))
+    else {
+        return false;
+    };
+    // The numbers of different DCs cannot be compared, and a negative one belongs to no transition.
+    if dc != pending_dc || pending_number < 0 || record.call_id < 0 {
+        return false;
     }
+    let is_same_operation = (record.task, record.interval_ms) == (pending.task, pending.interval_ms);
+    number > pending_number || (is_same_operation && key == pending_key)
 }
 
-/// The number of the transition and the DC's id, from `ACTION:TRANSITION:RC:DC`.
-fn transition<'a>(doc: &'a Document, record: &Record) -> Option<(i64, &'a str)> {
-    let mut parts = doc.attr(record.element, "transition-key")?.split(':');
-    Some((parts.nth(1)?.parse().ok()?, parts.nth(1)?))
+/// The number of the transition and the DC's id, from the transition key `ACTION:TRANSITION:RC:DC`.
+fn transition_in(key: &str) -> Option<(i64, &str)> {
+    let mut fields = key.split(':');
+    let (_action, number, _rc, dc) = (fields.next()?, fields.next()?, fields.next()?, fields.next()?);
+    Some((number.parse().ok()?, dc))
+}
+
+/// The expected exit code, from the transition key `ACTION:TRANSITION:RC:DC`.
+fn expected_rc_in(key: &str) -> Option<i32> {
+    key.split(':').nth(2)?.parse().ok()
 }
 
 impl Record {
@@ -133,6 +158,20 @@ impl Record {
     /// Whether this is a probe which shows that the resource cannot run on the node.
     pub fn finds_agent_unusable(&self, doc: &Document) -> bool {
         verdict(self.is_probe(), self.execution(doc), self.rc, None) == Verdict::Unavailable
+    }
+
+    /// Whether this is a failure that has not expired, or a probe that has found the agent unusable.
+    pub(crate) fn counts_as_failure(&self) -> bool {
+        matches!(self.result, Verdict::Failed | Verdict::Unavailable)
+    }
+
+    fn transition_key<'a>(&self, doc: &'a Document) -> Option<&'a str> {
+        doc.attr(self.element, "transition-key")
+    }
+
+    /// The exit code that the transition expected.
+    pub(super) fn expected_rc(&self, doc: &Document) -> i32 {
+        self.transition_key(doc).and_then(expected_rc_in).unwrap_or(rc::OK)
     }
 
     /// Whether the agent ran to completion, so that the exit code is its own.

@@ -2,7 +2,7 @@
 
 use super::migration::{self, MigrationEffects};
 use super::record::execution;
-use super::{BanCause, ChoreKind, FailCount, NodeState, Pending, Record, Verdict, rc};
+use super::{BanCause, NodeState, Pending, Record, Verdict, rc};
 use crate::Input;
 use crate::config::{Config, NodeIdx, OnFail, ResourceIdx, Role, Task};
 
@@ -25,90 +25,18 @@ pub(super) struct HistoryState {
     pub role: Role,
     /// The most severe response that an unresolved failure requires, and the latest such failure.
     pub failure: Option<(OnFail, Record)>,
+    /// A failure was treated as a success, as with `on-fail=ignore`.
     pub failure_ignored: bool,
+    /// The highest role that a failure leaves the primitive.
     pub role_limit: Option<Role>,
     pub pending: Option<Pending>,
     /// A stop has failed in a way that trying again would not cure.
     pub stop_failed_hard: bool,
     /// A failure shows that the connection to the node is gone.
     pub disconnected: bool,
-    /// A node of `None` stands for all nodes.
+    /// The nodes from which failures ban the primitive. `None` stands for all nodes.
     pub bans: Vec<(Option<NodeIdx>, BanCause)>,
     pub migration_effects: MigrationEffects,
-}
-
-/// Corrects the verdicts that depend on the primitive and not only on the entry.
-pub(super) fn review(subject: Subject, records: &mut [Record]) {
-    let Subject { input, config, primitive, .. } = subject;
-    for record in records {
-        record.result = match record.result {
-            // An administrator may stop a resource that the cluster does not manage.
-            Verdict::Failed
-                if !config[primitive].managed
-                    && record.rc == rc::NOT_RUNNING
-                    && record.has_exited(input.doc) =>
-            {
-                Verdict::Done
-            }
-            // All replicas have the same image, so no other would do better.
-            Verdict::Unavailable
-                if config[primitive].instance.is_some() && config.bundle_of(primitive).is_some() =>
-            {
-                Verdict::Failed
-            }
-            verdict => verdict,
-        };
-    }
-}
-
-/// Marks the failures that have expired, and returns the cleanups that they need.
-pub(super) fn expire(
-    subject: Subject,
-    records: &mut [Record],
-    timeout_s: i64,
-    count: Option<FailCount>,
-) -> Vec<ChoreKind> {
-    let Subject { input, config, primitive, .. } = subject;
-    let mut cleanups = Vec::new();
-    if timeout_s == 0 || count.is_some_and(|count| count.effective > 0) {
-        return cleanups;
-    }
-    let (resource, node_state) = (&config[primitive], &subject.nodes[subject.node.index()]);
-    let reconnects = resource.reconnect_interval_ms > 0;
-    // A broken connection must not be forgotten before its node has been fenced.
-    let awaits_fencing = reconnects
-        && config.settings.fencing
-        && resource.connects.is_some_and(|node| !subject.nodes[node.index()].was_fenced);
-    for record in records {
-        let is_monitor = record.task == Task::Monitor && record.interval_ms > 0;
-        if record.time == 0
-            || input.now < record.time.saturating_add(timeout_s)
-            || (awaits_fencing && is_monitor)
-        {
-            continue;
-        }
-        let is_counted = count.is_some_and(|count| count.recorded > 0);
-        if (is_counted || (reconnects && record.is_last_failure))
-            && !cleanups.contains(&ChoreKind::ClearFailures)
-        {
-            cleanups.push(ChoreKind::ClearFailures);
-        }
-        // A missing agent does not reappear over time, so this failure does not expire.
-        let is_lasting =
-            record.result == Verdict::Failed && record.execution(input.doc) == execution::NOT_INSTALLED;
-        if matches!(record.result, Verdict::Failed | Verdict::Unavailable) && !is_lasting {
-            record.result = Verdict::Expired;
-            let restart = ChoreKind::RestartMonitor { interval_ms: record.interval_ms };
-            if record.interval_ms > 0
-                && node_state.online
-                && !node_state.is_unclean()
-                && !cleanups.contains(&restart)
-            {
-                cleanups.push(restart);
-            }
-        }
-    }
-    cleanups
 }
 
 /// Applies the records of a history in order, and returns the resulting state.
@@ -160,16 +88,14 @@ impl HistoryState {
     }
 
     fn apply_success(&mut self, subject: Subject, record: &Record, records: &[Record]) {
-        let failed = self.failure.map(|(_, failed)| (failed.task, failed.interval_ms));
+        let repeats_failed_operation = self.failure.is_some_and(|(_, failed)| {
+            (failed.task, failed.interval_ms) == (record.task, record.interval_ms)
+        });
         // The role afterwards, and whether an earlier failure is over.
         let (role, recovers) = match (record.task, record.rc) {
             (_, rc::NOT_RUNNING) | (Task::Stop, _) => (Role::Stopped, true),
-            (Task::Monitor, rc::PROMOTED) => {
-                (Role::Promoted, failed == Some((record.task, record.interval_ms)))
-            }
-            (Task::Monitor, _) => {
-                (self.role.max(Role::Started), failed == Some((record.task, record.interval_ms)))
-            }
+            (Task::Monitor, rc::PROMOTED) => (Role::Promoted, repeats_failed_operation),
+            (Task::Monitor, _) => (self.role.max(Role::Started), repeats_failed_operation),
             (Task::Start | Task::MigrateFrom, _) => (Role::Started, true),
             (Task::Promote, _) => (Role::Promoted, true),
             (Task::Demote, _) => (Role::Unpromoted, self.on_fail() == Some(OnFail::Demote)),
@@ -182,6 +108,7 @@ impl HistoryState {
         if role == Role::Stopped {
             self.pending = None;
         }
+        // These responses stay in force even after the resource has been stopped or started.
         let is_lasting = match self.on_fail() {
             Some(OnFail::Ban | OnFail::Stop | OnFail::Standby | OnFail::Fence) => true,
             Some(OnFail::Reconnect) => subject.config[subject.primitive].reconnect_interval_ms > 0,
@@ -194,26 +121,20 @@ impl HistoryState {
     }
 
     fn apply_failure(&mut self, subject: Subject, record: &Record, records: &[Record]) {
-        let Subject { input, config, primitive, node, .. } = subject;
-        let resource = &config[primitive];
-        let exit = record.has_exited(input.doc).then_some(record.rc);
-
-        if matches!(exit, Some(rc::PROMOTED | rc::FAILED_PROMOTED)) {
+        let doc = subject.input.doc;
+        let has_exited = record.has_exited(doc);
+        if has_exited && matches!(record.rc, rc::PROMOTED | rc::FAILED_PROMOTED) {
             self.role = Role::Promoted;
         }
-        let status = record.execution(input.doc);
+        let status = record.execution(doc);
         self.disconnected |= status == execution::NOT_CONNECTED;
         let ban = ban_cause(record, status);
-        self.stop_failed_hard |= ban.is_some() && record.task == Task::Stop && exit.is_some();
-        let on_fail =
-            match config.on_fail(input, primitive, record.name(input.doc), record.interval_ms.into()) {
-                // Without an agent, the failure cannot be ignored.
-                on_fail if status == execution::NOT_INSTALLED => on_fail.max(OnFail::Restart),
-                on_fail => on_fail,
-            };
+        self.stop_failed_hard |= ban.is_some() && record.task == Task::Stop && has_exited;
+
+        let on_fail = response_to(subject, record, status);
         // Stopping the container stops its contents.
         if on_fail == OnFail::Ignore || (on_fail == OnFail::RestartContainer && record.task == Task::Stop) {
-            self.apply_success(subject, &Record { rc: expected_rc(input, record), ..*record }, records);
+            self.apply_success(subject, &Record { rc: record.expected_rc(doc), ..*record }, records);
             self.failure_ignored = true;
             if on_fail != OnFail::Ignore {
                 self.record_failure(on_fail, record);
@@ -221,7 +142,17 @@ impl HistoryState {
             return;
         }
         self.record_failure(on_fail, record);
-        self.bans.extend(ban.map(|cause| ((cause == BanCause::HardError).then_some(node), cause)));
+        if let Some(cause) = ban {
+            // A hard error concerns this node, and a fatal one all nodes.
+            let node = (cause == BanCause::HardError).then_some(subject.node);
+            self.bans.push((node, cause));
+        }
+        self.update_role_after_failure(subject, record, on_fail);
+        self.restrict_recovery(subject, record, on_fail);
+    }
+
+    /// A failed operation may have taken effect in part, so the primitive counts as active.
+    fn update_role_after_failure(&mut self, subject: Subject, record: &Record, on_fail: OnFail) {
         self.role = match record.task {
             Task::Promote => Role::Promoted,
             Task::Demote if on_fail == OnFail::Block => Role::Promoted,
@@ -233,12 +164,16 @@ impl HistoryState {
             }
             _ => self.role.max(Role::Started),
         };
-        let stays_down =
-            on_fail == OnFail::Stop || (on_fail == OnFail::Reconnect && resource.reconnect_interval_ms > 0);
+    }
+
+    /// Adds the bans and the limit of the role that follow from the failed operation and its `on-fail`.
+    fn restrict_recovery(&mut self, subject: Subject, record: &Record, on_fail: OnFail) {
         if record.task == Task::Stop || (record.task == Task::Demote && on_fail == OnFail::Block) {
-            self.bans.push((Some(node), BanCause::FailedStop));
+            self.bans.push((Some(subject.node), BanCause::FailedStop));
         }
-        if stays_down {
+        let waits_to_reconnect =
+            on_fail == OnFail::Reconnect && subject.config[subject.primitive].reconnect_interval_ms > 0;
+        if on_fail == OnFail::Stop || waits_to_reconnect {
             self.role_limit = Some(Role::Stopped);
             self.bans.push((None, BanCause::OnFail(on_fail)));
         } else if record.task == Task::Promote {
@@ -252,30 +187,31 @@ impl HistoryState {
     }
 }
 
-/// Returns the kind of ban for a failure that a retry would not cure.
-fn ban_cause(record: &Record, status: i32) -> Option<BanCause> {
-    match (status, record.rc) {
-        (execution::DONE | execution::ERROR, rc::NOT_CONFIGURED) | (execution::FATAL_ERROR, _) => {
-            Some(BanCause::FatalError)
-        }
-        (execution::DONE | execution::ERROR, rc::UNIMPLEMENTED) if record.interval_ms > 0 => None,
-        (
-            execution::DONE | execution::ERROR,
-            rc::INVALID_PARAMETER | rc::UNIMPLEMENTED | rc::NO_PERMISSION | rc::NOT_INSTALLED,
-        )
-        | (
-            execution::HARD_ERROR
-            | execution::NOT_INSTALLED
-            | execution::NO_FENCE_DEVICE
-            | execution::NO_SECRETS,
-            _,
-        ) => Some(BanCause::HardError),
-        _ => None,
-    }
+/// The `on-fail` of the failed operation, whose `op-status` is `status`.
+fn response_to(subject: Subject, failure: &Record, status: i32) -> OnFail {
+    let Subject { input, config, primitive, .. } = subject;
+    let on_fail = config.on_fail(input, primitive, failure.name(input.doc), failure.interval_ms.into());
+    // Without an agent, the failure cannot be ignored.
+    if status == execution::NOT_INSTALLED { on_fail.max(OnFail::Restart) } else { on_fail }
 }
 
-/// The expected exit code, which is the third field of `transition-key`.
-fn expected_rc(input: &Input, record: &Record) -> i32 {
-    let key = input.doc.attr(record.element, "transition-key");
-    key.and_then(|key| key.split(':').nth(2)?.parse().ok()).unwrap_or(rc::OK)
+/// Returns the kind of ban for a failure that a retry would not cure.
+fn ban_cause(record: &Record, status: i32) -> Option<BanCause> {
+    match status {
+        execution::DONE | execution::ERROR => match record.rc {
+            rc::NOT_CONFIGURED => Some(BanCause::FatalError),
+            // An agent that lacks a recurring operation can still run the resource.
+            rc::UNIMPLEMENTED if record.interval_ms > 0 => None,
+            rc::INVALID_PARAMETER | rc::UNIMPLEMENTED | rc::NO_PERMISSION | rc::NOT_INSTALLED => {
+                Some(BanCause::HardError)
+            }
+            _ => None,
+        },
+        execution::FATAL_ERROR => Some(BanCause::FatalError),
+        execution::HARD_ERROR
+        | execution::NOT_INSTALLED
+        | execution::NO_FENCE_DEVICE
+        | execution::NO_SECRETS => Some(BanCause::HardError),
+        _ => None,
+    }
 }
