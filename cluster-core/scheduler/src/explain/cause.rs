@@ -12,8 +12,9 @@ pub enum Cause {
     History,
     /// The location constraint with this id.
     Location(SmolStr),
-    /// A rule of the cluster, such as that a guest does not run on itself.
+    /// A built-in rule, such as that a guest does not run on itself. The value is its description.
     Internal(SmolStr),
+    /// The node's health attributes, under `node-health-strategy`.
     Health,
     Stickiness,
     /// The fail count has reached `migration-threshold`.
@@ -21,21 +22,26 @@ pub enum Cause {
         count: i32,
         threshold: i32,
     },
+    /// `resource-discovery=exclusive` names only other nodes.
     ExclusiveDiscovery,
+    /// `shutdown-lock` ties the resource to another node.
     ShutdownLock,
+    /// The ticket with this id is not granted.
     Ticket(SmolStr),
-    /// A colocation with a primary or with a dependent.
+    /// The colocation constraint with this id, in which the resource is the primary or the dependent.
     Colocation(SmolStr),
     /// `target-role`, `on-fail` or a cluster option requires the resource to be stopped.
     Stopped,
     /// The node has no free slot for an instance of the clone or bundle.
     InstanceLimit,
+    /// The node has too little free capacity.
     Utilization,
+    /// An instance prefers a node on which it can be promoted.
     PromotionScore,
 }
 
 impl Cause {
-    pub(super) fn of(config: &Config, source: &Source) -> Cause {
+    pub(super) fn from_source(config: &Config, source: &Source) -> Cause {
         let internal = |text: &'static str| Cause::Internal(SmolStr::new_static(text));
         match source {
             Source::Symmetry => internal("score of the node"),
@@ -106,7 +112,7 @@ impl fmt::Display for Cause {
         match self {
             Cause::History => f.write_str("a failed operation keeps it from this node"),
             Cause::Location(id) => write!(f, "location constraint '{id}'"),
-            Cause::Internal(what) => write!(f, "{what}"),
+            Cause::Internal(description) => f.write_str(description),
             Cause::Health => f.write_str("health of the node"),
             Cause::Stickiness => f.write_str("resource-stickiness, as it is active there"),
             Cause::Failures { count: INFINITY.., .. } => f.write_str("a start or stop failed here"),

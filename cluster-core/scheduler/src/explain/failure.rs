@@ -13,6 +13,7 @@ pub struct FailedOperation {
     pub node: SmolStr,
     /// `probe`, `start`, `monitor`, ...
     pub operation: SmolStr,
+    /// The agent's exit code.
     pub rc: i32,
     /// The `op-status`: 0 if the agent ran to its end.
     pub execution: i32,
@@ -26,10 +27,10 @@ impl Decision<'_> {
     pub(super) fn failures(&self, primitive: ResourceIdx, node: NodeIdx) -> Vec<FailedOperation> {
         let config = &self.cluster.config;
         // The history of an anonymous instance may have been assigned to any other instance.
-        let clone = config.clone_of(primitive).filter(|_| !config[primitive].unique);
-        let instances = config.primitives_of(clone.map_or(primitive, |(clone, _)| clone));
-        let instances = instances.filter(|&other| config[other].name == config[primitive].name);
-        instances.flat_map(|primitive| self.failed_operations(primitive, node, |_| true)).collect()
+        let candidates = config.primitives_of(config.anonymous_clone_or_self(primitive));
+        let instances = candidates.filter(|&instance| config[instance].name == config[primitive].name);
+        let failures = self.failed_records(instances, node);
+        failures.into_iter().map(|(instance, record)| self.failed_operation(instance, node, record)).collect()
     }
 
     /// The failure for which `source` bans `banned` from the node. It may have happened on another node.
@@ -40,49 +41,62 @@ impl Decision<'_> {
         node: NodeIdx,
     ) -> Option<FailedOperation> {
         let config = &self.cluster.config;
-        let (is_relevant, is_global): (fn(&Record) -> bool, bool) = match source {
-            Source::Threshold { .. } => (|record| record.result == Verdict::Failed, false),
-            Source::Failure(BanCause::HardError) => (|_| true, false),
-            Source::Failure(BanCause::FailedStop) => {
-                (|record| matches!(record.task, Task::Stop | Task::Demote), false)
-            }
-            Source::Failure(BanCause::FatalError) => (|record| record.rc == rc::NOT_CONFIGURED, true),
-            Source::Failure(BanCause::OnFail(_)) => (|record| record.result == Verdict::Failed, true),
-            _ => return None,
+        if !matches!(source, Source::Threshold { .. } | Source::Failure(_)) {
+            return None;
+        }
+        let latest_on = |node: NodeIdx| {
+            let failures = self.failed_records(config.primitives_of(banned), node);
+            let (primitive, record) = failures.into_iter().rfind(|(_, record)| can_cause(record, source))?;
+            Some(self.failed_operation(primitive, node, record))
         };
-        let latest = |node| {
-            config
-                .primitives_of(banned)
-                .flat_map(|primitive| self.failed_operations(primitive, node, is_relevant))
-                .last()
-        };
-        latest(node).or_else(|| config.node_indices().filter(|_| is_global).find_map(latest))
+        let bans_everywhere = matches!(source, Source::Failure(BanCause::FatalError | BanCause::OnFail(_)));
+        match latest_on(node) {
+            None if bans_everywhere => config.node_indices().find_map(latest_on),
+            failure => failure,
+        }
     }
 
-    fn failed_operations(
+    /// The failures in the histories of the primitives on a node, each with its primitive.
+    fn failed_records(
         &self,
-        primitive: ResourceIdx,
+        primitives: impl Iterator<Item = ResourceIdx>,
         node: NodeIdx,
-        is_relevant: fn(&Record) -> bool,
-    ) -> Vec<FailedOperation> {
-        let (observed, doc) = (&self.cluster.observed, self.doc);
-        let records =
-            observed[primitive].history(node).into_iter().flat_map(|history| observed.records(history));
-        let has_failed = |record: &&Record| {
-            matches!(record.result, Verdict::Failed | Verdict::Unavailable) && record.task != Task::Notify
-        };
-        let read = |record: &Record| {
-            let text = |name| doc.attr(record.element, name).unwrap_or_default();
-            FailedOperation {
-                resource: self.name(primitive),
-                node: self.cluster.config[node].name.clone(),
-                operation: if record.is_probe() { "probe" } else { record.name(doc) }.into(),
-                rc: record.rc,
-                execution: record.execution(doc),
-                exit_reason: text("exit-reason").to_owned(),
-                stderr: text("rhapsody-stderr").lines().map(str::to_owned).collect(),
+    ) -> Vec<(ResourceIdx, &Record)> {
+        let observed = &self.cluster.observed;
+        let mut failures = Vec::new();
+        for primitive in primitives {
+            let Some(history) = observed[primitive].history(node) else { continue };
+            for record in observed.records(history) {
+                if record.counts_as_failure() && record.task != Task::Notify {
+                    failures.push((primitive, record));
+                }
             }
-        };
-        records.filter(has_failed).filter(|record| is_relevant(record)).map(read).collect()
+        }
+        failures
+    }
+
+    fn failed_operation(&self, primitive: ResourceIdx, node: NodeIdx, record: &Record) -> FailedOperation {
+        let doc = self.doc;
+        let text = |name| doc.attr(record.element, name).unwrap_or_default();
+        FailedOperation {
+            resource: self.name(primitive),
+            node: self.cluster.config[node].name.clone(),
+            operation: if record.is_probe() { "probe" } else { record.name(doc) }.into(),
+            rc: record.rc,
+            execution: record.execution(doc),
+            exit_reason: text("exit-reason").to_owned(),
+            stderr: text("rhapsody-stderr").lines().map(str::to_owned).collect(),
+        }
+    }
+}
+
+/// Whether a failure is of the kind that leads to a ban with this source.
+fn can_cause(failure: &Record, source: &Source) -> bool {
+    match source {
+        Source::Threshold { .. } | Source::Failure(BanCause::OnFail(_)) => failure.result == Verdict::Failed,
+        Source::Failure(BanCause::HardError) => true,
+        Source::Failure(BanCause::FailedStop) => matches!(failure.task, Task::Stop | Task::Demote),
+        Source::Failure(BanCause::FatalError) => failure.rc == rc::NOT_CONFIGURED,
+        _ => false,
     }
 }

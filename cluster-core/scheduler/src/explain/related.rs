@@ -1,5 +1,6 @@
 //! Traces scores that come from colocated resources, and the bans that those resources pass on.
 
+use super::parts::Term;
 use super::{Decision, Origin};
 use crate::config::{Config, INFINITY, NodeIdx, ResourceIdx, Role};
 use crate::lower::{Affinity, Facts, Source};
@@ -17,6 +18,7 @@ impl Side {
         if self == Side::Primary { affinity.primary } else { affinity.dependent }
     }
 
+    /// The primitive's affinities in which the other resource is on this side.
     fn affinities(self, facts: &Facts, primitive: ResourceIdx) -> impl Iterator<Item = &Affinity> {
         let item = facts.item(primitive);
         let indices = if self == Side::Primary { &item.primaries } else { &item.dependents };
@@ -42,6 +44,7 @@ impl Side {
     }
 }
 
+/// An affinity, seen from one of its two resources.
 #[derive(Clone, Copy)]
 pub(super) struct Relation<'a> {
     affinity: &'a Affinity,
@@ -67,8 +70,8 @@ impl<'a> Decision<'a> {
                 side.affinities(self.facts, primitive).find(|affinity| affinity.source == *source)?;
             Some(Relation { affinity, side })
         };
-        // A member in the middle of a group has both relations. Its predecessor matters on nodes where that is not
-        // placed.
+        // A member in the middle of a group has both relations. On the predecessor's node, only the successor can have
+        // changed the score.
         match (find(Side::Primary), find(Side::Dependent)) {
             (Some(primary), Some(dependent)) if self.primary_nodes(primary.affinity).contains(&node) => {
                 Some(dependent)
@@ -80,33 +83,36 @@ impl<'a> Decision<'a> {
     /// The nodes of the primary, in the role that the affinity asks for.
     fn primary_nodes(&self, affinity: &Affinity) -> Vec<NodeIdx> {
         // A mandatory colocation with a group needs its last member. Any other needs only the first.
-        let decisive = |rsc| {
+        let placement_of = |rsc| {
             let mut primitives = self.cluster.config.primitives_of(rsc);
-            Some(self.placement[if affinity.binds() { primitives.last() } else { primitives.next() }?])
+            let member = if affinity.binds() { primitives.last() } else { primitives.next() };
+            member.map(|member| self.placement[member])
         };
         let Some(copies) = self.facts.copies(affinity.primary) else {
-            return decisive(affinity.primary).and_then(|placed| placed.node).into_iter().collect();
+            return placement_of(affinity.primary).and_then(|placed| placed.node).into_iter().collect();
         };
         let role = self.primary_role(affinity);
         let instances = copies.instances.iter().filter(|instance| {
-            role.is_none_or(|role| decisive(instance.actor).is_some_and(|placed| placed.role == role))
+            role.is_none_or(|role| placement_of(instance.actor).is_some_and(|placed| placed.role == role))
         });
         let mut nodes: Vec<NodeIdx> =
-            instances.filter_map(|instance| decisive(instance.seat)?.node).collect();
+            instances.filter_map(|instance| placement_of(instance.seat)?.node).collect();
         nodes.sort_by_key(|node| node.index());
         nodes.dedup();
         nodes
     }
 
+    /// The role that the affinity requires of its primary, if the primary is promotable.
     fn primary_role(&self, affinity: &Affinity) -> Option<Role> {
         let has_roles = self.facts.copies(affinity.primary).is_some_and(|copies| copies.promotion.is_some());
         affinity.primary_role.filter(|_| has_roles)
     }
 
+    /// Words the contribution of `score` that the relation has made.
     pub(super) fn describe_relation(&self, relation: Relation, score: i32) -> String {
         let (config, affinity) = (&self.cluster.config, relation.affinity);
         let other = self.name(relation.other());
-        let origin = match &affinity.source {
+        let source_text = match &affinity.source {
             Source::Colocation(id) => format!(" (colocation constraint '{id}')"),
             Source::Group(group) => format!(" (group '{}')", self.name(*group)),
             Source::Bundle(bundle) => format!(" (bundle '{}')", self.name(*bundle)),
@@ -120,15 +126,15 @@ impl<'a> Decision<'a> {
         };
         if relation.side == Side::Dependent {
             let preference_text = if (score < 0) == (affinity.score < 0) { "prefers" } else { "avoids" };
-            return format!("'{other}' {constraint_text} it and {preference_text} this node{origin}");
+            return format!("'{other}' {constraint_text} it and {preference_text} this node{source_text}");
         }
         let nodes: Vec<&str> =
-            self.primary_nodes(affinity).into_iter().map(|at| config[at].name.as_str()).collect();
+            self.primary_nodes(affinity).into_iter().map(|node| config[node].name.as_str()).collect();
         let location =
             if nodes.is_empty() { "nowhere".to_owned() } else { format!("on {}", nodes.join(", ")) };
         let state =
             self.primary_role(affinity).map_or("placed".to_owned(), |role| role.as_str().to_lowercase());
-        format!("it {constraint_text} '{other}', which is {state} {location}{origin}")
+        format!("it {constraint_text} '{other}', which is {state} {location}{source_text}")
     }
 
     /// Finds the bans that keep the other resource from the node, through any number of colocations.
@@ -138,30 +144,34 @@ impl<'a> Decision<'a> {
         if !relation.affinity.binds() {
             return origins;
         }
-        for primitive in
-            relation.side.reachable(config, self.facts, config.primitives_of(relation.other()).collect())
-        {
+        let others = config.primitives_of(relation.other()).collect();
+        for primitive in relation.side.reachable(config, self.facts, others) {
             if self.placement[primitive].node == Some(node) {
                 continue;
             }
-            let is_excluded = self.placement.score(primitive, node).is_some_and(|score| score < 0);
-            let is_unplaced = is_excluded && self.placement[primitive].node.is_none();
             for term in self.terms(primitive, node) {
-                let is_ban = term.score <= -INFINITY || (term.score < 0 && is_unplaced);
                 // A dependent is placed later, so only its configured preferences can have counted.
                 let has_counted = relation.side == Side::Primary || term.stated_for.is_some();
-                let is_passed_on =
-                    self.relation(primitive, node, term.source).is_some_and(|next| next.affinity.binds());
-                if !is_ban || !has_counted || is_passed_on || *term.source == Source::InstanceLimit {
+                if !has_counted || !self.is_original_ban(primitive, node, &term) {
                     continue;
                 }
-                let subject = term.stated_for.unwrap_or(primitive);
-                let origin = Origin { resource: self.name(subject), part: self.part(subject, node, &term) };
+                let banned = term.stated_for.unwrap_or(primitive);
+                let origin = Origin { resource: self.name(banned), part: self.part(banned, node, &term) };
                 if !origins.contains(&origin) {
                     origins.push(origin);
                 }
             }
         }
         origins
+    }
+
+    /// Whether the term keeps the primitive from the node by itself, and not by passing on another resource's ban.
+    fn is_original_ban(&self, primitive: ResourceIdx, node: NodeIdx, term: &Term) -> bool {
+        let is_excluded = self.placement.score(primitive, node).is_some_and(|score| score < 0);
+        let is_unplaced = is_excluded && self.placement[primitive].node.is_none();
+        let is_ban = term.score <= -INFINITY || (term.score < 0 && is_unplaced);
+        let is_passed_on =
+            self.relation(primitive, node, term.source).is_some_and(|next| next.affinity.binds());
+        is_ban && !is_passed_on && *term.source != Source::InstanceLimit
     }
 }

@@ -2,17 +2,18 @@
 //! Pacemaker's graph format.
 
 mod attributes;
+mod configured;
 mod names;
 mod notify;
+mod priority;
+mod recheck;
 mod routing;
 
 pub use names::{key, task_name};
 
-use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
-use crate::lower::Affinity;
-use crate::observe::Verdict;
+use crate::config::{NodeIdx, ResourceIdx};
 use crate::plan::{Plan, PlanContext};
-use crate::steps::{Mark, Step, StepIdx, Task, Verb, When, guests_on};
+use crate::steps::{Step, StepIdx, Task, Verb, guests_on};
 use attributes::Attributes;
 use rhapsody_transition::{Action, ActionId, ActionKind, ActionResource, Transition};
 use std::collections::BTreeMap;
@@ -22,7 +23,7 @@ pub fn transition(ctx: PlanContext, plan: &Plan) -> Transition {
     let settings = &ctx.config.settings;
     let mut exporter = Exporter::new(ctx, plan);
     let mut actions = Vec::with_capacity(plan.graph.actions().count());
-    actions.extend(plan.graph.actions().map(|at| exporter.action(at)));
+    actions.extend(plan.graph.actions().map(|step| exporter.action(step)));
     Transition {
         actions,
         cluster_delay_ms: settings.cluster_delay_ms,
@@ -31,30 +32,8 @@ pub fn transition(ctx: PlanContext, plan: &Plan) -> Transition {
         migration_limit: settings.migration_limit,
         start_failure_is_fatal: settings.start_failure_is_fatal,
         // Computed last, because the parameters of actions may have rules too.
-        recheck_at: [ctx.observed.recheck_at, uncounted_failure_expires(ctx), ctx.input.next_rule_change()]
-            .into_iter()
-            .flatten()
-            .min(),
+        recheck_at: recheck::recheck_at(ctx),
     }
-}
-
-/// A failed probe has no fail count that could expire, so a live cluster schedules again when the failure itself
-/// expires.
-fn uncounted_failure_expires(ctx: PlanContext) -> Option<i64> {
-    let PlanContext { input, config, observed, .. } = ctx;
-    let expiring =
-        config.primitives().filter(|&primitive| input.live && config[primitive].failure_timeout_s > 0);
-    let times = expiring.flat_map(|primitive| {
-        let uncounted = observed[primitive]
-            .histories
-            .iter()
-            .filter(move |history| observed[primitive].fail_count(history.node).is_none());
-        let records = uncounted.flat_map(|history| observed.records(history));
-        let failures =
-            records.filter(|record| matches!(record.result, Verdict::Failed | Verdict::Unavailable));
-        failures.map(move |record| record.time.saturating_add(config[primitive].failure_timeout_s))
-    });
-    times.filter(|&time| time > input.now).min()
 }
 
 /// Builds one action at a time, because all actions with their parameters need much memory.
@@ -69,21 +48,24 @@ pub struct Exporter<'a> {
 impl<'a> Exporter<'a> {
     pub fn new(ctx: PlanContext<'a>, plan: &'a Plan) -> Exporter<'a> {
         let mut ids = vec![0; plan.graph.capacity()];
-        plan.graph.actions().zip(1..).for_each(|(at, id)| ids[at.index()] = id);
+        for (step, id) in plan.graph.actions().zip(1..) {
+            ids[step.index()] = id;
+        }
         Exporter { ctx, plan, ids, attributes: Attributes::new(ctx, plan) }
     }
 
-    pub fn action(&mut self, at: StepIdx) -> Action {
-        let step = self.plan.graph.step(&self.plan.steps, at);
-        let mut action = self.heading(at);
+    /// Builds the complete action of a step.
+    pub fn action(&mut self, index: StepIdx) -> Action {
+        let step = self.plan.graph.step(&self.plan.steps, index);
+        let mut action = self.heading(index);
         let is_pseudo = action.kind == ActionKind::Pseudo;
         action.resource = step.resource.filter(|_| !is_pseudo).and_then(|primitive| self.resource(primitive));
-        action.params = self.attributes.for_step(step, is_pseudo);
+        action.params = self.attributes.for_step(step, reported_node(step, action.kind));
         action.downed =
             self.downed(step).into_iter().map(|node| self.ctx.config[node].id.to_string()).collect();
-        action.priority = self.priority(step);
+        action.priority = priority::priority(self.ctx, step);
         action.inputs =
-            self.plan.graph.inputs(at).iter().map(|input| ActionId(self.ids[input.index()])).collect();
+            self.plan.graph.inputs(index).iter().map(|input| ActionId(self.ids[input.index()])).collect();
         action.reason = step.node.and_then(|node| match step.task {
             Task::Fence => Some(self.plan.steps.fencings[node.index()].as_ref()?.reason.clone()),
             Task::Unfence => self.plan.steps.unfencings[node.index()].as_ref()?.reason.clone(),
@@ -93,19 +75,20 @@ impl<'a> Exporter<'a> {
     }
 
     /// Builds only the identifying fields of an action, without its resource, parameters or inputs.
-    pub fn heading(&self, at: StepIdx) -> Action {
+    pub fn heading(&self, index: StepIdx) -> Action {
         let (config, steps) = (self.ctx.config, &self.plan.steps);
-        let step = self.plan.graph.step(steps, at);
+        let step = self.plan.graph.step(steps, index);
         let kind = self.kind(step);
-        let node = step.node.filter(|_| kind != ActionKind::Pseudo || step.task == Task::Fence);
+        let node = reported_node(step, kind);
         let step_key = key(self.ctx, steps, step);
         let (key, internal_key) = match names::history_key(self.ctx, steps, step) {
             Some(key) if key != step_key => (key, Some(step_key)),
             _ => (step_key, None),
         };
-        let router = node.filter(|_| step.resource.is_some()).and_then(|_| routing::router(self.ctx, step));
+        let router =
+            if node.is_some() && step.resource.is_some() { routing::router(self.ctx, step) } else { None };
         Action {
-            id: ActionId(self.ids[at.index()]),
+            id: ActionId(self.ids[index.index()]),
             kind,
             task: task_name(self.ctx, steps, step).into_owned(),
             key,
@@ -125,6 +108,7 @@ impl<'a> Exporter<'a> {
     fn kind(&self, step: &Step) -> ActionKind {
         match step.task {
             _ if step.implied => ActionKind::Pseudo,
+            // In a live migration, `migrate_from` does the work of the start.
             Task::Change(Verb::Start) if step.resource.is_some_and(|primitive| self.migrates(primitive)) => {
                 ActionKind::Pseudo
             }
@@ -149,14 +133,13 @@ impl<'a> Exporter<'a> {
     fn resource(&self, primitive: ResourceIdx) -> Option<ActionResource> {
         let resource = &self.ctx.config[primitive];
         let agent = resource.agent()?;
-        let recorded = self.ctx.observed[primitive].history_id.as_ref();
-        let (id, long_id) = match recorded {
+        let history_id = self.ctx.observed[primitive].history_id.as_ref();
+        let (id, long_id) = match history_id.filter(|&id| *id != resource.name) {
             _ if resource.unique || resource.instance.is_none() => (&resource.id, None),
-            Some(recorded) if *recorded != resource.name && resource.is_removed() => {
-                (recorded, Some(&resource.id))
-            }
-            Some(recorded) if *recorded != resource.name => (&resource.name, Some(recorded)),
-            _ => (&resource.name, Some(&resource.id)),
+            // A surplus instance has to be stopped under the numbered id that it was started with.
+            Some(numbered_id) if resource.is_removed() => (numbered_id, Some(&resource.id)),
+            Some(numbered_id) => (&resource.name, Some(numbered_id)),
+            None => (&resource.name, Some(&resource.id)),
         };
         Some(ActionResource {
             id: id.to_string(),
@@ -178,42 +161,9 @@ impl<'a> Exporter<'a> {
             _ => Vec::new(),
         }
     }
+}
 
-    /// Actions that complete a change of a clone get the highest priority, so that their dependents need not wait.
-    fn priority(&self, step: &Step) -> i32 {
-        let Some(resource) = step.resource.map(|rsc| &self.ctx.config[rsc]) else { return 0 };
-        match step.task {
-            Task::Milestone(_, Mark::End) if resource.as_group().is_none() => INFINITY,
-            Task::Milestone(_, Mark::Notify(When::Post) | Mark::Notified(When::Post))
-            | Task::Notify(_, When::Post)
-            | Task::FencingNotice(_) => INFINITY,
-            _ => step
-                .resource
-                .map_or(0, |rsc| resource.priority.saturating_add(self.promotion_colocation_score(rsc)))
-                .clamp(0, INFINITY),
-        }
-    }
-
-    /// The first member of a promotable group also has the scores of the colocations that draw its
-    /// promotion to its node (promotion/cloned-group-with-primitive).
-    fn promotion_colocation_score(&self, primitive: ResourceIdx) -> i32 {
-        let PlanContext { config, facts, placement, .. } = self.ctx;
-        let is_first_member_of =
-            |group: ResourceIdx| config[group].as_group().is_some() && config[group].children[0] == primitive;
-        if !config[primitive].parent.is_some_and(is_first_member_of) || !config.is_promotable(primitive) {
-            return 0;
-        }
-        let is_met = |affinity: &&Affinity| {
-            let mut primaries = config.primitives_of(affinity.primary).map(|primary| placement[primary]);
-            primaries.any(|primary| {
-                primary.node.is_some()
-                    && primary.node == placement[primitive].node
-                    && affinity.primary_role.is_none_or(|role| role == primary.role)
-            })
-        };
-        let as_dependent =
-            facts.affinities.iter().filter(|affinity| affinity.dependent == config.outermost(primitive));
-        let promoting = as_dependent.filter(|affinity| affinity.dependent_role == Some(Role::Promoted));
-        promoting.filter(is_met).fold(0, |sum, affinity| sum.saturating_add(affinity.score))
-    }
+/// The node that the action of a step names. A pseudo-action has none, unless it stands for fencing.
+fn reported_node(step: &Step, kind: ActionKind) -> Option<NodeIdx> {
+    step.node.filter(|_| kind != ActionKind::Pseudo || step.task == Task::Fence)
 }

@@ -6,7 +6,6 @@ use std::borrow::Cow;
 
 /// The `operation` of an action.
 pub fn task_name<'a>(ctx: PlanContext<'a>, steps: &Steps, step: &Step) -> Cow<'a, str> {
-    let node = || step.node.map_or("", |node| &ctx.config[node].name);
     Cow::Borrowed(match step.task {
         Task::Change(verb) | Task::Milestone(verb, Mark::Begin) => verb.name(),
         Task::Milestone(verb, Mark::End) => completed_name(verb),
@@ -23,16 +22,20 @@ pub fn task_name<'a>(ctx: PlanContext<'a>, steps: &Steps, step: &Step) -> Cow<'a
         Task::ClearHistory => "lrm_delete",
         Task::Fence | Task::Unfence => "stonith",
         Task::Shutdown => "do_shutdown",
-        Task::Vacated => return format!("load_stopped_{}", node()).into(),
-        Task::Barrier(at) => {
-            let (id, counts_instances) = &steps.barriers[at as usize];
+        Task::Vacated => return format!("load_stopped_{}", node_name(ctx, step)).into(),
+        Task::Barrier(position) => {
+            let (id, counts_instances) = &steps.barriers[position as usize];
             return format!("{}one-or-more:{id}", if *counts_instances { "clone-" } else { "" }).into();
         }
     })
 }
 
+fn node_name<'a>(ctx: PlanContext<'a>, step: &Step) -> &'a str {
+    step.node.map_or("", |node| &ctx.config[node].name)
+}
+
 /// The name of the pseudo-action that ends a collection's change.
-pub(super) fn completed_name(verb: Verb) -> &'static str {
+fn completed_name(verb: Verb) -> &'static str {
     match verb {
         Verb::Start => "running",
         Verb::Stop => "stopped",
@@ -44,8 +47,8 @@ pub(super) fn completed_name(verb: Verb) -> &'static str {
 /// The name and interval of the operation that a step begins or cancels.
 pub(super) fn recurring<'a>(ctx: PlanContext<'a>, step: &Step) -> Option<(&'a str, u64)> {
     match step.task {
-        Task::Monitor(at) | Task::Cancel(Recurring::Configured(at)) => {
-            let operation = &ctx.config[step.resource?].operations[at as usize];
+        Task::Monitor(position) | Task::Cancel(Recurring::Configured(position)) => {
+            let operation = &ctx.config[step.resource?].operations[position as usize];
             Some((&operation.name, operation.interval_ms))
         }
         Task::Cancel(Recurring::Recorded { entry, interval_ms }) => {
@@ -55,14 +58,19 @@ pub(super) fn recurring<'a>(ctx: PlanContext<'a>, step: &Step) -> Option<(&'a st
     }
 }
 
-/// A step that belongs to a notification.
+/// The words that identify a step of a notification, in its key and in its `CRM_meta_notify_*` attributes.
 pub(super) struct Notification {
-    pub when: &'static str,
+    /// `pre` or `post`.
+    pub notify_type: &'static str,
+    /// The change that the notification is about.
     pub verb: Verb,
+    /// The type, with the prefix `confirmed-` for the milestone that ends the notification.
     pub key_type: &'static str,
+    /// The name of the action that the notification precedes or follows.
     pub key_operation: &'static str,
 }
 
+/// Returns `None` for a task that is not part of a notification.
 pub(super) fn notification(task: Task) -> Option<Notification> {
     let (verb, mark) = match task {
         Task::Notify(verb, when) => (verb, Mark::Notify(when)),
@@ -70,19 +78,19 @@ pub(super) fn notification(task: Task) -> Option<Notification> {
         Task::FencingNotice(mark) => (Verb::Stop, mark),
         _ => return None,
     };
-    let (when, key_type) = match mark {
+    let (notify_type, key_type) = match mark {
         Mark::Begin | Mark::End => return None,
         Mark::Notify(When::Pre) => ("pre", "pre"),
         Mark::Notified(When::Pre) => ("pre", "confirmed-pre"),
         Mark::Notify(When::Post) => ("post", "post"),
         Mark::Notified(When::Post) => ("post", "confirmed-post"),
     };
-    let key_operation = match task {
-        Task::FencingNotice(_) => "stonith",
-        _ if when == "pre" => verb.name(),
+    let key_operation = match (task, mark) {
+        (Task::FencingNotice(_), _) => "stonith",
+        (_, Mark::Notify(When::Pre) | Mark::Notified(When::Pre)) => verb.name(),
         _ => completed_name(verb),
     };
-    Some(Notification { when, verb, key_type, key_operation })
+    Some(Notification { notify_type, verb, key_type, key_operation })
 }
 
 /// The key of a step, with the instance number that it has in this transition.
@@ -90,6 +98,7 @@ pub fn key(ctx: PlanContext, steps: &Steps, step: &Step) -> String {
     let Some(rsc) = step.resource else { return key_of_node(ctx, steps, step) };
     let id = &ctx.config[rsc].id;
     match notification(step.task) {
+        // The milestones of a notification have another form of key than the calls of the agent.
         Some(notice) if !matches!(step.task, Task::Notify(..)) => {
             format!("{id}_{}_notify_{}_0", notice.key_type, notice.key_operation)
         }
@@ -103,20 +112,21 @@ pub(super) fn history_key(ctx: PlanContext, steps: &Steps, step: &Step) -> Optio
     Some(key_with_id(id, ctx, steps, step))
 }
 
+/// `ID_OPERATION_INTERVAL`. The operation of a `notify` action also names the change.
 fn key_with_id(id: &str, ctx: PlanContext, steps: &Steps, step: &Step) -> String {
     if let Some((name, interval_ms)) = recurring(ctx, step) {
         return format!("{id}_{name}_{interval_ms}");
     }
     let task = task_name(ctx, steps, step);
     match notification(step.task).filter(|_| task == "notify") {
-        Some(notice) => format!("{id}_{}_notify_{}_0", notice.when, notice.verb.name()),
+        Some(notice) => format!("{id}_{}_notify_{}_0", notice.notify_type, notice.verb.name()),
         None => [id, "_", &task, "_0"].concat(),
     }
 }
 
 fn key_of_node(ctx: PlanContext, steps: &Steps, step: &Step) -> String {
     let task = task_name(ctx, steps, step);
-    let name = step.node.map_or("", |node| &ctx.config[node].name);
+    let name = node_name(ctx, step);
     match step.task {
         Task::Fence | Task::Unfence => format!("{task}-{name}-{}", fence_action(steps, step)),
         Task::Shutdown => format!("{task}-{name}"),
@@ -124,6 +134,7 @@ fn key_of_node(ctx: PlanContext, steps: &Steps, step: &Step) -> String {
     }
 }
 
+/// `reboot` or `off` for a fencing step, and `on` for an unfencing step.
 pub(super) fn fence_action(steps: &Steps, step: &Step) -> &'static str {
     let fencing =
         step.node.filter(|_| step.task == Task::Fence).and_then(|node| steps.fencings[node.index()].as_ref());

@@ -7,6 +7,7 @@ use crate::steps::{Step, Task, Verb};
 /// The member that holds the connection of the step's node.
 pub(super) fn router(ctx: PlanContext, step: &Step) -> Option<NodeIdx> {
     let connection = ctx.config[step.node?].connection?;
+    // A connection whose migration is half done has already left its source.
     if ctx.observed[connection].migration.is_some() {
         return ctx.target(connection);
     }
@@ -22,14 +23,16 @@ pub(super) fn host(ctx: PlanContext, step: &Step) -> Option<NodeIdx> {
     }
 }
 
-/// Stops, demotes, cancels and migrations are done before the connection or container moves; other steps, afterwards.
+/// The node of a connection or container while the step runs. Stops, demotes, cancels and migrations are done before
+/// it moves, and other steps afterwards.
 fn node_during(ctx: PlanContext, step: &Step, primitive: ResourceIdx) -> Option<NodeIdx> {
-    let (from, to) = (ctx.current(primitive), ctx.target(primitive));
+    let (source, target) = (ctx.current(primitive), ctx.target(primitive));
     let precedes_move = match step.task {
         Task::Change(verb) | Task::Notify(verb, _) => matches!(verb, Verb::Stop | Verb::Demote),
         Task::Cancel(_) | Task::MigrateTo | Task::MigrateFrom => true,
         _ => false,
     };
-    let is_lost = from.is_some_and(|node| !ctx.is_up(node));
-    if precedes_move && (!is_lost || step.implied) { from.or(to) } else { to.or(from) }
+    // Nothing can be executed through a lost node, but an implied step is not executed.
+    let source_is_lost = source.is_some_and(|node| !ctx.is_up(node));
+    if precedes_move && (!source_is_lost || step.implied) { source.or(target) } else { target.or(source) }
 }

@@ -1,106 +1,89 @@
-//! Detects cycles among the waits of steps.
+//! Finds and reports steps that wait for each other.
 
 use super::Graph;
 use crate::Issue;
 use crate::plan::PlanContext;
 use crate::precedence::{Precedence, Precedences};
-use crate::resolve::Adjacency;
 use crate::steps::{StepIdx, Steps};
+use rhapsody_xml::Document;
 use rustc_hash::FxHashSet;
-
-/// Goes through the candidate waits in order, and drops each that is part of a cycle.
-pub(super) fn without_cycles(
-    size: usize,
-    waits: &[Precedence],
-    candidates: Vec<Precedence>,
-) -> Vec<Precedence> {
-    if candidates.is_empty() {
-        return candidates;
-    }
-    let followers = Adjacency::new(size, waits.iter().map(|wait| (wait.before.index(), wait.after)));
-    let weak = Adjacency::new(
-        size,
-        candidates.iter().enumerate().map(|(number, wait)| (wait.before.index(), number)),
-    );
-    let mut is_kept = vec![true; candidates.len()];
-    // For each step, the last candidate whose search has reached it. That saves clearing a set for each search.
-    let mut seen_in = vec![usize::MAX; size];
-    for (round, candidate) in candidates.iter().enumerate() {
-        let mut stack = vec![candidate.after];
-        while let Some(at) = stack.pop().filter(|_| seen_in[candidate.before.index()] != round) {
-            let remaining = weak.of(at.index()).iter().filter(|&&number| is_kept[number]);
-            let next = followers
-                .of(at.index())
-                .iter()
-                .copied()
-                .chain(remaining.map(|&number| candidates[number].after));
-            stack.extend(next.filter(|step| std::mem::replace(&mut seen_in[step.index()], round) != round));
-        }
-        is_kept[round] = seen_in[candidate.before.index()] != round;
-    }
-    candidates.into_iter().zip(is_kept).filter_map(|(wait, is_kept)| is_kept.then_some(wait)).collect()
-}
-
-/// Names each constraint that is part of a cycle, or else the resources in it.
-pub fn cycles(ctx: PlanContext, steps: &Steps, precedences: &Precedences, graph: &Graph) -> Vec<Issue> {
-    let doc = ctx.input.doc;
-    let describe = |cycle: Vec<StepIdx>| {
-        let edges: FxHashSet<(StepIdx, StepIdx)> =
-            cycle.iter().copied().cycle().skip(1).zip(cycle.iter().copied()).collect();
-        let is_in_cycle = |wait: &Precedence| edges.contains(&(wait.before, wait.after));
-        let sources = precedences
-            .sources
-            .iter()
-            .filter(|(_, waits)| precedences.waits[waits.clone()].iter().any(is_in_cycle));
-        let mut ids: Vec<&str> = sources.filter_map(|&(constraint, _)| doc.attr(constraint, "id")).collect();
-        let subject = if ids.is_empty() { "resources" } else { "order constraints" };
-        if ids.is_empty() {
-            let resources = cycle.iter().filter_map(|&at| graph.step(steps, at).resource);
-            ids.extend(resources.map(|rsc| ctx.config[rsc].id.as_str()));
-        }
-        ids.sort_unstable();
-        ids.dedup();
-        let text = format!(
-            "Actions wait for each other and cannot be done; see the {subject} '{}'",
-            ids.join("', '")
-        );
-        Issue::warning(ids.first().copied().unwrap_or_default(), text)
-    };
-    let mut issues: Vec<Issue> = find_cycles(graph).into_iter().map(describe).collect();
-    issues.dedup();
-    issues
-}
 
 /// The limit of reported cycles. More would not help to find the mistake.
 const MAX_REPORTED_CYCLES: usize = 8;
 
+/// Warns about each cycle, naming the constraints that are part of it, or else its resources.
+pub fn cycles(ctx: PlanContext, steps: &Steps, precedences: &Precedences, graph: &Graph) -> Vec<Issue> {
+    let mut issues = Vec::new();
+    for cycle in find_cycles(graph) {
+        let constraint_ids = constraints_in(ctx.input.doc, precedences, &cycle);
+        if constraint_ids.is_empty() {
+            let resources = cycle.iter().filter_map(|&step| graph.step(steps, step).resource);
+            issues.push(warning("resources", resources.map(|rsc| ctx.config[rsc].id.as_str()).collect()));
+        } else {
+            issues.push(warning("order constraints", constraint_ids));
+        }
+    }
+    issues.dedup();
+    issues
+}
+
+/// The ids of the constraints from which a wait of the cycle comes.
+fn constraints_in<'a>(doc: &'a Document, precedences: &Precedences, cycle: &[StepIdx]) -> Vec<&'a str> {
+    let awaited = cycle.iter().copied().cycle().skip(1);
+    let edges: FxHashSet<(StepIdx, StepIdx)> = awaited.zip(cycle.iter().copied()).collect();
+    let is_in_cycle = |wait: &Precedence| edges.contains(&(wait.before, wait.after));
+    precedences
+        .sources
+        .iter()
+        .filter(|(_, waits)| precedences.waits[waits.clone()].iter().any(is_in_cycle))
+        .filter_map(|&(constraint, _)| doc.attr(constraint, "id"))
+        .collect()
+}
+
+fn warning(subject: &str, mut ids: Vec<&str>) -> Issue {
+    ids.sort_unstable();
+    ids.dedup();
+    let text =
+        format!("Actions wait for each other and cannot be done; see the {subject} '{}'", ids.join("', '"));
+    Issue::warning(ids.first().copied().unwrap_or_default(), text)
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Visit {
+    Never,
+    OnPath,
+    Finished,
+}
+
+/// A step on the path of the depth-first search.
+struct Frame {
+    step: StepIdx,
+    /// The position of the input that is visited next.
+    next_input: usize,
+}
+
 /// Cycles, each as a list of steps of which every one waits for the next.
 fn find_cycles(graph: &Graph) -> Vec<Vec<StepIdx>> {
-    #[derive(Clone, Copy, PartialEq)]
-    enum Visit {
-        Never,
-        OnPath,
-        Finished,
-    }
     let mut visits = vec![Visit::Never; graph.capacity()];
-    let (mut path, mut cycles): (Vec<(StepIdx, usize)>, _) = (Vec::new(), Vec::new());
+    let mut path: Vec<Frame> = Vec::new();
+    let mut cycles: Vec<Vec<StepIdx>> = Vec::new();
     for root in graph.actions() {
         if visits[root.index()] == Visit::Never {
-            path.push((root, 0));
+            path.push(Frame { step: root, next_input: 0 });
         }
-        while let Some((at, next)) = path.last_mut() {
-            visits[at.index()] = Visit::OnPath;
-            let Some(&input) = graph.inputs(*at).get(*next) else {
-                visits[at.index()] = Visit::Finished;
+        while let Some(frame) = path.last_mut() {
+            visits[frame.step.index()] = Visit::OnPath;
+            let Some(&input) = graph.inputs(frame.step).get(frame.next_input) else {
+                visits[frame.step.index()] = Visit::Finished;
                 path.pop();
                 continue;
             };
-            *next += 1;
+            frame.next_input += 1;
             match visits[input.index()] {
-                Visit::Never => path.push((input, 0)),
+                Visit::Never => path.push(Frame { step: input, next_input: 0 }),
                 Visit::OnPath if cycles.len() < MAX_REPORTED_CYCLES => {
-                    cycles
-                        .push(path.iter().map(|&(step, _)| step).skip_while(|&step| step != input).collect());
+                    let steps = path.iter().map(|frame| frame.step);
+                    cycles.push(steps.skip_while(|&step| step != input).collect());
                 }
                 Visit::OnPath | Visit::Finished => {}
             }

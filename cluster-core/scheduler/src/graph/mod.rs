@@ -5,14 +5,15 @@
 mod cycles;
 mod notices;
 mod probes;
+mod weak_waits;
 
 pub use cycles::cycles;
 pub use notices::changing;
 
 use crate::plan::PlanContext;
-use crate::precedence::{Precedence, Precedences};
+use crate::precedence::Precedences;
 use crate::resolve::{Adjacency, Resolution};
-use crate::steps::{Step, StepIdx, Steps, Task};
+use crate::steps::{Step, StepIdx, Steps};
 
 /// The steps that run, each with the steps that it waits for.
 pub struct Graph {
@@ -25,27 +26,16 @@ pub struct Graph {
 
 /// Keeps the steps that run and the waits between them, and adds the notifications.
 pub fn select(ctx: PlanContext, steps: &Steps, precedences: &Precedences, resolution: &Resolution) -> Graph {
-    let mut runs: Vec<bool> = steps.iter().map(|(at, _)| resolution.runs(steps, at)).collect();
+    let mut runs: Vec<bool> = steps.iter().map(|(step, _)| resolution.runs(steps, step)).collect();
     let (notices, mut waits) = notices::derive(ctx, steps, resolution);
     runs.resize(steps.count() + notices.len(), true);
     waits.extend(&precedences.waits);
     let bypasses = precedences.bypasses.iter().filter(|(milestone, _)| !runs[milestone.index()]);
     waits.extend(bypasses.map(|&(_, wait)| wait));
     waits.extend(probes::waits(ctx, steps, precedences, &runs));
-    let is_relevant = |wait: &Precedence| runs[wait.before.index()] && runs[wait.after.index()];
-    waits.retain(|wait| is_relevant(wait) && wait.before != wait.after);
-
-    // A migration does not wait for a start that only completes another migration.
-    let ends_migration = |step: &Step| {
-        let arrival = step.resource.and_then(|primitive| steps.find(primitive, Task::MigrateFrom));
-        arrival.is_some_and(|arrival| runs[arrival.index()])
-    };
-    let weak = precedences
-        .weak_waits
-        .iter()
-        .filter(|wait| is_relevant(wait) && !ends_migration(&steps[wait.before]));
-    let acyclic = cycles::without_cycles(runs.len(), &waits, weak.copied().collect());
-    waits.extend(acyclic);
+    waits.retain(|wait| runs[wait.before.index()] && runs[wait.after.index()] && wait.before != wait.after);
+    let weak_waits = weak_waits::select(steps, &runs, &waits, &precedences.weak_waits);
+    waits.extend(weak_waits);
 
     waits.sort_unstable_by_key(|wait| (wait.after, wait.before));
     waits.dedup_by_key(|wait| (wait.after, wait.before));
@@ -59,20 +49,25 @@ impl Graph {
         self.runs.len()
     }
 
+    /// The steps that are carried out, in the order of their indices.
     pub fn actions(&self) -> impl Iterator<Item = StepIdx> + Clone {
-        (0..self.runs.len() as u32).map(StepIdx).filter(|&at| self.runs(at))
+        (0..self.runs.len() as u32).map(StepIdx).filter(|&step| self.runs(step))
     }
 
-    pub fn runs(&self, at: StepIdx) -> bool {
-        self.runs[at.index()]
+    pub fn runs(&self, step: StepIdx) -> bool {
+        self.runs[step.index()]
     }
 
     /// The steps that this one waits for.
-    pub fn inputs(&self, at: StepIdx) -> &[StepIdx] {
-        self.inputs.of(at.index())
+    pub fn inputs(&self, step: StepIdx) -> &[StepIdx] {
+        self.inputs.of(step.index())
     }
 
-    pub fn step<'a>(&'a self, steps: &'a Steps, at: StepIdx) -> &'a Step {
-        at.index().checked_sub(steps.count()).map_or_else(|| &steps[at], |notice| &self.notices[notice])
+    /// Looks up a step of `steps`, or a notification that the graph has added.
+    pub fn step<'a>(&'a self, steps: &'a Steps, step: StepIdx) -> &'a Step {
+        match step.index().checked_sub(steps.count()) {
+            Some(notice) => &self.notices[notice],
+            None => &steps[step],
+        }
     }
 }
