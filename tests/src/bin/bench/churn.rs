@@ -8,63 +8,84 @@ const CHANGES: usize = 50_000;
 /// Resources are created and deleted in batches of this size, so that most of them start before they are deleted.
 const BATCH_SIZE: usize = 10;
 const CHANGES_PER_CURL: usize = 1000;
-const PROCESSES: [(&str, &str); 2] =
-    [("node process", "$(grep -o '^[0-9]*' /run/rhapsody/node.pid)"), ("pcsd", "$(pidof -s rhapsody-pcsd)")];
+/// A resource is created, and deleted.
+const CHANGES_PER_RESOURCE: usize = 2;
 
-/// Builds the configuration for one curl, which sends all its requests over one connection.
-fn requests(token: &str, first: usize) -> String {
-    let mut requests = Vec::new();
-    for batch in (first..first + CHANGES_PER_CURL / 2).step_by(BATCH_SIZE) {
-        for options in ["request = PUT\njson = {\"agent\":\"ocf:rhapsody:Dummy\"}", "request = DELETE"] {
-            requests.extend((batch..batch + BATCH_SIZE).map(|number| {
-                format!(
-                    "url = https://localhost:2224/v1/resources/resource-{number}\n{options}\n\
-                     oauth2-bearer = {token}\ninsecure\nfail\noutput = /dev/null\n"
-                )
-            }));
-        }
-    }
-    requests.join("next\n")
-}
+const LOG_IN: &str =
+    "curl -fsk https://localhost:2224/remote/auth -d username=hacluster -d password=rhapsody";
 
-/// Resident anonymous memory on n1, in MiB. The kernel drops and reloads pages of code, which would hide a leak.
-fn memory(lab: &Cluster) -> [f64; 2] {
-    lab.ok("n1", "rhapsody status wait");
-    PROCESSES.map(|(_, pid)| {
-        let kib = lab.ok("n1", &format!("awk '/^RssAnon:/ {{ print $2 }}' /proc/{pid}/status"));
-        kib.trim().parse::<f64>().expect("the kernel reports a number") / 1024.0
-    })
+/// The resident anonymous memory of the daemons on n1. The kernel drops and reloads pages of code, so counting those
+/// would hide a leak.
+#[derive(Clone, Copy)]
+struct Memory {
+    node_process_mib: f64,
+    pcsd_mib: f64,
 }
 
 pub fn measure(table: &mut Table) {
     let changes = std::env::var("CHANGES").ok().and_then(|text| text.parse().ok()).unwrap_or(CHANGES);
+    let lab = start_cluster();
+    let token = lab.ok("n1", "rhapsody token create bench scope=write").trim().to_owned();
+    // The memory after a fifth of the changes, which is shown in the peer's column.
+    let mut baseline = None;
+    for done in (0..changes).step_by(CHANGES_PER_CURL) {
+        if baseline.is_none() && done >= changes / 5 {
+            baseline = Some(idle_memory(&lab));
+        }
+        lab.write("n1", "/run/requests", curl_config(&token, done / CHANGES_PER_RESOURCE));
+        lab.ok("n1", "curl -sS --fail-early -K /run/requests");
+        lab.ok("n1", LOG_IN);
+    }
+    let last = idle_memory(&lab);
+    let mut add_row = |name: &str, mib: fn(Memory) -> f64| {
+        let label = format!("memory of the {name} after {changes} changes (peer: itself after a fifth)");
+        table.add(&label, "MiB", "<= 1.1", vec![mib(last)], Vec::from_iter(baseline.map(mib)));
+    };
+    add_row("node process", |memory| memory.node_process_mib);
+    add_row("pcsd", |memory| memory.pcsd_mib);
+}
+
+fn start_cluster() -> Cluster {
     let lab = Cluster::boot("churn", 2);
+    // The disk is not being measured, and would take most of the time.
+    let mount_tmpfs =
+        "mkdir -p /var/lib/rhapsody/cib && mount -t tmpfs -o mode=700 cib /var/lib/rhapsody/cib";
     for node in lab.nodes() {
-        // Use a tmpfs: the disk is not being measured, and would take most of the time.
-        lab.ok(
-            node,
-            "mkdir -p /var/lib/rhapsody/cib && mount -t tmpfs -o mode=700 cib /var/lib/rhapsody/cib",
-        );
+        lab.ok(node, mount_tmpfs);
     }
     lab.authenticate();
     lab.set_up("churn", &["totem", "token=30000"]);
     lab.ok("n1", "rhapsody cluster start --all --wait=120");
     lab.ok("n1", "rhapsody property set stonith-enabled=false");
-    let token = lab.ok("n1", "rhapsody token create bench scope=write").trim().to_owned();
-    let mut earlier = None;
-    for done in (0..changes).step_by(CHANGES_PER_CURL) {
-        if earlier.is_none() && done >= changes / 5 {
-            earlier = Some(memory(&lab));
+    lab
+}
+
+/// Builds the configuration for one curl, which sends all its requests over one connection.
+fn curl_config(token: &str, first_resource: usize) -> String {
+    let resources = first_resource..first_resource + CHANGES_PER_CURL / CHANGES_PER_RESOURCE;
+    let mut requests = Vec::new();
+    for batch_start in resources.step_by(BATCH_SIZE) {
+        for options in ["request = PUT\njson = {\"agent\":\"ocf:rhapsody:Dummy\"}", "request = DELETE"] {
+            for number in batch_start..batch_start + BATCH_SIZE {
+                requests.push(format!(
+                    "url = https://localhost:2224/v1/resources/resource-{number}\n{options}\n\
+                     oauth2-bearer = {token}\ninsecure\nfail\noutput = /dev/null\n"
+                ));
+            }
         }
-        lab.write("n1", "/run/requests", requests(&token, done / 2));
-        lab.ok("n1", "curl -sS --fail-early -K /run/requests");
-        lab.ok(
-            "n1",
-            "curl -fsk https://localhost:2224/remote/auth -d username=hacluster -d password=rhapsody",
-        );
     }
-    for (index, ((name, _), last)) in PROCESSES.into_iter().zip(memory(&lab)).enumerate() {
-        let what = format!("memory of the {name} after {changes} changes (peer: itself after a fifth)");
-        table.add(&what, "MiB", "<= 1.1", vec![last], earlier.iter().map(|figures| figures[index]).collect());
+    requests.join("next\n")
+}
+
+/// Waits until the cluster is idle, and reads the daemons' memory.
+fn idle_memory(lab: &Cluster) -> Memory {
+    lab.ok("n1", "rhapsody status wait");
+    let anonymous_mib = |pid: &str| {
+        let kib = lab.ok("n1", &format!("awk '/^RssAnon:/ {{ print $2 }}' /proc/{pid}/status"));
+        kib.trim().parse::<f64>().expect("the kernel reports a number") / 1024.0
+    };
+    Memory {
+        node_process_mib: anonymous_mib("$(grep -o '^[0-9]*' /run/rhapsody/node.pid)"),
+        pcsd_mib: anonymous_mib("$(pidof -s rhapsody-pcsd)"),
     }
 }

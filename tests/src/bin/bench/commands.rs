@@ -1,13 +1,15 @@
 //! Compares commands on a file with 300 resources with pcs. Each time covers the whole process, from exec to exit.
 
+use crate::process::{PCS, wall_ms};
 use crate::table::Table;
+use crate::temp;
 use rhapsody_tests::bin_dir;
-use std::fmt::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::Instant;
 
 const RESOURCES: usize = 300;
+const BLOCK_SIZE: usize = 10;
+const BLOCKS: usize = RESOURCES / BLOCK_SIZE;
 
 /// The commands to measure. The installed pcs may not support all of them.
 const COMMANDS: &[&str] = &[
@@ -33,74 +35,37 @@ const COMMANDS: &[&str] = &[
     "status query resource r10 exists",
 ];
 
-/// Generates resources in blocks of ten, with options and operations. Half of the blocks are groups, every fifth is
-/// cloned, and each has a location and an order.
-fn cib() -> String {
-    let (mut resources, mut constraints) = (String::new(), String::new());
-    for group in 0..RESOURCES / 10 {
-        let cloned = group % 5 == 1;
-        if cloned {
-            let _ = write!(resources, "<clone id=\"g{group}-clone\">");
-        }
-        let grouped = group < RESOURCES / 20;
-        if grouped {
-            let _ = write!(resources, "<group id=\"g{group}\">");
-        }
-        for at in 0..10 {
-            let id = format!("r{}", group * 10 + at);
-            if cloned && !grouped && at > 0 {
-                let _ = write!(resources, "</clone><clone id=\"{id}-clone\">");
-            }
-            let _ = write!(
-                resources,
-                "<primitive id=\"{id}\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\">\
-                 <instance_attributes id=\"{id}-ia\"><nvpair id=\"{id}-ia-fake\" name=\"fake\" value=\"{at}\"/></instance_attributes>\
-                 <operations><op id=\"{id}-monitor-interval-10s\" name=\"monitor\" interval=\"10s\" timeout=\"20s\"/>\
-                 <op id=\"{id}-start-interval-0s\" name=\"start\" interval=\"0s\" timeout=\"20s\"/>\
-                 <op id=\"{id}-stop-interval-0s\" name=\"stop\" interval=\"0s\" timeout=\"20s\"/></operations></primitive>"
-            );
-        }
-        resources.push_str(if grouped { "</group>" } else { "" });
-        resources.push_str(if cloned { "</clone>" } else { "" });
-        let _ = write!(
-            constraints,
-            "<rsc_location id=\"l{group}\" rsc=\"r{}\" node=\"n{}\" score=\"100\"/>\
-             <rsc_order id=\"o{group}\" first=\"r{}\" then=\"r{}\"/>",
-            group * 10,
-            1 + group % 3,
-            group * 10,
-            (group * 10 + 11) % RESOURCES
-        );
+pub fn measure(table: &mut Table, runs: usize) {
+    if !Path::new("/usr/lib/ocf/resource.d/heartbeat/Dummy").exists() {
+        println!("resource-agents is not installed: commands on a large file are not measured");
+        return;
     }
-    format!(
-        "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=\"0\" admin_epoch=\"0\">\
-         <configuration><crm_config/><nodes><node id=\"1\" uname=\"n1\"/><node id=\"2\" uname=\"n2\"/><node id=\"3\" uname=\"n3\"/></nodes>\
-         <resources><primitive id=\"fence\" class=\"stonith\" type=\"fence_ipmilan\"/>{resources}</resources>\
-         <constraints>{constraints}</constraints></configuration><status/></cib>"
-    )
+    let file = temp::xml_path("bench-300");
+    let (rhapsody, pcs) = (bin_dir().join("rhapsody"), Path::new(PCS));
+    let cib = cib();
+    // pcs is much slower, so it gets fewer runs.
+    let peer_runs = (runs / 20).max(2);
+    for line in COMMANDS {
+        let ours = times_ms(&rhapsody, &file, &cib, line, runs);
+        assert!(!ours.is_empty(), "{line}");
+        let peer = if pcs.exists() { times_ms(pcs, &file, &cib, line, peer_runs) } else { Vec::new() };
+        table.add(&format!("-f FILE {line}, {RESOURCES} resources"), "ms", "10 ms, 0.025", ours, peer);
+    }
+    let _ = std::fs::remove_file(file);
 }
 
-/// Returns the milliseconds of each run on a fresh file, or an empty list if the command fails.
-fn time(program: &Path, file: &Path, cib: &str, words: &[&str], runs: usize) -> Vec<f64> {
+/// Returns the time of each run on a fresh copy of `cib`, or an empty list if the command fails.
+fn times_ms(program: &Path, file: &Path, cib: &str, line: &str, runs: usize) -> Vec<f64> {
+    let mut command = Command::new(program);
+    command.arg("-f").arg(file).args(line.split(' ')).stdin(Stdio::null());
     let mut times = Vec::new();
-    // The first run fills caches and is not counted.
     for run in 0..=runs {
-        std::fs::write(file, cib).expect("the temporary directory can be written");
-        let begin = Instant::now();
-        let mut command = Command::new(program);
-        command
-            .arg("-f")
-            .arg(file)
-            .args(words)
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null());
-        let succeeded = command.status().is_ok_and(|status| status.success());
-        let ms = begin.elapsed().as_secs_f64() * 1000.0;
-        if !succeeded {
-            println!("{} -f FILE {} does not succeed", program.display(), words.join(" "));
+        temp::write(file, cib);
+        let Some(ms) = wall_ms(&mut command) else {
+            println!("{} -f FILE {line} does not succeed", program.display());
             return Vec::new();
-        }
+        };
+        // The first run fills caches and is not counted.
         if run > 0 {
             times.push(ms);
         }
@@ -108,27 +73,55 @@ fn time(program: &Path, file: &Path, cib: &str, words: &[&str], runs: usize) -> 
     times
 }
 
-pub fn measure(table: &mut Table, runs: usize) {
-    if !Path::new("/usr/lib/ocf/resource.d/heartbeat/Dummy").exists() {
-        println!("resource-agents is not installed: commands on a large file are not measured");
-        return;
+/// Generates three nodes, a fence device, and the primitives `r0` to `r299` in blocks of ten.
+fn cib() -> String {
+    let resources: String = (0..BLOCKS).map(block_resources).collect();
+    let constraints: String = (0..BLOCKS).map(block_constraints).collect();
+    format!(
+        "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" num_updates=\"0\" \
+         admin_epoch=\"0\"><configuration><crm_config/><nodes><node id=\"1\" uname=\"n1\"/>\
+         <node id=\"2\" uname=\"n2\"/><node id=\"3\" uname=\"n3\"/></nodes>\
+         <resources><primitive id=\"fence\" class=\"stonith\" type=\"fence_ipmilan\"/>{resources}</resources>\
+         <constraints>{constraints}</constraints></configuration><status/></cib>"
+    )
+}
+
+/// The first half of the blocks are groups. In every fifth block, the group or else each primitive is cloned.
+fn block_resources(block: usize) -> String {
+    let (is_grouped, is_cloned) = (block < BLOCKS / 2, block % 5 == 1);
+    let first = block * BLOCK_SIZE;
+    let mut resources: Vec<String> = (first..first + BLOCK_SIZE).map(primitive).collect();
+    if is_grouped {
+        resources = vec![format!("<group id=\"g{block}\">{}</group>", resources.concat())];
     }
-    let file = std::env::temp_dir().join(format!("rhapsody-bench-300-{}.xml", std::process::id()));
-    let (ours, pcs) = (bin_dir().join("rhapsody"), Path::new("/usr/sbin/pcs"));
-    let cib = cib();
-    for line in COMMANDS {
-        let words: Vec<&str> = line.split(' ').collect();
-        let our_times = time(&ours, &file, &cib, &words, runs);
-        assert!(!our_times.is_empty(), "{line}");
-        let peer_times =
-            if pcs.exists() { time(pcs, &file, &cib, &words, (runs / 20).max(2)) } else { Vec::new() };
-        table.add(
-            &format!("-f FILE {line}, {RESOURCES} resources"),
-            "ms",
-            "10 ms, 0.025",
-            our_times,
-            peer_times,
-        );
+    if is_cloned {
+        for (index, resource) in resources.iter_mut().enumerate() {
+            let name = if index == 0 { format!("g{block}") } else { format!("r{}", first + index) };
+            *resource = format!("<clone id=\"{name}-clone\">{resource}</clone>");
+        }
     }
-    let _ = std::fs::remove_file(file);
+    resources.concat()
+}
+
+fn primitive(number: usize) -> String {
+    let (id, value) = (format!("r{number}"), number % BLOCK_SIZE);
+    format!(
+        "<primitive id=\"{id}\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\">\
+         <instance_attributes id=\"{id}-ia\"><nvpair id=\"{id}-ia-fake\" name=\"fake\" value=\"{value}\"/>\
+         </instance_attributes><operations>\
+         <op id=\"{id}-monitor-interval-10s\" name=\"monitor\" interval=\"10s\" timeout=\"20s\"/>\
+         <op id=\"{id}-start-interval-0s\" name=\"start\" interval=\"0s\" timeout=\"20s\"/>\
+         <op id=\"{id}-stop-interval-0s\" name=\"stop\" interval=\"0s\" timeout=\"20s\"/>\
+         </operations></primitive>"
+    )
+}
+
+/// A block's first primitive prefers a node, and starts before the second primitive of the next block.
+fn block_constraints(block: usize) -> String {
+    let first = block * BLOCK_SIZE;
+    let (node, then) = (1 + block % 3, (first + BLOCK_SIZE + 1) % RESOURCES);
+    format!(
+        "<rsc_location id=\"l{block}\" rsc=\"r{first}\" node=\"n{node}\" score=\"100\"/>\
+         <rsc_order id=\"o{block}\" first=\"r{first}\" then=\"r{then}\"/>"
+    )
 }

@@ -1,64 +1,105 @@
 //! The web console in Chromium. The large overview is rendered here from a generated CIB, not by 32 live nodes.
 
-use crate::clusters::{self, Size};
+use crate::clusters::{self, GROUP_SIZE, History, Size};
 use crate::table::Table;
 use rhapsody_cib::Cib;
 use rhapsody_console::{Backend, Cluster, Context, Error, Failover, Input, Mode, Outcome, Session};
 use rhapsody_status::Status;
 use rhapsody_tests::bin_dir;
 use serde_json::{Value, from_value, json};
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
 const LARGE: Size = Size { nodes: 32, primitives: 1000 };
 
 pub fn measure(table: &mut Table, runs: usize) {
-    let (xml, overview) = (running_cluster(), bin_dir().join("console-large.html"));
-    let (mut reading, mut rendering) = (Vec::new(), Vec::new());
+    let overview = bin_dir().join("console-large.html");
+    let server = measure_server(runs, &overview);
+    let browser = measure_browser(runs, &overview);
+    let painted_ms =
+        server.render_ms.iter().zip(&browser.paint_ms).map(|(render, paint)| render + paint).collect();
+    table.add_without_peer(
+        "console: first view, with all its files",
+        "kB",
+        "< 100 kB",
+        browser.first_view_kb,
+    );
+    table.add_without_peer("console: from an event to the page", "ms", "< 100 ms", browser.event_ms);
+    table.add_without_peer("console, 32 nodes and 1000 resources: CIB to status", "ms", "", server.status_ms);
+    table.add_without_peer("console, the same: status to HTML", "ms", "", server.render_ms);
+    table.add_without_peer("console, the same: status to painted overview", "ms", "< 200 ms", painted_ms);
+}
+
+#[derive(Default)]
+struct ServerFigures {
+    /// From the text of the CIB to the status.
+    status_ms: Vec<f64>,
+    /// From the status to the HTML.
+    render_ms: Vec<f64>,
+}
+
+/// Renders the overview of the large cluster, and leaves it in the file `overview`.
+fn measure_server(runs: usize, overview: &Path) -> ServerFigures {
+    let xml = running_cluster();
+    let mut figures = ServerFigures::default();
     for _ in 0..runs {
-        let started = Instant::now();
+        let began = Instant::now();
         let cib = Cib::parse(&xml).expect("the generated CIB is valid");
         let status = Status::new(&cib, 0);
-        reading.push(started.elapsed().as_secs_f64() * 1000.0);
-        let started = Instant::now();
-        let html = render(&cib, &status);
-        rendering.push(started.elapsed().as_secs_f64() * 1000.0);
-        std::fs::write(&overview, html).expect("the directory of the programs is writable");
+        figures.status_ms.push(began.elapsed().as_secs_f64() * 1000.0);
+
+        let began = Instant::now();
+        let html = render_overview(&cib, &status);
+        figures.render_ms.push(began.elapsed().as_secs_f64() * 1000.0);
+        std::fs::write(overview, html).expect("the directory of the programs is writable");
     }
+    figures
+}
+
+struct BrowserFigures {
+    first_view_kb: Vec<f64>,
+    /// From an event in a live cluster to the updated page.
+    event_ms: Vec<f64>,
+    /// The time to paint the large overview.
+    paint_ms: Vec<f64>,
+}
+
+/// Runs `tests/console/run bench`, which prints its figures as JSON.
+fn measure_browser(runs: usize, overview: &Path) -> BrowserFigures {
     let mut browser = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/console/run"));
     browser.arg("bench").arg(bin_dir()).arg(runs.to_string()).arg(overview).stderr(Stdio::inherit());
     let output = browser.output().expect("tests/console/run starts");
     let figures: Value = serde_json::from_slice(&output.stdout).expect("the browser has measured");
-    let figure = |name: &str| from_value::<Vec<f64>>(figures[name].clone()).expect("a list of numbers");
-    let painted = rendering.iter().zip(figure("paint")).map(|(server, browser)| server + browser).collect();
-    for (what, unit, target, values) in [
-        ("console: first view, with all its files", "kB", "< 100 kB", figure("size")),
-        ("console: from an event to the page", "ms", "< 100 ms", figure("event")),
-        ("console, 32 nodes and 1000 resources: CIB to status", "ms", "", reading),
-        ("console, the same: status to HTML", "ms", "", rendering),
-        ("console, the same: status to painted overview", "ms", "< 200 ms", painted),
-    ] {
-        table.add(what, unit, target, values, Vec::new());
-    }
+    let samples = |name: &str| from_value::<Vec<f64>>(figures[name].clone()).expect("a list of numbers");
+    BrowserFigures { first_view_kb: samples("size"), event_ms: samples("event"), paint_ms: samples("paint") }
 }
 
-/// Generates a CIB in which each primitive was probed everywhere and runs on one node, in blocks of five.
+/// Generates a CIB in which each primitive was probed everywhere and runs on one node. A group shares its node.
 fn running_cluster() -> String {
+    let probed = clusters::cib(LARGE, History::Probed);
+    let mut running = String::new();
     // The histories are ordered by node, and then by primitive.
-    let start = |(index, history): (usize, &str)| {
+    for (index, history) in probed.split_inclusive("</lrm_resource>").enumerate() {
         let (node, primitive) = (index / LARGE.primitives, index % LARGE.primitives);
-        if primitive / 5 % LARGE.nodes != node {
-            return history.to_owned();
+        if primitive / GROUP_SIZE % LARGE.nodes == node {
+            running.push_str(&mark_running(history));
+        } else {
+            running.push_str(history);
         }
-        // Change the probe's expected and actual result from 7 (not running) to 0 (running).
-        history.replace("1:0:7:", "1:0:0:").replace("0:7;", "0:0;").replace("rc-code=\"7\"", "rc-code=\"0\"")
-    };
-    clusters::cib(LARGE, true).split_inclusive("</lrm_resource>").enumerate().map(start).collect()
+    }
+    running
 }
 
-struct NoHistory;
+/// Changes a probe's expected and actual result from 7 (not running) to 0 (running).
+fn mark_running(history: &str) -> String {
+    history.replace("1:0:7:", "1:0:0:").replace("0:7;", "0:0;").replace("rc-code=\"7\"", "rc-code=\"0\"")
+}
 
-impl Backend for NoHistory {
+/// A backend that has no failovers, and forbids the one command that the overview runs.
+struct StubBackend;
+
+impl Backend for StubBackend {
     fn run(&self, command: &'static str, _: Value, _: Mode) -> Result<Outcome, Error> {
         // After this error the page omits the prediction, which `--only check` measures.
         assert_eq!(command, "rhapsody.cluster.check", "this benchmark would not measure that command");
@@ -70,7 +111,7 @@ impl Backend for NoHistory {
     }
 }
 
-fn render(cib: &Cib, status: &Status) -> String {
+fn render_overview(cib: &Cib, status: &Status) -> String {
     let votes = LARGE.nodes;
     let quorum = json!({
         "quorate": true, "expected_votes": votes, "highest_expected": votes, "total_votes": votes,
@@ -80,6 +121,6 @@ fn render(cib: &Cib, status: &Status) -> String {
     let members = &from_value(json!({"view": 1, "local": "node01", "members": []})).expect("a membership");
     let cluster = Ok(Cluster { cib, status, quorum, members, version: "0.1" });
     let session = Session { user: "hacluster".to_owned(), may_write: true, ..Session::default() };
-    let context = Context { backend: &NoHistory, session, node: "node01", now: 0, cluster };
+    let context = Context { backend: &StubBackend, session, node: "node01", now: 0, cluster };
     rhapsody_console::page(&context, "/", &Input::parse(b"")).html
 }

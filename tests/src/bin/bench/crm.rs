@@ -1,42 +1,46 @@
 //! Compares `crm` with crmsh on the same file (`CIB_file`). Each time covers the whole process, from exec to exit.
 
-use crate::clusters::{self, Size};
+use crate::clusters::{self, History, Size};
 use crate::table::Table;
+use crate::temp;
 use rhapsody_tests::bin_dir;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
-/// Returns the milliseconds of each run, or an empty list if the program does not show the cluster.
-fn time(mut command: Command, file: &Path, runs: usize) -> Vec<f64> {
-    command.env("CIB_file", file);
-    let once = |_| {
-        let begin = Instant::now();
-        let out = command.output().ok()?;
-        let ms = begin.elapsed().as_secs_f64() * 1000.0;
-        (out.status.success() && String::from_utf8_lossy(&out.stdout).contains("node01")).then_some(ms)
-    };
-    // The first run fills caches and is not counted.
-    (0..=runs).map(once).skip(1).collect::<Option<_>>().unwrap_or_default()
-}
-
 pub fn measure(table: &mut Table, runs: usize) {
-    let file = std::env::temp_dir().join(format!("rhapsody-bench-crm-{}.xml", std::process::id()));
+    let file = temp::xml_path("bench-crm");
     let crmsh = std::env::var_os("CRMSH").map_or_else(|| PathBuf::from("/usr/sbin/crm"), PathBuf::from);
     if !crmsh.exists() {
         println!("crmsh is not installed (CRMSH=PROGRAM names another one): crm is measured alone");
     }
+    let rhapsody = bin_dir().join("rhapsody");
+    // crmsh is much slower, so it gets fewer runs.
+    let peer_runs = (runs / 10).max(3);
     for primitives in [10, 300] {
-        let cib = clusters::cib(Size { nodes: 3, primitives }, true);
-        std::fs::write(&file, cib).expect("the temporary directory can be written");
+        temp::write(&file, &clusters::cib(Size { nodes: 3, primitives }, History::Probed));
         for line in ["status", "configure show"] {
-            let (mut ours, mut theirs) = (Command::new(bin_dir().join("rhapsody")), Command::new(&crmsh));
-            ours.arg("crm").args(line.split(' '));
-            theirs.args(line.split(' '));
-            let (ours, theirs) = (time(ours, &file, runs), time(theirs, &file, (runs / 10).max(3)));
+            let ours = times_ms(Command::new(&rhapsody).arg("crm").args(line.split(' ')), &file, runs);
+            let peer = times_ms(Command::new(&crmsh).args(line.split(' ')), &file, peer_runs);
             assert!(!ours.is_empty(), "crm {line}");
-            table.add(&format!("crm {line}, {primitives} resources"), "ms", "0.025", ours, theirs);
+            table.add(&format!("crm {line}, {primitives} resources"), "ms", "0.025", ours, peer);
         }
     }
     let _ = std::fs::remove_file(file);
+}
+
+/// Returns the time of each run, or an empty list if the program does not show the cluster.
+fn times_ms(command: &mut Command, file: &Path, runs: usize) -> Vec<f64> {
+    command.env("CIB_file", file);
+    // The first run fills caches and is not counted.
+    time_once_ms(command);
+    (0..runs).map(|_| time_once_ms(command)).collect::<Option<_>>().unwrap_or_default()
+}
+
+/// Returns `None` if the command fails, or if its output lacks the cluster's first node.
+fn time_once_ms(command: &mut Command) -> Option<f64> {
+    let began = Instant::now();
+    let output = command.output().ok()?;
+    let ms = began.elapsed().as_secs_f64() * 1000.0;
+    (output.status.success() && String::from_utf8_lossy(&output.stdout).contains("node01")).then_some(ms)
 }

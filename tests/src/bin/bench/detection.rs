@@ -1,25 +1,36 @@
 //! Measures how both engines, with fencing and their default settings, handle a node that loses power, hangs or pauses.
 
+use crate::dummy_service::{self, Failover, has_power};
 use crate::table::Table;
 use rhapsody_tests::{Cluster, has};
 use std::thread::sleep;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 /// Longer than either stack waits for a node.
 const PAUSE_MS_MAX: u64 = 12_000;
-/// Dummy creates this file when it starts.
-const STATE_FILE: &str = "/run/service.state";
 /// The number of bisection steps in the search for the longest pause, which gives a resolution of 188 ms.
 const BISECTIONS: usize = 6;
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The time that the cluster gets to become idle before a fault, and to react after a pause.
+const GRACE_PERIOD: Duration = Duration::from_secs(3);
+
+/// The failover times of one engine.
+#[derive(Default)]
+struct Failovers {
+    power_cut_ms: Vec<f64>,
+    hang_ms: Vec<f64>,
+}
 
 pub fn measure_failovers(table: &mut Table, runs: usize) {
-    let series = |lab: &Lab, fault| (0..runs).map(|_| lab.failover_ms(fault)).collect::<Vec<_>>();
-    let (ours, peer) = on_both_engines(|lab| [series(lab, "crash"), series(lab, "pause")]);
-    let ([our_cut, our_hang], [peer_cut, peer_hang]) = (ours, peer);
-    let long_token = series(&Lab::start("embedded", "totem token=30000"), "crash");
-    table.add("power cut that the device can see: failover", "ms", "0.1", our_cut.clone(), peer_cut);
-    table.add("the same with token 30000, beside our default", "ms", "1", long_token, our_cut);
-    table.add("hung node: failover", "ms", "at most 0.75", our_hang, peer_hang);
+    let (ours, peer) = on_both_engines(|lab| Failovers {
+        power_cut_ms: lab.failovers_ms("crash", runs),
+        hang_ms: lab.failovers_ms("pause", runs),
+    });
+    let long_token_ms = Lab::start("embedded", "totem token=30000").failovers_ms("crash", runs);
+    let label = "power cut that the device can see: failover";
+    table.add(label, "ms", "0.1", ours.power_cut_ms.clone(), peer.power_cut_ms);
+    table.add("the same with token 30000, beside our default", "ms", "1", long_token_ms, ours.power_cut_ms);
+    table.add("hung node: failover", "ms", "at most 0.75", ours.hang_ms, peer.hang_ms);
 }
 
 pub fn measure_pauses(table: &mut Table, runs: usize) {
@@ -27,86 +38,77 @@ pub fn measure_pauses(table: &mut Table, runs: usize) {
     table.add("longest pause that fences nobody", "ms", "at least 1", ours, peer);
 }
 
+/// Returns the results of the embedded engine and of Pacemaker. The latter is the default if it is not installed.
 fn on_both_engines<T: Default>(measure: impl Fn(&Lab) -> T) -> (T, T) {
     let ours = measure(&Lab::start("embedded", ""));
     (ours, if has("pacemakerd") { measure(&Lab::start("pacemaker", "")) } else { T::default() })
 }
 
 /// Three nodes. The service runs on n3, which gets the faults, and fails over to n2.
-struct Lab(Cluster);
+struct Lab {
+    cluster: Cluster,
+}
 
 impl Lab {
     fn start(engine: &str, options: &str) -> Lab {
-        let lab = Cluster::boot_with_defaults("bench-detection", 3, &["--systemd"]);
-        lab.on_each(|node| drop(lab.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
-        lab.authenticate();
+        let cluster = Cluster::boot_with_defaults("bench-detection", 3, &["--systemd"]);
+        cluster.on_each(|node| drop(cluster.ok(node, "ln -s rhapsody-agent /usr/sbin/fence_rhapsody_lab")));
+        cluster.authenticate();
         for command in [
             &format!("cluster setup bench n1 n2 n3 {options} --engine {engine} --enable --start --wait=180"),
             "stonith create switch fence_rhapsody_lab pcmk_host_list=n1,n2,n3 pcmk_reboot_action=off",
-            &format!("resource create service ocf:heartbeat:Dummy state={STATE_FILE} --disabled"),
+            &dummy_service::create_command(),
             "constraint location service prefers n3=100 n2=50",
             "resource enable service",
         ] {
-            lab.ok("n1", &format!("rhapsody {command}"));
+            cluster.ok("n1", &format!("rhapsody {command}"));
         }
-        Lab(lab)
+        Lab { cluster }
     }
 
     /// Boots n3 if necessary, and waits until the service runs there again.
     fn restore(&self) {
-        if !self.has_power("n3") {
-            self.0.must(&["boot", "n3"]);
+        if !has_power(&self.cluster, "n3") {
+            self.cluster.must(&["boot", "n3"]);
         }
-        self.await_service("n3");
-        self.0.ok("n1", "rhapsody status wait 120");
-        // Let the cluster become idle before the next fault.
-        sleep(Duration::from_secs(3));
+        dummy_service::await_start(&self.cluster, "n3", POLL_INTERVAL);
+        self.cluster.ok("n1", "rhapsody status wait 120");
+        sleep(GRACE_PERIOD);
     }
 
-    fn has_power(&self, node: &str) -> bool {
-        self.0.on(node, "true").code == 0
-    }
-
-    /// Waits until the service runs on `node`, and returns its start time in seconds since 1970.
-    fn await_service(&self, node: &str) -> f64 {
-        let wait = format!(
-            "timeout 120 sh -c 'until test -e {STATE_FILE}; do sleep 0.2; done' && stat -c %.3Y {STATE_FILE}"
-        );
-        self.0.ok(node, &wait).trim().parse().expect("stat prints seconds")
-    }
-
-    /// Measures from the fault until the service has started on n2. `fault` is a subcommand of `rhapsody lab`.
-    fn failover_ms(&self, fault: &str) -> f64 {
-        self.restore();
-        let began = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970");
-        self.0.must(&[fault, "n3"]);
-        let started = self.await_service("n2");
-        assert!(!self.has_power("n3"), "the service has moved while n3 has power");
-        (started - began.as_secs_f64()) * 1000.0
+    /// Measures `runs` failovers from n3 to n2. `fault` is a subcommand of `rhapsody lab`.
+    fn failovers_ms(&self, fault: &str, runs: usize) -> Vec<f64> {
+        let failover = Failover { fault: &[fault, "n3"], victim: "n3", survivor: "n2" };
+        let mut times = Vec::new();
+        for _ in 0..runs {
+            self.restore();
+            times.push(failover.measure_ms(&self.cluster, POLL_INTERVAL));
+        }
+        times
     }
 
     /// Finds the longest pause of n3 after which no node is fenced, by bisection.
     fn longest_pause_ms(&self) -> u64 {
-        let (mut survived, mut fenced) = (0, PAUSE_MS_MAX);
+        let (mut survived_ms, mut fenced_ms) = (0, PAUSE_MS_MAX);
         for _ in 0..BISECTIONS {
-            let ms = u64::midpoint(survived, fenced);
-            if self.survives_pause(ms) {
-                survived = ms;
+            let pause_ms = u64::midpoint(survived_ms, fenced_ms);
+            if self.survives_pause(pause_ms) {
+                survived_ms = pause_ms;
             } else {
-                fenced = ms;
+                fenced_ms = pause_ms;
             }
         }
-        survived
+        survived_ms
     }
 
-    fn survives_pause(&self, ms: u64) -> bool {
+    fn survives_pause(&self, pause_ms: u64) -> bool {
         self.restore();
-        self.0.must(&["pause", "n3"]);
-        sleep(Duration::from_millis(ms));
-        // This fails if the node is fenced already.
-        self.0.lab(&["resume", "n3"]);
-        sleep(Duration::from_secs(3));
-        self.0.ok("n1", "rhapsody status wait 120");
-        self.0.nodes().iter().all(|node| self.has_power(node))
+        self.cluster.must(&["pause", "n3"]);
+        sleep(Duration::from_millis(pause_ms));
+        // The exit code is ignored, because the node may be fenced already.
+        self.cluster.lab(&["resume", "n3"]);
+        sleep(GRACE_PERIOD);
+        self.cluster.ok("n1", "rhapsody status wait 120");
+        self.cluster.nodes().iter().all(|node| has_power(&self.cluster, node))
     }
 }

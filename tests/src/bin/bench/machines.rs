@@ -7,6 +7,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 const TOKEN_MS: u32 = 1000;
+/// Two revisions of our packages, which contain the same programs.
+const OLD_REVISION: usize = 1;
+const NEW_REVISION: usize = 2;
 
 /// The maintainer scripts that dpkg runs for an upgrade of both packages, in dpkg's order. Pacemaker is stopped before
 /// its files are unpacked, and Corosync is restarted afterwards. No files are replaced, because the lab has no other
@@ -21,7 +24,7 @@ for package in corosync pacemaker; do
 done
 for package in corosync pacemaker; do run $package postinst configure; done"#;
 
-/// The figures of one stack.
+/// The outages of one stack, one for each run.
 #[derive(Default)]
 struct Figures {
     reboots: Vec<Outage>,
@@ -33,31 +36,40 @@ struct Figures {
 pub fn measure(table: &mut Table, runs: usize) {
     let Some(lab) = boot() else { return };
     // Pacemaker waits 20 s for an existing DC, so the packages are built in the meantime.
-    let site = start_peer(&lab);
-    lab.give_packages(1);
-    lab.give_packages(2);
-    let peer = site.map_or_else(Figures::default, |site| {
-        site.configure();
-        let figures = figures("the peer", &site, runs, |node, _| drop(lab.ok(node, PEER_UPGRADE)));
-        lab.on_each(|node| drop(lab.ok(node, "systemctl disable --now pacemaker corosync")));
-        figures
-    });
-    // Alternate between upgrade and downgrade, which do the same work.
-    let ours = figures("ours", &start_ours(&lab), runs, |node, run| lab.upgrade(node, 2 - run % 2));
-    add_rows(table, "planned reboot of the holder", "nobody fenced", &ours.reboots, &peer.reboots);
+    let peer_site = start_peer(&lab);
+    lab.give_packages(OLD_REVISION);
+    lab.give_packages(NEW_REVISION);
+    let peer = peer_site.map_or_else(Figures::default, |site| measure_peer(&lab, &site, runs));
+    let ours = measure_ours(&lab, runs);
+    add_reboot_rows(table, &ours.reboots, &peer.reboots);
     add_rows(table, "upgrade of all three in turn", "0 ms", &ours.upgrades, &peer.upgrades);
-    let cut = format!("power cut of the holder, token {TOKEN_MS}, with its fencing");
-    add_rows(table, &cut, "-", &ours.power_cuts, &peer.power_cuts);
+    let label = format!("power cut of the holder, token {TOKEN_MS}, with its fencing");
+    add_rows(table, &label, "-", &ours.power_cuts, &peer.power_cuts);
 }
 
 /// Measures only our planned reboots, to allow many runs.
 pub fn measure_reboots(table: &mut Table, runs: usize) {
     let Some(lab) = boot() else { return };
-    lab.give_packages(1);
-    let ours = reboots("ours", &start_ours(&lab), runs);
-    add_rows(table, "planned reboot of the holder", "nobody fenced", &ours, &[]);
+    lab.give_packages(OLD_REVISION);
+    let ours = run_reboots("ours", &start_ours(&lab), runs);
+    add_reboot_rows(table, &ours, &[]);
 }
 
+/// Measures the original stack, and then stops and disables it.
+fn measure_peer(lab: &Cluster, site: &Site, runs: usize) -> Figures {
+    site.configure();
+    let figures = run_scenarios("the peer", site, runs, |node, _| drop(lab.ok(node, PEER_UPGRADE)));
+    lab.on_each(|node| drop(lab.ok(node, "systemctl disable --now pacemaker corosync")));
+    figures
+}
+
+fn measure_ours(lab: &Cluster, runs: usize) -> Figures {
+    // Alternate between upgrade and downgrade, which do the same work.
+    let revision = |run: usize| [NEW_REVISION, OLD_REVISION][run % 2];
+    run_scenarios("ours", &start_ours(lab), runs, |node, run| lab.upgrade(node, revision(run)))
+}
+
+/// Returns `None` if a program that the scenarios need is not installed.
 fn boot() -> Option<Cluster> {
     ["systemctl", "dpkg-shlibdeps", "nginx"]
         .into_iter()
@@ -65,6 +77,7 @@ fn boot() -> Option<Cluster> {
         .then(|| Cluster::boot_with("bench-machines", 3, &["--systemd", "--bare"]))
 }
 
+/// Starts the original stack if it is installed, without waiting for it to form a cluster.
 fn start_peer(lab: &Cluster) -> Option<Site<'_>> {
     // Our own packages install these names as symlinks.
     let is_real = |path: &str| Path::new(path).symlink_metadata().is_ok_and(|file| file.is_file());
@@ -78,15 +91,16 @@ fn start_peer(lab: &Cluster) -> Option<Site<'_>> {
 }
 
 fn start_ours(lab: &Cluster) -> Site<'_> {
-    lab.on_each(|node| lab.install(node, 1));
+    lab.on_each(|node| lab.install(node, OLD_REVISION));
     let site = Site::start(lab, TOKEN_MS);
     site.configure();
     site
 }
 
-/// Power cuts come last, because the earlier steps assert that the fencing history is empty.
-fn figures(stack: &str, site: &Site, runs: usize, upgrade: impl Fn(&str, usize)) -> Figures {
-    let reboots = reboots(stack, site, runs);
+/// `upgrade` receives a node and the number of the run. Power cuts come last, because the earlier steps assert that the
+/// fencing history is empty.
+fn run_scenarios(stack: &str, site: &Site, runs: usize, upgrade: impl Fn(&str, usize)) -> Figures {
+    let reboots = run_reboots(stack, site, runs);
     let upgrades = repeat(&format!("{stack}, upgrade"), runs, |run| {
         let outage = site.in_turn(None, |node| upgrade(node, run));
         assert!(!site.has_fenced(), "{stack}: a node was fenced for an upgrade");
@@ -96,7 +110,7 @@ fn figures(stack: &str, site: &Site, runs: usize, upgrade: impl Fn(&str, usize))
     Figures { reboots, upgrades, power_cuts }
 }
 
-fn reboots(stack: &str, site: &Site, runs: usize) -> Vec<Outage> {
+fn run_reboots(stack: &str, site: &Site, runs: usize) -> Vec<Outage> {
     repeat(&format!("{stack}, reboot"), runs, |_| {
         let outage = site.reboot(&site.settled());
         assert!(!site.has_fenced(), "{stack}: a node was fenced for a planned reboot");
@@ -105,13 +119,13 @@ fn reboots(stack: &str, site: &Site, runs: usize) -> Vec<Outage> {
 }
 
 /// Runs `step` repeatedly and prints each result at once, because the table appears only minutes later.
-fn repeat(what: &str, runs: usize, step: impl Fn(usize) -> Outage) -> Vec<Outage> {
+fn repeat(label: &str, runs: usize, step: impl Fn(usize) -> Outage) -> Vec<Outage> {
     let run_once = |run| {
         let begin = Instant::now();
         let outage = step(run);
         let (page, address) = (outage.page.as_millis(), outage.address.as_millis());
         eprintln!(
-            "{what}: no page for {page} ms, no address for {address} ms (took {:.0?})",
+            "{label}: no page for {page} ms, no address for {address} ms (took {:.0?})",
             begin.elapsed()
         );
         outage
@@ -119,11 +133,17 @@ fn repeat(what: &str, runs: usize, step: impl Fn(usize) -> Outage) -> Vec<Outage
     (0..runs).map(run_once).collect()
 }
 
-fn add_rows(table: &mut Table, what: &str, target: &'static str, ours: &[Outage], peer: &[Outage]) {
-    let mut row = |name: &str, select: fn(&Outage) -> Duration| {
-        let ms = |outages: &[Outage]| outages.iter().map(|o| select(o).as_secs_f64() * 1000.0).collect();
-        table.add(&format!("{what}: outage of {name}"), "ms", target, ms(ours), ms(peer));
+fn add_reboot_rows(table: &mut Table, ours: &[Outage], peer: &[Outage]) {
+    add_rows(table, "planned reboot of the holder", "no fencing", ours, peer);
+}
+
+/// Adds one row for the outage of nginx, and one for that of its address.
+fn add_rows(table: &mut Table, scenario: &str, target: &'static str, ours: &[Outage], peer: &[Outage]) {
+    let mut add_row = |name: &str, select: fn(&Outage) -> Duration| {
+        let ms =
+            |outages: &[Outage]| outages.iter().map(|outage| select(outage).as_secs_f64() * 1000.0).collect();
+        table.add(&format!("{scenario}: outage of {name}"), "ms", target, ms(ours), ms(peer));
     };
-    row("nginx", |outage| outage.page);
-    row("the address", |outage| outage.address);
+    add_row("nginx", |outage| outage.page);
+    add_row("the address", |outage| outage.address);
 }

@@ -1,12 +1,19 @@
 //! Compares the start of many resources on a live cluster with an older version. The agent only touches a file, so the
 //! figures show the stack's own cost.
 
+use crate::clusters::Size;
+use crate::process::TICKS_PER_SECOND;
 use crate::table::Table;
 use rhapsody_tests::{Cluster, bin_dir, until};
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-pub const SIZES: &str = "16x300,8x1000";
+pub const DEFAULT_SIZES: &str = "16x300,8x1000";
+
+const START_TIMEOUT: Duration = Duration::from_secs(900);
+/// Long, because polling costs processor time, and the files record the exact start times.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
 const AGENT: &str = r#"#!/bin/sh
 state=/run/touched/$OCF_RESOURCE_INSTANCE
 case $1 in
@@ -18,81 +25,107 @@ meta-data) echo '<resource-agent name="Touch"><version>1.0</version><parameters/
 <action name="monitor" timeout="60s" interval="30s"/></actions></resource-agent>' ;;
 esac
 "#;
-/// Scripts that print numbers to add up: clock ticks with those of ended children, datagrams, and KiB.
-const TICKS: &str = "for p in $(pgrep rhapsody-core); do cut -d' ' -f14-17 /proc/$p/stat || true; done";
-const DATAGRAMS: &str = "awk '/^Udp: [0-9]/ { print $5 }' /proc/net/snmp";
-const MEMORY: &str = "for p in $(pgrep rhapsody-core); do awk '/^Pss_(Anon|Shmem)/ { print $2 }' /proc/$p/smaps_rollup || true; done";
 
-const TICKS_PER_SECOND: f64 = 100.0;
+/// Prints the clock ticks of the core's processes, and of their children that have exited.
+const TICKS: &str = "for p in $(pgrep rhapsody-core); do cut -d' ' -f14-17 /proc/$p/stat || true; done";
+/// Prints the number of UDP datagrams that the node has sent.
+const DATAGRAMS: &str = "awk '/^Udp: [0-9]/ { print $5 }' /proc/net/snmp";
+/// Prints the KiB of anonymous and shared memory of the core's processes.
+const MEMORY: &str = "for p in $(pgrep rhapsody-core); do \
+    awk '/^Pss_(Anon|Shmem)/ { print $2 }' /proc/$p/smaps_rollup || true; done";
+/// Prints the start time of each resource on the node, in seconds since 1970.
+const START_TIMES: &str = "find /run/touched -type f -printf '%T@ '";
+
+/// The cost of starting all resources once.
+struct Sample {
+    wall_seconds: f64,
+    processor_seconds: f64,
+    datagrams: f64,
+    /// The data of the core on the node where it is largest.
+    core_mib: f64,
+}
 
 /// Parses the numbers of nodes and resources from a list such as `16x300,8x1000`.
-pub fn parse_sizes(text: &str) -> Option<Vec<(usize, usize)>> {
-    let number = |text: &str| text.parse().ok().filter(|number| *number > 0);
-    text.split(',')
-        .map(|size| size.split_once('x').and_then(|(nodes, resources)| number(nodes).zip(number(resources))))
-        .collect()
+pub fn parse_sizes(text: &str) -> Option<Vec<Size>> {
+    text.split(',').map(parse_size).collect()
+}
+
+fn parse_size(text: &str) -> Option<Size> {
+    let positive = |text: &str| text.parse::<usize>().ok().filter(|number| *number > 0);
+    let (nodes, primitives) = text.split_once('x')?;
+    Some(Size { nodes: positive(nodes)?, primitives: positive(primitives)? })
 }
 
 /// `older` is the path of an older `rhapsody`, with its daemons in the same directory.
-pub fn measure(table: &mut Table, runs: usize, sizes: &[(usize, usize)], older: Option<&Path>) {
-    for &(nodes, resources) in sizes {
-        let (mut ours, mut theirs) = (Vec::new(), Vec::new());
+pub fn measure(table: &mut Table, runs: usize, sizes: &[Size], older: Option<&Path>) {
+    for &size in sizes {
+        let (mut our_samples, mut older_samples) = (Vec::new(), Vec::new());
         for _ in 0..runs {
-            ours.push(run(&bin_dir().join("rhapsody"), nodes, resources));
-            theirs.extend(older.map(|program| run(program, nodes, resources)));
+            our_samples.push(start_resources(&bin_dir().join("rhapsody"), size));
+            older_samples.extend(older.map(|program| start_resources(program, size)));
         }
-        let rows = [
-            ("all are started", "s", "0.25"),
-            ("processor time, with the agents", "s", ""),
-            ("datagrams", "k", ""),
-            ("data of the largest core", "MiB", "at most 1"),
-        ];
-        for (i, (what, unit, target)) in rows.into_iter().enumerate() {
-            let column = |runs: &[[f64; 4]]| runs.iter().map(|run| run[i]).collect();
-            table.add(
-                &format!("{nodes} x {resources}: {what}"),
-                unit,
-                target,
-                column(&ours),
-                column(&theirs),
-            );
-        }
+        add_rows(table, size, &our_samples, &older_samples);
     }
 }
 
-/// Returns the figures in the order of the rows in `measure`.
-fn run(program: &Path, nodes: usize, resources: usize) -> [f64; 4] {
-    let lab = set_up(program, nodes);
-    let numbers = |node: &str, script: &str| -> Vec<f64> {
-        lab.ok(node, script).split_whitespace().map(|word| word.parse().expect("a number")).collect()
+fn add_rows(table: &mut Table, size: Size, ours: &[Sample], older: &[Sample]) {
+    let mut add_row = |name: &str, unit: &'static str, target: &'static str, select: fn(&Sample) -> f64| {
+        let column = |samples: &[Sample]| samples.iter().map(select).collect();
+        let label = format!("{} x {}: {name}", size.nodes, size.primitives);
+        table.add(&label, unit, target, column(ours), column(older));
     };
-    let from_all_nodes =
-        |script| lab.nodes().iter().flat_map(|node| numbers(node, script)).collect::<Vec<_>>();
-    let counters = || [TICKS, DATAGRAMS].map(|script| from_all_nodes(script).iter().sum::<f64>());
-    let create = |i| format!("resource create r{i} ocf:bench:Touch op monitor interval=30s timeout=60s\n");
-    lab.write("n1", "/tmp/commands", (0..resources).map(create).collect::<String>());
-    let before = counters();
+    add_row("all are started", "s", "0.25", |sample| sample.wall_seconds);
+    add_row("processor time, with the agents", "s", "", |sample| sample.processor_seconds);
+    add_row("datagrams", "k", "", |sample| sample.datagrams / 1000.0);
+    add_row("data of the largest core", "MiB", "at most 1", |sample| sample.core_mib);
+}
+
+/// Sets up a new cluster with `program`, and creates all resources in one batch.
+fn start_resources(program: &Path, size: Size) -> Sample {
+    let lab = set_up(program, size.nodes);
+    let create = |n| format!("resource create r{n} ocf:bench:Touch op monitor interval=30s timeout=60s\n");
+    lab.write("n1", "/tmp/commands", (0..size.primitives).map(create).collect::<String>());
+    let total = |script: &str| numbers_on_all_nodes(&lab, script).iter().sum::<f64>();
+    let (ticks_before, datagrams_before) = (total(TICKS), total(DATAGRAMS));
+
     let began = SystemTime::UNIX_EPOCH.elapsed().expect("the clock is after 1970");
     lab.ok("n1", "rhapsody batch < /tmp/commands");
-    let ended = until("all resources are started", Duration::from_secs(900), || {
-        // Poll rarely: polling costs processor time, and the files record the exact start times.
-        std::thread::sleep(Duration::from_secs(2));
-        let times = from_all_nodes("find /run/touched -type f -printf '%T@ '");
+    let last_start = await_last_start(&lab, size.primitives);
+    lab.ok("n1", "rhapsody status wait 300");
+
+    Sample {
+        wall_seconds: last_start - began.as_secs_f64(),
+        processor_seconds: (total(TICKS) - ticks_before) / TICKS_PER_SECOND,
+        datagrams: total(DATAGRAMS) - datagrams_before,
+        core_mib: largest_core_mib(&lab),
+    }
+}
+
+/// Waits until all resources run, and returns the start time of the last, in seconds since 1970.
+fn await_last_start(lab: &Cluster, resources: usize) -> f64 {
+    until("all resources are started", START_TIMEOUT, || {
+        std::thread::sleep(POLL_INTERVAL);
+        let times = numbers_on_all_nodes(lab, START_TIMES);
         if times.len() == resources {
             Ok(times.into_iter().fold(0.0, f64::max))
         } else {
             Err(times.len().to_string())
         }
-    });
-    lab.ok("n1", "rhapsody status wait 300");
-    let after = counters();
-    let kib = lab.nodes().iter().map(|node| numbers(node, MEMORY).iter().sum()).fold(0.0, f64::max);
-    [
-        ended - began.as_secs_f64(),
-        (after[0] - before[0]) / TICKS_PER_SECOND,
-        (after[1] - before[1]) / 1000.0,
-        kib / 1024.0,
-    ]
+    })
+}
+
+fn largest_core_mib(lab: &Cluster) -> f64 {
+    let kib_by_node = lab.nodes().iter().map(|node| numbers(lab, node, MEMORY).iter().sum::<f64>());
+    kib_by_node.fold(0.0, f64::max) / 1024.0
+}
+
+/// Runs a script on a node, and parses the numbers that it prints.
+fn numbers(lab: &Cluster, node: &str, script: &str) -> Vec<f64> {
+    lab.ok(node, script).split_whitespace().map(|word| word.parse().expect("a number")).collect()
+}
+
+fn numbers_on_all_nodes(lab: &Cluster, script: &str) -> Vec<f64> {
+    lab.nodes().iter().flat_map(|node| numbers(lab, node, script)).collect()
 }
 
 fn set_up(program: &Path, nodes: usize) -> Cluster {
