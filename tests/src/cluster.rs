@@ -1,33 +1,29 @@
-//! A lab of nodes, and a cluster that is set up on it with an operator's commands.
+//! A lab of nodes, and a cluster that is set up on it with an operator's commands. `shell` has the methods that run
+//! commands on the nodes.
+
+mod output;
+mod shell;
+
+pub use output::Output;
 
 use crate::{View, bin_dir, until};
+use rustix::fs::{FlockOperation, flock};
 use std::fs::File;
-use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// The exit code and output of a command.
-#[derive(Debug, Clone)]
-pub struct Output {
-    pub code: i32,
-    pub stdout: String,
-    pub stderr: String,
-}
-
-impl Output {
-    /// Both streams, for searching in what a user would see.
-    pub fn all(&self) -> String {
-        format!("{}{}", self.stdout, self.stderr)
-    }
-}
+/// How long `started_elsewhere` waits.
+const START_TIMEOUT_S: u64 = 30;
 
 /// A running lab, which is removed on drop.
 pub struct Cluster {
+    /// The `rhapsody` that runs the lab.
     program: PathBuf,
+    /// The name of the lab, not that of the cluster.
     name: String,
     nodes: Vec<String>,
-    // Keeps a second test run from replacing a lab of this name. The test harness runs one lab for each core.
+    /// Keeps a second test run from replacing a lab of this name. The test harness runs one lab for each core.
     _lock: File,
 }
 
@@ -52,15 +48,15 @@ impl Cluster {
 
     /// Like `boot_with_defaults`, with another `rhapsody` and the daemons in its directory.
     pub fn boot_from(program: &Path, name: &str, count: usize, options: &[&str]) -> Cluster {
-        let lock = File::create(std::env::temp_dir().join(format!("rhapsody-lab-t-{name}.lock")))
-            .expect("lock file");
-        flock(&lock);
+        let name = format!("t-{name}");
+        let lock = lock_lab(&name);
         let cluster = Cluster {
             program: program.to_owned(),
-            name: format!("t-{name}"),
+            name,
             nodes: (1..=count).map(|n| format!("n{n}")).collect(),
             _lock: lock,
         };
+        // Remove any lab that an interrupted run has left.
         cluster.lab(&["down"]);
         let nodes = count.to_string();
         let mut words = vec!["up", "--nodes", &nodes];
@@ -79,13 +75,15 @@ impl Cluster {
         cluster
     }
 
+    /// The names of the nodes, without the client.
     pub fn nodes(&self) -> &[String] {
         &self.nodes
     }
 
-    /// `n1 addr=10.77.0.11 n2 addr=...`
+    /// The nodes as arguments of `host auth` and `cluster setup`: `n1 addr=10.77.0.11 n2 addr=...`.
     pub fn hosts(&self) -> String {
-        let words: Vec<String> = self.nodes.iter().map(|n| format!("{n} addr={}", self.address(n))).collect();
+        let words: Vec<String> =
+            self.nodes.iter().map(|node| format!("{node} addr={}", self.address(node))).collect();
         words.join(" ")
     }
 
@@ -102,17 +100,13 @@ impl Cluster {
     /// Runs `cluster setup`. The embedded engine gets the shortest `consensus` that Corosync accepts, so that a test
     /// waits only `token` for each lost node.
     pub fn set_up(&self, cluster_name: &str, options: &[&str]) {
-        let options = match options.join(" ") {
-            given if given.contains("pacemaker") || given.contains("consensus=") => given,
-            given if given.contains("totem ") => given.replace("totem ", "totem consensus=50 "),
-            given => given + " totem consensus=50",
-        };
+        let options = with_short_consensus(options.join(" "));
         self.ok("n1", &format!("rhapsody cluster setup {cluster_name} {} {options}", self.hosts()));
     }
 
     /// Runs a subcommand of `rhapsody lab` on this lab.
     pub fn lab(&self, words: &[&str]) -> Output {
-        run(Command::new(&self.program).arg("lab").args(words).args(["--name", &self.name]))
+        Output::capture(Command::new(&self.program).arg("lab").args(words).args(["--name", &self.name]))
     }
 
     /// Like `lab`, and asserts that the command succeeds.
@@ -120,64 +114,6 @@ impl Cluster {
         let out = self.lab(words);
         assert_eq!(out.code, 0, "lab {words:?}: {}", out.all());
         out
-    }
-
-    /// Runs a shell command line on a node.
-    pub fn on(&self, node: &str, command: &str) -> Output {
-        run(&mut self.shell(node, command))
-    }
-
-    /// Starts a shell command line on a node, with its stdout piped.
-    pub fn spawn(&self, node: &str, command: &str) -> Child {
-        self.shell(node, command)
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .spawn()
-            .expect("lab exec starts")
-    }
-
-    fn shell(&self, node: &str, command: &str) -> Command {
-        let mut process = Command::new(&self.program);
-        process.args(["lab", "exec", "--name", &self.name, node, "--", "sh", "-c", command]);
-        process
-    }
-
-    /// Runs a shell command line that must succeed, with `typed` as its standard input.
-    pub fn types(&self, node: &str, command: &str, typed: &str) {
-        let mut child = self.shell(node, command).stdin(Stdio::piped()).spawn().expect("lab exec starts");
-        // Ignore a broken pipe: the command may not read its input.
-        let _ = std::io::Write::write_all(child.stdin.as_mut().expect("stdin is piped"), typed.as_bytes());
-        drop(child.stdin.take());
-        assert!(child.wait().expect("lab exec ends").success(), "{node}# {command}");
-    }
-
-    /// Runs a shell command line that must succeed, and returns its stdout.
-    pub fn ok(&self, node: &str, command: &str) -> String {
-        let out = self.on(node, command);
-        assert_eq!(out.code, 0, "{node}# {command}\n{}", out.all());
-        out.stdout
-    }
-
-    /// Runs a command that must exit with 1 and print all of `words` to stderr.
-    pub fn refused(&self, node: &str, command: &str, words: &[&str]) -> Output {
-        let out = self.on(node, command);
-        assert_eq!(out.code, 1, "{node}# {command}\n{}", out.all());
-        for word in words {
-            assert!(out.stderr.contains(word), "{node}# {command}\nno {word:?} in: {}", out.stderr);
-        }
-        out
-    }
-
-    /// Waits until a command prints all of `parts` in this order; any white space counts as one blank.
-    pub fn shows(&self, node: &str, command: &str, parts: &[&str]) {
-        until(&format!("{node}# {command}"), Duration::from_secs(60), || {
-            let out = self.on(node, command).all();
-            let text = out.split_whitespace().collect::<Vec<_>>().join(" ");
-            let found = parts.iter().try_fold(text.as_str(), |rest, part| {
-                rest.split_once(part).map(|(_, rest)| rest).ok_or_else(|| format!("no {part:?} in:\n{out}"))
-            });
-            found.map(drop)
-        });
     }
 
     /// Returns the cluster's status as `node` reports it, or the error.
@@ -189,7 +125,7 @@ impl Cluster {
         View::read(&out.stdout)
     }
 
-    /// Waits until the view of `node` satisfies `check`.
+    /// Waits until the view of `node` satisfies `check`, and returns it. After `limit_s` seconds, panics with `what`.
     pub fn see(&self, node: &str, what: &str, limit_s: u64, check: impl Fn(&View) -> bool) -> View {
         until(what, Duration::from_secs(limit_s), || {
             let view = self.view(node)?;
@@ -199,17 +135,19 @@ impl Cluster {
 
     /// Waits until `node` reports `resource` as started on one node other than `not_on`, and returns that node.
     pub fn started_elsewhere(&self, node: &str, resource: &str, not_on: &str) -> String {
-        let view = self.see(node, &format!("{resource} runs, but not on {not_on}"), 30, |v| {
-            v.running(resource).len() == 1 && v.running(resource)[0] != not_on
+        let what = format!("{resource} runs, but not on {not_on}");
+        let view = self.see(node, &what, START_TIMEOUT_S, |view| {
+            let nodes = view.running(resource);
+            nodes.len() == 1 && nodes[0] != not_on
         });
-        view.running(resource)[0].clone()
+        view.running(resource).remove(0)
     }
 
     /// A node that is not one of `others`.
     pub fn other_than(&self, others: &[&str]) -> String {
         self.nodes
             .iter()
-            .find(|n| !others.contains(&n.as_str()))
+            .find(|node| !others.contains(&node.as_str()))
             .expect("the lab has more nodes than are excluded")
             .clone()
     }
@@ -226,14 +164,13 @@ impl Cluster {
         Probe { child }
     }
 
-    /// Writes a file in a node.
-    pub fn write(&self, node: &str, path: &str, content: impl AsRef<[u8]>) {
-        let mut process = self.shell(node, &format!("cat > {path}"));
-        let mut child = process.stdin(Stdio::piped()).spawn().expect("lab exec starts");
-        std::io::Write::write_all(child.stdin.as_mut().expect("stdin is piped"), content.as_ref())
-            .expect("the node takes the file");
-        drop(child.stdin.take());
-        assert!(child.wait().expect("lab exec ends").success(), "write {path} on {node}");
+    /// Runs `work` for all nodes in parallel.
+    pub fn on_each(&self, work: impl Fn(&str) + Sync) {
+        std::thread::scope(|scope| {
+            for node in self.nodes() {
+                scope.spawn(|| work(node));
+            }
+        });
     }
 
     /// Returns a path in the host's temporary directory that is unique to this lab.
@@ -262,23 +199,25 @@ pub struct Probe {
 impl Probe {
     /// Waits for the probe to end, and returns its output.
     pub fn finish(self) -> Output {
-        let out = self.child.wait_with_output().expect("the probe ends");
-        output(out)
+        Output::from_process(&self.child.wait_with_output().expect("the probe ends"))
     }
 }
 
-fn run(command: &mut Command) -> Output {
-    output(command.stdin(Stdio::null()).output().expect("rhapsody starts"))
-}
-
-fn output(out: std::process::Output) -> Output {
-    Output {
-        code: out.status.code().unwrap_or(-1),
-        stdout: String::from_utf8_lossy(&out.stdout).into_owned(),
-        stderr: String::from_utf8_lossy(&out.stderr).into_owned(),
+/// Adds `consensus=50` to the options of `cluster setup`, unless they select Pacemaker or set `consensus` themselves.
+fn with_short_consensus(options: String) -> String {
+    if options.contains("pacemaker") || options.contains("consensus=") {
+        options
+    } else if options.contains("totem ") {
+        options.replace("totem ", "totem consensus=50 ")
+    } else {
+        options + " totem consensus=50"
     }
 }
 
-fn flock(file: &File) {
-    rustix::fs::flock(file.as_fd(), rustix::fs::FlockOperation::LockExclusive).expect("the lock of the lab");
+/// Waits until no other test uses a lab of this name. The lock lasts until the file is closed.
+fn lock_lab(name: &str) -> File {
+    let path = std::env::temp_dir().join(format!("rhapsody-lab-{name}.lock"));
+    let file = File::create(path).expect("lock file");
+    flock(&file, FlockOperation::LockExclusive).expect("the lock of the lab");
+    file
 }

@@ -7,38 +7,32 @@ use std::process::Command;
 /// The path at which a systemd node sees the directory of the programs under test.
 pub const LENT_PROGRAMS: &str = "/run/host/rhapsody";
 
+/// A power cut in the lab loses no writes, and the tests need no index of manual pages.
+const SPEED_UP_DPKG: &str =
+    "echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/test; rm -f /var/lib/man-db/auto-update";
+
 /// The root of the source tree.
 pub fn tree() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the tests are in the tree")
 }
 
 impl Cluster {
-    /// Builds the packages and copies them to /root/REVISION on all nodes.
+    /// Builds the packages with this Debian revision, and copies them to /root/REVISION on all nodes.
     pub fn give_packages(&self, revision: usize) {
         let directory = self.temp(&format!("deb-{revision}"));
-        let built = Command::new(tree().join("packaging/deb"))
-            .args([&bin_dir(), &directory])
-            .env("DEB_REVISION", revision.to_string())
-            .env("DEB_COMPRESSION", "none")
-            .output()
-            .expect("packaging/deb starts");
-        assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-        self.on_each(|node| {
-            // Speed dpkg up: a power cut in the lab loses no writes, and the tests need no index of manual pages.
-            let speed_up =
-                "echo force-unsafe-io > /etc/dpkg/dpkg.cfg.d/test; rm -f /var/lib/man-db/auto-update";
-            self.ok(node, &format!("{speed_up}; mkdir -p /root/{revision}"));
-            for package in std::fs::read_dir(&directory).expect("the directory of packages") {
-                let package = package.expect("a package");
-                let bytes = std::fs::read(package.path()).expect("a package is read");
-                self.write(
-                    node,
-                    &format!("/root/{revision}/{}", package.file_name().to_string_lossy()),
-                    bytes,
-                );
-            }
-        });
-        std::fs::remove_dir_all(directory).expect("the packages go");
+        build_packages(&directory, revision);
+        self.on_each(|node| self.copy_packages(node, &directory, revision));
+        std::fs::remove_dir_all(directory).expect("the packages can be removed");
+    }
+
+    fn copy_packages(&self, node: &str, directory: &Path, revision: usize) {
+        self.ok(node, &format!("{SPEED_UP_DPKG}; mkdir -p /root/{revision}"));
+        for package in std::fs::read_dir(directory).expect("the directory of packages") {
+            let package = package.expect("a package");
+            let bytes = std::fs::read(package.path()).expect("a package is read");
+            let path = format!("/root/{revision}/{}", package.file_name().to_string_lossy());
+            self.write(node, &path, bytes);
+        }
     }
 
     /// Installs the packages from `give_packages`. They replace Corosync and Pacemaker if those are installed.
@@ -50,19 +44,21 @@ impl Cluster {
 
     /// Upgrades or downgrades a node to `revision`, and asserts that its core was restarted.
     pub fn upgrade(&self, node: &str, revision: usize) {
-        let core = || self.ok(node, "systemctl show -P MainPID rhapsody-core");
-        let old = core();
+        let core_pid = || self.ok(node, "systemctl show -P MainPID rhapsody-core");
+        let old_pid = core_pid();
         // Call dpkg directly, because apt takes seconds to read its lists.
         let output = self.ok(node, &format!("dpkg --install /root/{revision}/*.deb 2>&1"));
-        assert_ne!(core(), old, "the core was not restarted:\n{output}");
+        assert_ne!(core_pid(), old_pid, "the core was not restarted:\n{output}");
     }
+}
 
-    /// Runs `work` for all nodes in parallel.
-    pub fn on_each(&self, work: impl Fn(&str) + Sync) {
-        std::thread::scope(|scope| {
-            for node in self.nodes() {
-                scope.spawn(|| work(node));
-            }
-        });
-    }
+fn build_packages(directory: &Path, revision: usize) {
+    let output = Command::new(tree().join("packaging/deb"))
+        .arg(bin_dir())
+        .arg(directory)
+        .env("DEB_REVISION", revision.to_string())
+        .env("DEB_COMPRESSION", "none")
+        .output()
+        .expect("packaging/deb starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }

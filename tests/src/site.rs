@@ -13,10 +13,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(150);
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(5);
 
 /// A web service on a lab of three systemd nodes, whose outages can be measured.
-pub struct Site<'a>(&'a Cluster);
+pub struct Site<'a> {
+    lab: &'a Cluster,
+}
 
 impl<'a> Site<'a> {
-    /// Starts the stack that is installed, and enables it; does not wait for a cluster.
+    /// Configures, enables and starts the installed stack on all nodes, without waiting for them to form a cluster.
     pub fn start(lab: &'a Cluster, token_ms: u32) -> Site<'a> {
         let key = lab.ok("n1", "head -c 192 /dev/urandom | base64 -w0");
         lab.on_each(|node| {
@@ -25,45 +27,48 @@ impl<'a> Site<'a> {
             lab.write(node, "/etc/corosync/corosync.conf", corosync_conf(lab, token_ms));
             lab.ok(node, "systemctl enable --now corosync pacemaker");
         });
-        Site(lab)
+        Site { lab }
     }
 
     /// Creates the resources, and waits until they run.
     pub fn configure(&self) {
         self.wait_on_all_nodes("all are online", |view| view.all_online(3));
-        self.0.ok("n1", &format!("cibadmin --replace --scope resources --xml-text '{}'", resources()));
+        self.lab.ok("n1", &format!("cibadmin --replace --scope resources --xml-text '{}'", resources()));
         self.settled();
     }
 
     /// Waits until all nodes are online and the cluster is idle. Returns the node that runs the service.
     pub fn settled(&self) -> String {
         let view = self.wait_on_all_nodes("all are online, and nginx runs", |view| {
-            let is_idle = |dc| self.0.on(dc, &format!("crmadmin --status {dc}")).all().contains("S_IDLE");
-            view.all_online(3) && view.running("nginx").len() == 1 && view.dc.as_deref().is_some_and(is_idle)
+            view.all_online(3)
+                && view.running("nginx").len() == 1
+                && view.dc.as_deref().is_some_and(|dc| self.is_idle(dc))
         });
-        // With our packages, also run `status wait`. Pacemaker's `crm_resource --wait` would cost seconds.
-        self.0.ok("n1", "test ! -L /usr/sbin/crmadmin || rhapsody status wait 120");
-        assert_eq!(view.failed_actions, 0, "{}", self.0.on("n1", "crm_mon -1").all());
+        // With our packages, where `crmadmin` is a symlink, also run `status wait`. Pacemaker's `crm_resource --wait`
+        // would cost seconds.
+        self.lab.ok("n1", "test ! -L /usr/sbin/crmadmin || rhapsody status wait 120");
+        assert_eq!(view.failed_actions, 0, "{}", self.lab.on("n1", "crm_mon -1").all());
         view.running("nginx").remove(0)
     }
 
     /// Reboots a node with `systemctl`, waits until it has rejoined, and returns the outage.
     pub fn reboot(&self, node: &str) -> Outage {
         // The reboot may kill the command, so its exit code is ignored.
-        self.measure_reboot(node, || drop(self.0.on(node, "systemctl reboot")))
+        self.measure_reboot(node, || drop(self.lab.on(node, "systemctl reboot")))
     }
 
     /// Cuts a node's power, waits until fencing has rebooted it and it has rejoined, and returns the outage.
     pub fn cut_power(&self, node: &str) -> Outage {
-        let outage = self.measure_reboot(node, || drop(self.0.must(&["crash", node])));
+        let outage = self.measure_reboot(node, || drop(self.lab.must(&["crash", node])));
         assert!(self.has_fenced(), "{node} was not fenced");
         outage
     }
 
     /// Runs `step` on each node in turn, letting the cluster settle after each, and returns the total outage.
+    /// `connect_timeout` overrides that of the client.
     pub fn in_turn(&self, connect_timeout: Option<Duration>, step: impl Fn(&str)) -> Outage {
-        let visitor = self.visitor(connect_timeout.unwrap_or(CONNECT_TIMEOUT));
-        for node in self.0.nodes() {
+        let visitor = self.start_visitor(connect_timeout.unwrap_or(CONNECT_TIMEOUT));
+        for node in self.lab.nodes() {
             step(node);
             self.settled();
         }
@@ -72,58 +77,72 @@ impl<'a> Site<'a> {
 
     /// Whether any node's history has a fencing, even a failed one.
     pub fn has_fenced(&self) -> bool {
-        let history = |node| self.0.ok(node, "crm_mon -1 --fence-history=3 --output-as=xml");
-        self.0.nodes().iter().any(|node| history(node).contains("<fence_event"))
+        let history = |node| self.lab.ok(node, "crm_mon -1 --fence-history=3 --output-as=xml");
+        self.lab.nodes().iter().any(|node| history(node).contains("<fence_event"))
     }
 
+    fn is_idle(&self, dc: &str) -> bool {
+        self.lab.on(dc, &format!("crmadmin --status {dc}")).all().contains("S_IDLE")
+    }
+
+    /// Measures from `take_down` until the node has booted again and the cluster is idle.
     fn measure_reboot(&self, node: &str, take_down: impl Fn()) -> Outage {
-        let has_service = self.0.on(node, "systemctl is-active nginx").code == 0;
-        self.0.ok(node, "touch /run/same-boot");
-        let mut visitor = self.visitor(CONNECT_TIMEOUT);
+        let has_service = self.lab.on(node, "systemctl is-active nginx").code == 0;
+        // A reboot empties /run, so the marker shows that the node has not rebooted yet.
+        self.lab.ok(node, "touch /run/same-boot");
+        let mut visitor = self.start_visitor(CONNECT_TIMEOUT);
         take_down();
         if has_service {
             visitor.await_return();
         }
         until(&format!("{node} has booted"), TIMEOUT, || {
             std::thread::sleep(POLL_INTERVAL);
-            let output = self.0.on(node, "test ! -e /run/same-boot && systemctl is-active pacemaker");
+            let output = self.lab.on(node, "test ! -e /run/same-boot && systemctl is-active pacemaker");
             if output.code == 0 { Ok(()) } else { Err(output.all()) }
         });
         self.settled();
         visitor.finish()
     }
 
-    fn visitor(&self, connect_timeout: Duration) -> Visitor {
-        Visitor::start(self.0, (ADDRESS, 80).into(), connect_timeout)
+    fn start_visitor(&self, connect_timeout: Duration) -> Visitor {
+        Visitor::start(self.lab, (ADDRESS, 80).into(), connect_timeout)
     }
 
     /// Waits until `check` holds on every node, because a single node may not have noticed a peer's absence yet.
+    /// Returns the view of the last node.
     fn wait_on_all_nodes(&self, what: &str, check: impl Fn(&View) -> bool) -> View {
-        let check_node = |node: &str| {
-            let output = self.0.on(node, "timeout 10 crm_mon -1 --output-as=xml");
-            // Rhapsody shows a node that is detached for an upgrade as in maintenance.
-            let is_complete = output.code == 0 && !output.stdout.contains(" maintenance=\"true\"");
-            View::read(&output.stdout)
-                .ok()
-                .filter(|view| is_complete && check(view))
-                .ok_or_else(|| output.all())
-        };
         until(what, TIMEOUT, || {
             std::thread::sleep(POLL_INTERVAL);
-            self.0.nodes().iter().try_fold(View::default(), |_, node| check_node(node))
+            let mut last_view = View::default();
+            for node in self.lab.nodes() {
+                last_view = self.checked_view(node, &check)?;
+            }
+            Ok(last_view)
         })
+    }
+
+    /// Returns a node's view if it satisfies `check` and no node is detached, and otherwise the output of `crm_mon`.
+    fn checked_view(&self, node: &str, check: &impl Fn(&View) -> bool) -> Result<View, String> {
+        let output = self.lab.on(node, "timeout 10 crm_mon -1 --output-as=xml");
+        // Rhapsody shows a node that is detached for an upgrade as in maintenance.
+        let is_complete = output.code == 0 && !output.stdout.contains(" maintenance=\"true\"");
+        match View::read(&output.stdout) {
+            Ok(view) if is_complete && check(&view) => Ok(view),
+            _ => Err(output.all()),
+        }
     }
 }
 
 /// Builds corosync.conf. Without `token_coefficient: 0`, Corosync would add 650 ms to the token for the third node.
 fn corosync_conf(lab: &Cluster, token_ms: u32) -> String {
-    let node = |(name, id): (&String, u32)| {
+    let node_section = |(name, id): (&String, u32)| {
         format!("node {{\nring0_addr: {}\nname: {name}\nnodeid: {id}\n}}\n", lab.address(name))
     };
-    let nodes: String = lab.nodes().iter().zip(1..).map(node).collect();
+    let nodes: String = lab.nodes().iter().zip(1..).map(node_section).collect();
     format!(
-        "totem {{\nversion: 2\ncluster_name: web\ntransport: knet\ncrypto_cipher: aes256\ncrypto_hash: sha256\n\
-         token: {token_ms}\ntoken_coefficient: 0\n}}\nnodelist {{\n{nodes}}}\n\
+        "totem {{\nversion: 2\ncluster_name: web\ntransport: knet\n\
+         crypto_cipher: aes256\ncrypto_hash: sha256\ntoken: {token_ms}\ntoken_coefficient: 0\n}}\n\
+         nodelist {{\n{nodes}}}\n\
          quorum {{\nprovider: corosync_votequorum\n}}\nlogging {{\nto_syslog: yes\n}}\n"
     )
 }
@@ -133,10 +152,13 @@ fn resources() -> String {
     format!(
         r#"<resources>
           <group id="www">
-            <meta_attributes id="www-m"><nvpair id="stay" name="resource-stickiness" value="100"/></meta_attributes>
+            <meta_attributes id="www-m">
+              <nvpair id="stay" name="resource-stickiness" value="100"/>
+            </meta_attributes>
             <primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2">
               <instance_attributes id="vip-a">
-                <nvpair id="ip" name="ip" value="{ADDRESS}"/><nvpair id="mask" name="cidr_netmask" value="24"/>
+                <nvpair id="ip" name="ip" value="{ADDRESS}"/>
+                <nvpair id="mask" name="cidr_netmask" value="24"/>
               </instance_attributes>
               <operations><op id="vip-monitor" name="monitor" interval="10s"/></operations>
             </primitive>

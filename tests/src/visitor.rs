@@ -27,6 +27,13 @@ enum Reached {
     Page,
 }
 
+/// When a request began, and how far it got.
+#[derive(Clone, Copy)]
+struct Request {
+    began: Instant,
+    reached: Reached,
+}
+
 /// The total time for which the address, and the page, were unavailable.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Outage {
@@ -36,8 +43,9 @@ pub struct Outage {
 
 /// A client that sends requests until it is dropped.
 pub struct Visitor {
-    results: Receiver<(Instant, Reached)>,
-    history: Vec<(Instant, Reached)>,
+    results: Receiver<Request>,
+    /// The requests that have been taken from `results`.
+    history: Vec<Request>,
 }
 
 impl Visitor {
@@ -48,40 +56,43 @@ impl Visitor {
         std::thread::spawn(move || {
             move_into_link_name_space(network.as_fd(), Some(LinkNameSpaceType::Network))
                 .expect("root may enter a network");
-            while sender.send((Instant::now(), request_page(server, connect_timeout))).is_ok() {
+            let send_request =
+                || Request { began: Instant::now(), reached: request_page(server, connect_timeout) };
+            while sender.send(send_request()).is_ok() {
                 std::thread::sleep(REQUEST_INTERVAL);
             }
         });
         let mut visitor = Visitor { results, history: Vec::new() };
-        visitor.wait("a first page", |_, reached| reached == Reached::Page);
+        visitor.wait_for("a first page", |request| request.reached == Reached::Page);
         visitor
     }
 
     /// Waits for an outage of the page and for its end, without running any command on the nodes.
     pub fn await_return(&mut self) {
-        self.wait("an outage", |_, reached| reached != Reached::Page);
-        self.wait("the end of the outage", |_, reached| reached == Reached::Page);
+        self.wait_for("an outage", |request| request.reached != Reached::Page);
+        self.wait_for("the end of the outage", |request| request.reached == Reached::Page);
     }
 
     /// Waits for one more successful request, and returns the total outage.
     pub fn finish(mut self) -> Outage {
         let now = Instant::now();
-        self.wait("a last page", |at, reached| at >= now && reached == Reached::Page);
+        self.wait_for("a last page", |request| request.began >= now && request.reached == Reached::Page);
         Outage {
             address: outage(&self.history, Reached::Address),
             page: outage(&self.history, Reached::Page),
         }
     }
 
-    fn wait(&mut self, what: &str, is_match: impl Fn(Instant, Reached) -> bool) {
+    /// Records requests up to the first that matches.
+    fn wait_for(&mut self, what: &str, is_match: impl Fn(Request) -> bool) {
         let deadline = Instant::now() + TIMEOUT;
         loop {
-            let (at, reached) = self.results.recv().expect("the thread runs as long as its receiver exists");
-            self.history.push((at, reached));
-            if is_match(at, reached) {
+            let request = self.results.recv().expect("the thread runs as long as its receiver exists");
+            self.history.push(request);
+            if is_match(request) {
                 return;
             }
-            assert!(at < deadline, "not within {TIMEOUT:?}: {what}");
+            assert!(request.began < deadline, "not within {TIMEOUT:?}: {what}");
         }
     }
 }
@@ -92,8 +103,9 @@ fn network_of_client(lab: &Cluster) -> File {
     until("a process of the client", TIMEOUT, || {
         let processes = std::fs::read_dir("/proc").map_err(|error| error.to_string())?;
         let mut networks = processes.flatten().map(|process| process.path().join("ns/net"));
-        let found = networks.find(|link| link.read_link().is_ok_and(|to| to == Path::new(name.trim())));
-        File::open(found.ok_or("none")?).map_err(|error| error.to_string())
+        let network =
+            networks.find(|link| link.read_link().is_ok_and(|target| target == Path::new(name.trim())));
+        File::open(network.ok_or("no process is in that namespace")?).map_err(|error| error.to_string())
     })
 }
 
@@ -116,13 +128,22 @@ fn request_page(server: SocketAddr, connect_timeout: Duration) -> Reached {
 }
 
 /// Sums the intervals between requests that reached `level`, wherever a request between them did not.
-fn outage(history: &[(Instant, Reached)], level: Reached) -> Duration {
-    let successes: Vec<usize> = (0..history.len()).filter(|&n| history[n].1 >= level).collect();
-    successes
-        .windows(2)
-        .filter(|pair| pair[1] > pair[0] + 1)
-        .map(|pair| history[pair[1]].0 - history[pair[0]].0)
-        .sum()
+fn outage(history: &[Request], level: Reached) -> Duration {
+    let mut total = Duration::ZERO;
+    let mut last_success: Option<Instant> = None;
+    let mut has_failed_since = false;
+    for request in history {
+        if request.reached < level {
+            has_failed_since = true;
+            continue;
+        }
+        if has_failed_since && let Some(last_success) = last_success {
+            total += request.began - last_success;
+        }
+        last_success = Some(request.began);
+        has_failed_since = false;
+    }
+    total
 }
 
 #[cfg(test)]
@@ -134,7 +155,7 @@ mod tests {
     fn failed_requests_are_an_outage_and_a_late_one_is_none() {
         let begin = Instant::now();
         let history = [(0, Page), (500, Page), (505, Address), (510, Nothing), (600, Address), (700, Page)]
-            .map(|(ms, reached)| (begin + Duration::from_millis(ms), reached));
+            .map(|(ms, reached)| Request { began: begin + Duration::from_millis(ms), reached });
         assert_eq!(outage(&history, Address), Duration::from_millis(95));
         assert_eq!(outage(&history, Page), Duration::from_millis(200));
     }

@@ -6,8 +6,12 @@ mod public_copy;
 pub use public_copy::PublicCopy;
 use std::io::Write;
 
-/// Reports a requirement that `make test` provides when run as root: root itself, a package, or one of our programs. In
-/// that case it sets `RHAPSODY_REQUIRE_ALL`, and this panics. Otherwise the test counts as skipped.
+/// Reports a missing requirement that `make test` provides when run as root: root itself, a package, or one of our
+/// programs. The test counts as skipped.
+///
+/// # Panics
+///
+/// If `RHAPSODY_REQUIRE_ALL` is set, which `make test` does when it has provided all such requirements.
 pub fn missing(what: &str) {
     if std::env::var_os("RHAPSODY_REQUIRE_ALL").is_some() {
         panic!("this machine was set up for all tests, but this one cannot run: {what}");
@@ -19,9 +23,9 @@ pub fn missing(what: &str) {
 pub fn skipped(why: &str) {
     println!("skipped: {why}");
     // The test harness hides the output of passing tests, so `make test` collects the reasons in this file.
-    let Some(list) = std::env::var_os("RHAPSODY_SKIPPED") else { return };
-    let list = std::fs::File::options().append(true).create(true).open(list);
-    if let Err(error) = list.and_then(|mut list| writeln!(list, "{why}")) {
-        panic!("the reason cannot be kept: {error}");
+    let Some(path) = std::env::var_os("RHAPSODY_SKIPPED") else { return };
+    let file = std::fs::File::options().append(true).create(true).open(path);
+    if let Err(error) = file.and_then(|mut file| writeln!(file, "{why}")) {
+        panic!("cannot record why the test is skipped: {error}");
     }
 }

@@ -13,6 +13,7 @@ pub struct PublicCopy {
 }
 
 impl PublicCopy {
+    /// Copies `program`, under the same file name, into a new directory below /tmp.
     pub fn of(program: &Path) -> PublicCopy {
         // Not TMPDIR, which may be private too.
         let directory = TempDir::new_in("/tmp").expect("/tmp is writable");
@@ -26,6 +27,7 @@ impl PublicCopy {
         PublicCopy { path: copy, _directory: directory }
     }
 
+    /// The path of the copy.
     pub fn path(&self) -> &Path {
         &self.path
     }
