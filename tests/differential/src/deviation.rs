@@ -1,9 +1,10 @@
 //! Recognises the deliberate differences from Pacemaker, which `docs/compatibility.md` lists. Each deviation is
 //! recognised by a flaw in the judge's own transition, and excuses only the actions that follow from that flaw.
 
-use crate::decision::{Decision, fields};
-use crate::edit::Cib;
-use rhapsody_xml::Element;
+use crate::cib::Cib;
+use crate::decision::{Decision, Label};
+use crate::links::{self, Link};
+use crate::placement::{self, Instance};
 use std::collections::BTreeSet;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,134 +21,139 @@ pub enum Deviation {
     Migrates,
 }
 
-/// An order or anti-colocation between two primitives, and whether it concerns the promoted role of the first.
-type Link = (String, String, bool);
-
 /// Returns the deliberate deviation that explains all differences between the two decisions, if there is one.
 pub fn find(cib: &Cib, ours: &Decision, theirs: &Decision) -> Option<Deviation> {
-    let (only_ours, only_theirs) = (actions_only_in(ours, theirs), actions_only_in(theirs, ours));
-    let differing = || only_ours.iter().chain(&only_theirs);
-    let orders = orders(cib);
-    // Whether every differing action is on one of these resources, or on one that orders connect to them.
-    let explains_all = |resources: BTreeSet<&str>| {
-        let affected = connected_resources(resources, &orders);
-        !affected.is_empty() && differing().all(|[resource, ..]| affected.contains(*resource))
+    let difference = Difference {
+        cib,
+        ours,
+        theirs,
+        only_ours: actions_only_in(ours, theirs),
+        only_theirs: actions_only_in(theirs, ours),
+        orders: links::orders(cib),
     };
-    if explains_all(
-        &stopped_below_dependent(cib, &orders, theirs) - &stopped_below_dependent(cib, &orders, ours),
-    ) {
-        return Some(Deviation::KeepsOrder);
+    if difference.judge_breaks_order() {
+        Some(Deviation::KeepsOrder)
+    } else if difference.judge_breaks_anti_colocation() {
+        Some(Deviation::KeepsApart)
+    } else if difference.judge_notifies_falsely() {
+        Some(Deviation::NoFalseNotice)
+    } else if difference.judge_restarts_instead_of_migrating() {
+        Some(Deviation::Migrates)
+    } else if difference.judge_is_stuck() {
+        Some(Deviation::NoDeadlock)
+    } else {
+        None
     }
-    let apart = anti_colocations(cib);
-    if only_ours.is_empty()
-        && explains_all(
-            &colocated_despite_ban(cib, &apart, theirs) - &colocated_despite_ban(cib, &apart, ours),
-        )
-    {
-        return Some(Deviation::KeepsApart);
-    }
-    let planned = |decision: &Decision, resource: &str, task: &str| {
-        decision.actions.iter().any(|action| fields(action)[..2] == [resource, task])
-    };
-    let is_false_notice = |&[resource, task, _]: &[&str; 3]| {
-        let change = task.strip_prefix("pre-").or(task.strip_prefix("post-"));
-        change.is_some_and(|change| !planned(theirs, resource, change))
-    };
-    if only_ours.is_empty() && !only_theirs.is_empty() && only_theirs.iter().all(is_false_notice) {
-        return Some(Deviation::NoFalseNotice);
-    }
-    let is_migration = |&[resource, task, _]: &[&str; 3]| {
-        ["start", "migrate_to", "migrate_from"].contains(&task)
-            && planned(ours, resource, "migrate_from")
-            && orders.iter().any(|(first, then, promoted)| {
-                *promoted && then == resource && planned(ours, first, "demote")
-            })
-    };
-    if !only_ours.is_empty() && differing().all(is_migration) {
-        return Some(Deviation::Migrates);
-    }
-    let is_stuck =
-        |[resource, ..]: &[&str; 3]| theirs.stuck.iter().any(|stuck| fields(stuck)[0] == *resource);
-    (only_theirs.is_empty()
-        && !only_ours.is_empty()
-        && stopped_below_dependent(cib, &orders, ours).is_empty()
-        && only_ours.iter().all(is_stuck))
-    .then_some(Deviation::NoDeadlock)
 }
 
-fn actions_only_in<'a>(one: &'a Decision, other: &Decision) -> Vec<[&'a str; 3]> {
-    one.actions.iter().filter(|action| !other.actions.contains(action)).map(|action| fields(action)).collect()
+/// Our decision and a judge's, with the actions that only one of them has.
+struct Difference<'a> {
+    cib: &'a Cib,
+    ours: &'a Decision,
+    theirs: &'a Decision,
+    only_ours: Vec<&'a Label>,
+    only_theirs: Vec<&'a Label>,
+    orders: Vec<Link>,
+}
+
+impl Difference<'_> {
+    fn judge_breaks_order(&self) -> bool {
+        let by_judge = stopped_below_dependent(self.cib, &self.orders, self.theirs);
+        let by_us = stopped_below_dependent(self.cib, &self.orders, self.ours);
+        self.is_confined_to(&by_judge - &by_us)
+    }
+
+    fn judge_breaks_anti_colocation(&self) -> bool {
+        if !self.only_ours.is_empty() {
+            return false;
+        }
+        let anti_colocations = links::anti_colocations(self.cib);
+        let by_judge = wrongly_colocated(self.cib, &anti_colocations, self.theirs);
+        let by_us = wrongly_colocated(self.cib, &anti_colocations, self.ours);
+        self.is_confined_to(&by_judge - &by_us)
+    }
+
+    fn judge_notifies_falsely(&self) -> bool {
+        self.only_ours.is_empty()
+            && !self.only_theirs.is_empty()
+            && self.only_theirs.iter().all(|action| is_false_notification(action, self.theirs))
+    }
+
+    fn judge_restarts_instead_of_migrating(&self) -> bool {
+        !self.only_ours.is_empty()
+            && self.all_differing(|action| {
+                matches!(action.task.as_str(), "start" | "migrate_to" | "migrate_from")
+                    && self.migrates_off_demoted(&action.resource)
+            })
+    }
+
+    fn judge_is_stuck(&self) -> bool {
+        let has_stuck_action =
+            |resource: &str| self.theirs.stuck.iter().any(|stuck| stuck.resource == resource);
+        self.only_theirs.is_empty()
+            && !self.only_ours.is_empty()
+            && stopped_below_dependent(self.cib, &self.orders, self.ours).is_empty()
+            && self.only_ours.iter().all(|action| has_stuck_action(&action.resource))
+    }
+
+    /// Whether we migrate `resource`, and demote a resource whose promoted role it needs.
+    fn migrates_off_demoted(&self, resource: &str) -> bool {
+        self.ours.contains_on_any_node(resource, "migrate_from")
+            && self.orders.iter().any(|order| {
+                order.needs_promoted
+                    && order.then == resource
+                    && self.ours.contains_on_any_node(&order.first, "demote")
+            })
+    }
+
+    /// Whether every differing action is on one of these primitives, or on one that orders connect to them.
+    fn is_confined_to(&self, primitives: BTreeSet<&str>) -> bool {
+        let affected = links::connected(primitives, &self.orders);
+        !affected.is_empty() && self.all_differing(|action| affected.contains(action.resource.as_str()))
+    }
+
+    /// Whether `check` holds for every action that only one side has.
+    fn all_differing(&self, check: impl Fn(&Label) -> bool) -> bool {
+        self.only_ours.iter().chain(&self.only_theirs).copied().all(check)
+    }
+}
+
+fn actions_only_in<'a>(decision: &'a Decision, other: &Decision) -> Vec<&'a Label> {
+    decision.actions.iter().filter(|action| !other.actions.contains(action)).collect()
+}
+
+/// Whether `action` notifies a clone of a change that `decision` does not make.
+fn is_false_notification(action: &Label, decision: &Decision) -> bool {
+    let change = action.task.strip_prefix("pre-").or(action.task.strip_prefix("post-"));
+    change.is_some_and(|change| !decision.contains_on_any_node(&action.resource, change))
 }
 
 /// The primitives that go down on a node while one that is ordered after them stays there.
 fn stopped_below_dependent<'a>(cib: &Cib, orders: &'a [Link], decision: &Decision) -> BTreeSet<&'a str> {
-    let before = Decision::default().placement(cib);
-    let is_broken = |(first, then, promoted): &&Link| {
-        let mut stays =
-            before.keys().filter(|(active, node)| active == then && !decision.contains(then, "stop", node));
-        stays.any(|(_, node)| decision.contains(first, if *promoted { "demote" } else { "stop" }, node))
+    let before = placement::before(cib);
+    let is_broken = |order: &&Link| {
+        let going_down = if order.needs_promoted { "demote" } else { "stop" };
+        before.keys().any(|Instance { resource, node }| {
+            *resource == order.then
+                && !decision.contains(&order.then, "stop", node)
+                && decision.contains(&order.first, going_down, node)
+        })
     };
-    orders.iter().filter(is_broken).map(|(first, ..)| first.as_str()).collect()
+    orders.iter().filter(is_broken).map(|order| order.first.as_str()).collect()
 }
 
-/// Returns the primitives that end up on one node although an anti-colocation separates them.
-fn colocated_despite_ban<'a>(cib: &Cib, apart: &'a [Link], decision: &Decision) -> BTreeSet<&'a str> {
-    let after = decision.placement(cib);
-    let meet = |(one, other, _): &&Link| {
-        after.keys().any(|(active, node)| active == one && after.contains_key(&(other.clone(), node.clone())))
+/// The primitives that end up on one node although an anti-colocation separates them.
+fn wrongly_colocated<'a>(cib: &Cib, anti_colocations: &'a [Link], decision: &Decision) -> BTreeSet<&'a str> {
+    let after = placement::after(cib, decision);
+    let share_node = |link: &&Link| {
+        after.keys().any(|Instance { resource, node }| {
+            *resource == link.first
+                && after.contains_key(&Instance { resource: link.then.clone(), node: node.clone() })
+        })
     };
-    apart.iter().filter(meet).flat_map(|(one, other, _)| [one.as_str(), other]).collect()
-}
-
-/// Returns `resources` and all primitives that `links` connect to them, directly or indirectly.
-fn connected_resources(resources: BTreeSet<&str>, links: &[Link]) -> BTreeSet<String> {
-    let mut all: BTreeSet<String> = resources.into_iter().map(str::to_owned).collect();
-    while let Some((one, other, _)) = links.iter().find(|(a, b, _)| all.contains(a) != all.contains(b)) {
-        all.extend([one.clone(), other.clone()]);
-    }
-    all
-}
-
-/// Expands a relation between two resources into one link for each pair of their primitives.
-fn links(cib: &Cib, one: &str, other: &str, promoted: bool) -> Vec<Link> {
-    let primitives =
-        |id| cib.0.by_id(id).into_iter().flat_map(|e| cib.below(e, "primitive")).map(|e| cib.id(e));
-    primitives(one)
-        .flat_map(|one| primitives(other).map(move |other| (one.clone(), other, promoted)))
+    anti_colocations
+        .iter()
+        .filter(share_node)
+        .flat_map(|link| [link.first.as_str(), link.then.as_str()])
         .collect()
-}
-
-/// The mandatory, symmetrical orders before a start: those of constraints, between sets, and in groups.
-fn orders(cib: &Cib) -> Vec<Link> {
-    let mut all = Vec::new();
-    let is_binding = |&order: &Element| {
-        ["", "Mandatory"].contains(&cib.attr(order, "kind"))
-            && ["", "start"].contains(&cib.attr(order, "then-action"))
-            && cib.attr(order, "symmetrical") != "false"
-    };
-    for order in cib.all("rsc_order").into_iter().filter(is_binding) {
-        let promoted = cib.attr(order, "first-action") == "promote";
-        all.extend(links(cib, cib.attr(order, "first"), cib.attr(order, "then"), promoted));
-        for sets in cib.below(order, "resource_set").windows(2) {
-            let promoted = cib.attr(sets[0], "action") == "promote";
-            for first in cib.0.children(sets[0]) {
-                all.extend(
-                    cib.0
-                        .children(sets[1])
-                        .flat_map(|then| links(cib, &cib.id(first), &cib.id(then), promoted)),
-                );
-            }
-        }
-    }
-    for group in cib.all("group") {
-        all.extend(
-            cib.below(group, "primitive").windows(2).map(|two| (cib.id(two[0]), cib.id(two[1]), false)),
-        );
-    }
-    all
-}
-
-fn anti_colocations(cib: &Cib) -> Vec<Link> {
-    let apart = cib.all("rsc_colocation").into_iter().filter(|&e| cib.attr(e, "score") == "-INFINITY");
-    apart.flat_map(|e| links(cib, cib.attr(e, "rsc"), cib.attr(e, "with-rsc"), false)).collect()
 }

@@ -10,20 +10,23 @@ impl Dice {
         Dice(RefCell::new(fastrand::Rng::with_seed(seed)))
     }
 
+    /// Returns a number in `0..limit`.
     pub fn below(&self, limit: usize) -> usize {
         self.0.borrow_mut().u64(..limit as u64) as usize
     }
 
+    /// Returns true with a probability of one in `cases`.
     pub fn one_in(&self, cases: usize) -> bool {
         self.below(cases) == 0
     }
 
+    /// Panics if there are no choices.
     pub fn pick<T: Clone>(&self, choices: &[T]) -> T {
         choices[self.below(choices.len())].clone()
     }
 
     /// Like `pick`, but returns `None` if there are no choices.
-    pub fn any<T: Clone>(&self, choices: impl IntoIterator<Item = T>) -> Option<T> {
+    pub fn try_pick<T: Clone>(&self, choices: impl IntoIterator<Item = T>) -> Option<T> {
         let choices: Vec<T> = choices.into_iter().collect();
         (!choices.is_empty()).then(|| self.pick(&choices))
     }

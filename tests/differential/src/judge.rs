@@ -1,8 +1,8 @@
 //! Runs one version of `crm_simulate`, and caches its results by input.
 
 use crate::Result;
+use crate::cib::Cib;
 use crate::decision::Decision;
-use crate::edit::Cib;
 use rhapsody_cib::digest::md5_hex;
 use rhapsody_xml::Document;
 use std::fs;
@@ -12,11 +12,14 @@ use std::process::Command;
 /// One installed version of `crm_simulate`, which serves as a reference.
 pub struct Judge {
     program: PathBuf,
+    /// The first line of `--version`.
     pub version: String,
+    /// The directory of its transition graphs, each named after the digest of its CIB.
     cache: PathBuf,
 }
 
 impl Judge {
+    /// Reads the version of `program`, and creates its cache below `directory`.
     pub fn open(program: &Path, directory: &Path) -> Result<Judge> {
         let output = Command::new(program).arg("--version").output();
         let output = output.map_err(|error| format!("cannot run {}: {error}", program.display()))?;
@@ -31,7 +34,7 @@ impl Judge {
     /// Returns the judge's transition for this CIB, or `None` if the judge crashes.
     pub fn decide(&self, cib: &Cib) -> Result<Option<Decision>> {
         // Validation would take two thirds of the time.
-        let mut doc = cib.0.clone();
+        let mut doc = cib.doc.clone();
         doc.set_attr(doc.root(), "validate-with", "none");
         let input = doc.compact(doc.root());
         let graph_file = self.cache.join(md5_hex(input.as_bytes()));
@@ -45,6 +48,7 @@ impl Judge {
 
     /// Runs the judge, and saves its graph as `graph_file`. Returns false if a signal killed it.
     fn simulate(&self, input: &str, graph_file: &Path) -> Result<bool> {
+        // The graph gets its final name only when it is complete.
         let [cib, graph] =
             ["cib", "graph"].map(|kind| graph_file.with_extension(format!("{}.{kind}", std::process::id())));
         fs::write(&cib, input)?;

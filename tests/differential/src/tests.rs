@@ -1,10 +1,10 @@
 //! Tests of the verdicts and of shrinking, and a comparison of fixed seeds with the installed `crm_simulate`.
 
-use crate::decision::Decision;
+use crate::cib::Cib;
+use crate::decision::{Decision, Label};
 use crate::deviation::Deviation;
-use crate::edit::Cib;
 use crate::judge::Judge;
-use crate::verdict::{Verdict, compare, try_case};
+use crate::verdict::{Judging, Verdict, compare, try_case};
 use crate::{events, shrink};
 use rhapsody_xml::Document;
 use std::path::Path;
@@ -12,11 +12,11 @@ use std::path::Path;
 /// The first seeds on which Pacemaker 2.1 and 3.0 disagree, as `make differential SHOW=1` lists them.
 const DISPUTED: [u64; 3] = [15, 29, 129];
 
-/// Here Pacemaker leaves a monitor running in maintenance, and we cancel it.
+/// With this seed, Pacemaker leaves a monitor running in maintenance, and we cancel it.
 const KNOWN_DIFFERENCE: u64 = 80;
 
 fn parse(text: &str) -> Cib {
-    Cib(Document::parse(text).unwrap())
+    Cib { doc: Document::parse(text).unwrap() }
 }
 
 #[test]
@@ -28,7 +28,7 @@ fn fixed_cases_are_decided_as_by_the_installed_pacemaker() {
     };
     let mut differences = Vec::new();
     for seed in (1..).filter(|seed| !DISPUTED.contains(seed) && *seed != KNOWN_DIFFERENCE).take(200) {
-        let finding = try_case(&parse(&events::case(seed).cib), &judges, false).unwrap();
+        let finding = try_case(&parse(&events::case(seed).cib), &judges, Judging::All).unwrap();
         if !matches!(finding.verdict, Verdict::Same | Verdict::Safer(_)) {
             differences.push((seed, finding.verdict, finding.details));
         }
@@ -42,40 +42,62 @@ fn example() -> Cib {
     parse(include_str!("../../../cluster-core/scheduler/testdata/text/manual.xml"))
 }
 
-/// Actions with commas between them; in `A > B` the second waits for the first.
+/// Parses `RESOURCE TASK NODE`.
+fn label(text: &str) -> Label {
+    let words: Vec<&str> = text.split(' ').collect();
+    Label { resource: words[0].to_owned(), task: words[1].to_owned(), node: words[2].to_owned() }
+}
+
+/// Parses actions with commas between them. In `A > B`, the second waits for the first.
 fn decision(text: &str) -> Decision {
-    let items = || text.split(", ").filter(|item| !item.is_empty());
-    Decision {
-        actions: items().flat_map(|item| item.split(" > ")).map(str::to_owned).collect(),
-        orders: items()
-            .filter_map(|item| item.split_once(" > "))
-            .map(|(a, b)| (a.into(), b.into()))
-            .collect(),
-        stuck: Vec::new(),
+    let mut decision = Decision::default();
+    for item in text.split(", ").filter(|item| !item.is_empty()) {
+        decision.actions.extend(item.split(" > ").map(label));
+        decision.orders.extend(item.split_once(" > ").map(|(first, then)| (label(first), label(then))));
     }
+    decision
+}
+
+/// Compares our decision about the example with those of two judges.
+fn verdict(ours: &str, theirs: [&str; 2]) -> Verdict {
+    compare(&example(), &decision(ours), &theirs.map(decision)).verdict
+}
+
+const NO_ACTIONS: &str = "";
+const MOVE: &str = "web stop n2 > web start n1";
+const UNORDERED_MOVE: &str = "web stop n2, web start n1";
+
+#[test]
+fn orders_differ_only_if_all_judges_agree_on_them() {
+    assert_eq!(verdict(MOVE, [MOVE; 2]), Verdict::Same);
+    assert_eq!(verdict(UNORDERED_MOVE, [MOVE, UNORDERED_MOVE]), Verdict::Same);
+    assert_eq!(verdict(UNORDERED_MOVE, [MOVE; 2]), Verdict::LostOrder);
+    assert_eq!(verdict(MOVE, [UNORDERED_MOVE; 2]), Verdict::ExtraOrder);
 }
 
 #[test]
-fn each_kind_of_difference_gets_its_verdict() {
-    let (moves, unordered) = ("web stop n2 > web start n1", "web stop n2, web start n1");
-    for (ours, theirs, expected) in [
-        (moves, [moves, moves], Verdict::Same),
-        (unordered, [moves, unordered], Verdict::Same),
-        (unordered, [moves, moves], Verdict::LostOrder),
-        (moves, [unordered, unordered], Verdict::ExtraOrder),
-        ("", [moves, moves], Verdict::Placement),
-        ("", [moves, ""], Verdict::Disputed),
-        ("web stop n2", [moves, ""], Verdict::Down),
-        ("web stop n2 > web start n2", ["", ""], Verdict::Actions),
-        ("", ["fs stop n1"; 2], Verdict::Safer(Deviation::KeepsOrder)),
-        ("fs stop n1 > fs start n1", ["", ""], Verdict::Actions),
-        ("", ["fs stop n1, other probe n1"; 2], Verdict::Placement),
-        ("", ["db pre-stop n1"; 2], Verdict::Safer(Deviation::NoFalseNotice)),
-        ("db stop n1", ["db pre-stop n1 > db stop n1"; 2], Verdict::Actions),
-    ] {
-        let verdict = compare(&example(), &decision(ours), &theirs.map(decision)).verdict;
-        assert_eq!(verdict, expected, "{ours} against {theirs:?}");
-    }
+fn other_actions_are_rated_by_the_placement_that_they_reach() {
+    assert_eq!(verdict(NO_ACTIONS, [MOVE; 2]), Verdict::Placement);
+    assert_eq!(verdict("web stop n2 > web start n2", [NO_ACTIONS; 2]), Verdict::Actions);
+    assert_eq!(verdict("fs stop n1 > fs start n1", [NO_ACTIONS; 2]), Verdict::Actions);
+}
+
+#[test]
+fn a_dispute_does_not_excuse_a_service_that_is_down() {
+    assert_eq!(verdict(NO_ACTIONS, [MOVE, NO_ACTIONS]), Verdict::Disputed);
+    assert_eq!(verdict("web stop n2", [MOVE, NO_ACTIONS]), Verdict::Down);
+}
+
+#[test]
+fn a_judges_broken_order_excuses_only_the_ordered_resources() {
+    assert_eq!(verdict(NO_ACTIONS, ["fs stop n1"; 2]), Verdict::Safer(Deviation::KeepsOrder));
+    assert_eq!(verdict(NO_ACTIONS, ["fs stop n1, other probe n1"; 2]), Verdict::Placement);
+}
+
+#[test]
+fn a_notification_may_be_missing_only_if_its_change_does_not_happen() {
+    assert_eq!(verdict(NO_ACTIONS, ["db pre-stop n1"; 2]), Verdict::Safer(Deviation::NoFalseNotice));
+    assert_eq!(verdict("db stop n1", ["db pre-stop n1 > db stop n1"; 2]), Verdict::Actions);
 }
 
 #[test]
@@ -85,6 +107,6 @@ fn shrinking_keeps_only_what_the_difference_needs() {
         Ok(decision.contains("web", "stop", "n2") && decision.contains("web", "start", "n2"))
     };
     let cib = shrink::shrink(example(), restarts).unwrap();
-    let counts = ["primitive", "node", "rsc_order", "rsc_location"].map(|name| cib.all(name).len());
-    assert_eq!(counts, [2, 1, 1, 0], "{}", cib.0.to_xml());
+    let counts = ["primitive", "node", "rsc_order", "rsc_location"].map(|name| cib.elements(name).len());
+    assert_eq!(counts, [2, 1, 1, 0], "{}", cib.doc.to_xml());
 }

@@ -1,10 +1,11 @@
 //! Compares our decision with those of the judges.
 
 use crate::Result;
-use crate::decision::Decision;
+use crate::cib::Cib;
+use crate::decision::{Decision, Label};
 use crate::deviation::{self, Deviation};
-use crate::edit::Cib;
 use crate::judge::Judge;
+use crate::placement::{self, State};
 use std::collections::BTreeSet;
 
 /// The result of comparing our transition with the judges', ordered from best to worst.
@@ -35,85 +36,110 @@ pub struct Finding {
 }
 
 impl Verdict {
+    /// Whether we differ from the judges, and not on purpose.
     pub fn is_difference(self) -> bool {
         self > Verdict::Disputed
     }
 
+    /// Whether one such case fails the run.
     pub fn is_harmful(self) -> bool {
         self >= Verdict::LostOrder
     }
 }
 
-/// Schedules one CIB with our scheduler and the judges, and compares the results. If `lazy`, no judge runs after one
-/// that decides as we do. That misses no difference, but some disputes.
-pub fn try_case(cib: &Cib, judges: &[Judge], lazy: bool) -> Result<Finding> {
+/// Which judges decide a case.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Judging {
+    All,
+    /// No judge runs after one that decides as we do. That misses no difference, but some disputes.
+    UntilAgreement,
+}
+
+/// Schedules one CIB with our scheduler and the judges, and compares the results.
+pub fn try_case(cib: &Cib, judges: &[Judge], judging: Judging) -> Result<Finding> {
     let ours = Decision::ours(cib);
     let mut theirs = Vec::new();
     for judge in judges {
         let Some(decision) = judge.decide(cib)? else {
             return Ok(Finding { verdict: Verdict::Disputed, details: Vec::new() });
         };
-        let is_ours = sorted_actions(&decision) == sorted_actions(&ours) && decision.orders == ours.orders;
+        let agrees = decision.has_same_actions(&ours) && decision.orders == ours.orders;
         theirs.push(decision);
-        if lazy && is_ours {
+        if judging == Judging::UntilAgreement && agrees {
             break;
         }
     }
     Ok(compare(cib, &ours, &theirs))
 }
 
-fn sorted_actions(decision: &Decision) -> Vec<&String> {
-    let mut actions: Vec<&String> = decision.actions.iter().collect();
-    actions.sort();
-    actions
-}
-
-/// Returns each resource that is active after the transition, paired with `false`, and also with `true` if it is
-/// promoted.
-fn services(cib: &Cib, decision: &Decision) -> BTreeSet<(String, bool)> {
-    let active = decision.placement(cib).into_iter();
-    active.flat_map(|((resource, _), promoted)| [(resource.clone(), false), (resource, promoted)]).collect()
-}
-
 /// Compares our decision with the judges'. `theirs` must not be empty.
 pub fn compare(cib: &Cib, ours: &Decision, theirs: &[Decision]) -> Finding {
     let first = &theirs[0];
-    let is_disputed = theirs.iter().any(|other| sorted_actions(other) != sorted_actions(first));
-    let show = |side: &str, (before, after): &(String, String)| format!("only {side}: {before} -> {after}");
-    let lost = first.orders.difference(&ours.orders).filter(|order| {
-        ours.actions.contains(&order.0)
-            && ours.actions.contains(&order.1)
-            && theirs.iter().all(|other| other.orders.contains(order))
-    });
-    let lost: Vec<String> = lost.map(|order| show("theirs", order)).collect();
-
-    if !is_disputed && sorted_actions(ours) == sorted_actions(first) {
-        let extra =
-            ours.orders.iter().filter(|order| !theirs.iter().any(|other| other.orders.contains(order)));
-        let extra: Vec<String> = extra.map(|order| show("ours", order)).collect();
-        return match (lost.is_empty(), extra.is_empty()) {
-            (true, true) => Finding { verdict: Verdict::Same, details: Vec::new() },
-            (true, false) => Finding { verdict: Verdict::ExtraOrder, details: extra },
-            (false, _) => Finding { verdict: Verdict::LostOrder, details: lost },
-        };
+    let is_disputed = theirs.iter().any(|other| !other.has_same_actions(first));
+    if !is_disputed && ours.has_same_actions(first) {
+        return compare_orders(ours, theirs);
     }
-    let common = theirs.iter().map(|other| services(cib, other)).reduce(|a, b| &a & &b).unwrap_or_default();
-    let is_down = !common.is_subset(&services(cib, ours));
+    let is_down = leaves_service_down(cib, ours, theirs);
     let verdict = if is_disputed && !is_down {
         Verdict::Disputed
     } else if let Some(deviation) = deviation::find(cib, ours, first) {
         Verdict::Safer(deviation)
     } else if is_down {
         Verdict::Down
-    } else if ours.placement(cib) != first.placement(cib) {
+    } else if placement::after(cib, ours) != placement::after(cib, first) {
         Verdict::Placement
     } else {
         Verdict::Actions
     };
-    let only = |side: &str, one: &Decision, other: &Decision| -> Vec<String> {
-        let count = |decision: &Decision, action| decision.actions.iter().filter(|&a| a == action).count();
-        let surplus = one.actions.iter().filter(|&action| count(one, action) > count(other, action));
-        surplus.map(|action| format!("only {side}: {action}")).collect()
-    };
-    Finding { verdict, details: [only("theirs", first, ours), only("ours", ours, first)].concat() }
+    let details = [describe_surplus("theirs", first, ours), describe_surplus("ours", ours, first)].concat();
+    Finding { verdict, details }
+}
+
+/// Compares decisions that all have the same actions.
+fn compare_orders(ours: &Decision, theirs: &[Decision]) -> Finding {
+    let lost: Vec<String> = theirs[0]
+        .orders
+        .difference(&ours.orders)
+        .filter(|&order| theirs.iter().all(|judge| judge.orders.contains(order)))
+        .map(|(first, then)| format!("only theirs: {first} -> {then}"))
+        .collect();
+    if !lost.is_empty() {
+        return Finding { verdict: Verdict::LostOrder, details: lost };
+    }
+    let extra: Vec<String> = ours
+        .orders
+        .iter()
+        .filter(|&order| !theirs.iter().any(|judge| judge.orders.contains(order)))
+        .map(|(first, then)| format!("only ours: {first} -> {then}"))
+        .collect();
+    let verdict = if extra.is_empty() { Verdict::Same } else { Verdict::ExtraOrder };
+    Finding { verdict, details: extra }
+}
+
+/// Whether every judge runs or promotes a resource that we do not.
+fn leaves_service_down(cib: &Cib, ours: &Decision, theirs: &[Decision]) -> bool {
+    let by_judge = theirs.iter().map(|judge| services(cib, judge));
+    let common = by_judge.reduce(|common, next| &common & &next).unwrap_or_default();
+    !common.is_subset(&services(cib, ours))
+}
+
+/// The states that each resource has on some node after the transition. A promoted resource is also active.
+fn services(cib: &Cib, decision: &Decision) -> BTreeSet<(String, State)> {
+    let mut services = BTreeSet::new();
+    for (instance, state) in placement::after(cib, decision) {
+        services.insert((instance.resource.clone(), State::Active));
+        services.insert((instance.resource, state));
+    }
+    services
+}
+
+/// Lists the actions that `decision`, which is that of `side`, has more often than `other`.
+fn describe_surplus(side: &str, decision: &Decision, other: &Decision) -> Vec<String> {
+    let count = |actions: &[Label], label: &Label| actions.iter().filter(|&action| action == label).count();
+    decision
+        .actions
+        .iter()
+        .filter(|&action| count(&decision.actions, action) > count(&other.actions, action))
+        .map(|action| format!("only {side}: {action}"))
+        .collect()
 }
