@@ -6,8 +6,10 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::HashMap;
 use std::sync::Arc;
 
+/// The key of a validation: the agent's full name, and the options.
 type AgentWithOptions = (String, Vec<(String, String)>);
 
+/// Wraps another source of agents, and remembers its results.
 pub struct CachedAgents<A> {
     agents: A,
     installed: OnceCell<Vec<AgentName>>,
@@ -17,8 +19,12 @@ pub struct CachedAgents<A> {
 
 impl<A> CachedAgents<A> {
     pub fn new(agents: A) -> Self {
-        let (metadata, validations) = Default::default();
-        CachedAgents { agents, installed: OnceCell::new(), metadata, validations }
+        CachedAgents {
+            agents,
+            installed: OnceCell::new(),
+            metadata: RefCell::default(),
+            validations: RefCell::default(),
+        }
     }
 }
 

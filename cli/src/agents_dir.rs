@@ -14,6 +14,8 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+const NO_SUCH_AGENT: &str = "there is no such agent on this machine";
+
 /// One agent of the index. Paths are relative to the directory.
 #[derive(Debug, Default, Deserialize)]
 struct Entry {
@@ -24,6 +26,7 @@ struct Entry {
     exec: Option<String>,
 }
 
+/// The content of `index.json`.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct Index {
@@ -47,10 +50,14 @@ impl RecordedAgents {
         RecordedAgents { index: serde_json::from_slice(&text).unwrap_or_default(), directory }
     }
 
+    /// Returns the agent's metadata as XML.
     pub fn metadata_text(&self, name: &AgentName) -> Result<String, String> {
-        let entry = self.index.agents.get(&name.to_string());
-        let entry = entry.ok_or_else(|| "there is no such agent on this machine".to_owned())?;
+        let entry = self.entry(name).ok_or_else(|| NO_SUCH_AGENT.to_owned())?;
         fs::read_to_string(self.directory.join(&entry.xml)).map_err(|error| error.to_string())
+    }
+
+    fn entry(&self, name: &AgentName) -> Option<&Entry> {
+        self.index.agents.get(&name.to_string())
     }
 
     /// Fence agents are found here only if the recorded test mocks `crm_resource`, because the real one searches the
@@ -61,12 +68,13 @@ impl RecordedAgents {
 }
 
 impl Agents for RecordedAgents {
+    /// An OCF agent counts as installed only if it is in `listed_agents`.
     fn installed(&self) -> Vec<AgentName> {
-        let listed = self.index.listed_agents.iter().flat_map(|(provider, kinds)| {
-            kinds.iter().filter_map(move |kind| AgentName::parse(&format!("{provider}:{kind}")).ok())
+        let listed = self.index.listed_agents.iter().flat_map(|(prefix, types)| {
+            types.iter().filter_map(move |kind| AgentName::parse(&format!("{prefix}:{kind}")).ok())
         });
-        let others = self.index.agents.keys().filter_map(|name| AgentName::parse(name).ok());
-        listed.chain(others.filter(|name| name.standard != "ocf")).collect()
+        let indexed = self.index.agents.keys().filter_map(|name| AgentName::parse(name).ok());
+        listed.chain(indexed.filter(|name| name.standard != "ocf")).collect()
     }
 
     fn standards(&self) -> Vec<String> {
@@ -74,34 +82,31 @@ impl Agents for RecordedAgents {
     }
 
     fn metadata(&self, name: &AgentName) -> Result<Arc<Metadata>, AgentUnavailable> {
-        let missing = |reason: String| AgentUnavailable { agent: name.to_string(), reason };
-        let entry = self.index.agents.get(&name.to_string()).filter(|_| self.is_visible(name));
-        let entry = entry.ok_or_else(|| missing("there is no such agent on this machine".to_owned()))?;
-        let text = fs::read_to_string(self.directory.join(&entry.xml))
-            .map_err(|error| missing(error.to_string()))?;
-        Metadata::parse(name, &text).map(Arc::new).map_err(|error| missing(error.to_string()))
+        let unavailable = |reason: String| AgentUnavailable { agent: name.to_string(), reason };
+        if !self.is_visible(name) {
+            return Err(unavailable(NO_SUCH_AGENT.to_owned()));
+        }
+        let text = self.metadata_text(name).map_err(unavailable)?;
+        Metadata::parse(name, &text).map(Arc::new).map_err(|error| unavailable(error.to_string()))
     }
 
     fn validate(&self, name: &AgentName, options: &[(String, String)]) -> Validation {
-        let Some(exec) = self.index.agents.get(&name.to_string()).and_then(|entry| entry.exec.as_ref())
-        else {
+        let Some(script) = self.entry(name).and_then(|entry| entry.exec.as_ref()) else {
             return Validation::Unknown;
         };
-        validate_with(name, &self.directory.join(exec), Vec::new(), &self.directory.join("ocf"), options)
+        validate_with(name, &self.directory.join(script), Vec::new(), &self.directory.join("ocf"), options)
     }
 
-    fn described(&self, what: Described) -> Arc<Metadata> {
-        let name = match what {
+    /// Falls back to the built-in metadata if the recording has none that can be read.
+    fn described(&self, subject: Described) -> Arc<Metadata> {
+        let name = match subject {
             Described::ClusterProperties => "cluster-options",
             Described::FencingDevice => "fencing-options",
             Described::PrimitiveMeta => "primitive-meta",
         };
-        let text = self
-            .index
-            .pacemaker
-            .get(name)
-            .and_then(|path| fs::read_to_string(self.directory.join(path)).ok());
-        text.and_then(|text| Metadata::parse_any(&text).ok())
-            .map_or_else(|| builtin::described(what), Arc::new)
+        let path = self.index.pacemaker.get(name);
+        let text = path.and_then(|path| fs::read_to_string(self.directory.join(path)).ok());
+        let recorded = text.and_then(|text| Metadata::parse_any(&text).ok());
+        recorded.map_or_else(|| builtin::described(subject), Arc::new)
     }
 }

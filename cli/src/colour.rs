@@ -12,17 +12,17 @@ use std::fmt::Write as _;
 use std::io::Write as _;
 
 const HEALTHY: Style = AnsiColor::Green.on_default();
-const STOPPED: Style = AnsiColor::Yellow.on_default();
+const WARNING: Style = AnsiColor::Yellow.on_default();
 const FAILED: Style = AnsiColor::Red.on_default().bold();
 
 /// Returns false if standard output is not a terminal, or if `NO_COLOR` is set.
-pub fn is_wanted() -> bool {
+pub fn is_enabled() -> bool {
     AutoStream::choice(&std::io::stdout()) != ColorChoice::Never
 }
 
 /// Prints status text, followed by a line end.
-pub fn status(context: &mut Context, text: &str) -> Done {
-    if !is_wanted() {
+pub fn print_status(context: &mut Context, text: &str) -> Done {
+    if !is_enabled() {
         context.line(text);
         return Ok(());
     }
@@ -33,13 +33,13 @@ pub fn status(context: &mut Context, text: &str) -> Done {
 }
 
 /// Prints a line of the log: errors are red, warnings yellow, and notices bold.
-pub fn log_line(context: &mut Context, priority: Priority, text: &str) {
-    if !is_wanted() {
+pub fn print_log_line(context: &mut Context, priority: Priority, text: &str) {
+    if !is_enabled() {
         return context.line(text);
     }
     let style = match priority {
         Priority::Error => FAILED,
-        Priority::Warning => STOPPED,
+        Priority::Warning => WARNING,
         Priority::Notice => Style::new().bold(),
         Priority::Info => Style::new(),
     };
@@ -54,21 +54,21 @@ fn coloured(text: &str) -> String {
         if line.is_empty() || (line.ends_with(':') && !line.starts_with(' ')) {
             section = line;
         }
-        let (plain, marked, style) = match section {
-            "WARNINGS:" | "Pending Fencing Actions:" => ("", line, STOPPED),
-            "Failed Resource Actions:" | "Failed Fencing Actions:" => ("", line, FAILED),
-            _ => {
-                state(line).map_or((line, "", Style::new()), |(at, style)| (&line[..at], &line[at..], style))
-            }
+        let (offset, style) = match section {
+            "WARNINGS:" | "Pending Fencing Actions:" => (0, WARNING),
+            "Failed Resource Actions:" | "Failed Fencing Actions:" => (0, FAILED),
+            _ => find_state(line).unwrap_or((line.len(), Style::new())),
         };
+        let (plain, marked) = line.split_at(offset);
         let _ = writeln!(out, "{plain}{style}{marked}{style:#}");
     }
     out
 }
 
 /// Returns the offset at which the state of a node, a resource or the partition begins in `line`, and its colour.
-fn state(line: &str) -> Option<(usize, Style)> {
+fn find_state(line: &str) -> Option<(usize, Style)> {
     let item = line.trim_start().strip_prefix("* ")?;
+    // A resource's state follows its agent, which is in parentheses.
     let state = if let Some((_, state)) = item.split_once("):\t ") {
         state
     } else if item.starts_with("Current DC:") {
@@ -76,25 +76,27 @@ fn state(line: &str) -> Option<(usize, Style)> {
     } else if item.starts_with("Node ") || item.starts_with("RemoteNode ") {
         item.split_once(": ")?.1
     } else {
+        // A list such as `Online: [ n1 n2 ]` begins with the state.
         item
     };
-    let word = state.split([' ', ':', ',']).next()?;
-    let is_unmanaged = state
-        .split('(')
-        .skip(1)
-        .any(|flags| ["unmanaged", "maintenance"].iter().any(|flag| flags.starts_with(flag)));
-    let style = match word {
+    Some((line.len() - state.len(), state_style(state)?))
+}
+
+/// Chooses the colour by the first word of `state` and by the flags in parentheses. Returns `None` for other text.
+fn state_style(state: &str) -> Option<Style> {
+    let first_word = state.split([' ', ':', ',']).next()?;
+    let is_unmanaged = state.contains("(unmanaged") || state.contains("(maintenance");
+    Some(match first_word {
         "FAILED" | "UNCLEAN" | "OFFLINE" | "RemoteOFFLINE" | "ORPHANED" => FAILED,
         "partition" if state.contains("WITHOUT") => FAILED,
         _ if state.contains("(UNCLEAN") || state.contains("blocked)") => FAILED,
-        "Stopped" | "Stopping" | "Starting" | "Promoting" | "Demoting" | "Migrating" => STOPPED,
-        "standby" | "maintenance" | "pending" => STOPPED,
-        "Started" | "Promoted" | "Unpromoted" if is_unmanaged => STOPPED,
-        "Started" | "Promoted" | "Unpromoted" | "Online" | "RemoteOnline" | "GuestOnline" | "online"
-        | "partition" => HEALTHY,
+        "Stopped" | "Stopping" | "Starting" | "Promoting" | "Demoting" | "Migrating" => WARNING,
+        "standby" | "maintenance" | "pending" => WARNING,
+        "Started" | "Promoted" | "Unpromoted" if is_unmanaged => WARNING,
+        "Started" | "Promoted" | "Unpromoted" => HEALTHY,
+        "Online" | "RemoteOnline" | "GuestOnline" | "online" | "partition" => HEALTHY,
         _ => return None,
-    };
-    Some((line.len() - state.len(), style))
+    })
 }
 
 #[cfg(test)]
@@ -107,22 +109,24 @@ mod tests {
             ("  * Online: [ n1 n2 ]", "Online: [ n1 n2 ]", HEALTHY),
             ("  * OFFLINE: [ n3 ]", "OFFLINE: [ n3 ]", FAILED),
             ("  * Node n3: UNCLEAN (offline)", "UNCLEAN (offline)", FAILED),
-            ("  * Node n2 (2): standby", "standby", STOPPED),
+            ("  * Node n2 (2): standby", "standby", WARNING),
             ("  * FAILED\t(ocf:heartbeat:Dummy):\t Started n1", "Started n1", HEALTHY),
-            ("  * a\t(ocf:heartbeat:Dummy):\t Started n1 (unmanaged)", "Started n1 (unmanaged)", STOPPED),
-            ("    * a\t(systemd:nginx):\t Stopped (disabled)", "Stopped (disabled)", STOPPED),
+            ("  * a\t(ocf:heartbeat:Dummy):\t Started n1 (unmanaged)", "Started n1 (unmanaged)", WARNING),
+            ("    * a\t(systemd:nginx):\t Stopped (disabled)", "Stopped (disabled)", WARNING),
             ("  * a\t(systemd:nginx):\t FAILED n1", "FAILED n1", FAILED),
             ("    * Promoted: [ n1 ]", "Promoted: [ n1 ]", HEALTHY),
             ("  * Current DC: n1 (version 1) - partition WITHOUT quorum", "partition WITHOUT quorum", FAILED),
         ] {
-            assert_eq!(state(line).map(|(at, style)| (&line[at..], style)), Some((marked, style)), "{line}");
+            let actual = find_state(line).map(|(offset, style)| (&line[offset..], style));
+            assert_eq!(actual, Some((marked, style)), "{line}");
         }
-        assert_eq!(state("  * 3 nodes configured"), None);
+        assert_eq!(find_state("  * 3 nodes configured"), None);
     }
 
     #[test]
     fn colour_changes_no_text() {
-        let text = "Node List:\n  * Online: [ n1 ]\n\nFailed Resource Actions:\n  * a start on n1\n\nDaemon Status:\n";
+        let text = "Node List:\n  * Online: [ n1 ]\n\n\
+                    Failed Resource Actions:\n  * a start on n1\n\nDaemon Status:\n";
         let coloured = coloured(text);
         assert!(coloured.contains(&format!("{FAILED}  * a start on n1{FAILED:#}\n\nDaemon Status:\n")));
         assert_eq!(anstream::adapter::strip_str(&coloured).to_string(), text);

@@ -22,50 +22,49 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let text = input::stdin(Kind::Commands)
         .map_err(|error| Failure::Message(format!("unable to read the commands: {error}")))?;
-    let line_error = |number: usize, text: &str| Failure::Message(format!("line {number}: {text}"));
     let lines = shell::commands(&text).map_err(|(number, problem)| line_error(number, &problem))?;
     context.hold()?;
-    let refused = |line: &shell::Line| {
-        line_error(line.number, &format!("'{}' did not succeed, nothing was changed", line.words.join(" ")))
-    };
-    // Maps each change to the line that made it.
-    let mut origins = Vec::new();
+    // For each change of the held copy, the line that made it.
+    let mut origins: Vec<&shell::Line> = Vec::new();
     for line in &lines {
-        command(context, line.words.clone()).map_err(|failure| {
-            if let Failure::Message(text) = failure {
-                return line_error(line.number, &format!("{text}\nNothing was changed"));
-            }
-            failure.report();
-            refused(line)
-        })?;
+        run_line(context, line)?;
         origins.resize(context.change_count(), line);
     }
-    context
-        .verify_held()
-        .map_err(|change| origins.get(change).map_or(Failure::Reported, |line| refused(line)))?;
+    if let Err(invalid_change) = context.verify_held() {
+        return Err(origins.get(invalid_change).map_or(Failure::Reported, |line| line_failed(line)));
+    }
     context.commit()?;
     Ok(())
 }
 
-/// Runs one command on the held copy.
+/// Runs the command of one line, and adds the line's number to its error.
+fn run_line(context: &mut Context, line: &shell::Line) -> Done {
+    match command(context, line.words.clone()) {
+        Ok(()) => Ok(()),
+        Err(Failure::Message(text)) => Err(line_error(line.number, &format!("{text}\nNothing was changed"))),
+        Err(failure) => {
+            failure.report();
+            Err(line_failed(line))
+        }
+    }
+}
+
+/// Returns the error for a line whose own error has already been printed.
+fn line_failed(line: &shell::Line) -> Failure {
+    line_error(line.number, &format!("'{}' did not succeed, nothing was changed", line.words.join(" ")))
+}
+
+fn line_error(number: usize, text: &str) -> Failure {
+    Failure::Message(format!("line {number}: {text}"))
+}
+
+/// Runs one command on the held copy. The words may begin with the program's name.
 pub fn command(context: &mut Context, mut words: Vec<String>) -> Done {
     if words.first().is_some_and(|word| word == "rhapsody" || word == "pcs") {
         words.remove(0);
     }
     let (options, words) = Options::parse(dialect::modernize(words)).map_err(Failure::Message)?;
-    if let Some(option) = BATCH_OPTIONS.iter().find(|option| options.has(option)) {
-        return Err(Failure::Message(format!("option {option} belongs to the whole batch")));
-    }
-    if let Some(verb) = find(&words) {
-        let works_on_cib = verb.options.contains(&"-f");
-        if !works_on_cib || super::NOUNS_WITHOUT_VERBS.contains(&words[0].as_str()) {
-            let text = format!(
-                "'{}' does not act on the configuration alone, it cannot be in a batch",
-                words.join(" ")
-            );
-            return Err(Failure::Message(text));
-        }
-    }
+    check_allowed(&options, &words)?;
     let batch_options = std::mem::replace(&mut context.options, options);
     if batch_options.has("-f") {
         context.options.set("-f", batch_options.value("-f"));
@@ -73,4 +72,21 @@ pub fn command(context: &mut Context, mut words: Vec<String>) -> Done {
     let result = super::dispatch(context, &words);
     context.options = batch_options;
     result
+}
+
+/// Refuses the options and commands that cannot be part of a batch. An unknown command is left to `dispatch`.
+fn check_allowed(options: &Options, words: &[String]) -> Done {
+    if let Some(option) = BATCH_OPTIONS.iter().find(|option| options.has(option)) {
+        return Err(Failure::Message(format!("option {option} belongs to the whole batch")));
+    }
+    let Some(verb) = find(words) else { return Ok(()) };
+    let works_on_cib = verb.options.contains(&"-f");
+    // `batch`, `plan` and `apply` take `-f` too, but hold a copy of their own.
+    if !works_on_cib || super::NOUNS_WITHOUT_VERBS.contains(&words[0].as_str()) {
+        return Err(Failure::Message(format!(
+            "'{}' does not act on the configuration alone, it cannot be in a batch",
+            words.join(" ")
+        )));
+    }
+    Ok(())
 }

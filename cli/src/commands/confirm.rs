@@ -1,7 +1,22 @@
 //! Confirmation prompts for irreversible actions.
 
+use crate::Done;
+use crate::context::Context;
 use crate::failure::Failure;
 use std::io::{IsTerminal, Write};
+
+/// Fails unless `--yes` was given or the user confirms.
+pub fn require(context: &Context, warning: &str) -> Done {
+    if context.options.has("--yes") || confirmed(warning, "use --yes to proceed")? {
+        return Ok(());
+    }
+    Err(cancelled())
+}
+
+/// Returns the failure of a command that the user did not confirm.
+pub fn cancelled() -> Failure {
+    Failure::message("cancelled; nothing was changed")
+}
 
 /// Shows the warning and returns whether the user confirms. If stdin is not a terminal, fails with `hint`.
 pub fn confirmed(warning: &str, hint: &str) -> Result<bool, Failure> {
@@ -16,6 +31,6 @@ pub fn prompt(warning: &str) -> Result<bool, Failure> {
     eprint!("{warning}\nType 'yes' or 'y' to proceed, anything else to cancel: ");
     let _ = std::io::stderr().flush();
     let line = rhapsody_text::input::stdin_line()
-        .map_err(|e| Failure::Message(format!("cannot read the answer: {e}")))?;
+        .map_err(|error| Failure::Message(format!("cannot read the answer: {error}")))?;
     Ok(matches!(line.trim(), "yes" | "y"))
 }

@@ -7,46 +7,53 @@ use crate::explain::{self, Explanation};
 use crate::failure::Failure;
 use crate::output::json;
 use crate::suggest;
-use serde_json::json;
+use serde_json::{Value, json};
 
 pub const NOUN: Noun =
     Noun { name: "explain", verbs: &[Verb { words: "", options: &["--list", "--output-format"], run }] };
 
+/// The width of the column of codes in `--list`.
+const CODE_WIDTH: usize = 58;
+
 fn run(context: &mut Context, words: &[String]) -> Done {
-    let list = context.options.has("--list");
-    if list != words.is_empty() {
-        return Err(usage());
-    }
-    let mut shown: Vec<Explanation> = explain::all().collect();
-    if !list {
-        shown = words.iter().map(|word| find(word)).collect::<Result<_, _>>()?;
-    }
-    shown.sort_by_key(|explanation| explanation.code);
+    let is_list = context.options.has("--list");
+    let mut explanations: Vec<Explanation> = match words {
+        [] if is_list => explain::all().collect(),
+        [_, ..] if !is_list => words.iter().map(|word| find(word)).collect::<Result<_, _>>()?,
+        _ => return Err(usage()),
+    };
+    explanations.sort_by_key(|explanation| explanation.code);
     if context.format(&["json", "text"])? == "json" {
-        let entries: Vec<_> = shown
-            .iter()
-            .map(|Explanation { code, what, why, todo }| json!({"code": code, "what": what, "why": why, "do": todo}))
-            .collect();
+        let entries: Vec<Value> = explanations.iter().map(to_json).collect();
         context.line(json::pretty(&entries));
-        return Ok(());
-    }
-    for (index, explanation) in shown.iter().enumerate() {
-        if list {
-            context.line(format!("{:<58} {}", explanation.code, explanation.what));
-            continue;
+    } else if is_list {
+        for Explanation { code, what, .. } in &explanations {
+            context.line(format!("{code:<CODE_WIDTH$} {what}"));
         }
-        if index > 0 {
-            context.line("");
-        }
-        context.line(explanation.code);
-        for (title, text) in [("What", explanation.what), ("Why", explanation.why), ("Do", explanation.todo)]
-        {
-            context.line(format!("  {title:<5} {text}"));
-        }
+    } else {
+        print_in_full(context, &explanations);
     }
     Ok(())
 }
 
+fn to_json(explanation: &Explanation) -> Value {
+    let Explanation { code, what, why, todo } = explanation;
+    json!({"code": code, "what": what, "why": why, "do": todo})
+}
+
+fn print_in_full(context: &mut Context, explanations: &[Explanation]) {
+    for (index, Explanation { code, what, why, todo }) in explanations.iter().enumerate() {
+        if index > 0 {
+            context.line("");
+        }
+        context.line(code);
+        context.line(format!("  What  {what}"));
+        context.line(format!("  Why   {why}"));
+        context.line(format!("  Do    {todo}"));
+    }
+}
+
+/// Looks up a code, which may be written in lower case and with dashes.
 fn find(word: &str) -> Result<Explanation, Failure> {
     let code = word.to_ascii_uppercase().replace('-', "_");
     explain::find(&code).ok_or_else(|| {

@@ -38,7 +38,8 @@ use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::help::{Topic, text};
-use crate::suggest;
+use crate::options::Options;
+use rhapsody_text::printable;
 
 /// One command. Its synopsis, description and examples are in `cli/help/NOUN.txt`, under `## WORDS`.
 pub struct Verb {
@@ -47,6 +48,7 @@ pub struct Verb {
     pub words: &'static str,
     /// The options that this command accepts, besides those that every command accepts.
     pub options: &'static [&'static str],
+    /// Runs the command with the arguments that follow its words.
     pub run: fn(&mut Context, &[String]) -> Done,
 }
 
@@ -103,43 +105,81 @@ pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
         crate::version::print(context);
         return Ok(());
     }
-    let help = context.options.has("--help") || words.first().is_some_and(|word| word == "help");
-    if help {
+    if context.options.has("--help") || words.first().is_some_and(|word| word == "help") {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        let words = words.strip_prefix(&["help"]).unwrap_or(&words);
-        context.line(text::help(words).trim_end());
+        let topic = words.strip_prefix(&["help"]).unwrap_or(&words);
+        context.line(text::help(topic).trim_end());
         return Ok(());
     }
-    let Some(name) = words.first() else {
+    let [name, rest @ ..] = words else {
         return Err(Failure::Usage { problem: None, usage: text::help(&[]) });
     };
-    let Some(noun) = NOUNS.iter().find(|noun| noun.name == name) else {
-        return Err(missing::error(words));
-    };
-    let Some((verb, used)) = longest_match(noun, &words[1..]) else {
-        return Err(missing::error(words));
-    };
+    let noun = find_noun(name).ok_or_else(|| missing::error(words))?;
+    let (verb, arguments) = longest_match(noun, rest).ok_or_else(|| missing::error(words))?;
+    check_options(&context.options, verb)?;
+    run_verb(context, noun, verb, arguments)
+}
+
+fn check_options(options: &Options, verb: &Verb) -> Done {
     let unsupported: Vec<String> =
-        context.options.unsupported(verb.options).map(|option| format!("'{option}'")).collect();
-    if !unsupported.is_empty() {
-        let (s, are) = if unsupported.len() == 1 { ("", "is") } else { ("s", "are") };
-        let text =
-            format!("Specified option{s} {} {are} not supported in this command", unsupported.join(", "));
-        return Err(Failure::Message(text));
-    }
-    let words = &words[1 + used..];
+        options.unsupported(verb.options).map(|option| format!("'{option}'")).collect();
+    let names = unsupported.join(", ");
+    let subject = match unsupported.len() {
+        0 => return Ok(()),
+        1 => format!("option {names} is"),
+        _ => format!("options {names} are"),
+    };
+    Err(Failure::Message(format!("Specified {subject} not supported in this command")))
+}
+
+/// Runs the verb, on a copy of the CIB for `--dry-run`, and adds its usage to a failure from [`usage`].
+fn run_verb(context: &mut Context, noun: &Noun, verb: &Verb, arguments: &[String]) -> Done {
     // A command that changes corosync.conf takes no `-f`, and handles `--dry-run` itself.
-    let result = match context.options.has("--dry-run") && verb.options.contains(&"-f") {
-        true => crate::dry_run::run(context, verb, words),
-        false => (verb.run)(context, words),
+    let result = if context.options.has("--dry-run") && verb.options.contains(&"-f") {
+        crate::dry_run::run(context, verb, arguments)
+    } else {
+        (verb.run)(context, arguments)
     };
     result.map_err(|failure| match failure {
         Failure::Usage { problem, usage } if usage.is_empty() => {
-            let problem = problem.or_else(|| missing::suggest_longer_command(noun, verb, words));
+            let problem = problem.or_else(|| missing::suggest_longer_command(noun, verb, arguments));
             Failure::Usage { problem, usage: text::usage(&Topic::of(noun, verb)) }
         }
         other => other,
     })
+}
+
+/// Returns the verb that the words name, if there is one.
+pub fn find(words: &[String]) -> Option<&'static Verb> {
+    let (name, rest) = words.split_first()?;
+    longest_match(find_noun(name)?, rest).map(|(verb, _)| verb)
+}
+
+fn find_noun(name: &str) -> Option<&'static Noun> {
+    NOUNS.iter().find(|noun| noun.name == name)
+}
+
+/// Returns the longest verb that `words` begin with, and the arguments that follow it.
+fn longest_match<'a>(noun: &Noun, words: &'a [String]) -> Option<(&'static Verb, &'a [String])> {
+    let is_match = |spelling: &[&str]| {
+        if spelling.is_empty() {
+            // The empty verb must not match an unknown verb.
+            words.is_empty() || NOUNS_WITHOUT_VERBS.contains(&noun.name)
+        } else {
+            begins_with(words, spelling)
+        }
+    };
+    let (verb, spelling) = noun
+        .verbs
+        .iter()
+        .flat_map(|verb| verb.spellings().map(move |spelling| (verb, spelling)))
+        .filter(|(_, spelling)| is_match(spelling.as_slice()))
+        .max_by_key(|(_, spelling)| spelling.len())?;
+    Some((verb, &words[spelling.len()..]))
+}
+
+fn begins_with(words: &[String], prefix: &[&str]) -> bool {
+    prefix.len() <= words.len() && prefix.iter().zip(words).all(|(expected, word)| expected == word)
 }
 
 /// Returns the failure for invalid arguments. [`dispatch`] fills in the command's usage.
@@ -147,32 +187,17 @@ pub fn usage() -> Failure {
     Failure::Usage { problem: None, usage: String::new() }
 }
 
-/// The verb that the words name, if there is one.
-pub fn find(words: &[String]) -> Option<&'static Verb> {
-    let noun = NOUNS.iter().find(|noun| Some(noun.name) == words.first().map(String::as_str))?;
-    longest_match(noun, &words[1..]).map(|(verb, _)| verb)
+/// Like [`usage`], with a description of the problem.
+pub fn usage_with(problem: &str) -> Failure {
+    Failure::Usage { problem: Some(problem.to_owned()), usage: String::new() }
 }
 
-/// Returns the longest verb that `words` begin with, and its number of words.
-fn longest_match<'a>(noun: &'a Noun, words: &[String]) -> Option<(&'a Verb, usize)> {
-    noun.verbs
-        .iter()
-        .flat_map(|verb| verb.spellings().map(move |words| (verb, words)))
-        .filter_map(|(verb, verb_words)| {
-            let fits = verb_words.len() <= words.len()
-                && verb_words.iter().zip(words).all(|(verb, word)| verb == word);
-            // The empty verb must not match an unknown verb.
-            let fits = fits
-                && (!verb_words.is_empty() || words.is_empty() || NOUNS_WITHOUT_VERBS.contains(&noun.name));
-            fits.then_some((verb, verb_words.len()))
-        })
-        .max_by_key(|(_, used)| *used)
+/// Fails with the usage unless `words` is empty.
+pub fn no_arguments(words: &[String]) -> Done {
+    if words.is_empty() { Ok(()) } else { Err(usage()) }
 }
 
-/// Returns the noun's verb that is most similar to `word`.
-fn nearest_verb(noun: &Noun, word: &str) -> Option<&'static str> {
-    suggest::nearest(
-        word,
-        noun.verbs.iter().flat_map(Verb::spellings).filter_map(|words| words.first().copied()),
-    )
+/// Formats a list for the end of a message, with each item on a new, indented line.
+fn indented_list(items: &[String]) -> String {
+    items.iter().map(|item| format!("\n  {}", printable::line(item))).collect()
 }

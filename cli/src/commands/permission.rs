@@ -21,8 +21,8 @@ fn config(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let listed = context.run(rest::PERMISSIONS_LIST, &Nothing {})?;
-    for Entry { kind, name, allow } in listed.permissions {
+    let response = context.run(rest::PERMISSIONS_LIST, &Nothing {})?;
+    for Entry { kind, name, allow } in response.permissions {
         context.line(format!("{kind} {name}: {}", allow.join(", ")));
     }
     Ok(())
@@ -37,6 +37,7 @@ fn set(context: &mut Context, words: &[String]) -> Done {
     context.run(rest::PERMISSIONS_SET, &request)
 }
 
+/// Removes the entry by setting an empty list of permissions.
 fn remove(context: &mut Context, words: &[String]) -> Done {
     let [kind, name] = words else { return Err(usage()) };
     let request = Entry { kind: kind.clone(), name: name.clone(), allow: Vec::new() };

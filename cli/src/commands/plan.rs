@@ -1,23 +1,25 @@
 //! `plan FILE`, `apply FILE`: reads the file, runs the planner of `ops` on a held copy, and prints its steps.
 
-use super::{Noun, Verb, confirm, usage};
+use super::{Noun, Verb, confirm, indented_list, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::dry_run;
 use crate::failure::Failure;
 use crate::output::{json, reports, step_cmd};
 use crate::target::Target;
-use rhapsody_ops::plan::{self, Cause, Options, Reference, Wanted};
+use rhapsody_ops::plan::{self, Cause, Options, Reference, Refusal, Wanted};
 use rhapsody_ops::{cib_diff, values};
 use rhapsody_text::input::{self, Kind};
 use rhapsody_text::printable;
-use serde_json::json;
+use serde::Serialize;
 use std::env::VarError;
 use std::io::IsTerminal;
 use std::path::Path;
 
 /// The exit code of `plan --exit-code` when the cluster differs from the file.
 const DRIFT: u8 = 2;
+
+const NO_CHANGE: &str = "Nothing to change: the configuration is what the file says.";
 
 pub const PLAN: Noun = Noun {
     name: "plan",
@@ -33,68 +35,92 @@ pub const APPLY: Noun = Noun {
     }],
 };
 
+/// The JSON output.
+#[derive(Serialize)]
+struct Summary {
+    changed: bool,
+    commands: Vec<String>,
+    /// The lines of the CIB's diff.
+    changes: Vec<String>,
+    /// The actions that the scheduler would take.
+    moves: Vec<String>,
+}
+
 fn show(context: &mut Context, words: &[String]) -> Done {
-    run(context, words, false)?;
-    if context.options.has("--exit-code") && context.has_changed() {
-        Err(Failure::Code(DRIFT))
+    let [path] = words else { return Err(usage()) };
+    let is_json = context.format(&["json", "text"])? == "json";
+    let commands = plan_file(context, path)?;
+    let changed = context.has_changed();
+    if is_json {
+        let summary = summarize(context, commands);
+        context.warn_of_held();
+        print_json(context, &summary);
+    } else if changed {
+        let consequences = dry_run::consequences(context);
+        context.warn_of_held();
+        commands.iter().for_each(|command| context.line(command));
+        context.line("");
+        consequences.iter().for_each(|line| context.line(line));
     } else {
-        Ok(())
+        context.warn_of_held();
+        context.line(NO_CHANGE);
     }
+    if changed && context.options.has("--exit-code") { Err(Failure::Code(DRIFT)) } else { Ok(()) }
 }
 
 fn apply(context: &mut Context, words: &[String]) -> Done {
-    run(context, words, true)
-}
-
-/// Plans the changes and prints them. With `write`, also commits them.
-fn run(context: &mut Context, words: &[String], write: bool) -> Done {
     let [path] = words else { return Err(usage()) };
-    let format = context.format(&["json", "text"])?;
-    let wanted = read(path)?;
-    context.hold()?;
-    let directory = Path::new(path).parent().unwrap_or(Path::new(""));
-    let commands = apply_to_copy(context, &wanted, directory, context.options.force())?;
-    drop(wanted);
+    let is_json = context.format(&["json", "text"])? == "json";
+    let commands = plan_file(context, path)?;
+    if is_json {
+        let summary = summarize(context, commands);
+        commit(context)?;
+        print_json(context, &summary);
+        return Ok(());
+    }
     let changed = context.has_changed();
-    // With `--dry-run`, `dry_run::run` prints the consequences.
-    let is_dry_run = context.options.has("--dry-run");
-    let consequences = if write || format == "json" { Vec::new() } else { dry_run::consequences(context) };
-    let (mut changes, mut moves) = (Vec::new(), Vec::new());
-    if format == "json"
-        && let Some((before, after)) = context.held().filter(|_| changed)
-    {
-        changes =
-            cib_diff::lines(before, after).into_iter().map(|line| context.without_secrets(line)).collect();
-        moves = dry_run::moves(after);
-    }
-    if !write {
-        context.warn_of_held();
-    } else {
-        confirm_deletions(context)?;
-        context.commit()?;
-        context.await_all_resources()?;
-    }
-    if format == "json" {
-        let moves: Vec<&str> = moves.iter().map(|line| line.trim_start_matches([' ', '*'])).collect();
-        let document = json!({"changed": changed, "commands": commands, "changes": changes, "moves": moves});
-        context.secrets.clear();
-        context.line(json::pretty(&document));
-        return Ok(());
-    }
+    commit(context)?;
     if !changed {
-        context.line("Nothing to change: the configuration is what the file says.");
+        context.line(NO_CHANGE);
         return Ok(());
     }
-    for command in &commands {
-        context.line(command);
-    }
-    if !write || is_dry_run {
+    commands.iter().for_each(|command| context.line(command));
+    if context.options.has("--dry-run") {
+        // `dry_run::run` prints the consequences below this line.
         context.line("");
     }
-    for line in consequences {
-        context.line(line);
-    }
     Ok(())
+}
+
+/// Makes a held copy of the CIB match the file, and returns the equivalent commands.
+fn plan_file(context: &mut Context, path: &str) -> Result<Vec<String>, Failure> {
+    let wanted = read_cluster_file(path)?;
+    context.hold()?;
+    let directory = Path::new(path).parent().unwrap_or(Path::new(""));
+    apply_to_copy(context, &wanted, directory, context.options.force())
+}
+
+fn commit(context: &mut Context) -> Done {
+    confirm_deletions(context)?;
+    context.commit()?;
+    context.await_all_resources()
+}
+
+fn summarize(context: &Context, commands: Vec<String>) -> Summary {
+    let Some((before, after)) = context.held().filter(|_| context.has_changed()) else {
+        return Summary { changed: false, commands, changes: Vec::new(), moves: Vec::new() };
+    };
+    let changes =
+        cib_diff::lines(before, after).into_iter().map(|line| context.without_secrets(line)).collect();
+    let without_bullet = |line: String| line.trim_start_matches([' ', '*']).to_owned();
+    let moves = dry_run::moves(after).into_iter().map(without_bullet).collect();
+    Summary { changed: true, commands, changes, moves }
+}
+
+fn print_json(context: &mut Context, summary: &Summary) {
+    // The summary's secrets are masked already. Masking the serialized text could corrupt the JSON.
+    context.secrets.clear();
+    context.line(json::pretty(summary));
 }
 
 /// Asks for confirmation of deletions, but only on a terminal. A pipeline can review them with `plan`.
@@ -104,32 +130,31 @@ fn confirm_deletions(context: &Context) -> Done {
         return Ok(());
     }
     let deleted = context.held().map(|(before, after)| plan::deleted(before, after)).unwrap_or_default();
-    let list: String = deleted.iter().map(|object| format!("\n  {}", printable::line(object))).collect();
-    if deleted.is_empty()
-        || confirm::prompt(&format!("These are not in the file, and will be deleted:{list}"))?
-    {
+    if deleted.is_empty() {
         return Ok(());
     }
-    Err(Failure::message("cancelled; nothing was changed"))
+    let warning = format!("These are not in the file, and will be deleted:{}", indented_list(&deleted));
+    if confirm::prompt(&warning)? { Ok(()) } else { Err(confirm::cancelled()) }
 }
 
 /// Truncates a command for an error message, where a long rule would hide the reason printed above it.
 fn shortened(command: String) -> String {
     const CHARS_MAX: usize = 400;
-    command
-        .char_indices()
-        .nth(CHARS_MAX)
-        .map_or(command.clone(), |(end, _)| format!("{} ...", &command[..end]))
+    match command.char_indices().nth(CHARS_MAX) {
+        Some((end, _)) => format!("{} ...", &command[..end]),
+        None => command,
+    }
 }
 
 /// Reads a file, or standard input for `-`.
-fn read(path: &str) -> Result<Wanted, Failure> {
+fn read_cluster_file(path: &str) -> Result<Wanted, Failure> {
     let text = input::file_or_stdin(path, Kind::Commands)
         .map_err(|error| Failure::Message(format!("unable to read '{path}': {error}")))?;
     Wanted::parse(&text)
-        .map_err(|problem| Failure::Message(format!("'{path}' is no configuration: {problem}")))
+        .map_err(|problem| Failure::Message(format!("'{path}' is not a valid configuration: {problem}")))
 }
 
+/// Returns the value of a secret, or `None` if its environment variable is not set.
 fn read_secret(reference: &Reference, directory: &Path) -> Result<Option<String>, String> {
     match reference {
         Reference::Env(name) => match std::env::var(name) {
@@ -160,13 +185,16 @@ pub fn apply_to_copy(
         plan.reports.iter_mut().for_each(reports::drop_force_hint);
     }
     reports::print(&plan.reports, context.options.has("--debug"));
-    let Some(refusal) = plan.refusal else {
-        // Mask the secrets in the quoted form in which a CIB diff shows them.
-        context
-            .secrets
-            .extend(plan.unmarked_secrets.iter().map(|secret| values::quoted_word(&printable::line(secret))));
-        return Ok(plan.steps.iter().map(|step| step_cmd::command(step, force)).collect());
-    };
+    if let Some(refusal) = plan.refusal {
+        return Err(refusal_failure(refusal, force));
+    }
+    // Mask the secrets in the quoted form in which a CIB diff shows them.
+    let secrets = plan.unmarked_secrets.iter().map(|secret| values::quoted_word(&printable::line(secret)));
+    context.secrets.extend(secrets);
+    Ok(plan.steps.iter().map(|step| step_cmd::command(step, force)).collect())
+}
+
+fn refusal_failure(refusal: Refusal, force: bool) -> Failure {
     let problem = match refusal.cause {
         Cause::Impossible(text) => text,
         Cause::Failed(step) => format!("'{}': did not succeed", shortened(step_cmd::command(&step, force))),
@@ -176,5 +204,5 @@ pub fn apply_to_copy(
         ),
     };
     let location = refusal.place.map(|location| location + ": ").unwrap_or_default();
-    Err(Failure::Message(format!("{location}{problem}; nothing was changed")))
+    Failure::Message(format!("{location}{problem}; nothing was changed"))
 }

@@ -3,9 +3,9 @@
 use super::{RICH, Runner};
 use crate::commands::NOUNS;
 use crate::commands::config::export;
-use crate::commands::property::config::NOT_IN_COMMANDS;
 use crate::shell;
 use rhapsody_cib::Cib;
+use rhapsody_ops::property::config::READONLY;
 use serde_json::Value::{self, Array, Null, Object};
 use std::collections::BTreeSet;
 
@@ -141,8 +141,7 @@ fn sorted(values: &[Value]) -> Vec<Value> {
         let name = value.get("name").or_else(|| value.get("id"))?.as_str()?;
         Some(format!("{name} {}", value.get("interval").unwrap_or_default()))
     };
-    let is_user_set =
-        |value: &&Value| value["name"].as_str().is_none_or(|name| !NOT_IN_COMMANDS.contains(&name));
+    let is_user_set = |value: &&Value| value["name"].as_str().is_none_or(|name| !READONLY.contains(&name));
     // An empty set of attributes has no effect.
     let is_not_empty = |value: &&Value| value["nvpairs"].as_array().is_none_or(|pairs| !pairs.is_empty());
     let mut values: Vec<Value> = values.iter().filter(is_user_set).filter(is_not_empty).cloned().collect();

@@ -17,7 +17,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     match format {
         "json" => context.line(json::pretty(&acls)),
         "cmd" => context.commands(&commands(&acls)),
-        _ => print(context, &acls),
+        _ => print_text(context, &acls),
     }
     Ok(())
 }
@@ -25,73 +25,82 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 /// Returns the commands that create the roles, and then the users and groups.
 pub fn commands(acls: &Acls) -> Vec<Vec<String>> {
     let mut commands = Vec::new();
+    // A permission that refers to a role can be added only after all roles exist.
     let mut deferred = Vec::new();
     for role in &acls.roles {
-        let mut head = format!("rhapsody -- acl role create {}", quote(&role.id));
-        if let Some(text) = &role.description {
-            head.push_str(&format!(" {}", pair("description", text)));
+        let mut create = vec![create_role_line(role)];
+        if refers_to_any(role, &acls.roles) {
+            let mut add = vec![format!("rhapsody -- acl permission add {}", quote(&role.id))];
+            add.extend(permission_arguments(role));
+            deferred.push(add);
+        } else {
+            create.extend(permission_arguments(role));
         }
-        let mut lines = vec![head];
-        // A permission that refers to a role can be added only after all roles exist.
-        let is_role = |value: &str| acls.roles.iter().any(|role| role.id == value);
-        match role
-            .permissions
-            .iter()
-            .any(|permission| permission.scope.as_ref().is_some_and(|(_, v)| is_role(v)))
-        {
-            true => {
-                let mut lines = vec![format!("rhapsody -- acl permission add {}", quote(&role.id))];
-                lines.extend(permissions(role));
-                deferred.push(lines);
-            }
-            false => lines.extend(permissions(role)),
-        }
-        commands.push(lines);
+        commands.push(create);
     }
     commands.extend(deferred);
-    for (kind, members) in [("user", &acls.users), ("group", &acls.groups)] {
-        for member in members {
-            let mut words = vec![format!("rhapsody -- acl {kind} create"), quote(&member.id)];
-            words.extend(member.roles.iter().map(|role| quote(role)));
-            commands.push(vec![words.join(" ")]);
-        }
-    }
+    commands.extend(acls.users.iter().map(|user| create_member_command("user", user)));
+    commands.extend(acls.groups.iter().map(|group| create_member_command("group", group)));
     commands
 }
 
-fn permissions(role: &Role) -> impl Iterator<Item = String> {
+fn create_role_line(role: &Role) -> String {
+    let line = format!("rhapsody -- acl role create {}", quote(&role.id));
+    match &role.description {
+        Some(text) => format!("{line} {}", pair("description", text)),
+        None => line,
+    }
+}
+
+/// Returns whether a permission of `role` names one of `roles`.
+fn refers_to_any(role: &Role, roles: &[Role]) -> bool {
+    let mut scopes = role.permissions.iter().filter_map(|permission| permission.scope.as_ref());
+    scopes.any(|(_, value)| roles.iter().any(|other| other.id == *value))
+}
+
+/// Formats each permission as a continuation line, such as `read xpath //resources`.
+fn permission_arguments(role: &Role) -> impl Iterator<Item = String> {
     role.permissions.iter().filter_map(|permission| {
         let (scope, value) = permission.scope.as_ref()?;
         Some(format!("  {} {scope} {}", permission.kind.as_deref()?, quote(value)))
     })
 }
 
-fn print(context: &mut Context, acls: &Acls) {
-    context.line(match acls.enabled {
-        true => "ACLs are enabled",
-        false => "ACLs are disabled, run 'rhapsody acl enable' to enable",
-    });
+fn create_member_command(keyword: &str, member: &Member) -> Vec<String> {
+    let mut words = vec![format!("rhapsody -- acl {keyword} create"), quote(&member.id)];
+    words.extend(member.roles.iter().map(|role| quote(role)));
+    vec![words.join(" ")]
+}
+
+fn print_text(context: &mut Context, acls: &Acls) {
+    if acls.enabled {
+        context.line("ACLs are enabled");
+    } else {
+        context.line("ACLs are disabled, run 'rhapsody acl enable' to enable");
+    }
     context.line("");
-    let members = |context: &mut Context, title: &str, list: &[Member]| {
-        for member in list {
-            context.line(format!("{title}: {}", member.id));
-            context.line(format!("  Roles: {}", member.roles.join(" ")).trim_end());
-        }
-    };
-    members(context, "User", &acls.users);
-    members(context, "Group", &acls.groups);
+    print_members(context, "User", &acls.users);
+    print_members(context, "Group", &acls.groups);
     for role in &acls.roles {
-        context.line(format!("Role: {}", role.id));
-        if let Some(text) = &role.description {
-            context.line(format!("  Description: {text}"));
-        }
-        for permission in &role.permissions {
-            let mut words = vec![permission.kind.clone().unwrap_or_default()];
-            if let Some((scope, value)) = &permission.scope {
-                words.push(scope.clone());
-                words.push(value.clone());
-            }
-            context.line(format!("  Permission: {} ({})", words.join(" "), permission.id));
-        }
+        print_role(context, role);
+    }
+}
+
+fn print_members(context: &mut Context, title: &str, members: &[Member]) {
+    for member in members {
+        context.line(format!("{title}: {}", member.id));
+        context.line(format!("  Roles: {}", member.roles.join(" ")).trim_end());
+    }
+}
+
+fn print_role(context: &mut Context, role: &Role) {
+    context.line(format!("Role: {}", role.id));
+    if let Some(text) = &role.description {
+        context.line(format!("  Description: {text}"));
+    }
+    for permission in &role.permissions {
+        let kind = permission.kind.as_deref().unwrap_or_default();
+        let scope = permission.scope.as_ref().map(|(scope, value)| format!(" {scope} {value}"));
+        context.line(format!("  Permission: {kind}{} ({})", scope.unwrap_or_default(), permission.id));
     }
 }

@@ -27,68 +27,45 @@ pub const NOUN: Noun = Noun {
         },
         Verb { words: "role assign", options: CHANGE, run: role::assign },
         Verb { words: "role unassign", options: &["-f", "--autodelete", "--dry-run"], run: role::unassign },
-        Verb {
-            words: "user create",
-            options: CHANGE,
-            run: |context, words| create(context, words, Subject::User),
-        },
-        Verb {
-            words: "user delete|remove",
-            options: CHANGE,
-            run: |context, words| remove(context, words, Subject::User),
-        },
-        Verb {
-            words: "group create",
-            options: CHANGE,
-            run: |context, words| create(context, words, Subject::Group),
-        },
-        Verb {
-            words: "group delete|remove",
-            options: CHANGE,
-            run: |context, words| remove(context, words, Subject::Group),
-        },
+        Verb { words: "user create", options: CHANGE, run: create_user },
+        Verb { words: "user delete|remove", options: CHANGE, run: remove_user },
+        Verb { words: "group create", options: CHANGE, run: create_group },
+        Verb { words: "group delete|remove", options: CHANGE, run: remove_group },
         Verb { words: "permission add", options: CHANGE, run: role::add_permission },
         Verb { words: "permission delete|remove", options: CHANGE, run: remove_permission },
     ],
 };
 
-/// The kind of account that roles are assigned to.
-#[derive(Clone, Copy)]
-enum Subject {
-    User,
-    Group,
-}
-
-fn set_enabled(context: &mut Context, words: &[String], on: bool) -> Done {
+/// Sets the cluster property `enable-acl`.
+fn set_enabled(context: &mut Context, words: &[String], enabled: bool) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let cluster_properties = [("enable-acl".to_owned(), on.to_string())].into_iter().collect();
+    let cluster_properties = [("enable-acl".to_owned(), enabled.to_string())].into_iter().collect();
     let request = set::Request { cluster_properties, ..set::Request::default() };
     context.change(table::CLUSTER_PROPERTY_SET_PROPERTIES, &request)
 }
 
-fn create(context: &mut Context, words: &[String], subject: Subject) -> Done {
+fn create_user(context: &mut Context, words: &[String]) -> Done {
     let [id, roles @ ..] = words else { return Err(usage()) };
-    let (id, role_list) = (id.clone(), roles.to_vec());
-    match subject {
-        Subject::Group => {
-            context.change(table::ACL_CREATE_GROUP, &GroupRequest { group_id: id, role_list })?
-        }
-        Subject::User => {
-            context.change(table::ACL_CREATE_TARGET, &TargetRequest { target_id: id, role_list })?
-        }
-    };
-    Ok(())
+    let request = TargetRequest { target_id: id.clone(), role_list: roles.to_vec() };
+    context.change(table::ACL_CREATE_TARGET, &request)
 }
 
-fn remove(context: &mut Context, words: &[String], subject: Subject) -> Done {
+fn remove_user(context: &mut Context, words: &[String]) -> Done {
     let [id] = words else { return Err(usage()) };
-    match subject {
-        Subject::Group => context.change(table::ACL_REMOVE_GROUP, &RemoveGroup { group_id: id.clone() })?,
-        Subject::User => context.change(table::ACL_REMOVE_TARGET, &RemoveTarget { target_id: id.clone() })?,
-    };
-    Ok(())
+    context.change(table::ACL_REMOVE_TARGET, &RemoveTarget { target_id: id.clone() })
+}
+
+fn create_group(context: &mut Context, words: &[String]) -> Done {
+    let [id, roles @ ..] = words else { return Err(usage()) };
+    let request = GroupRequest { group_id: id.clone(), role_list: roles.to_vec() };
+    context.change(table::ACL_CREATE_GROUP, &request)
+}
+
+fn remove_group(context: &mut Context, words: &[String]) -> Done {
+    let [id] = words else { return Err(usage()) };
+    context.change(table::ACL_REMOVE_GROUP, &RemoveGroup { group_id: id.clone() })
 }
 
 fn remove_permission(context: &mut Context, words: &[String]) -> Done {

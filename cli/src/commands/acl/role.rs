@@ -7,10 +7,10 @@ use crate::failure::Failure;
 use rhapsody_ops::acl::{
     AssignAny, AssignGroup, AssignTarget, PermissionInfo, PermissionRequest, RemoveRoleRequest, RoleRequest,
 };
-use rhapsody_ops::{Call, table};
+use rhapsody_ops::table;
 
 /// Parses triples such as `read xpath //resources deny id x`.
-fn permissions(words: &[String]) -> Result<Vec<PermissionInfo>, Failure> {
+fn parse_permissions(words: &[String]) -> Result<Vec<PermissionInfo>, Failure> {
     if !words.len().is_multiple_of(3) {
         return Err(usage());
     }
@@ -22,13 +22,11 @@ fn permissions(words: &[String]) -> Result<Vec<PermissionInfo>, Failure> {
 
 pub fn create(context: &mut Context, words: &[String]) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
-    let (description, rest) = match rest {
-        [first, rest @ ..] if first.starts_with("description=") && first != "description=" => {
-            (first.split_once('=').map(|(_, text)| text.to_owned()), rest)
-        }
-        _ => (None, rest),
-    };
-    let request = RoleRequest { role_id: id.clone(), permission_info_list: permissions(rest)?, description };
+    let description = rest.first().and_then(|word| word.strip_prefix("description="));
+    let description = description.filter(|text| !text.is_empty()).map(str::to_owned);
+    let rest = if description.is_some() { &rest[1..] } else { rest };
+    let request =
+        RoleRequest { role_id: id.clone(), permission_info_list: parse_permissions(rest)?, description };
     context.change(table::ACL_CREATE_ROLE, &request)
 }
 
@@ -37,7 +35,7 @@ pub fn add_permission(context: &mut Context, words: &[String]) -> Done {
     if rest.is_empty() {
         return Err(usage());
     }
-    let request = PermissionRequest { role_id: id.clone(), permission_info_list: permissions(rest)? };
+    let request = PermissionRequest { role_id: id.clone(), permission_info_list: parse_permissions(rest)? };
     context.change(table::ACL_ADD_PERMISSION, &request)
 }
 
@@ -57,63 +55,63 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
     context.change(table::ACL_REMOVE_ROLE, &request)
 }
 
-/// The operations for a user, for a group, and for a name that may be either.
-struct Operations {
-    user: Call<AssignTarget, ()>,
-    group: Call<AssignGroup, ()>,
-    any: Call<AssignAny, ()>,
-}
-
-const ASSIGN: Operations = Operations {
-    user: table::ACL_ASSIGN_ROLE_TO_TARGET,
-    group: table::ACL_ASSIGN_ROLE_TO_GROUP,
-    any: table::ACL_ASSIGN_ROLE,
-};
-const UNASSIGN: Operations = Operations {
-    user: table::ACL_UNASSIGN_ROLE_FROM_TARGET,
-    group: table::ACL_UNASSIGN_ROLE_FROM_GROUP,
-    any: table::ACL_UNASSIGN_ROLE,
-};
-
 pub fn assign(context: &mut Context, words: &[String]) -> Done {
-    change_assignment(context, words, "to", false, &ASSIGN)
+    let (role_id, assignee) = parse_assignment(words, "to")?;
+    match assignee {
+        Assignee::User(target_id) => {
+            let request = AssignTarget { role_id, target_id, autodelete_target: false };
+            context.change(table::ACL_ASSIGN_ROLE_TO_TARGET, &request)
+        }
+        Assignee::Group(group_id) => {
+            let request = AssignGroup { role_id, group_id, autodelete_group: false };
+            context.change(table::ACL_ASSIGN_ROLE_TO_GROUP, &request)
+        }
+        Assignee::UserOrGroup(id) => {
+            context.change(table::ACL_ASSIGN_ROLE, &AssignAny { role_id, id, autodelete: false })
+        }
+    }
 }
 
 pub fn unassign(context: &mut Context, words: &[String]) -> Done {
     let autodelete = autodelete_option(context);
-    change_assignment(context, words, "from", autodelete, &UNASSIGN)
+    let (role_id, assignee) = parse_assignment(words, "from")?;
+    match assignee {
+        Assignee::User(target_id) => {
+            let request = AssignTarget { role_id, target_id, autodelete_target: autodelete };
+            context.change(table::ACL_UNASSIGN_ROLE_FROM_TARGET, &request)
+        }
+        Assignee::Group(group_id) => {
+            let request = AssignGroup { role_id, group_id, autodelete_group: autodelete };
+            context.change(table::ACL_UNASSIGN_ROLE_FROM_GROUP, &request)
+        }
+        Assignee::UserOrGroup(id) => {
+            context.change(table::ACL_UNASSIGN_ROLE, &AssignAny { role_id, id, autodelete })
+        }
+    }
 }
 
-/// Parses `ROLE [PREPOSITION] [user|group] NAME`, and runs the one of `operations` that fits.
-fn change_assignment(
-    context: &mut Context,
-    words: &[String],
-    preposition: &str,
-    autodelete: bool,
-    operations: &Operations,
-) -> Done {
+/// The account that gets or loses a role, with its id.
+enum Assignee {
+    User(String),
+    Group(String),
+    UserOrGroup(String),
+}
+
+/// Parses `ROLE [PREPOSITION] [user|group] NAME` into the role's id and the assignee.
+fn parse_assignment(words: &[String], preposition: &str) -> Result<(String, Assignee), Failure> {
     let [role, rest @ ..] = words else { return Err(usage()) };
     let rest = match rest {
         [first, rest @ ..] if first == preposition && !rest.is_empty() => rest,
         _ => rest,
     };
-    let role_id = role.clone();
-    match rest {
-        [kind, id] if kind == "user" => {
-            let request = AssignTarget { role_id, target_id: id.clone(), autodelete_target: autodelete };
-            context.change(operations.user, &request)
-        }
-        [kind, id] if kind == "group" => {
-            let request = AssignGroup { role_id, group_id: id.clone(), autodelete_group: autodelete };
-            context.change(operations.group, &request)
-        }
+    let assignee = match rest {
+        [kind, id] if kind == "user" => Assignee::User(id.clone()),
+        [kind, id] if kind == "group" => Assignee::Group(id.clone()),
         [id] => {
-            deprecated!(
-                "Write 'user' or 'group' before the name; leaving it out is \
-                 deprecated"
-            );
-            context.change(operations.any, &AssignAny { role_id, id: id.clone(), autodelete })
+            deprecated!("Write 'user' or 'group' before the name; leaving it out is deprecated");
+            Assignee::UserOrGroup(id.clone())
         }
-        _ => Err(usage()),
-    }
+        _ => return Err(usage()),
+    };
+    Ok((role.clone(), assignee))
 }

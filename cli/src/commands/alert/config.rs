@@ -5,8 +5,8 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::output::cmd::{pair, quote};
 use crate::output::json;
-use crate::output::nvset_text::{blocks, indent};
-use rhapsody_ops::alert::{Alert, Alerts, ConfigRequest};
+use crate::output::nvset_text::{block, indent};
+use rhapsody_ops::alert::{Alert, Alerts, ConfigRequest, Recipient};
 use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::table;
 
@@ -26,76 +26,81 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 
 /// Returns the commands that create the alerts.
 pub fn commands(config: &Alerts) -> Vec<Vec<String>> {
-    config.alerts.iter().flat_map(as_commands).collect()
+    config.alerts.iter().flat_map(alert_commands).collect()
 }
 
 /// Formats the alerts as text.
 pub fn lines(config: &Alerts) -> Vec<String> {
-    config.alerts.iter().flat_map(text).collect()
+    config.alerts.iter().flat_map(alert_lines).collect()
 }
 
-fn text(alert: &Alert) -> Vec<String> {
-    let mut inner = Vec::new();
+fn alert_lines(alert: &Alert) -> Vec<String> {
+    let mut body = Vec::new();
     if let Some(text) = &alert.description {
-        inner.push(format!("Description: {text}"));
+        body.push(format!("Description: {text}"));
     }
-    inner.push(format!("Path: {}", alert.path));
+    body.push(format!("Path: {}", alert.path));
     if !alert.recipients.is_empty() {
-        inner.push("Recipients:".to_owned());
-        for recipient in &alert.recipients {
-            inner.push(format!("  Recipient: {}", recipient.id));
-            let mut lines = Vec::new();
-            if let Some(text) = &recipient.description {
-                lines.push(format!("Description: {text}"));
-            }
-            lines.push(format!("Value: {}", recipient.value));
-            lines.extend(blocks("Attributes", &non_empty(&recipient.instance_attributes)));
-            lines.extend(blocks("Meta Attributes", &non_empty(&recipient.meta_attributes)));
-            inner.extend(indent(indent(lines)));
-        }
+        body.push("Recipients:".to_owned());
+        body.extend(indent(alert.recipients.iter().flat_map(recipient_lines).collect()));
     }
-    inner.extend(blocks("Attributes", &non_empty(&alert.instance_attributes)));
-    inner.extend(blocks("Meta Attributes", &non_empty(&alert.meta_attributes)));
+    body.extend(attribute_lines("Attributes", &alert.instance_attributes));
+    body.extend(attribute_lines("Meta Attributes", &alert.meta_attributes));
     let mut lines = vec![format!("Alert: {}", alert.id)];
-    lines.extend(indent(inner));
+    lines.extend(indent(body));
     lines
 }
 
-fn non_empty(sets: &[Nvset]) -> Vec<Nvset> {
-    sets.iter().filter(|block| !block.nvpairs.is_empty()).cloned().collect()
+fn recipient_lines(recipient: &Recipient) -> Vec<String> {
+    let mut body = Vec::new();
+    if let Some(text) = &recipient.description {
+        body.push(format!("Description: {text}"));
+    }
+    body.push(format!("Value: {}", recipient.value));
+    body.extend(attribute_lines("Attributes", &recipient.instance_attributes));
+    body.extend(attribute_lines("Meta Attributes", &recipient.meta_attributes));
+    let mut lines = vec![format!("Recipient: {}", recipient.id)];
+    lines.extend(indent(body));
+    lines
 }
 
-/// Formats `keyword` and the pairs of the first set, with a leading space. Without pairs the result is empty.
-fn options(keyword: &str, blocks: &[Nvset]) -> String {
-    let pairs: Vec<String> = blocks
-        .first()
-        .map(|block| block.nvpairs.iter().map(|nvpair| pair(&nvpair.name, &nvpair.value)).collect())
-        .unwrap_or_default();
-    if pairs.is_empty() { String::new() } else { format!(" {keyword} {}", pairs.join(" ")) }
+/// Formats each set that has attributes below `title`.
+fn attribute_lines(title: &str, sets: &[Nvset]) -> Vec<String> {
+    sets.iter().filter(|set| !set.nvpairs.is_empty()).flat_map(|set| block(title, set)).collect()
 }
 
-fn as_commands(alert: &Alert) -> Vec<Vec<String>> {
-    let describe = |text: &Option<String>| {
-        text.as_ref().map(|text| format!(" description={}", quote(text))).unwrap_or_default()
-    };
-    let mut commands = vec![vec![format!(
-        "rhapsody -- alert create {} {}{}{}{}",
+/// Returns the commands that create the alert and its recipients, each on one line.
+fn alert_commands(alert: &Alert) -> Vec<Vec<String>> {
+    let create = format!(
+        "rhapsody -- alert create {} {}{}",
         pair("path", &alert.path),
         pair("id", &alert.id),
-        describe(&alert.description),
-        options("options", &alert.instance_attributes),
-        options("meta", &alert.meta_attributes)
-    )]];
-    for recipient in &alert.recipients {
-        commands.push(vec![format!(
-            "rhapsody -- alert recipient add {} {} {}{}{}{}",
-            quote(&alert.id),
-            pair("value", &recipient.value),
-            pair("id", &recipient.id),
-            describe(&recipient.description),
-            options("options", &recipient.instance_attributes),
-            options("meta", &recipient.meta_attributes)
-        )]);
-    }
+        optional_arguments(alert.description.as_deref(), &alert.instance_attributes, &alert.meta_attributes)
+    );
+    let mut commands = vec![vec![create]];
+    commands.extend(alert.recipients.iter().map(|recipient| vec![recipient_command(&alert.id, recipient)]));
     commands
+}
+
+fn recipient_command(alert_id: &str, recipient: &Recipient) -> String {
+    let description = recipient.description.as_deref();
+    format!(
+        "rhapsody -- alert recipient add {} {} {}{}",
+        quote(alert_id),
+        pair("value", &recipient.value),
+        pair("id", &recipient.id),
+        optional_arguments(description, &recipient.instance_attributes, &recipient.meta_attributes)
+    )
+}
+
+/// Formats the arguments that alerts and recipients share, each with a leading space. Only the first set of each kind
+/// is included.
+fn optional_arguments(description: Option<&str>, options: &[Nvset], meta: &[Nvset]) -> String {
+    let mut text = description.map(|text| format!(" description={}", quote(text))).unwrap_or_default();
+    for (keyword, sets) in [("options", options), ("meta", meta)] {
+        let Some(set) = sets.first().filter(|set| !set.nvpairs.is_empty()) else { continue };
+        let pairs: Vec<String> = set.nvpairs.iter().map(|nvpair| pair(&nvpair.name, &nvpair.value)).collect();
+        text += &format!(" {keyword} {}", pairs.join(" "));
+    }
+    text
 }

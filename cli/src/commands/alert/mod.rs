@@ -13,7 +13,7 @@ use rhapsody_rest::services::AlertTest;
 
 const CONFIG: &[&str] = &["-f", "--output-format"];
 const CHANGE: &[&str] = &["-f", "--dry-run"];
-const FORCE: &[&str] = &["-f", "--dry-run", "--force"];
+const FORCEABLE_CHANGE: &[&str] = &["-f", "--dry-run", "--force"];
 
 pub const NOUN: Noun = Noun {
     name: "alert",
@@ -25,8 +25,8 @@ pub const NOUN: Noun = Noun {
         Verb { words: "update", options: CHANGE, run: update },
         Verb { words: "delete|remove", options: CHANGE, run: remove },
         Verb { words: "test", options: &["--request-timeout"], run: test },
-        Verb { words: "recipient add", options: FORCE, run: recipient_add },
-        Verb { words: "recipient update", options: FORCE, run: recipient_update },
+        Verb { words: "recipient add", options: FORCEABLE_CHANGE, run: recipient_add },
+        Verb { words: "recipient update", options: FORCEABLE_CHANGE, run: recipient_update },
         Verb { words: "recipient delete|remove", options: CHANGE, run: recipient_remove },
     ],
 };
@@ -40,15 +40,15 @@ struct Arguments {
 
 /// Parses the arguments. `allowed` lists the names that may appear before the first keyword.
 fn parse(words: &[String], allowed: &[&str]) -> Result<Arguments, Failure> {
-    let parts = Groups::split(words, &["options", "meta"]);
-    let main = grammar::pairs(&parts.head)?;
+    let groups = Groups::split(words, &["options", "meta"]);
+    let main = grammar::pairs(&groups.head)?;
     if let Some((name, value)) = main.iter().find(|(name, _)| !allowed.contains(&name.as_str())) {
         return Err(Failure::Message(format!("Unexpected parameter '{name}={value}'")));
     }
     Ok(Arguments {
         main,
-        options: grammar::pairs(&parts.flat("options"))?,
-        meta: grammar::pairs(&parts.flat("meta"))?,
+        options: grammar::pairs(&groups.flat("options"))?,
+        meta: grammar::pairs(&groups.flat("meta"))?,
     })
 }
 
@@ -56,26 +56,26 @@ fn create(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
-    let words = parse(words, &["id", "path", "description"])?;
+    let arguments = parse(words, &["id", "path", "description"])?;
     let request = Request {
-        alert_id: words.main.get("id").cloned(),
-        path: words.main.get("path").cloned(),
-        description: words.main.get("description").cloned(),
-        instance_attribute_dict: words.options,
-        meta_attribute_dict: words.meta,
+        alert_id: arguments.main.get("id").cloned(),
+        path: arguments.main.get("path").cloned(),
+        description: arguments.main.get("description").cloned(),
+        instance_attribute_dict: arguments.options,
+        meta_attribute_dict: arguments.meta,
     };
     context.change(table::ALERT_CREATE_ALERT, &request)
 }
 
 fn update(context: &mut Context, words: &[String]) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
-    let words = parse(rest, &["path", "description"])?;
+    let arguments = parse(rest, &["path", "description"])?;
     let request = Request {
         alert_id: Some(id.clone()),
-        path: words.main.get("path").cloned(),
-        description: words.main.get("description").cloned(),
-        instance_attribute_dict: words.options,
-        meta_attribute_dict: words.meta,
+        path: arguments.main.get("path").cloned(),
+        description: arguments.main.get("description").cloned(),
+        instance_attribute_dict: arguments.options,
+        meta_attribute_dict: arguments.meta,
     };
     context.change(table::ALERT_UPDATE_ALERT, &request)
 }
@@ -99,14 +99,14 @@ fn recipient_add(context: &mut Context, words: &[String]) -> Done {
     if rest.is_empty() {
         return Err(usage());
     }
-    let words = parse(rest, &["id", "value", "description"])?;
+    let arguments = parse(rest, &["id", "value", "description"])?;
     let request = RecipientRequest {
         alert_id: alert_id.clone(),
-        recipient_id: words.main.get("id").cloned(),
-        recipient_value: words.main.get("value").cloned(),
-        description: words.main.get("description").cloned(),
-        instance_attribute_dict: words.options,
-        meta_attribute_dict: words.meta,
+        recipient_id: arguments.main.get("id").cloned(),
+        recipient_value: arguments.main.get("value").cloned(),
+        description: arguments.main.get("description").cloned(),
+        instance_attribute_dict: arguments.options,
+        meta_attribute_dict: arguments.meta,
         allow_same_value: context.options.force(),
     };
     context.change(table::ALERT_ADD_RECIPIENT, &request)
@@ -114,13 +114,13 @@ fn recipient_add(context: &mut Context, words: &[String]) -> Done {
 
 fn recipient_update(context: &mut Context, words: &[String]) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
-    let words = parse(rest, &["value", "description"])?;
+    let arguments = parse(rest, &["value", "description"])?;
     let request = RecipientRequest {
         recipient_id: Some(id.clone()),
-        recipient_value: words.main.get("value").cloned(),
-        description: words.main.get("description").cloned(),
-        instance_attribute_dict: words.options,
-        meta_attribute_dict: words.meta,
+        recipient_value: arguments.main.get("value").cloned(),
+        description: arguments.main.get("description").cloned(),
+        instance_attribute_dict: arguments.options,
+        meta_attribute_dict: arguments.meta,
         allow_same_value: context.options.force(),
         ..RecipientRequest::default()
     };

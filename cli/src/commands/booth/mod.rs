@@ -1,13 +1,20 @@
 //! `booth`: the table of the commands that manage booth, which grants tickets among the clusters of several sites.
 
+mod config;
 mod destroy;
-mod file;
+mod instance;
 mod nodes;
 mod resource;
 mod service;
 mod tickets;
 
 use super::{Noun, Verb};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::output::reports;
+use rhapsody_ops::reports::Reports;
+use rhapsody_ops::work::Stop;
+use service::UnitAction;
 
 pub use service::status;
 
@@ -17,12 +24,12 @@ const FILES: &[&str] = &["--booth-conf", "--booth-key", "--dry-run", "--name", "
 pub const NOUN: Noun = Noun {
     name: "booth",
     verbs: &[
-        Verb { words: "setup", options: FILES, run: file::setup },
-        Verb { words: "config", options: &["--name"], run: file::show },
-        Verb { words: "ticket add", options: FILES, run: file::ticket_add },
-        Verb { words: "ticket delete|remove", options: FILES, run: file::ticket_remove },
-        Verb { words: "enable-authfile", options: FILES, run: file::enable_authfile },
-        Verb { words: "clean-enable-authfile", options: FILES, run: file::clean_enable_authfile },
+        Verb { words: "setup", options: FILES, run: config::setup },
+        Verb { words: "config", options: &["--name"], run: config::show },
+        Verb { words: "ticket add", options: FILES, run: config::ticket_add },
+        Verb { words: "ticket delete|remove", options: FILES, run: config::ticket_remove },
+        Verb { words: "enable-authfile", options: FILES, run: config::enable_authfile },
+        Verb { words: "clean-enable-authfile", options: FILES, run: config::clean_enable_authfile },
         Verb { words: "create", options: &["-f", "--dry-run", "--name", "--force"], run: resource::create },
         Verb {
             words: "delete|remove",
@@ -42,22 +49,33 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "enable",
             options: &["--name"],
-            run: |context, words| service::switch(context, words, "enable"),
+            run: |context, words| service::control(context, words, UnitAction::Enable),
         },
         Verb {
             words: "disable",
             options: &["--name"],
-            run: |context, words| service::switch(context, words, "disable"),
+            run: |context, words| service::control(context, words, UnitAction::Disable),
         },
         Verb {
             words: "start",
             options: &["--name"],
-            run: |context, words| service::switch(context, words, "start"),
+            run: |context, words| service::control(context, words, UnitAction::Start),
         },
         Verb {
             words: "stop",
             options: &["--name"],
-            run: |context, words| service::switch(context, words, "stop"),
+            run: |context, words| service::control(context, words, UnitAction::Stop),
         },
     ],
 };
+
+/// Runs an operation of `rhapsody_ops::booth` in this process, and prints its reports.
+fn with_reports<T>(
+    context: &Context,
+    operation: impl FnOnce(&mut Reports) -> Result<T, Stop>,
+) -> Result<T, Failure> {
+    let mut collected = Reports::default();
+    let result = operation(&mut collected);
+    reports::print(collected.list(), context.options.has("--debug"));
+    result.map_err(|Stop| Failure::Reported)
+}

@@ -1,6 +1,6 @@
 //! `booth config NODE`, `booth pull`, `booth sync`: booth's files on the nodes of the cluster.
 
-use super::file::instance;
+use super::instance;
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
@@ -9,7 +9,7 @@ use rhapsody_rest as rest;
 use rhapsody_rest::files::{BoothOf, BoothSync};
 
 pub fn config(context: &mut Context, node: &str) -> Done {
-    let request = BoothOf { node: node.to_owned(), instance_name: instance(context)? };
+    let request = BoothOf { node: node.to_owned(), instance_name: instance::name(context)? };
     let text = context.run(rest::BOOTH_CONFIG_OF, &request)?;
     let text = text.ok_or_else(|| Failure::message("the response is not a booth configuration"))?;
     context.line(text.trim_end());
@@ -18,7 +18,7 @@ pub fn config(context: &mut Context, node: &str) -> Done {
 
 pub fn pull(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(usage()) };
-    let request = BoothOf { node: node.clone(), instance_name: instance(context)? };
+    let request = BoothOf { node: node.clone(), instance_name: instance::name(context)? };
     eprintln!("Fetching booth config from node '{node}'...");
     context.run(rest::BOOTH_PULL, &request)
 }
@@ -27,7 +27,7 @@ pub fn sync(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let request = BoothSync { instance_name: instance(context)?, force_flags: context.force_flags() };
+    let request = BoothSync { instance_name: instance::name(context)?, force_flags: context.force_flags() };
     eprintln!("Sending booth configuration to cluster nodes...");
     context.run(rest::BOOTH_SYNC, &request)
 }

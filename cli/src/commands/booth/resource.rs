@@ -1,26 +1,28 @@
 //! `booth create`, `booth remove`, `booth restart`: booth as a resource of the cluster.
 
-use super::file::{instance, read};
+use super::instance;
 use crate::Done;
 use crate::commands::config::export;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_ops::booth::{cib, config_path};
-use rhapsody_ops::dto::nvset::Nvset;
-use rhapsody_ops::dto::resources::{Primitive, Resources};
+use rhapsody_ops::dto::resources::{Group, Primitive, Resources};
 use rhapsody_ops::table;
 use rhapsody_rest as rest;
 use rhapsody_rest::resource::Restart;
 
 pub fn create(context: &mut Context, words: &[String]) -> Done {
-    let ["ip", ip] = words.iter().map(String::as_str).collect::<Vec<_>>()[..] else { return Err(usage()) };
-    let name = instance(context)?;
+    let ip = match words {
+        [keyword, ip] if keyword == "ip" => ip,
+        _ => return Err(usage()),
+    };
+    let name = instance::name(context)?;
     // Without its configuration file the resource could not start on any node.
-    read(&config_path(&name))?;
+    instance::read_conf(&config_path(&name))?;
     let request = cib::Create {
         instance_name: name,
-        ip: ip.to_owned(),
+        ip: ip.clone(),
         allow_absent_resource_agent: context.options.force(),
     };
     context.change(table::BOOTH_CREATE, &request)
@@ -30,7 +32,7 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let request = cib::Remove { instance_name: instance(context)?, force_flags: context.force_flags() };
+    let request = cib::Remove { instance_name: instance::name(context)?, force_flags: context.force_flags() };
     context.change(table::BOOTH_REMOVE, &request)
 }
 
@@ -38,15 +40,15 @@ pub fn restart(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let name = instance(context)?;
+    let name = instance::name(context)?;
     let resources = export::get(context)?.resources.unwrap_or_default();
-    let instances: Vec<&Primitive> = daemons(&resources, &name).collect();
-    if instances.is_empty() {
+    let daemons: Vec<&Primitive> = daemons(&resources, &name).collect();
+    if daemons.is_empty() {
         return Err(Failure::Message(format!("booth instance '{name}' not found in cib")));
     }
-    for daemon in instances {
+    for daemon in daemons {
         // Restart the whole group, so that the address before the daemon is restarted too.
-        let id = group_of(&resources, &daemon.id).map_or(&daemon.id, |(id, _)| id);
+        let id = group_of(&resources, &daemon.id).map_or(&daemon.id, |group| &group.id);
         context.run(rest::RESOURCE_RESTART, &Restart { resource_id: id.clone(), ..Restart::default() })?;
     }
     Ok(())
@@ -54,7 +56,7 @@ pub fn restart(context: &mut Context, words: &[String]) -> Done {
 
 /// Returns the IP address of this cluster's booth resource.
 pub fn site_address(context: &mut Context) -> Result<String, Failure> {
-    let name = instance(context)?;
+    let name = instance::name(context)?;
     let resources = export::get(context)?.resources.unwrap_or_default();
     let address = address_of(&resources, &name).map(str::to_owned);
     address.ok_or_else(|| Failure::message("cannot determine local site ip, please specify site parameter"))
@@ -76,23 +78,22 @@ fn daemons<'a>(resources: &'a Resources, name: &str) -> impl Iterator<Item = &'a
     })
 }
 
-/// The group that a resource is in, and its members.
-fn group_of<'a>(resources: &'a Resources, id: &str) -> Option<(&'a String, &'a [String])> {
-    let group = resources.groups.iter().find(|group| group.member_ids.iter().any(|member| member == id))?;
-    Some((&group.id, &group.member_ids))
+fn group_of<'a>(resources: &'a Resources, id: &str) -> Option<&'a Group> {
+    resources.groups.iter().find(|group| group.member_ids.iter().any(|member| member == id))
 }
 
 /// Returns the `ip` of the `IPaddr2` resource in the group of the instance's daemon.
 fn address_of<'a>(resources: &'a Resources, name: &str) -> Option<&'a str> {
     let daemon = daemons(resources, name).next()?;
-    let (_, members) = group_of(resources, &daemon.id)?;
-    let mut others = resources.primitives.iter().filter(|primitive| members.contains(&primitive.id));
-    others.find(|member| member.agent_name.kind == "IPaddr2").and_then(|member| parameter(member, "ip"))
+    let group = group_of(resources, &daemon.id)?;
+    let mut members =
+        resources.primitives.iter().filter(|primitive| group.member_ids.contains(&primitive.id));
+    let address = members.find(|member| member.agent_name.kind == "IPaddr2")?;
+    parameter(address, "ip")
 }
 
 fn parameter<'a>(resource: &'a Primitive, name: &str) -> Option<&'a str> {
-    let mut pairs = resource.instance_attributes.iter().flat_map(|block: &Nvset| &block.nvpairs);
-    pairs.find(|pair| pair.name == name).map(|pair| pair.value.as_str())
+    resource.instance_attributes.iter().find_map(|set| set.get(name))
 }
 
 #[cfg(test)]
@@ -102,20 +103,43 @@ mod tests {
     use crate::target::Target;
     use crate::target_file::FileTarget;
 
+    const CIB: &str = r#"<cib epoch="1"><configuration><crm_config/><nodes/><resources>
+        <group id="site">
+          <primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2">
+            <instance_attributes id="vip-options">
+              <nvpair id="vip-ip" name="ip" value="10.0.0.9"/>
+            </instance_attributes>
+          </primitive>
+          <primitive id="daemon" class="ocf" provider="pacemaker" type="booth-site">
+            <instance_attributes id="daemon-options">
+              <nvpair id="daemon-config" name="config" value="/etc/booth/booth.conf"/>
+            </instance_attributes>
+          </primitive>
+        </group>
+        </resources><constraints/></configuration><status/></cib>"#;
+
+    fn site_context() -> Context {
+        let cib = rhapsody_cib::Cib::parse(CIB).unwrap();
+        let mut context = Context::new(Options::default());
+        context.target = Some(Target::File(Box::new(FileTarget::read_only(cib))));
+        context
+    }
+
     #[test]
     fn site_address_is_the_ip_in_the_daemons_group() {
-        let cib = r#"<cib epoch="1"><configuration><crm_config/><nodes/><resources>
-            <group id="g"><primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2">
-            <instance_attributes id="v"><nvpair id="v-ip" name="ip" value="10.0.0.9"/></instance_attributes></primitive>
-            <primitive id="d" class="ocf" provider="pacemaker" type="booth-site"><instance_attributes id="i">
-            <nvpair id="i-c" name="config" value="/etc/booth/booth.conf"/></instance_attributes></primitive></group>
-            </resources><constraints/></configuration><status/></cib>"#;
-        let mut context = Context::new(Options::default());
-        let cib = rhapsody_cib::Cib::parse(cib).unwrap();
-        context.target = Some(Target::File(Box::new(FileTarget::read_only(cib))));
-        assert_eq!(site_address(&mut context).unwrap(), "10.0.0.9");
-        assert!(is_used(&mut context, "booth") && !is_used(&mut context, "other"));
-        let all = export::get(&mut context).unwrap().resources.unwrap();
-        assert_eq!(group_of(&all, "d").unwrap().0, "g");
+        assert_eq!(site_address(&mut site_context()).unwrap(), "10.0.0.9");
+    }
+
+    #[test]
+    fn only_the_instance_that_the_daemon_reads_is_used() {
+        let mut context = site_context();
+        assert!(is_used(&mut context, "booth"));
+        assert!(!is_used(&mut context, "other"));
+    }
+
+    #[test]
+    fn a_member_leads_to_its_group() {
+        let resources = export::get(&mut site_context()).unwrap().resources.unwrap();
+        assert_eq!(group_of(&resources, "daemon").unwrap().id, "site");
     }
 }

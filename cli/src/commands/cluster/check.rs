@@ -1,4 +1,5 @@
-//! `cluster check`: predicts the effect of each possible failure on the services.
+//! `cluster check`: predicts the effect of each possible failure on the services, and records the risks that the
+//! administrator accepts.
 
 use crate::Done;
 use crate::commands::status::model;
@@ -14,6 +15,7 @@ use rhapsody_ops::table;
 use rhapsody_readiness::{Readiness, Scope, Site, Verdict, acknowledged, text, unknowns};
 use rhapsody_rest::readiness::{Check, CheckChange, ReadinessAnswer};
 use rhapsody_rest::{CLUSTER_CHECK, CLUSTER_CHECK_CHANGE};
+use rhapsody_text::printable;
 
 /// The exit code for a cluster that does not pass the check.
 const NOT_READY: u8 = 2;
@@ -28,16 +30,14 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let probe = !context.options.has("--no-probes");
     let readiness = get_readiness(context, Check { fail, probe, cached: false })?;
     let verdict = Verdict::of(&readiness);
-    let report = if context.options.has("--full") { text::full_report } else { text::report };
-    match format {
-        "json" => context.line(json::line(&ReadinessAnswer::new(
-            &readiness,
-            verdict.as_str(),
-            unknowns(&readiness),
-        ))),
-        _ => report(&readiness).iter().for_each(|line| context.line(rhapsody_text::printable::line(line))),
+    if format == "json" {
+        context.line(json::line(&ReadinessAnswer::new(&readiness, verdict.as_str(), unknowns(&readiness))));
+    } else {
+        let report = if context.options.has("--full") { text::full_report } else { text::report };
+        report(&readiness).iter().for_each(|line| context.line(printable::line(line)));
     }
     context.flush()?;
+    // `ready` is also true if the verdict is "not proven".
     let passes = if context.options.has("--strict") { verdict == Verdict::Ready } else { readiness.ready };
     if passes { Ok(()) } else { Err(Failure::Code(NOT_READY)) }
 }
@@ -51,10 +51,12 @@ fn get_readiness(context: &mut Context, request: Check) -> Result<Readiness, Fai
             None => context.run_on_node(CLUSTER_CHECK, &request),
         };
     }
-    let (cib, site) = (model::cib(context)?, Site::new(model::now(), conf.as_ref()));
-    match request.fail.is_empty() {
-        true => Ok(rhapsody_readiness::check(&cib, &site, Scope::All)),
-        false => rhapsody_readiness::check_combination(&cib, &site, &request.fail).map_err(Failure::Message),
+    let cib = model::cib(context)?;
+    let site = Site::new(model::now(), conf.as_ref());
+    if request.fail.is_empty() {
+        Ok(rhapsody_readiness::check(&cib, &site, Scope::All))
+    } else {
+        rhapsody_readiness::check_combination(&cib, &site, &request.fail).map_err(Failure::Message)
     }
 }
 
@@ -87,24 +89,33 @@ pub fn unacknowledge(context: &mut Context, words: &[String]) -> Done {
 /// Stores the reason in a cluster property. An empty reason removes the acknowledgement.
 fn set_acknowledgement(context: &mut Context, id: &str, reason: &str) -> Done {
     let cluster_properties = [(acknowledged::property(id), reason.to_owned())].into();
-    context
-        .change(table::CLUSTER_PROPERTY_SET_PROPERTIES, &Request { cluster_properties, ..Request::default() })
+    let request = Request { cluster_properties, ..Request::default() };
+    context.change(table::CLUSTER_PROPERTY_SET_PROPERTIES, &request)
 }
 
 /// Returns, for a dry run, the lines about failures that lose a service after the change but not before it.
 pub fn regressions(context: &Context, before: &Cib, after: &Cib) -> Vec<String> {
-    let lines = match context.origin {
-        // Errors are ignored: an older pcsd lacks this command, and a user who is subject to ACLs gets no result.
-        Some(_) => LiveTarget::new(&context.options)
-            .and_then(|mut live| live.run_raw(CLUSTER_CHECK_CHANGE, &CheckChange { cib: after.to_xml() }))
-            .ok()
-            .and_then(|response| CLUSTER_CHECK_CHANGE.answer(response.result).ok())
-            .unwrap_or_default(),
-        None if before.status().is_some_and(|status| before.child(status, "node_state").is_some()) => {
-            rhapsody_readiness::regressions(before, after, &Site::new(model::now(), None))
-        }
-        None => Vec::new(),
+    let has_node_states =
+        || before.status().is_some_and(|status| before.child(status, "node_state").is_some());
+    let sentences = if context.origin.is_some() {
+        live_regressions(context, after).unwrap_or_default()
+    } else if has_node_states() {
+        rhapsody_readiness::regressions(before, after, &Site::new(model::now(), None))
+    } else {
+        Vec::new()
     };
-    let heading = [String::new(), "After this change:".to_owned()].into_iter().filter(|_| !lines.is_empty());
-    heading.chain(lines.iter().map(|line| format!("  * {}", rhapsody_text::printable::line(line)))).collect()
+    if sentences.is_empty() {
+        return Vec::new();
+    }
+    let mut lines = vec![String::new(), "After this change:".to_owned()];
+    lines.extend(sentences.iter().map(|sentence| format!("  * {}", printable::line(sentence))));
+    lines
+}
+
+/// Has pcsd compare `after` with the live CIB. Errors are ignored: an older pcsd lacks this command, and a user who is
+/// subject to ACLs gets no result.
+fn live_regressions(context: &Context, after: &Cib) -> Option<Vec<String>> {
+    let mut live = LiveTarget::new(&context.options).ok()?;
+    let response = live.run_raw(CLUSTER_CHECK_CHANGE, &CheckChange { cib: after.to_xml() }).ok()?;
+    CLUSTER_CHECK_CHANGE.answer(response.result).ok()
 }

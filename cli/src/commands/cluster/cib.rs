@@ -5,68 +5,75 @@ use crate::commands::{usage, wait};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar;
-use rhapsody_ops::cluster::cib_push::Request;
-use rhapsody_ops::cluster::cib_push::SCOPES;
+use rhapsody_ops::cluster::cib_push::{Request, SCOPES};
 use rhapsody_ops::table;
 use rhapsody_rest as rest;
 use rhapsody_rest::state::CibOf;
+use rhapsody_xml::Document;
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
     let Arguments { file, scope, .. } = parse(context, words, &["scope"])?;
-    let text = read_cib(context, scope.as_deref(), Context::run_for_copy)?;
+    let text = match local_text(context, scope.as_deref())? {
+        Some(text) => text,
+        None => context.run_for_copy(rest::CLUSTER_CIB, &CibOf { scope })?,
+    };
     let Some(path) = file else {
         context.line(text.trim_end());
         return Ok(());
     };
     std::fs::write(&path, format!("{}\n", text.trim_end()))
-        .map_err(|e| Failure::Message(format!("Unable to write to file '{path}', {e}")))
+        .map_err(|error| Failure::Message(format!("Unable to write to file '{path}', {error}")))
 }
 
 /// Returns the whole CIB of the file or of the cluster.
-pub fn whole_text(context: &mut Context) -> Result<String, Failure> {
-    text(context, None)
+pub fn cib_text(context: &mut Context) -> Result<String, Failure> {
+    scoped_text(context, None)
 }
 
 /// Returns the section `scope` of the CIB, or the whole CIB for `None`.
-pub fn text(context: &mut Context, scope: Option<&str>) -> Result<String, Failure> {
-    read_cib(context, scope, Context::run)
+pub fn scoped_text(context: &mut Context, scope: Option<&str>) -> Result<String, Failure> {
+    match local_text(context, scope)? {
+        Some(text) => Ok(text),
+        None => context.run(rest::CLUSTER_CIB, &CibOf { scope: scope.map(str::to_owned) }),
+    }
 }
 
-type Run = fn(&mut Context, rest::Call<CibOf, String>, &CibOf) -> Result<String, Failure>;
-
-/// Reads the held copy, or else the file of `-f`, or else the live CIB through `run`.
-fn read_cib(context: &mut Context, scope: Option<&str>, run: Run) -> Result<String, Failure> {
+/// Reads the held copy, or else the file of `-f`. Returns `None` if the command works on the live CIB.
+fn local_text(context: &Context, scope: Option<&str>) -> Result<Option<String>, Failure> {
     if let Some((_, held)) = context.held() {
         let text = held.to_xml();
-        return match scope {
-            Some(scope) => section(&text, "the CIB", scope),
-            None => Ok(text),
-        };
+        return if scope.is_some() { extract(&text, "the CIB", scope).map(Some) } else { Ok(Some(text)) };
     }
-    if let Some(path) = context.options.value("-f") {
-        let text = read(path)?;
-        return match scope {
-            Some(scope) => section(&text, path, scope),
-            None => normalized(&text, path),
-        };
-    }
-    run(context, rest::CLUSTER_CIB, &CibOf { scope: scope.map(str::to_owned) })
+    let Some(path) = context.options.value("-f") else { return Ok(None) };
+    extract(&read_file(path)?, path, scope).map(Some)
+}
+
+/// Returns the section `scope` of `text`, or all of it, formatted as a change would write it. `source` names the text
+/// in errors.
+fn extract(text: &str, source: &str, scope: Option<&str>) -> Result<String, Failure> {
+    let cib = Document::parse(text)
+        .map_err(|error| Failure::Message(format!("'{source}' is not a CIB: {error}")))?;
+    let Some(scope) = scope else { return Ok(cib.write(cib.root())) };
+    let section = cib.descendants(cib.root()).find(|element| cib.name(*element) == scope);
+    let section =
+        section.ok_or_else(|| Failure::Message(format!("there is no section '{scope}' in '{source}'")))?;
+    Ok(cib.write(section))
 }
 
 pub fn push(context: &mut Context, words: &[String]) -> Done {
-    let Arguments { file, scope, diff_against: against } = parse(context, words, &["scope", "diff-against"])?;
+    let Arguments { file, scope, diff_against } = parse(context, words, &["scope", "diff-against"])?;
     let Some(path) = file else { return Err(usage()) };
-    if scope.is_some() && against.is_some() {
+    if scope.is_some() && diff_against.is_some() {
         return Err(Failure::message("Cannot use both scope and diff-against"));
     }
-    let cib = read(&path)
+    let cib = read_file(&path)
         .map_err(|_| Failure::Message(format!("unable to parse new cib: '{path}' cannot be read")))?;
     if cib.trim().is_empty() {
         return Err(Failure::Message(format!(
             "unable to parse new cib: '{path}' is empty, there is nothing to push"
         )));
     }
-    let diff_against = against.map(|path| read(&path)).transpose()?;
+    let diff_against = diff_against.map(|path| read_file(&path)).transpose()?;
     let request = Request { cib, scope, diff_against, force_flags: context.force_flags() };
     wait::check_option(context)?;
     let pushed = context.change(table::CLUSTER_CIB_PUSH, &request)?;
@@ -92,7 +99,8 @@ pub struct Arguments {
 
 /// Parses an optional file name and `name=value` pairs whose names are in `allowed`.
 pub fn parse(context: &Context, words: &[String], allowed: &[&str]) -> Result<Arguments, Failure> {
-    let (named, files): (Vec<String>, Vec<String>) = words.iter().cloned().partition(|w| w.contains('='));
+    let (named, files): (Vec<String>, Vec<String>) =
+        words.iter().cloned().partition(|word| word.contains('='));
     let mut pairs = grammar::pairs(&named)?;
     if files.len() > 1 || pairs.keys().any(|name| !allowed.contains(&name.as_str())) {
         return Err(usage());
@@ -115,23 +123,7 @@ pub fn parse(context: &Context, words: &[String], allowed: &[&str]) -> Result<Ar
     Ok(Arguments { file: files.into_iter().next(), scope, diff_against: pairs.shift_remove("diff-against") })
 }
 
-fn read(path: &str) -> Result<String, Failure> {
+fn read_file(path: &str) -> Result<String, Failure> {
     rhapsody_host::text_file::read(path.as_ref())
-        .map_err(|e| Failure::Message(format!("Unable to read '{path}': {e}")))
-}
-
-/// Parses and serializes the file, so that it is shown as a change would write it.
-fn normalized(text: &str, path: &str) -> Result<String, Failure> {
-    let cib = rhapsody_xml::Document::parse(text)
-        .map_err(|e| Failure::Message(format!("'{path}' is not a CIB: {e}")))?;
-    Ok(cib.write(cib.root()))
-}
-
-fn section(text: &str, path: &str, scope: &str) -> Result<String, Failure> {
-    let cib = rhapsody_xml::Document::parse(text)
-        .map_err(|e| Failure::Message(format!("'{path}' is not a CIB: {e}")))?;
-    let element = cib.descendants(cib.root()).find(|e| cib.name(*e) == scope);
-    let element =
-        element.ok_or_else(|| Failure::Message(format!("there is no section '{scope}' in '{path}'")))?;
-    Ok(cib.write(element))
+        .map_err(|error| Failure::Message(format!("Unable to read '{path}': {error}")))
 }

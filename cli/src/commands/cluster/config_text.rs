@@ -1,6 +1,6 @@
 //! `cluster config get`, `set` and `edit`: read and change corosync.conf by key path or in an editor.
 
-use super::edit::{edit_copy, editor, remove_copy, write_copy};
+use super::editor::{Editor, Subject};
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
@@ -10,9 +10,11 @@ use rhapsody_conf::Conf;
 use rhapsody_ops::cluster::config_replace;
 use rhapsody_ops::conf;
 
+const COROSYNC_CONF: Subject = Subject { title: "corosync.conf", stem: "corosync", extension: "conf" };
+
 pub fn get(context: &mut Context, words: &[String]) -> Done {
     let [path] = words else { return Err(usage()) };
-    let conf = parse(&target_conf::text_of(context)?)?;
+    let conf = parse_conf(&target_conf::text_of(context)?)?;
     for value in conf.values(path) {
         context.line(value);
     }
@@ -22,7 +24,7 @@ pub fn get(context: &mut Context, words: &[String]) -> Done {
 pub fn set(context: &mut Context, words: &[String]) -> Done {
     let [path, value] = words else { return Err(usage()) };
     let original = target_conf::text_of(context)?;
-    let mut conf = parse(&original)?;
+    let mut conf = parse_conf(&original)?;
     conf.set_value(path, value).map_err(Failure::Message)?;
     replace(context, original, conf.to_text())
 }
@@ -31,30 +33,18 @@ pub fn edit(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let editor = editor()?;
+    let editor = Editor::from_env()?;
     let original = target_conf::text_of(context)?;
-    let copy = write_copy(&original, "corosync", "conf")?;
-    let text = edit_copy(&editor, &copy).inspect_err(|_| remove_copy(&copy))?;
-    if text == original {
-        remove_copy(&copy);
-        eprintln!("corosync.conf not updated, no changes detected");
-        return Ok(());
-    }
-    let replaced = replace(context, original, text);
-    match &replaced {
-        Ok(()) => remove_copy(&copy),
-        Err(_) => eprintln!("The edited copy is kept in '{}'", copy.display()),
-    }
-    replaced
+    editor.edit(&COROSYNC_CONF, &original, |edited| replace(context, original.clone(), edited))
 }
 
-/// Replaces the file on all nodes, as every change of it does. A running cluster applies the new file.
+/// Replaces corosync.conf on all nodes, or the file of `--corosync_conf`. A running cluster applies the new text.
 fn replace(context: &mut Context, original: String, text: String) -> Done {
     let request = config_replace::Request { text, was: original };
     target_conf::run(context, conf::CLUSTER_CONFIG_REPLACE, &request)
 }
 
-fn parse(text: &str) -> Result<Conf, Failure> {
+pub fn parse_conf(text: &str) -> Result<Conf, Failure> {
     Conf::parse(text)
         .map_err(|error| Failure::Message(format!("Unable to parse the Corosync configuration: {error}")))
 }

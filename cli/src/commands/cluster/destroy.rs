@@ -16,12 +16,14 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let scope = if all { "all nodes" } else { "the local node" };
     let is_confirmed = context.options.force() || context.options.has("--yes");
     // Like pcs, ask only on a terminal, so that scripts need no `--yes`.
-    let warning = format!(
-        "WARNING: the cluster will be stopped on {scope} and its configuration removed \
-                 permanently."
-    );
-    if !is_confirmed && std::io::stdin().is_terminal() && !confirm::prompt(&warning)? {
-        return Err(Failure::message("destroy was not confirmed, nothing was changed"));
+    if !is_confirmed && std::io::stdin().is_terminal() {
+        let warning = format!(
+            "WARNING: the cluster will be stopped on {scope} \
+             and its configuration removed permanently."
+        );
+        if !confirm::prompt(&warning)? {
+            return Err(Failure::message("destroy was not confirmed, nothing was changed"));
+        }
     }
     context.run(rest::CLUSTER_DESTROY, &Where { all, ..Where::default() })
 }

@@ -34,7 +34,8 @@ pub fn switch(context: &mut Context, words: &[String]) -> Done {
         one_step: true,
         force_flags: context.force_flags(),
     };
-    // A node that is lost while the command runs is fenced only when the administrator repeats it.
+    // This flag lets pcsd fence a lost node and continue without it. Only the first step has the flag, so a node that
+    // is lost during the command stops the switch, and is fenced only when the administrator repeats the command.
     request.force_flags.0.push("SKIP_OFFLINE_NODES".to_owned());
     for _ in 0..STEPS_MAX {
         if context.run(rest::ENGINE_SWITCH, &request)?.finished {
@@ -42,5 +43,5 @@ pub fn switch(context: &mut Context, words: &[String]) -> Done {
         }
         request.force_flags = context.force_flags();
     }
-    Err(Failure::message("the switch makes no progress; is somebody switching in the other direction?"))
+    Err(Failure::message("the switch makes no progress; is another command switching it back?"))
 }

@@ -10,7 +10,7 @@ use rhapsody_ops::cluster::link;
 use rhapsody_ops::conf;
 
 pub fn add(context: &mut Context, words: &[String]) -> Done {
-    let (addresses, options) = parse_link(words)?;
+    let Link { addresses, options } = parse_link(words)?;
     if addresses.is_empty() {
         return Err(usage());
     }
@@ -29,7 +29,7 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
 
 pub fn update(context: &mut Context, words: &[String]) -> Done {
     let [number, words @ ..] = words else { return Err(usage()) };
-    let (addresses, options) = parse_link(words)?;
+    let Link { addresses, options } = parse_link(words)?;
     if addresses.is_empty() && options.is_empty() {
         return Err(usage());
     }
@@ -42,8 +42,14 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     target_conf::run(context, conf::CLUSTER_LINK_UPDATE, &request)
 }
 
+struct Link {
+    /// The address of each node on the link, by the node's name.
+    addresses: Pairs,
+    options: Pairs,
+}
+
 /// Parses `<node>=<address>... [options <name>=<value>...]`.
-fn parse_link(words: &[String]) -> Result<(Pairs, Pairs), Failure> {
+fn parse_link(words: &[String]) -> Result<Link, Failure> {
     let groups = Groups::split(words, &["options"]);
-    Ok((grammar::pairs(&groups.head)?, grammar::pairs(&groups.flat("options"))?))
+    Ok(Link { addresses: grammar::pairs(&groups.head)?, options: grammar::pairs(&groups.flat("options"))? })
 }

@@ -4,40 +4,48 @@ mod auth;
 mod check;
 mod cib;
 mod config;
+mod config_output;
 mod config_text;
 mod corosync;
 mod destroy;
 mod edit;
+mod editor;
 mod engine;
-mod everywhere;
+mod lifecycle;
 mod link;
 mod node;
-mod nodes;
 mod reboot;
 mod rehearse;
+mod remote;
+mod rename;
 mod report;
 mod setup;
+mod sync;
 mod uidgid;
 mod verify;
 
 use super::{Noun, Verb, pcsd, status};
 
 pub use check::regressions;
-pub use cib::whole_text as cib_text;
-pub use verify::{problems, upgrade_warnings, warn_of_misread};
+pub use cib::cib_text;
+pub use verify::{Problem, problems, upgrade_warnings, warn_of_misread};
+
+/// The options of a command that changes corosync.conf.
+const CONF_CHANGE: &[&str] = &["--corosync_conf", "--dry-run", "--skip-offline"];
+const FORCEABLE_CONF_CHANGE: &[&str] = &["--corosync_conf", "--dry-run", "--force", "--skip-offline"];
 
 pub const NOUN: Noun = Noun {
     name: "cluster",
     verbs: &[
         Verb { words: "setup", options: setup::OPTIONS, run: setup::run },
-        Verb { words: "start", options: &["--all", "--wait"], run: nodes::start },
+        Verb { words: "start", options: &["--all", "--wait"], run: lifecycle::start },
         Verb {
             words: "stop",
             options: &["--all", "--corosync", "--dry-run", "--force", "--pacemaker", "--wait"],
-            run: nodes::stop,
+            run: lifecycle::stop,
         },
-        Verb { words: "enable", options: &["--all"], run: nodes::enable },
-        Verb { words: "disable", options: &["--all"], run: nodes::disable },
+        Verb { words: "enable", options: &["--all"], run: lifecycle::enable },
+        Verb { words: "disable", options: &["--all"], run: lifecycle::disable },
         Verb { words: "destroy", options: &["--all", "--force", "--yes"], run: destroy::run },
         Verb { words: "engine", options: &[], run: engine::show },
         Verb { words: "engine switch", options: &["--dry-run", "--force"], run: engine::switch },
@@ -52,43 +60,15 @@ pub const NOUN: Noun = Noun {
         Verb { words: "report", options: &["--force", "--from", "--overwrite", "--to"], run: report::run },
         Verb { words: "config", options: &["--output-format", "--corosync_conf"], run: config::show },
         Verb { words: "config show", options: &["--output-format", "--corosync_conf"], run: config::show },
-        Verb {
-            words: "config update",
-            options: &["--corosync_conf", "--dry-run", "--skip-offline"],
-            run: config::update,
-        },
+        Verb { words: "config update", options: CONF_CHANGE, run: config::update },
         Verb { words: "config get", options: &["--corosync_conf"], run: config_text::get },
-        Verb {
-            words: "config set",
-            options: &["--corosync_conf", "--dry-run", "--skip-offline"],
-            run: config_text::set,
-        },
-        Verb {
-            words: "config edit",
-            options: &["--corosync_conf", "--dry-run", "--skip-offline"],
-            run: config_text::edit,
-        },
+        Verb { words: "config set", options: CONF_CHANGE, run: config_text::set },
+        Verb { words: "config edit", options: CONF_CHANGE, run: config_text::edit },
         Verb { words: "config write", options: &[], run: config::write },
-        Verb {
-            words: "config uuid generate",
-            options: &["--corosync_conf", "--dry-run", "--force", "--skip-offline"],
-            run: config::uuid_generate,
-        },
-        Verb {
-            words: "link add",
-            options: &["--corosync_conf", "--dry-run", "--force", "--skip-offline"],
-            run: link::add,
-        },
-        Verb {
-            words: "link delete|remove",
-            options: &["--corosync_conf", "--dry-run", "--skip-offline"],
-            run: link::remove,
-        },
-        Verb {
-            words: "link update",
-            options: &["--corosync_conf", "--dry-run", "--force", "--skip-offline"],
-            run: link::update,
-        },
+        Verb { words: "config uuid generate", options: FORCEABLE_CONF_CHANGE, run: config::uuid_generate },
+        Verb { words: "link add", options: FORCEABLE_CONF_CHANGE, run: link::add },
+        Verb { words: "link delete|remove", options: CONF_CHANGE, run: link::remove },
+        Verb { words: "link update", options: FORCEABLE_CONF_CHANGE, run: link::update },
         Verb {
             words: "node add-remote",
             options: &[
@@ -100,22 +80,22 @@ pub const NOUN: Noun = Noun {
                 "--wait",
                 "--skip-offline",
             ],
-            run: node::add_remote,
+            run: remote::add_remote,
         },
         Verb {
             words: "node delete-remote|remove-remote",
             options: &["-f", "--dry-run", "--corosync_conf", "--force", "--no-stop", "--skip-offline"],
-            run: node::remove_remote,
+            run: remote::remove_remote,
         },
         Verb {
             words: "node add-guest",
             options: &["-f", "--dry-run", "--corosync_conf", "--force", "--wait", "--skip-offline"],
-            run: node::add_guest,
+            run: remote::add_guest,
         },
         Verb {
             words: "node delete-guest|remove-guest",
             options: &["-f", "--dry-run", "--corosync_conf", "--force", "--wait", "--skip-offline"],
-            run: node::remove_guest,
+            run: remote::remove_guest,
         },
         Verb {
             words: "node add",
@@ -139,19 +119,15 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "node rename-corosync",
             options: &["--dry-run", "--force", "--skip-offline"],
-            run: everywhere::rename_node,
+            run: rename::node_in_corosync,
         },
-        Verb {
-            words: "rename",
-            options: &["--dry-run", "--force", "--skip-offline"],
-            run: everywhere::rename,
-        },
-        Verb { words: "sync", options: &["--skip-offline"], run: everywhere::sync },
-        Verb { words: "sync corosync", options: &["--skip-offline"], run: everywhere::sync },
-        Verb { words: "reload corosync", options: &[], run: everywhere::reload },
-        Verb { words: "authkey corosync", options: &["--force", "--skip-offline"], run: everywhere::authkey },
-        Verb { words: "kill", options: &[], run: everywhere::kill },
-        Verb { words: "node rename-cib", options: &["-f", "--dry-run", "--force"], run: node::rename_cib },
+        Verb { words: "rename", options: &["--dry-run", "--force", "--skip-offline"], run: rename::cluster },
+        Verb { words: "sync", options: &["--skip-offline"], run: sync::run },
+        Verb { words: "sync corosync", options: &["--skip-offline"], run: sync::run },
+        Verb { words: "reload corosync", options: &[], run: sync::reload },
+        Verb { words: "authkey corosync", options: &["--force", "--skip-offline"], run: sync::authkey },
+        Verb { words: "kill", options: &[], run: lifecycle::kill },
+        Verb { words: "node rename-cib", options: &["-f", "--dry-run", "--force"], run: rename::node_in_cib },
         Verb { words: "cib-upgrade", options: &["-f", "--dry-run"], run: cib::upgrade },
         Verb { words: "verify", options: &["-f", "--full"], run: verify::run },
         Verb {

@@ -2,8 +2,8 @@
 //! `--run`.
 
 use crate::Done;
-use crate::commands::node::drain::timeout;
-use crate::commands::{confirm, usage};
+use crate::commands::node::drain::configure_timeouts;
+use crate::commands::{confirm, no_arguments, node};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
@@ -17,11 +17,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// These make ssh fail instead of prompting, or of hanging on an unreachable node.
 const SSH_OPTIONS: [&str; 4] =
     ["-oBatchMode=yes", "-oConnectTimeout=10", "-oServerAliveInterval=5", "-oServerAliveCountMax=6"];
+const SCRIPT_NEEDED: &str = "this rolling reboot runs a command on each node; give it with --run";
 
 /// The command of `--run`.
 struct Script {
     text: String,
-    /// The node on which this process runs as root.
+    /// This node, if this process is root and so needs no ssh to run the command here.
     local_node: Option<String>,
 }
 
@@ -38,51 +39,53 @@ impl Script {
     fn execute(&self, node: &str, text: &str) -> Result<(), String> {
         let is_local = self.local_node.as_deref() == Some(node);
         let mut command = Command::new(if is_local { "/bin/sh" } else { "ssh" });
-        match is_local {
-            true => command.args(["-c", text]),
-            false => command.args(SSH_OPTIONS).args(["--", node, text]),
-        };
+        if is_local {
+            command.args(["-c", text]);
+        } else {
+            command.args(SSH_OPTIONS).args(["--", node, text]);
+        }
         match command.stdin(Stdio::null()).status() {
             Ok(status) if status.success() => Ok(()),
             Ok(status) => Err(format!("the command has failed on {node} ({status})")),
             Err(error) => Err(format!("cannot run {}: {error}", command.get_program().display())),
         }
     }
+
+    /// Fails unless commands can be run on `node`.
+    fn check_access(&self, node: &str) -> Done {
+        self.execute(node, "true").map_err(|_| {
+            Failure::Message(format!("'ssh {node} true' must work from here without a password"))
+        })
+    }
 }
 
 /// Returns the name of this node, or `None` with `--host`.
 fn local_node(context: &mut Context) -> Result<Option<String>, Failure> {
-    match context.options.has("--host") {
-        true => Ok(None),
-        false => Ok(Some(context.run(rest::CORE_MEMBERS, &Nothing {})?.local)),
-    }
+    if context.options.has("--host") { Ok(None) } else { node::local_name(context).map(Some) }
 }
 
+/// Shows the plan, and after a confirmation starts the rolling reboot and follows it.
 pub fn start(context: &mut Context, words: &[String]) -> Done {
     let mut request = RebootRequest::default();
-    (request.nodes, request.wait_timeout) = (words.to_vec(), timeout(context)?);
-    (request.force_flags, request.dry_run) = (context.force_flags(), true);
+    request.nodes = words.to_vec();
+    request.wait_timeout = configure_timeouts(context)?;
+    request.force_flags = context.force_flags();
     let script = Script::from_options(context)?;
     if script.is_some() {
         // Only this process has the command and the user's ssh keys, so it must outlive the other nodes' reboots.
-        (request.runs_command, request.last) = (true, local_node(context)?);
+        request.last = local_node(context)?;
+        request.runs_command = true;
     }
+    request.dry_run = true;
     let plan = context.run(rest::CLUSTER_REBOOT, &request)?;
     print_plan(context, &plan)?;
     if let Some(script) = &script {
-        for NodeReboot { node, .. } in &plan {
-            let failed =
-                |_| Failure::Message(format!("'ssh {node} true' must work from here without a password"));
-            script.execute(node, "true").map_err(failed)?;
-        }
+        plan.iter().try_for_each(|step| script.check_access(&step.node))?;
     }
     if context.options.has("--dry-run") {
         return Ok(());
     }
-    let warning = "These nodes will be rebooted, one after the other";
-    if !context.options.has("--yes") && !confirm::confirmed(warning, "use --yes to proceed")? {
-        return Err(Failure::message("cancelled; nothing was changed"));
-    }
+    confirm::require(context, "These nodes will be rebooted, one after the other")?;
     request.dry_run = false;
     context.run(rest::CLUSTER_REBOOT, &request)?;
     eprintln!("The nodes go on if this command ends. 'rhapsody cluster reboot cancel' stops them.");
@@ -98,47 +101,49 @@ fn print_plan(context: &mut Context, plan: &[NodeReboot]) -> Done {
 }
 
 pub fn resume(context: &mut Context, words: &[String]) -> Done {
-    let [] = words else { return Err(usage()) };
+    no_arguments(words)?;
     let script = Script::from_options(context)?;
-    let run = context.run(rest::CLUSTER_REBOOT_STATUS, &Nothing {})?.filter(|run| run.node().is_some());
-    let needs_command = |run: &RollingReboot| {
-        run.done + 1 < run.nodes.len() || matches!(run.step, RebootStep::Drain | RebootStep::Command)
-    };
-    match (run, &script) {
-        (Some(run), None) if run.runs_command && needs_command(&run) => {
-            return Err(Failure::message(
-                "this rolling reboot runs a command on each node; give it with --run",
-            ));
+    let reboot = context.run(rest::CLUSTER_REBOOT_STATUS, &Nothing {})?;
+    if let Some(reboot) = reboot.filter(|reboot| reboot.node().is_some()) {
+        if script.is_none() && needs_script(&reboot) {
+            return Err(Failure::message(SCRIPT_NEEDED));
         }
-        (Some(run), Some(_)) if !run.runs_command => {
+        if script.is_some() && !reboot.runs_command {
             return Err(Failure::message("this rolling reboot was started without --run"));
         }
-        _ => {}
     }
     context.run(rest::CLUSTER_REBOOT_RESUME, &Nothing {})?;
     follow(context, script.as_ref())
 }
 
+/// Returns whether the command of `--run` has yet to run on some node.
+fn needs_script(reboot: &RollingReboot) -> bool {
+    let has_later_nodes = reboot.done + 1 < reboot.nodes.len();
+    reboot.runs_command && (has_later_nodes || matches!(reboot.step, RebootStep::Drain | RebootStep::Command))
+}
+
 pub fn cancel(context: &mut Context, words: &[String]) -> Done {
-    let [] = words else { return Err(usage()) };
+    no_arguments(words)?;
     context.run(rest::CLUSTER_REBOOT_CANCEL, &Nothing {})
 }
 
 pub fn status(context: &mut Context, words: &[String]) -> Done {
-    let [] = words else { return Err(usage()) };
-    let is_json = context.format(&["json", "text"])? == "json";
-    let run = context.run(rest::CLUSTER_REBOOT_STATUS, &Nothing {})?;
-    match run {
-        _ if is_json => context.line(json::line(&run)),
-        Some(run) => context.line(progress_line(&run)),
-        None => context.line("No rolling reboot has been started."),
+    no_arguments(words)?;
+    let format = context.format(&["json", "text"])?;
+    let reboot = context.run(rest::CLUSTER_REBOOT_STATUS, &Nothing {})?;
+    if format == "json" {
+        context.line(json::line(&reboot));
+    } else if let Some(reboot) = reboot {
+        context.line(progress_line(&reboot));
+    } else {
+        context.line("No rolling reboot has been started.");
     }
     Ok(())
 }
 
-fn progress_line(run: &RollingReboot) -> String {
-    printable::line(&format!("{} {}", rhapsody_cib::time::format_local(run.step_since), run.progress()))
-        .into_owned()
+fn progress_line(reboot: &RollingReboot) -> String {
+    let time = rhapsody_cib::time::format_local(reboot.step_since);
+    printable::line(&format!("{time} {}", reboot.progress())).into_owned()
 }
 
 /// Polls until the state can be read. pcsd and the cluster may be down for a while, as the node reboots or the command
@@ -149,8 +154,8 @@ fn await_state(context: &mut Context, timeout_s: u64) -> Result<RollingReboot, F
         if let Ok(response) = context.run_raw(rest::CLUSTER_REBOOT_STATUS, &Nothing {})
             && response.succeeded
         {
-            let run = rest::CLUSTER_REBOOT_STATUS.answer(response.result).map_err(Failure::Message)?;
-            return run
+            let reboot = rest::CLUSTER_REBOOT_STATUS.answer(response.result).map_err(Failure::Message)?;
+            return reboot
                 .ok_or_else(|| Failure::message("the rolling reboot was removed from the configuration"));
         }
         std::thread::sleep(POLL_INTERVAL);
@@ -160,38 +165,41 @@ fn await_state(context: &mut Context, timeout_s: u64) -> Result<RollingReboot, F
 
 /// Prints each step until the rolling reboot ends, and runs `script` whenever a node reaches the command step.
 fn follow(context: &mut Context, script: Option<&Script>) -> Done {
-    let (mut shown, mut timeout_s) = (String::new(), rest::rolling::TIMEOUT_S);
+    let mut printed_progress = String::new();
+    let mut timeout_s = rest::rolling::TIMEOUT_S;
     loop {
-        let run = await_state(context, timeout_s)?;
-        timeout_s = run.timeout_s;
-        if run.stopped.is_some() || run.step == RebootStep::Cancelled {
-            let hint = if run.stopped.is_some() {
-                "\nRun 'rhapsody cluster reboot resume' or 'cancel'."
-            } else {
-                ""
-            };
-            return Err(Failure::Message(format!("{}{hint}", printable::line(&run.progress()))));
+        let reboot = await_state(context, timeout_s)?;
+        timeout_s = reboot.timeout_s;
+        let progress = reboot.progress();
+        if reboot.stopped.is_some() {
+            let hint = "Run 'rhapsody cluster reboot resume' or 'cancel'.";
+            return Err(Failure::Message(format!("{}\n{hint}", printable::line(&progress))));
         }
-        if std::mem::replace(&mut shown, run.progress()) != shown {
-            context.line(progress_line(&run));
+        if reboot.step == RebootStep::Cancelled {
+            return Err(Failure::message(printable::line(&progress)));
+        }
+        if progress != printed_progress {
+            context.line(progress_line(&reboot));
             context.flush()?;
+            printed_progress = progress;
         }
-        match (run.node(), script) {
-            (None, _) => return Ok(()),
-            (Some(node), Some(script)) if run.step == RebootStep::Command => {
-                let mut ended = CommandEnded::default();
-                (ended.node, ended.error) = (node.to_owned(), script.execute(node, &script.text).err());
-                // Report the result only if the rolling reboot is still at the same step.
-                if await_state(context, timeout_s)? == run {
-                    context.run(rest::CLUSTER_REBOOT_COMMAND_ENDED, &ended)?;
-                }
-            }
-            (Some(_), None) if run.step == RebootStep::Command => {
-                return Err(Failure::message(
-                    "this rolling reboot runs a command on each node; give it with --run",
-                ));
-            }
-            _ => std::thread::sleep(POLL_INTERVAL),
+        let Some(node) = reboot.node() else { return Ok(()) };
+        if reboot.step == RebootStep::Command {
+            let script = script.ok_or_else(|| Failure::message(SCRIPT_NEEDED))?;
+            run_command_step(context, script, node, &reboot)?;
+        } else {
+            std::thread::sleep(POLL_INTERVAL);
         }
     }
+}
+
+/// Runs the script on `node`, and reports the result unless the rolling reboot has left the state `reboot` meanwhile.
+fn run_command_step(context: &mut Context, script: &Script, node: &str, reboot: &RollingReboot) -> Done {
+    let mut ended = CommandEnded::default();
+    ended.node = node.to_owned();
+    ended.error = script.execute(node, &script.text).err();
+    if await_state(context, reboot.timeout_s)? == *reboot {
+        context.run(rest::CLUSTER_REBOOT_COMMAND_ENDED, &ended)?;
+    }
+    Ok(())
 }

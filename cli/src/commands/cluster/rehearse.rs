@@ -2,12 +2,13 @@
 
 use crate::Done;
 use crate::commands::confirm;
-use crate::commands::node::drain::timeout;
+use crate::commands::node::drain::configure_timeouts;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
+use crate::target_file::now;
+use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_utc;
-use rhapsody_host::unix_seconds;
 use rhapsody_rest as rest;
 use rhapsody_rest::readiness::Check;
 use rhapsody_rest::rolling::{MoveResult, RehearsalRequest, Rehearse, RehearsedMove};
@@ -18,99 +19,140 @@ use serde::Serialize;
 /// The exit code for a rehearsal that has failed or is incomplete.
 const NOT_PASSED: u8 = 2;
 
+/// The record of a rehearsal, which is also its JSON output. Times are in seconds since 1970.
 #[derive(Serialize)]
 struct Report {
     cluster: String,
-    /// In seconds since 1970.
     began_at: i64,
     ended_at: i64,
-    /// `planned`, `passed`, `incomplete` or `failed`.
-    result: &'static str,
+    result: Verdict,
     moves: Vec<RehearsedMove>,
 }
 
-pub fn run(context: &mut Context, words: &[String]) -> Done {
-    let (is_json, wait_timeout) = (context.format(&["json", "text"])? == "json", timeout(context)?);
-    let mut request = RehearsalRequest::default();
-    (request.resources, request.dry_run) = (words.to_vec(), context.options.has("--dry-run"));
-    let planned = context.run(rest::CLUSTER_REHEARSAL_PLAN, &request)?;
-    if planned.is_empty() {
-        return Err(Failure::message("there is nothing to rehearse: no running service has a spare"));
+#[derive(Clone, Copy, PartialEq, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Verdict {
+    /// A dry run, in which nothing was moved.
+    Planned,
+    Passed,
+    /// No move has failed, but at least one was skipped.
+    Incomplete,
+    Failed,
+}
+
+impl Verdict {
+    fn from_moves(moves: &[RehearsedMove]) -> Verdict {
+        let has = |result| moves.iter().any(|step| step.result == result);
+        if has(MoveResult::Failed) {
+            Verdict::Failed
+        } else if has(MoveResult::Skipped) {
+            Verdict::Incomplete
+        } else {
+            Verdict::Passed
+        }
     }
-    let plan: Vec<String> = planned.iter().map(plan_line).collect();
-    if request.dry_run && !is_json {
-        plan.iter().for_each(|line| context.line(line));
+
+    fn as_str(self) -> &'static str {
+        match self {
+            Verdict::Planned => "planned",
+            Verdict::Passed => "passed",
+            Verdict::Incomplete => "incomplete",
+            Verdict::Failed => "failed",
+        }
+    }
+}
+
+pub fn run(context: &mut Context, words: &[String]) -> Done {
+    let is_json = context.format(&["json", "text"])? == "json";
+    let timeout_s = configure_timeouts(context)?;
+    let is_dry_run = context.options.has("--dry-run");
+    let plan = request_plan(context, words)?;
+    if is_dry_run && !is_json {
+        plan.iter().for_each(|planned| context.line(plan_line(planned)));
         return Ok(());
     }
-    let cib = rhapsody_cib::Cib::parse(&context.run(rest::CLUSTER_CIB, &CibOf::default())?).ok();
-    let cluster = cib.as_ref().and_then(|cib| cib.property("cluster-name")).unwrap_or_default().to_owned();
-    let (mut moves, mut began_at) = (planned.clone(), unix_seconds() as i64);
-    if !request.dry_run {
-        eprintln!("{}", plan.join("\n"));
-        let warning = "Each of these moves interrupts its services twice";
-        if !context.options.has("--yes") && !confirm::confirmed(warning, "use --yes to proceed")? {
-            return Err(Failure::message("cancelled; nothing was changed"));
-        }
-        began_at = unix_seconds() as i64;
-        moves = perform_moves(context, planned, wait_timeout);
-        // Run the readiness check again, so that the status includes the results of the rehearsal.
-        let _ = context.run_raw(rest::CLUSTER_CHECK, &Check { probe: true, ..Check::default() });
-    }
-    let result = if request.dry_run { "planned" } else { overall_result(&moves) };
-    let report = Report { cluster, began_at, ended_at: unix_seconds() as i64, result, moves };
-    match is_json {
-        true => context.line(json::line(&report)),
-        false => report_lines(&report).iter().for_each(|line| context.line(printable::line(line))),
+    let cluster = cluster_name(context)?;
+    let report = if is_dry_run {
+        Report { cluster, began_at: now(), ended_at: now(), result: Verdict::Planned, moves: plan }
+    } else {
+        plan.iter().for_each(|planned| eprintln!("{}", plan_line(planned)));
+        confirm::require(context, "Each of these moves interrupts its services twice")?;
+        rehearse(context, cluster, plan, timeout_s)
+    };
+    if is_json {
+        context.line(json::line(&report));
+    } else {
+        report_lines(&report).iter().for_each(|line| context.line(printable::line(line)));
     }
     context.flush()?;
-    if ["planned", "passed"].contains(&result) { Ok(()) } else { Err(Failure::Code(NOT_PASSED)) }
+    match report.result {
+        Verdict::Planned | Verdict::Passed => Ok(()),
+        Verdict::Incomplete | Verdict::Failed => Err(Failure::Code(NOT_PASSED)),
+    }
+}
+
+/// Returns the moves for the named resources, or for all. Fails if there are none.
+fn request_plan(context: &mut Context, resources: &[String]) -> Result<Vec<RehearsedMove>, Failure> {
+    let mut request = RehearsalRequest::default();
+    request.resources = resources.to_vec();
+    request.dry_run = context.options.has("--dry-run");
+    let plan = context.run(rest::CLUSTER_REHEARSAL_PLAN, &request)?;
+    if plan.is_empty() {
+        return Err(Failure::message("there is nothing to rehearse: no running service has a spare"));
+    }
+    Ok(plan)
+}
+
+fn cluster_name(context: &mut Context) -> Result<String, Failure> {
+    let cib = Cib::parse(&context.run(rest::CLUSTER_CIB, &CibOf::default())?).ok();
+    Ok(cib.as_ref().and_then(|cib| cib.property("cluster-name")).unwrap_or_default().to_owned())
 }
 
 /// Performs the moves in order. After a failure the remaining moves are left as planned.
-fn perform_moves(
-    context: &mut Context,
-    planned: Vec<RehearsedMove>,
-    wait_timeout: u64,
-) -> Vec<RehearsedMove> {
-    let mut moves: Vec<RehearsedMove> = Vec::new();
-    for mut next in planned {
-        if next.result != MoveResult::Planned || overall_result(&moves) == "failed" {
-            moves.push(next);
+fn rehearse(context: &mut Context, cluster: String, plan: Vec<RehearsedMove>, timeout_s: u64) -> Report {
+    let began_at = now();
+    let mut moves = Vec::new();
+    for mut planned in plan {
+        if planned.result != MoveResult::Planned || Verdict::from_moves(&moves) == Verdict::Failed {
+            moves.push(planned);
             continue;
         }
-        eprintln!("Moving {} to {} and back", next.resource, printable::line(&next.to));
-        let mut request = Rehearse::default();
-        (request.resource, request.node, request.wait_timeout) =
-            (next.resource.clone(), next.to.clone(), wait_timeout);
-        // An error is recorded instead of returned, so that the report also lists the earlier moves.
-        let error = match context.run_raw(rest::CLUSTER_REHEARSE, &request) {
-            Ok(response) if response.succeeded => {
-                rest::CLUSTER_REHEARSE.answer(response.result).map(|performed| moves.extend(performed)).err()
+        match move_and_return(context, &planned, timeout_s) {
+            Ok(performed) => moves.extend(performed),
+            // The error is recorded instead of returned, so that the report also lists the earlier moves.
+            Err(reason) => {
+                planned.result = MoveResult::Failed;
+                planned.reason = Some(reason);
+                moves.push(planned);
             }
-            Ok(response) => response
-                .reports
-                .into_iter()
-                .find(|report| report.is_error())
-                .map(|report| report.message.message),
-            Err(Failure::Message(text)) => Some(text),
-            Err(_) => Some("the request has failed".to_owned()),
-        };
-        if error.is_some() {
-            (next.result, next.reason) = (MoveResult::Failed, error);
-            moves.push(next);
         }
     }
-    moves
+    // Run the readiness check again, so that the status includes the results of the rehearsal.
+    let _ = context.run_raw(rest::CLUSTER_CHECK, &Check { probe: true, ..Check::default() });
+    Report { cluster, began_at, ended_at: now(), result: Verdict::from_moves(&moves), moves }
 }
 
-fn overall_result(moves: &[RehearsedMove]) -> &'static str {
-    let has = |result| moves.iter().any(|step| step.result == result);
-    if has(MoveResult::Failed) {
-        "failed"
-    } else if has(MoveResult::Skipped) {
-        "incomplete"
-    } else {
-        "passed"
+/// Moves one service to its spare node and back. Returns the moves that were made, or the text of the first error.
+fn move_and_return(
+    context: &mut Context,
+    planned: &RehearsedMove,
+    timeout_s: u64,
+) -> Result<Vec<RehearsedMove>, String> {
+    eprintln!("Moving {} to {} and back", planned.resource, printable::line(&planned.to));
+    let mut request = Rehearse::default();
+    request.resource = planned.resource.clone();
+    request.node = planned.to.clone();
+    request.wait_timeout = timeout_s;
+    let response = context.run_raw(rest::CLUSTER_REHEARSE, &request).map_err(|failure| match failure {
+        Failure::Message(text) => text,
+        _ => "the request has failed".to_owned(),
+    })?;
+    if response.succeeded {
+        return rest::CLUSTER_REHEARSE.answer(response.result);
+    }
+    match response.reports.into_iter().find(|report| report.is_error()) {
+        Some(error) => Err(error.message.message),
+        None => Ok(Vec::new()),
     }
 }
 
@@ -124,29 +166,12 @@ fn plan_line(planned: &RehearsedMove) -> String {
     printable::line(&line).into_owned()
 }
 
+/// Formats the report as a table with one row for each move.
 fn report_lines(report: &Report) -> Vec<String> {
-    let row = |step: &RehearsedMove| {
-        let result = match step.result {
-            MoveResult::Proved => "proved",
-            MoveResult::Returned => "returned",
-            MoveResult::Failed => "FAILED",
-            MoveResult::Skipped => "skipped",
-            _ => "not run",
-        };
-        let services: Vec<&str> =
-            [&step.resource].into_iter().chain(&step.with).map(String::as_str).collect();
-        [
-            step.at.map_or_else(|| "-".to_owned(), format_utc),
-            services.join(", "),
-            format!("{} -> {}", step.from, step.to),
-            step.outage_ms.map_or_else(|| "-".to_owned(), |ms| format!("{:.1} s", ms as f64 / 1000.0)),
-            step.reason.as_ref().map_or_else(|| result.to_owned(), |reason| format!("{result}: {reason}")),
-        ]
-    };
-    let header = ["Time", "Services", "Move", "Outage", "Result"].map(str::to_owned);
-    let rows: Vec<[String; 5]> = [header].into_iter().chain(report.moves.iter().map(row)).collect();
-    let [time_width, services_width, move_width, outage_width] =
-        [0, 1, 2, 3].map(|at| rows.iter().map(|row| row[at].chars().count()).max().unwrap_or(0));
+    let mut rows = vec![["Time", "Services", "Move", "Outage", "Result"].map(str::to_owned)];
+    rows.extend(report.moves.iter().map(table_row));
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let [time_width, services_width, move_width, outage_width] = [0, 1, 2, 3].map(width);
     let (began, ended) = (format_utc(report.began_at), format_utc(report.ended_at));
     let mut lines = vec![format!("Rehearsal of cluster {}, from {began} to {ended}", report.cluster)];
     lines.extend(rows.iter().map(|[time, services, route, outage, result]| {
@@ -155,6 +180,24 @@ fn report_lines(report: &Report) -> Vec<String> {
              {outage:>outage_width$}  {result}"
         )
     }));
-    lines.push(format!("Result: {}", report.result));
+    lines.push(format!("Result: {}", report.result.as_str()));
     lines
+}
+
+fn table_row(step: &RehearsedMove) -> [String; 5] {
+    let result = match step.result {
+        MoveResult::Proved => "proved",
+        MoveResult::Returned => "returned",
+        MoveResult::Failed => "FAILED",
+        MoveResult::Skipped => "skipped",
+        _ => "not run",
+    };
+    let services: Vec<&str> = [&step.resource].into_iter().chain(&step.with).map(String::as_str).collect();
+    [
+        step.at.map_or_else(|| "-".to_owned(), format_utc),
+        services.join(", "),
+        format!("{} -> {}", step.from, step.to),
+        step.outage_ms.map_or_else(|| "-".to_owned(), |ms| format!("{:.1} s", ms as f64 / 1000.0)),
+        step.reason.as_ref().map_or_else(|| result.to_owned(), |reason| format!("{result}: {reason}")),
+    ]
 }

@@ -1,8 +1,8 @@
 //! `cluster report`: collects the diagnostic data of all nodes for a period into one tarball.
 
 use crate::Done;
-use crate::commands::config::tarball;
-use crate::commands::log::to_timestamp;
+use crate::commands::config::tarball::{self, EXTENSION};
+use crate::commands::log::time::{DAY_S, to_timestamp};
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -12,24 +12,14 @@ use rhapsody_rest as rest;
 use rhapsody_rest::journal::ReportOf;
 use std::path::Path;
 
-const DAY_S: i64 = 86_400;
-
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let [destination] = words else { return Err(usage()) };
-    let from = time(context, "--from")?;
-    let to = time(context, "--to")?;
-    if from.is_none() && to.is_some() {
-        return Err(Failure::message("--to requires --from"));
-    }
-    let to = to.unwrap_or_else(now);
-    let from = from.unwrap_or(to - DAY_S);
-    if from > to {
-        return Err(Failure::message("--from is later than --to"));
-    }
-    let path = format!("{}.tar.bz2", destination.trim_end_matches(".tar.bz2"));
+    let (from, to) = period(context)?;
+    let stem = destination.trim_end_matches(EXTENSION);
+    let path = format!("{stem}{EXTENSION}");
     let force = context.options.force() || context.options.has("--overwrite");
     tarball::refuse_overwrite(&path, force)?;
-    let top_directory = Path::new(path.trim_end_matches(".tar.bz2")).file_name().unwrap_or_default();
+    let top_directory = Path::new(stem).file_name().unwrap_or_default();
     let request = ReportOf {
         from: to_timestamp(from),
         to: to_timestamp(to),
@@ -41,7 +31,23 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-fn time(context: &Context, option: &str) -> Result<Option<i64>, Failure> {
+/// Returns the start and the end of the period. By default it is the last day.
+fn period(context: &Context) -> Result<(i64, i64), Failure> {
+    let from = time_option(context, "--from")?;
+    let to = time_option(context, "--to")?;
+    if from.is_none() && to.is_some() {
+        return Err(Failure::message("--to requires --from"));
+    }
+    let to = to.unwrap_or_else(now);
+    let from = from.unwrap_or(to - DAY_S);
+    if from > to {
+        return Err(Failure::message("--from is later than --to"));
+    }
+    Ok((from, to))
+}
+
+/// Parses the value of `option` as a local time, in seconds since 1970.
+fn time_option(context: &Context, option: &str) -> Result<Option<i64>, Failure> {
     let Some(text) = context.options.value(option) else { return Ok(None) };
     let seconds = parse_local(text).ok_or_else(|| {
         Failure::Message(format!("'{text}' is not a time for {option}, write it as \"YYYY-M-D H:M:S\""))

@@ -1,6 +1,7 @@
 //! `cluster setup`: parses the arguments into one request. The operation that generates corosync.conf validates the
 //! values.
 
+use super::lifecycle::check_wait_has_start;
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
@@ -26,6 +27,9 @@ pub const OPTIONS: &[&str] = &[
     "--name",
 ];
 
+/// The options that make sense only when the nodes are contacted.
+const LIVE_OPTIONS: &[&str] = &["--enable", "--no-keys-sync", "--start", "--wait"];
+
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let mut words = words.to_vec();
     // Older versions of pcs take the cluster's name as an option.
@@ -36,14 +40,19 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         );
         words.insert(0, name);
     }
-    let mut request = request(&words)?;
+    let mut request = parse_request(&words)?;
     request.engine =
         context.options.value("--engine").map(str::parse).transpose().map_err(Failure::Message)?;
     request.force_flags = context.force_flags();
     request.no_cluster_uuid = context.options.has("--no-cluster-uuid");
     if let Some(path) = context.options.value("--corosync_conf").map(str::to_owned) {
-        return to_file(context, &request.file(), &path);
+        return write_conf_only(context, &request.file(), &path);
     }
+    set_up_nodes(context, request)
+}
+
+/// Has pcsd create the cluster on its nodes.
+fn set_up_nodes(context: &mut Context, mut request: Setup) -> Done {
     if context.options.has("--overwrite") {
         let text = "Cannot specify '--overwrite' when '--corosync_conf' is not specified";
         return Err(Failure::message(text));
@@ -51,9 +60,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if context.options.has("--no-keys-sync") {
         return Err(Failure::message("'cluster setup --no-keys-sync' is not there yet"));
     }
-    if context.options.has("--wait") && !context.options.has("--start") {
-        return Err(Failure::message("Cannot specify '--wait' without specifying '--start'"));
-    }
+    check_wait_has_start(context)?;
     request.wait = context.wait()?;
     request.start = context.options.has("--start");
     request.enable = context.options.has("--enable");
@@ -61,10 +68,9 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 /// Writes only corosync.conf, without contacting any host.
-fn to_file(context: &mut Context, request: &Request, path: &str) -> Done {
-    const LIVE: &[&str] = &["--enable", "--no-keys-sync", "--start", "--wait"];
-    if LIVE.iter().any(|option| context.options.has(option)) {
-        let names: Vec<String> = LIVE.iter().map(|option| format!("'{option}'")).collect();
+fn write_conf_only(context: &mut Context, request: &Request, path: &str) -> Done {
+    if LIVE_OPTIONS.iter().any(|option| context.options.has(option)) {
+        let names: Vec<String> = LIVE_OPTIONS.iter().map(|option| format!("'{option}'")).collect();
         return Err(Failure::Message(format!(
             "Cannot specify any of {} when '--corosync_conf' is specified",
             names.join(", ")
@@ -74,14 +80,15 @@ fn to_file(context: &mut Context, request: &Request, path: &str) -> Done {
         // Report errors in the request before the existing file.
         target_conf::check_new(context, conf::CLUSTER_SETUP_FILE, request)?;
         return Err(Failure::Message(format!(
-            "Corosync configuration file '{path}' already exists, use --overwrite to overwrite existing file(s)"
+            "Corosync configuration file '{path}' already exists, \
+             use --overwrite to overwrite existing file(s)"
         )));
     }
     target_conf::run_new(context, conf::CLUSTER_SETUP_FILE, request, path)
 }
 
 /// Builds the request from the arguments. The caller adds the fields that come from options.
-fn request(words: &[String]) -> Result<Setup, Failure> {
+fn parse_request(words: &[String]) -> Result<Setup, Failure> {
     let groups = Groups::split(words, &["transport", "totem", "quorum"]);
     groups.once(&["transport", "totem", "quorum"])?;
     let [name, nodes @ ..] = groups.head.as_slice() else { return Err(usage()) };
@@ -90,18 +97,20 @@ fn request(words: &[String]) -> Result<Setup, Failure> {
     }
     let mut request = Setup { cluster_name: name.clone(), nodes: parse_nodes(nodes)?, ..Setup::default() };
     if groups.has("transport") {
-        transport(&groups.flat("transport"), &mut request)?;
+        parse_transport(&groups.flat("transport"), &mut request)?;
     }
     request.totem_options = options_after(&groups, "totem")?;
     request.quorum_options = options_after(&groups, "quorum")?;
     Ok(request)
 }
 
+/// Returns the pairs that follow `keyword`, or `None` if the keyword is absent.
 fn options_after(groups: &Groups, keyword: &str) -> Result<Option<grammar::Pairs>, Failure> {
     groups.has(keyword).then(|| grammar::pairs(&groups.flat(keyword))).transpose()
 }
 
-fn transport(words: &[String], request: &mut Setup) -> Result<(), Failure> {
+/// Parses `TYPE [OPTIONS] [link OPTIONS]... [compression OPTIONS] [crypto OPTIONS]` into `request`.
+fn parse_transport(words: &[String], request: &mut Setup) -> Done {
     let groups = Groups::split(words, &["link", "compression", "crypto"]);
     let [kind, options @ ..] = groups.head.as_slice() else {
         return Err(Failure::message("Transport type not defined; write transport knet, udp or udpu"));
@@ -119,25 +128,25 @@ fn transport(words: &[String], request: &mut Setup) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Parses `NAME [addr=ADDRESS]...`, repeated.
 fn parse_nodes(words: &[String]) -> Result<Vec<Node>, Failure> {
-    let mut nodes: Vec<(String, Vec<String>)> = Vec::new();
+    let mut nodes: Vec<Node> = Vec::new();
     for word in words {
         match (word.split_once('='), nodes.last_mut()) {
-            (None, _) => nodes.push((word.clone(), Vec::new())),
-            (Some(("addr", address)), Some((_, addresses))) => addresses.push(address.to_owned()),
-            (Some((option, _)), Some((node, _))) => {
+            (None, _) => nodes.push(Node { name: word.clone(), addrs: None }),
+            (Some(("addr", address)), Some(node)) => {
+                node.addrs.get_or_insert_default().push(address.to_owned())
+            }
+            (Some((option, _)), Some(Node { name, .. })) => {
                 return Err(Failure::Message(format!(
-                    "invalid node option '{option}' of '{node}', allowed option is: 'addr'; options of the \
+                    "invalid node option '{option}' of '{name}', allowed option is: 'addr'; options of the \
                      cluster follow one of the words 'transport', 'totem', 'quorum'"
                 )));
             }
             (Some(_), None) => return Err(usage()),
         }
     }
-    Ok(nodes
-        .into_iter()
-        .map(|(name, addrs)| Node { name, addrs: (!addrs.is_empty()).then_some(addrs) })
-        .collect())
+    Ok(nodes)
 }
 
 #[cfg(test)]
@@ -146,7 +155,7 @@ mod tests {
     use serde_json::{Value, json};
 
     fn parse(line: &str) -> Result<Value, Failure> {
-        request(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
+        parse_request(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
             .map(|setup| json!(setup.file()))
     }
 

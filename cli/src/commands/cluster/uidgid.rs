@@ -10,8 +10,9 @@ use crate::settings;
 use rhapsody_conf::Conf;
 use rhapsody_host::text_file;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+/// A user, a group or both, by name or number. An absent one is empty.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Entry {
     uid: String,
@@ -22,7 +23,7 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let entries = entries()?;
+    let entries = read_entries()?;
     if entries.is_empty() {
         eprintln!("No uidgids configured");
     }
@@ -36,7 +37,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
     let entry = Entry::parse(words)?;
     let directory = settings::corosync_uidgid()
         .ok_or_else(|| Failure::message("this host has no directory for uidgid files"))?;
-    if entries()?.iter().any(|(_, existing)| *existing == entry) {
+    if read_entries()?.iter().any(|(_, existing)| *existing == entry) {
         return Err(Failure::Message(format!(
             "uidgid file with uid={} and gid={} already exists",
             entry.uid, entry.gid
@@ -54,8 +55,11 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
     let entry = Entry::parse(words)?;
-    let paths: Vec<PathBuf> =
-        entries()?.into_iter().filter(|(_, existing)| *existing == entry).map(|(path, _)| path).collect();
+    let paths: Vec<PathBuf> = read_entries()?
+        .into_iter()
+        .filter(|(_, existing)| *existing == entry)
+        .map(|(path, _)| path)
+        .collect();
     if paths.is_empty() {
         return Err(Failure::Message(format!(
             "no uidgid files with uid={} and gid={} found",
@@ -74,6 +78,14 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
 }
 
 impl Entry {
+    /// Returns `None` if the file cannot be read or parsed, or names neither a user nor a group.
+    fn read(path: &Path) -> Option<Entry> {
+        let conf = Conf::parse(&text_file::read_settings(path).ok()?).ok()?;
+        let value = |key| conf.get("uidgid", key).unwrap_or_default().to_owned();
+        Some(Entry { uid: value("uid"), gid: value("gid") }).filter(|entry| *entry != Entry::default())
+    }
+
+    /// Parses `[uid=USER] [gid=GROUP]`.
     fn parse(words: &[String]) -> Result<Entry, Failure> {
         if words.is_empty() {
             return Err(usage());
@@ -96,22 +108,24 @@ impl Entry {
         if entry == Entry::default() {
             return Err(Failure::message("you must set either uid or gid"));
         }
-        let is_name_char = |c: char| c.is_ascii_alphanumeric() || "_-.$".contains(c);
-        for value in [&entry.uid, &entry.gid] {
-            if !value.chars().all(is_name_char) || value.starts_with('.') {
-                return Err(Failure::Message(format!(
-                    "'{}' is neither a user nor a group",
-                    value.escape_debug()
-                )));
-            }
-        }
+        check_name(&entry.uid)?;
+        check_name(&entry.gid)?;
         Ok(entry)
     }
 }
 
+/// Refuses a value that is unsafe in a file's name or content.
+fn check_name(name: &str) -> Done {
+    let is_name_char = |c: char| c.is_ascii_alphanumeric() || "_-.$".contains(c);
+    if !name.chars().all(is_name_char) || name.starts_with('.') {
+        return Err(Failure::Message(format!("'{}' is neither a user nor a group", name.escape_debug())));
+    }
+    Ok(())
+}
+
 /// Returns each file with its entry, sorted by file name. Files without a uidgid section are skipped. The list is empty
 /// if the directory does not exist, or if a test has disabled it.
-fn entries() -> Result<Vec<(PathBuf, Entry)>, Failure> {
+fn read_entries() -> Result<Vec<(PathBuf, Entry)>, Failure> {
     let Some(directory) = settings::corosync_uidgid() else { return Ok(Vec::new()) };
     let listing = match fs::read_dir(&directory) {
         Ok(listing) => listing,
@@ -122,11 +136,5 @@ fn entries() -> Result<Vec<(PathBuf, Entry)>, Failure> {
     };
     let mut paths: Vec<PathBuf> = listing.filter_map(|entry| Some(entry.ok()?.path())).collect();
     paths.sort();
-    let entry = |path: PathBuf| {
-        let conf = Conf::parse(&rhapsody_host::text_file::read_settings(&path).ok()?).ok()?;
-        let text = |key| conf.get("uidgid", key).unwrap_or_default().to_owned();
-        let entry = Entry { uid: text("uid"), gid: text("gid") };
-        (entry != Entry::default()).then_some((path, entry))
-    };
-    Ok(paths.into_iter().filter_map(entry).collect())
+    Ok(paths.into_iter().filter_map(|path| Entry::read(&path).map(|entry| (path, entry))).collect())
 }

@@ -4,37 +4,55 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_cib::Cib;
+use crate::target_file::now;
+use rhapsody_cib::{Cib, Element};
 use rhapsody_scheduler::Options;
 use rhapsody_status::{NodeKind, Status};
-use std::fmt::Write;
+use std::fmt;
+
+/// An error or a warning about the configuration.
+pub struct Problem {
+    /// False for a warning.
+    pub is_error: bool,
+    text: String,
+}
+
+impl Problem {
+    fn error(text: impl Into<String>) -> Problem {
+        Problem { is_error: true, text: text.into() }
+    }
+
+    fn warning(text: impl Into<String>) -> Problem {
+        Problem { is_error: false, text: text.into() }
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", if self.is_error { "error" } else { "warning" }, self.text)
+    }
+}
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let text = super::cib::text(context, None)?;
+    let text = super::cib_text(context)?;
     let cib = Cib::parse(&text).map_err(|error| Failure::Message(format!("invalid cib: {error}")))?;
     warn_of_misread(&cib);
-    let issues = problems(&cib);
-    let upgrade_losses = upgrade_warnings(&cib);
-    if issues.is_empty() && upgrade_losses.is_empty() {
+    let problems = problems(&cib);
+    let mut lines = upgrade_warnings(&cib);
+    if problems.is_empty() && lines.is_empty() {
         return Ok(());
     }
-    let mut message = String::from("invalid cib:");
-    for text in upgrade_losses {
-        let _ = write!(message, "\n{text}");
-    }
     if context.options.has("--full") {
-        for (severity, text) in issues {
-            let _ = write!(message, "\n{severity}: {text}");
-        }
+        lines.extend(problems.iter().map(Problem::to_string));
     } else {
-        let errors = issues.iter().filter(|(severity, _)| *severity == "error").count();
-        let warnings = issues.len() - errors;
-        let _ = write!(message, "\n{errors} errors, {warnings} warnings\nUse --full for more details.");
+        let errors = problems.iter().filter(|problem| problem.is_error).count();
+        lines.push(format!("{errors} errors, {} warnings", problems.len() - errors));
+        lines.push("Use --full for more details.".to_owned());
     }
-    Err(Failure::Message(message))
+    Err(Failure::Message(format!("invalid cib:\n{}", lines.join("\n"))))
 }
 
 /// Warns of settings that the cluster would misread. They do not change the exit code, because Pacemaker accepts such a
@@ -48,47 +66,44 @@ pub fn upgrade_warnings(cib: &Cib) -> Vec<String> {
     cib.upgrade_warnings().into_iter().map(|text| format!("WARNING: {text}")).collect()
 }
 
-/// Returns the severity and the text of every error and warning.
-pub fn problems(cib: &Cib) -> Vec<(&'static str, String)> {
-    let now = super::super::status::now();
-    let options = Options { now, ..Options::default() };
-    let outcome = rhapsody_scheduler::schedule(&cib.upgraded(), &options);
-    let mut findings: Vec<(&str, String)> =
-        cib.errors().into_iter().map(|problem| ("error", problem.to_string())).collect();
-    let options = &outcome.model.config.settings;
-    for issue in outcome.issues.iter().filter(|issue| !is_on_unknown_node(cib, issue.id.as_deref())) {
-        findings.push((if issue.is_error { "error" } else { "warning" }, issue.text.clone()));
-    }
-    if cib.descendants(cib.root()).any(|e| cib.name(e) == "rsc_order" && cib.attr(e, "score").is_some()) {
-        let text = "'score' in rsc_order is deprecated; use 'kind'";
-        findings.push(("warning", text.to_owned()));
-    }
-    let status = Status::new(cib, now);
-    if !options.fencing || !status.summary.quorate {
-        for node in status.nodes.iter().filter(|node| node.unclean && node.kind == NodeKind::Member) {
-            findings.push(("warning", format!("Node {} is unclean but cannot be fenced", node.name)));
+/// Validates the CIB and runs the scheduler on it, and returns the errors and warnings of both.
+pub fn problems(cib: &Cib) -> Vec<Problem> {
+    let now = now();
+    let outcome = rhapsody_scheduler::schedule(&cib.upgraded(), &Options { now, ..Options::default() });
+    let mut problems: Vec<Problem> =
+        cib.errors().iter().map(|error| Problem::error(error.to_string())).collect();
+    for issue in &outcome.issues {
+        let is_ignored = issue.id.as_deref().is_some_and(|id| is_location_on_unknown_node(cib, id));
+        if !is_ignored {
+            problems.push(Problem { is_error: issue.is_error, text: issue.text.clone() });
         }
     }
-    if findings.iter().any(|(severity, _)| *severity == "error") {
-        // Pacemaker ends with this line after any error, and callers search for its exact text.
-        findings.push(("error", "CIB did not pass schema validation".to_owned()));
+    if elements_named(cib, "rsc_order").any(|order| cib.attr(order, "score").is_some()) {
+        problems.push(Problem::warning("'score' in rsc_order is deprecated; use 'kind'"));
     }
-    findings
+    let status = Status::new(cib, now);
+    let can_fence = outcome.model.config.settings.fencing && status.summary.quorate;
+    if !can_fence {
+        for node in status.nodes.iter().filter(|node| node.unclean && node.kind == NodeKind::Member) {
+            problems.push(Problem::warning(format!("Node {} is unclean but cannot be fenced", node.name)));
+        }
+    }
+    if problems.iter().any(|problem| problem.is_error) {
+        // Pacemaker ends with this line after any error, and callers search for its exact text.
+        problems.push(Problem::error("CIB did not pass schema validation"));
+    }
+    problems
 }
 
 /// Returns whether `id` is a location constraint on an unknown node. That is not an error, because the node may be
 /// added later.
-fn is_on_unknown_node(cib: &Cib, id: Option<&str>) -> bool {
-    let Some(id) = id else { return false };
-    let nodes: Vec<&str> = cib
-        .descendants(cib.root())
-        .filter(|e| cib.name(*e) == "node")
-        .filter_map(|e| cib.attr(e, "uname"))
-        .collect();
-    let location = cib
-        .descendants(cib.root())
-        .find(|e| cib.name(*e) == "rsc_location" && cib.attr(*e, "id") == Some(id));
-    location
-        .and_then(|location| cib.attr(location, "node"))
-        .is_some_and(|node| !nodes.iter().any(|name| name.eq_ignore_ascii_case(node)))
+fn is_location_on_unknown_node(cib: &Cib, id: &str) -> bool {
+    let location = elements_named(cib, "rsc_location").find(|location| cib.attr(*location, "id") == Some(id));
+    let Some(name) = location.and_then(|location| cib.attr(location, "node")) else { return false };
+    let mut configured = elements_named(cib, "node").filter_map(|node| cib.attr(node, "uname"));
+    !configured.any(|uname| uname.eq_ignore_ascii_case(name))
+}
+
+fn elements_named(cib: &Cib, name: &str) -> impl Iterator<Item = Element> {
+    cib.descendants(cib.root()).filter(move |element| cib.name(*element) == name)
 }

@@ -8,6 +8,7 @@ use crate::failure::Failure;
 use crate::options::Options;
 use crate::target::Target;
 use crate::target_file::FileTarget;
+use rhapsody_cib::time::format_local;
 use rhapsody_cib::{Cib, Version};
 use rhapsody_ops::cluster::cib_push::Request;
 use rhapsody_ops::table;
@@ -18,7 +19,9 @@ use similar::{Algorithm, ChangeTag, capture_diff_slices};
 use std::collections::BTreeMap;
 
 /// The number of recent checkpoints that are listed with their user and their changes.
-const DESCRIBED: usize = 10;
+const DESCRIBED_MAX: usize = 10;
+/// The number of changed objects that the description of a checkpoint names.
+const CHANGES_MAX: usize = 4;
 
 pub fn list(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
@@ -28,21 +31,18 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
     if listing.checkpoints.is_empty() {
         eprintln!("No checkpoints available");
     }
-    // Each description takes a request for a whole CIB. Under the name pcs, programs read these lines.
-    let described = match context.options.has("--full") {
-        true => usize::MAX,
-        false if crate::version::is_called_pcs() => 0,
-        false => DESCRIBED,
-    };
-    let (first, mut previous) = (listing.checkpoints.len().saturating_sub(described), None);
+    let described_count = described_count(context);
+    let first_described = listing.checkpoints.len().saturating_sub(described_count);
+    let mut previous = None;
     for (index, Checkpoint { number, written }) in listing.checkpoints.into_iter().enumerate() {
-        let mut line =
-            format!("checkpoint {number}: date {}", rhapsody_cib::time::format_local(written as i64));
+        let mut line = format!("checkpoint {number}: date {}", format_local(written as i64));
         // The checkpoint before the first described one is read too, as the base of the comparison.
-        if described > 0 && index + 1 >= first {
+        if described_count > 0 && index + 1 >= first_described {
             let response = context.run_raw(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
             let cib = response.result.as_str().and_then(|text| Cib::parse(text).ok());
-            if let Some(cib) = cib.as_ref().filter(|_| index >= first) {
+            if index >= first_described
+                && let Some(cib) = &cib
+            {
                 line += &describe(previous.as_ref(), cib);
             }
             previous = cib;
@@ -52,42 +52,62 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
+/// Returns how many of the newest checkpoints to describe. Each description takes a request for a whole CIB.
+fn described_count(context: &Context) -> usize {
+    if context.options.has("--full") {
+        usize::MAX
+    } else if crate::version::is_called_pcs() {
+        // Under the name pcs, programs read these lines.
+        0
+    } else {
+        DESCRIBED_MAX
+    }
+}
+
 /// Describes a checkpoint: the user who wrote it, and the objects that differ from the previous checkpoint.
 fn describe(before: Option<&Cib>, after: &Cib) -> String {
-    const NAMED_MAX: usize = 4;
-    let objects = |cib: &Cib| -> BTreeMap<String, String> {
-        let sections = cib.configuration().into_iter().flat_map(|configuration| cib.children(configuration));
-        let name = |object| match cib.name(object) {
-            "cluster_property_set" => "properties".to_owned(),
-            _ => cib.attr(object, "uname").or(cib.attr(object, "id")).unwrap_or_default().to_owned(),
-        };
-        let mut xml_by_id: BTreeMap<String, String> = BTreeMap::new();
-        for object in sections.flat_map(|section| cib.children(section)) {
-            xml_by_id.entry(name(object)).or_default().push_str(&cib.write(object));
-        }
-        xml_by_id
-    };
-    let mut changes = Vec::new();
-    if let Some((old, new)) = before.map(|before| (objects(before), objects(after))) {
-        let differing = new.iter().filter(|(id, xml)| old.get(*id) != Some(xml));
-        changes.extend(
-            differing
-                .map(|(id, _)| format!("{id} {}", if old.contains_key(id) { "changed" } else { "added" })),
-        );
-        changes.extend(old.keys().filter(|id| !new.contains_key(*id)).map(|id| format!("{id} removed")));
-    }
-    if changes.len() > NAMED_MAX {
-        let omitted = changes.split_off(NAMED_MAX).len();
+    let mut changes = before.map(|before| changed_objects(before, after)).unwrap_or_default();
+    if changes.len() > CHANGES_MAX {
+        let omitted = changes.split_off(CHANGES_MAX).len();
         changes.push(format!("and {omitted} more"));
     }
     let user = after.attr(after.root(), "update-user").map(|user| format!(" by {user}")).unwrap_or_default();
     if changes.is_empty() { user } else { format!("{user}: {}", changes.join(", ")) }
 }
 
+/// Returns a phrase such as `vip added` for each object that differs.
+fn changed_objects(before: &Cib, after: &Cib) -> Vec<String> {
+    let (old, new) = (objects(before), objects(after));
+    let mut changes = Vec::new();
+    for (name, xml) in &new {
+        match old.get(name) {
+            None => changes.push(format!("{name} added")),
+            Some(old_xml) if old_xml != xml => changes.push(format!("{name} changed")),
+            Some(_) => {}
+        }
+    }
+    changes.extend(old.keys().filter(|name| !new.contains_key(*name)).map(|name| format!("{name} removed")));
+    changes
+}
+
+/// Returns the XML of each top-level object of the configuration by its name. All property sets count as one object.
+fn objects(cib: &Cib) -> BTreeMap<String, String> {
+    let sections = cib.configuration().into_iter().flat_map(|configuration| cib.children(configuration));
+    let mut xml_by_name: BTreeMap<String, String> = BTreeMap::new();
+    for object in sections.flat_map(|section| cib.children(section)) {
+        let name = match cib.name(object) {
+            "cluster_property_set" => "properties",
+            _ => cib.attr(object, "uname").or(cib.attr(object, "id")).unwrap_or_default(),
+        };
+        xml_by_name.entry(name.to_owned()).or_default().push_str(&cib.write(object));
+    }
+    xml_by_name
+}
+
 pub fn view(context: &mut Context, words: &[String]) -> Done {
     let [number] = words else { return Err(usage()) };
-    let cib = checkpoint(context, number)?;
-    lines(&cib)?.iter().for_each(|line| context.line(line));
+    let cib = read_checkpoint(context, number)?;
+    config_lines(&cib)?.iter().for_each(|line| context.line(line));
     Ok(())
 }
 
@@ -96,45 +116,54 @@ pub fn diff(context: &mut Context, words: &[String]) -> Done {
     if before == after {
         return Err(Failure::message("cannot diff a checkpoint against itself"));
     }
-    let (mut sides, mut names) = (Vec::new(), Vec::new());
-    for word in [before, after] {
-        let (cib, name) = match word.as_str() {
-            "live" => (cluster::cib_text(context)?, "live configuration".to_owned()),
-            number => (checkpoint(context, number)?, format!("checkpoint {number}")),
-        };
-        sides.push(lines(&cib)?);
-        names.push(name);
-    }
-    context.line(format!("Differences between {} (-) and {} (+):", names[0], names[1]));
-    for line in difference(&sides[0], &sides[1]) {
+    let before = Side::read(context, before)?;
+    let after = Side::read(context, after)?;
+    context.line(format!("Differences between {} (-) and {} (+):", before.title, after.title));
+    for line in difference(&before.lines, &after.lines) {
         context.line(line);
     }
     Ok(())
 }
 
+/// One of the two configurations of a diff.
+struct Side {
+    title: String,
+    lines: Vec<String>,
+}
+
+impl Side {
+    /// `word` is the number of a checkpoint, or `live`.
+    fn read(context: &mut Context, word: &str) -> Result<Side, Failure> {
+        let (title, cib) = match word {
+            "live" => ("live configuration".to_owned(), cluster::cib_text(context)?),
+            number => (format!("checkpoint {number}"), read_checkpoint(context, number)?),
+        };
+        Ok(Side { title, lines: config_lines(&cib)? })
+    }
+}
+
 /// Restores the CIB of a checkpoint under a new, higher version.
 pub fn restore(context: &mut Context, words: &[String]) -> Done {
     let [number] = words else { return Err(usage()) };
-    let earlier = checkpoint(context, number)?;
-    let mut cib = parse(&earlier)?;
-    let present = parse(&cluster::cib_text(context)?)?;
+    let mut cib = parse(&read_checkpoint(context, number)?)?;
+    let current = parse(&cluster::cib_text(context)?)?;
     // Copy the current CIB's last-write attributes, so that the push undoes all earlier changes but no concurrent one.
     let root = cib.root();
     for name in Cib::LAST_WRITE {
-        match present.attr(present.root(), name) {
+        match current.attr(current.root(), name) {
             Some(value) => cib.set_attr(root, name, value),
             None => _ = cib.remove_attr(root, name),
         }
     }
-    let (saved, current) = (cib.version(), present.version());
-    let highest = (current.admin_epoch, current.epoch).max((saved.admin_epoch, saved.epoch));
-    cib.set_version(Version { admin_epoch: highest.0, epoch: highest.1 + 1, num_updates: 0 });
+    let epochs = |version: Version| (version.admin_epoch, version.epoch);
+    let (admin_epoch, epoch) = epochs(cib.version()).max(epochs(current.version()));
+    cib.set_version(Version { admin_epoch, epoch: epoch + 1, num_updates: 0 });
     let request = Request { cib: cib.to_xml(), ..Request::default() };
-    context.change(table::CLUSTER_CIB_PUSH, &request).map(|_| ())
+    context.change(table::CLUSTER_CIB_PUSH, &request).map(drop)
 }
 
 /// Returns the CIB of a checkpoint. Checkpoints belong to a node, so pcsd is used even with `-f`.
-fn checkpoint(context: &mut Context, word: &str) -> Result<String, Failure> {
+fn read_checkpoint(context: &mut Context, word: &str) -> Result<String, Failure> {
     let number: u64 = word.parse().map_err(|_| {
         Failure::Message(format!(
             "'{word}' is not the number of a checkpoint, 'rhapsody config checkpoint' lists them"
@@ -148,7 +177,7 @@ fn parse(text: &str) -> Result<Cib, Failure> {
 }
 
 /// Formats a CIB as `config` shows it.
-fn lines(cib: &str) -> Result<Vec<String>, Failure> {
+fn config_lines(cib: &str) -> Result<Vec<String>, Failure> {
     let mut context = Context::new(Options::default());
     context.target = Some(Target::File(Box::new(FileTarget::read_only(parse(cib)?))));
     let config = export::get(&mut context)?;
@@ -175,11 +204,12 @@ fn difference(before: &[String], after: &[String]) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn cib(resource: &str, value: &str) -> String {
+    fn cib(resource: &str, stonith_enabled: &str) -> String {
         format!(
             "<cib epoch='1'><configuration><crm_config><cluster_property_set id='o'>\
-             <nvpair id='v' name='stonith-enabled' value='{value}'/></cluster_property_set></crm_config>\
-             <nodes/><resources>{resource}</resources><constraints/></configuration><status/></cib>"
+             <nvpair id='v' name='stonith-enabled' value='{stonith_enabled}'/></cluster_property_set>\
+             </crm_config><nodes/><resources>{resource}</resources><constraints/>\
+             </configuration><status/></cib>"
         )
     }
 
@@ -192,8 +222,8 @@ mod tests {
 
     #[test]
     fn a_diff_shows_all_lines_with_their_signs() {
-        let before = lines(&cib("", "false")).unwrap();
-        let after = lines(&cib("<primitive id='a' class='systemd' type='x'/>", "true")).unwrap();
+        let before = config_lines(&cib("", "false")).unwrap();
+        let after = config_lines(&cib("<primitive id='a' class='systemd' type='x'/>", "true")).unwrap();
         let shown = difference(&before, &after);
         assert_eq!(
             shown,

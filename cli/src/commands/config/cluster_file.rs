@@ -1,47 +1,48 @@
 //! `config export`: prints the configuration as a cluster file for `plan` and `apply`.
 
 use crate::Done;
-use crate::commands::usage;
+use crate::commands::{indented_list, missing, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target::Target;
 use crate::target_file::FileTarget;
-use rhapsody_ops::plan;
+use rhapsody_ops::plan::{self, Export};
 use rhapsody_rest as rest;
 use rhapsody_rest::state::CibOf;
 use rhapsody_text::printable;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
+    // pcs had `config export pcs-commands`, whose error names the replacement.
     if words.first().is_some_and(|word| word.starts_with("pcs-commands")) {
-        return Err(crate::commands::missing::error(&["config".to_owned(), "export".to_owned()]));
+        return Err(missing::error(&["config".to_owned(), "export".to_owned()]));
     }
     if !words.is_empty() {
         return Err(usage());
     }
     let with_secrets = context.options.has("--show-secrets");
-    let export = |file: &FileTarget| plan::export(file.cib(), &file.env(), with_secrets);
     let export = match context.target()? {
-        Target::File(file) => export(file),
+        Target::File(file) => export_file(file, with_secrets)?,
         Target::Live(_) => {
-            let copy =
-                FileTarget::copy_of_live(&context.run_for_copy(rest::CLUSTER_CIB, &CibOf::default())?)?;
+            let text = context.run_for_copy(rest::CLUSTER_CIB, &CibOf::default())?;
+            let copy = FileTarget::copy_of_live(&text)?;
             crate::output::reports::warn_if_stale(copy.cib());
-            export(&copy)
+            export_file(&copy, with_secrets)?
         }
     };
-    let export = export.map_err(|missing| {
-        let list: String = missing.iter().map(|part| format!("\n  {}", printable::line(part))).collect();
-        Failure::Message(format!(
-            "a cluster file cannot express this configuration:{list}\n\
-             Hint: 'rhapsody cluster cib' and 'crm configure show' print all of it"
-        ))
-    })?;
     if !export.left_out.is_empty() {
-        eprintln!(
-            "Left to the operator, and not in the file: {}",
-            printable::line(&export.left_out.join(", "))
-        );
+        let left_out = export.left_out.join(", ");
+        eprintln!("Left to the operator, and not in the file: {}", printable::line(&left_out));
     }
     context.line(export.text.trim_end());
     Ok(())
+}
+
+fn export_file(file: &FileTarget, with_secrets: bool) -> Result<Export, Failure> {
+    plan::export(file.cib(), &file.env(), with_secrets).map_err(|unsupported| {
+        Failure::Message(format!(
+            "a cluster file cannot express this configuration:{}\n\
+             Hint: 'rhapsody cluster cib' and 'crm configure show' print all of it",
+            indented_list(&unsupported)
+        ))
+    })
 }

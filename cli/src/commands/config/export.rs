@@ -1,6 +1,8 @@
-//! `config`: prints the whole configuration as JSON or as commands. The text format is in `show.rs`.
+//! `config`: prints the whole configuration as JSON or as commands. The text format is in `show.rs`, and the command
+//! `config export` in `cluster_file.rs`.
 
 use crate::Done;
+use crate::commands::node::attribute::NodeValues;
 use crate::commands::resource::defaults::{self, Kind};
 use crate::commands::{acl, alert, node, property, stonith, tag, usage};
 use crate::context::Context;
@@ -38,6 +40,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
+/// Reads the whole configuration. The CIB of a file is read directly; if that fails, the operation reports why.
 pub fn get(context: &mut Context) -> Result<Configuration, Failure> {
     if let Target::File(file) = context.target()?
         && let Ok(config) = configuration::read(file.cib(), &file.env())
@@ -65,12 +68,13 @@ pub fn commands(config: &Configuration) -> Commands {
         out.commands.extend(defaults::commands(section, Kind::Operations));
     }
     if let Some(section) = &config.nodes {
-        out.commands.extend(node::attribute::commands(section, false));
-        out.commands.extend(node::attribute::commands(section, true));
+        out.commands.extend(node::attribute::commands(section, NodeValues::Attributes));
+        out.commands.extend(node::attribute::commands(section, NodeValues::Utilization));
     }
     if let Some(section) = &config.resources {
-        for device in section.primitives.iter().filter(|primitive| primitive.agent_name.standard == "stonith")
-        {
+        let devices =
+            section.primitives.iter().filter(|primitive| primitive.agent_name.standard == "stonith");
+        for device in devices {
             out.primitive(device, None);
         }
         out.extend(resources_cmd::all(section));

@@ -8,25 +8,27 @@ use crate::failure::Failure;
 use crate::output::constraints_text::{self, Full};
 use crate::output::nvset_text::indent;
 use crate::target_conf;
-use rhapsody_conf::{Conf, Section};
+use rhapsody_conf::Conf;
 use rhapsody_ops::configuration::Configuration;
 use rhapsody_ops::dto::resources::Resources;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 
 /// The quorum options that users configure.
-const QUORUM: &[&str] =
+const QUORUM_OPTIONS: &[&str] =
     &["auto_tie_breaker", "last_man_standing", "last_man_standing_window", "wait_for_all"];
 
 pub fn run(context: &mut Context) -> Done {
     let conf = read_corosync_conf(context)?;
     let mut config = super::export::get(context)?;
-    if let Some(resources) = config.resources.as_mut().filter(|_| context.options.has("--show-secrets")) {
+    if context.options.has("--show-secrets")
+        && let Some(resources) = &mut config.resources
+    {
         *resources = resource::config::with_secrets(context, "text", resources)?;
     }
     let mut sections = vec![header_lines(conf.as_ref(), &config)];
     sections.extend(cib_sections(context, config)?);
-    sections.push(quorum(conf.as_ref()));
+    sections.extend(conf.as_ref().map(quorum_lines));
     join_sections(sections).iter().for_each(|line| context.line(rhapsody_text::printable::line(line)));
     Ok(())
 }
@@ -40,32 +42,44 @@ pub fn join_sections(sections: Vec<Vec<String>>) -> Vec<String> {
 /// Returns the lines of each section of the CIB. A section without content has no lines.
 pub fn cib_sections(context: &mut Context, config: Configuration) -> Result<Vec<Vec<String>>, Failure> {
     let config = context.for_display(config);
-    let mut sections = Vec::new();
-    let resources = config.resources.clone().unwrap_or_default();
-    let devices = resource::config::top_level_fence_devices(&resources);
-    let (mut services, mut fencing) = (resources.clone(), Resources::default());
-    (fencing.primitives, services.primitives) =
-        services.primitives.into_iter().partition(|item| devices.contains(&item.id));
-    sections.push(titled("Resources:", resource::config::text(&services, &resources, &[])));
-    sections.push(titled("Stonith Devices:", resource::config::text(&fencing, &resources, &[])));
-    sections
-        .push(titled("Fencing Levels:", stonith::level::text(&config.fencing_levels.unwrap_or_default())));
-    sections.push(constraints_text::all(&config.constraints.unwrap_or_default(), Full(true)));
-    sections.push(titled("Alerts:", alert::config::lines(&config.alerts.unwrap_or_default())));
-    let lines = |item: Option<_>| defaults::lines(&item.unwrap_or_default(), false);
-    let mut defaults_section = titled("Resources Defaults:", lines(config.resource_defaults));
-    defaults_section.extend(titled("Operations Defaults:", lines(config.operation_defaults)));
-    sections.push(defaults_section);
-    sections.push(context.captured(|context| property::config::run(context, &[]))?);
-    let mut tags: Vec<String> =
-        tag::lines(&config.tags.unwrap_or_default()).iter().map(|line| format!(" {line}")).collect();
-    if !tags.is_empty() {
-        tags.insert(0, "Tags:".to_owned());
-    }
-    sections.push(tags);
-    Ok(sections)
+    let resources = config.resources.unwrap_or_default();
+    let (services, devices) = split_off_fence_devices(&resources);
+    let resource_defaults = defaults::lines(&config.resource_defaults.unwrap_or_default(), false);
+    let operation_defaults = defaults::lines(&config.operation_defaults.unwrap_or_default(), false);
+    Ok(vec![
+        titled("Resources:", resource::config::text(&services, &resources, &[])),
+        titled("Stonith Devices:", resource::config::text(&devices, &resources, &[])),
+        titled("Fencing Levels:", stonith::level::text(&config.fencing_levels.unwrap_or_default())),
+        constraints_text::all(&config.constraints.unwrap_or_default(), Full(true)),
+        titled("Alerts:", alert::config::lines(&config.alerts.unwrap_or_default())),
+        [
+            titled("Resources Defaults:", resource_defaults),
+            titled("Operations Defaults:", operation_defaults),
+        ]
+        .concat(),
+        context.captured(|context| property::config::run(context, &[]))?,
+        tags_section(tag::lines(&config.tags.unwrap_or_default())),
+    ])
 }
 
+/// Returns the resources without the top-level fence devices, and those devices.
+fn split_off_fence_devices(resources: &Resources) -> (Resources, Resources) {
+    let device_ids = resource::config::top_level_fence_devices(resources);
+    let mut services = resources.clone();
+    let primitives =
+        services.primitives.extract_if(.., |primitive| device_ids.contains(&primitive.id)).collect();
+    (services, Resources { primitives, ..Resources::default() })
+}
+
+/// Like [`titled`], but the tags are indented by only one space.
+fn tags_section(lines: Vec<String>) -> Vec<String> {
+    if lines.is_empty() {
+        return lines;
+    }
+    std::iter::once("Tags:".to_owned()).chain(lines.iter().map(|line| format!(" {line}"))).collect()
+}
+
+/// Indents the lines below a title. Without lines there is no title either.
 fn titled(title: &str, lines: Vec<String>) -> Vec<String> {
     if lines.is_empty() {
         return lines;
@@ -75,38 +89,23 @@ fn titled(title: &str, lines: Vec<String>) -> Vec<String> {
 
 /// Reads the cluster's corosync.conf. When files are used, reads the `--corosync_conf` file, or else this machine's.
 fn read_corosync_conf(context: &mut Context) -> Result<Option<Conf>, Failure> {
-    let named = context.options.value("--corosync_conf").map(str::to_owned);
-    if !context.options.has("-f") && named.is_none() {
-        let response = context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?;
-        return Ok(Conf::parse(&response).ok());
+    if let Some(path) = context.options.value("--corosync_conf") {
+        return target_conf::read(path).map(Some);
     }
-    match named {
-        Some(path) => target_conf::read(&path).map(Some),
-        None => target_conf::of_this_host(),
+    if context.options.has("-f") {
+        return target_conf::of_this_host();
     }
+    let text = context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})?;
+    Ok(Conf::parse(&text).ok())
 }
 
 fn header_lines(conf: Option<&Conf>, config: &Configuration) -> Vec<String> {
-    let in_cib =
-        config.properties.iter().flat_map(|entry| &entry.nvsets).find_map(|set| set.get("cluster-name"));
-    let value = |section: &str, name: &str| {
-        let entry = conf?.root().sections(section).find_map(|entry| entry.get(name).map(str::to_owned));
-        entry.filter(|value| !value.is_empty())
-    };
-    let name = value("totem", "cluster_name").or_else(|| in_cib.map(str::to_owned)).unwrap_or_default();
+    let name = cluster_name(conf, config).unwrap_or_default();
     let mut lines = vec![format!("Cluster Name: {name}").trim_end().to_owned()];
-    let node = |node: &Section| node.get("name").or(node.get("ring0_addr")).unwrap_or_default().to_owned();
-    let corosync: Vec<String> = conf
-        .map(|conf| {
-            conf.root()
-                .sections("nodelist")
-                .flat_map(|list| list.sections("node").map(node).collect::<Vec<_>>())
-                .collect()
-        })
-        .unwrap_or_default();
-    let pacemaker: Vec<String> =
-        config.nodes.iter().flat_map(|entry| &entry.nodes).map(|node| node.uname.clone()).collect();
-    for (title, names) in [("Corosync Nodes:", corosync), ("Pacemaker Nodes:", pacemaker)] {
+    let conf_nodes = conf.map(node_names).unwrap_or_default();
+    let cib_nodes: Vec<&str> =
+        config.nodes.iter().flat_map(|section| &section.nodes).map(|node| node.uname.as_str()).collect();
+    for (title, names) in [("Corosync Nodes:", conf_nodes), ("Pacemaker Nodes:", cib_nodes)] {
         lines.push(title.to_owned());
         if !names.is_empty() {
             lines.push(format!(" {}", names.join(" ")));
@@ -115,17 +114,27 @@ fn header_lines(conf: Option<&Conf>, config: &Configuration) -> Vec<String> {
     lines
 }
 
-fn quorum(conf: Option<&Conf>) -> Vec<String> {
-    let Some(conf) = conf else { return Vec::new() };
-    let options = conf.root().sections("quorum").flat_map(|section| {
-        let configured = section.pairs().filter(|(name, _)| QUORUM.contains(name));
-        configured.map(|(name, value)| format!("  {name}: {value}")).collect::<Vec<_>>()
-    });
-    let mut options: Vec<String> = options.collect();
-    if options.is_empty() {
-        return Vec::new();
-    }
+/// Returns the name in corosync.conf, or else the property `cluster-name`.
+fn cluster_name<'a>(conf: Option<&'a Conf>, config: &'a Configuration) -> Option<&'a str> {
+    let in_conf =
+        conf.and_then(|conf| conf.root().sections("totem").find_map(|totem| totem.get("cluster_name")));
+    let in_cib =
+        config.properties.iter().flat_map(|section| &section.nvsets).find_map(|set| set.get("cluster-name"));
+    in_conf.filter(|name| !name.is_empty()).or(in_cib)
+}
+
+/// Returns the nodes of corosync.conf. A node without a name is shown by its first address.
+fn node_names(conf: &Conf) -> Vec<&str> {
+    let nodes = conf.root().sections("nodelist").flat_map(|list| list.sections("node"));
+    nodes.map(|node| node.get("name").or(node.get("ring0_addr")).unwrap_or_default()).collect()
+}
+
+fn quorum_lines(conf: &Conf) -> Vec<String> {
+    let pairs = conf.root().sections("quorum").flat_map(|section| section.pairs());
+    let mut options: Vec<String> = pairs
+        .filter(|(name, _)| QUORUM_OPTIONS.contains(name))
+        .map(|(name, value)| format!("{name}: {value}"))
+        .collect();
     options.sort();
-    options.insert(0, "Options:".to_owned());
-    titled("Quorum:", options)
+    titled("Quorum:", titled("Options:", options))
 }

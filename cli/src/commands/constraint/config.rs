@@ -1,7 +1,7 @@
 //! `constraint config`, and the listing of each kind of constraint.
 
 use crate::Done;
-use crate::commands::usage;
+use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::constraints_text::{self, Full};
@@ -11,116 +11,105 @@ use rhapsody_ops::constraint::config::Request;
 use rhapsody_ops::dto::constraints::Constraints;
 use rhapsody_ops::table;
 
-fn get(context: &mut Context) -> Result<Constraints, Failure> {
-    let evaluate_rules = settings::rules_are_evaluated();
-    context.run_for_display(table::CONSTRAINT_GET_CONFIG, &Request { evaluate_rules })
-}
-
 pub fn all(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
-    print(context, |_| {})
+    print_selected(context, words, |all| all)
 }
 
 pub fn location(context: &mut Context, words: &[String]) -> Done {
     match words {
-        [] => print(context, |constraints| {
-            let location = std::mem::take(&mut constraints.location);
-            let location_set = std::mem::take(&mut constraints.location_set);
-            *constraints = Constraints { location, location_set, ..Constraints::default() };
+        [keyword, ids @ ..] if keyword == "resources" => print_by_resource(context, ids),
+        [keyword, names @ ..] if keyword == "nodes" => print_by_node(context, names),
+        _ => print_selected(context, words, |all| Constraints {
+            location: all.location,
+            location_set: all.location_set,
+            ..Constraints::default()
         }),
-        [by, ids @ ..] if by == "resources" || by == "nodes" => print_grouped(context, by == "nodes", ids),
-        _ => Err(usage()),
     }
 }
 
 pub fn order(context: &mut Context, words: &[String]) -> Done {
-    print_kind(context, words, |constraints| Constraints {
-        order: std::mem::take(&mut constraints.order),
-        order_set: std::mem::take(&mut constraints.order_set),
+    print_selected(context, words, |all| Constraints {
+        order: all.order,
+        order_set: all.order_set,
         ..Constraints::default()
     })
 }
 
 pub fn colocation(context: &mut Context, words: &[String]) -> Done {
-    print_kind(context, words, |constraints| Constraints {
-        colocation: std::mem::take(&mut constraints.colocation),
-        colocation_set: std::mem::take(&mut constraints.colocation_set),
+    print_selected(context, words, |all| Constraints {
+        colocation: all.colocation,
+        colocation_set: all.colocation_set,
         ..Constraints::default()
     })
 }
 
 pub fn ticket(context: &mut Context, words: &[String]) -> Done {
-    print_kind(context, words, |constraints| Constraints {
-        ticket: std::mem::take(&mut constraints.ticket),
-        ticket_set: std::mem::take(&mut constraints.ticket_set),
+    print_selected(context, words, |all| Constraints {
+        ticket: all.ticket,
+        ticket_set: all.ticket_set,
         ..Constraints::default()
     })
 }
 
-fn print_kind(context: &mut Context, words: &[String], pick: fn(&mut Constraints) -> Constraints) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
-    print(context, |constraints| *constraints = pick(constraints))
-}
-
-/// Leaves out constraints whose rules are all expired.
-fn remove_expired(constraints: &mut Constraints) {
-    constraints.location.retain(|location| {
-        let rules = &location.attributes.rules;
-        rules.is_empty() || rules.iter().any(|rule| rule.in_effect != "EXPIRED")
-    });
-}
-
-fn print(context: &mut Context, pick: impl FnOnce(&mut Constraints)) -> Done {
+/// Prints the constraints that `select` keeps, in the requested format. `words` must be empty.
+fn print_selected(context: &mut Context, words: &[String], select: fn(Constraints) -> Constraints) -> Done {
+    no_arguments(words)?;
     let format = context.format(&["cmd", "json", "text"])?;
     if format != "text" && context.options.has("--full") {
         return Err(Failure::Message(format!(
             "option '--full' is not compatible with '{format}' output format."
         )));
     }
-    let mut constraints = get(context)?;
-    pick(&mut constraints);
-    if !context.options.has("--all") {
-        remove_expired(&mut constraints);
-    }
+    let constraints = select(read(context)?);
     match format {
         "json" => context.line(json::pretty(&constraints)),
         "cmd" => {
-            let commands = constraints_cmd::all(&constraints);
-            for warning in &commands.warnings {
+            let export = constraints_cmd::all(&constraints);
+            for warning in &export.warnings {
                 eprintln!("Warning: {warning}");
             }
-            context.line(cmd::join_commands(&commands.commands));
+            context.line(cmd::join_commands(&export.commands));
         }
         _ => {
-            let full = Full(context.options.has("--full"));
-            for line in constraints_text::all(&constraints, full) {
-                context.line(line);
-            }
+            let lines = constraints_text::all(&constraints, full_option(context));
+            lines.iter().for_each(|line| context.line(line));
         }
     }
     Ok(())
 }
 
-/// Runs `location config resources|nodes [ID...]`, which groups the constraints by resource or by node.
-fn print_grouped(context: &mut Context, by_node: bool, ids: &[String]) -> Done {
-    let mut constraints = get(context)?;
-    if !context.options.has("--all") {
-        remove_expired(&mut constraints);
-    }
-    let full = Full(context.options.has("--full"));
-    let (lines, omits_rules) = match by_node {
-        true => constraints_text::by_node(&constraints, ids, full),
-        false => (constraints_text::by_resource(&constraints, ids, full), false),
-    };
+/// Prints the location constraints of the given resources, or of all, grouped by resource.
+fn print_by_resource(context: &mut Context, ids: &[String]) -> Done {
+    let constraints = read(context)?;
+    let lines = constraints_text::by_resource(&constraints, ids, full_option(context));
+    lines.iter().for_each(|line| context.line(line));
+    Ok(())
+}
+
+/// Prints the location constraints on the given nodes, or on all, grouped by node.
+fn print_by_node(context: &mut Context, names: &[String]) -> Done {
+    let constraints = read(context)?;
+    let (lines, omits_rules) = constraints_text::by_node(&constraints, names, full_option(context));
     if omits_rules {
         eprintln!("Warning: Constraints with rules are not displayed.");
     }
-    for line in lines {
-        context.line(line);
-    }
+    lines.iter().for_each(|line| context.line(line));
     Ok(())
+}
+
+/// Reads the constraints. Without `--all`, those whose rules have all expired are left out.
+fn read(context: &mut Context) -> Result<Constraints, Failure> {
+    let request = Request { evaluate_rules: settings::rules_are_evaluated() };
+    let mut constraints: Constraints = context.run_for_display(table::CONSTRAINT_GET_CONFIG, &request)?;
+    if !context.options.has("--all") {
+        constraints.location.retain(|location| {
+            let rules = &location.attributes.rules;
+            rules.is_empty() || rules.iter().any(|rule| rule.in_effect != "EXPIRED")
+        });
+    }
+    Ok(constraints)
+}
+
+fn full_option(context: &Context) -> Full {
+    Full(context.options.has("--full"))
 }

@@ -1,69 +1,98 @@
 //! `constraint location`: the forms `prefers`, `avoids` and `add`. Rules are in `rule.rs`.
 
+use super::warn_of_bare_score;
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::grammar;
 use rhapsody_ops::constraint::location::{Preference, Request};
 use rhapsody_ops::table;
 use rhapsody_ops::values;
+
+const DEFAULT_SCORE: &str = "INFINITY";
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     match words {
         [] => super::config::location(context, words),
         [resource, verb, rule @ ..] if verb == "rule" => super::rule::run(context, resource, rule),
-        [resource, verb, nodes @ ..] if (verb == "prefers" || verb == "avoids") && !nodes.is_empty() => {
-            prefers(context, resource, verb == "avoids", nodes)
+        [resource, verb, nodes @ ..] if verb == "prefers" => {
+            add_preferences(context, resource, parse_nodes(nodes)?)
+        }
+        [resource, verb, nodes @ ..] if verb == "avoids" => {
+            add_preferences(context, resource, parse_nodes(nodes)?.into_iter().map(negated).collect())
         }
         _ => Err(usage()),
     }
 }
 
-/// Parses `regexp%PATTERN`, `resource%ID` or a plain id. The flag is true for a pattern.
-pub fn target(word: &str) -> Result<(String, bool), Failure> {
-    match word.split_once('%') {
-        Some(("regexp", pattern)) => Ok((pattern.to_owned(), true)),
-        Some(("resource" | "", id)) => Ok((id.to_owned(), false)),
-        Some((other, _)) => Err(Failure::Message(format!(
-            "'{other}' is not an allowed type for '{word}', use regexp, resource"
-        ))),
-        None => Ok((word.to_owned(), false)),
+/// The resources that a location constraint applies to.
+pub struct Subject {
+    /// A resource's id, or a regular expression for ids.
+    pub resource: String,
+    pub is_pattern: bool,
+}
+
+impl Subject {
+    /// Parses `regexp%PATTERN`, `resource%ID` or a plain id.
+    pub fn parse(word: &str) -> Result<Subject, Failure> {
+        match word.split_once('%') {
+            Some(("regexp", pattern)) => Ok(Subject { resource: pattern.to_owned(), is_pattern: true }),
+            Some(("resource" | "", id)) => Ok(Subject { resource: id.to_owned(), is_pattern: false }),
+            Some((other, _)) => Err(Failure::Message(format!(
+                "'{other}' is not an allowed type for '{word}', use regexp, resource"
+            ))),
+            None => Ok(Subject { resource: word.to_owned(), is_pattern: false }),
+        }
     }
 }
 
-fn prefers(context: &mut Context, resource: &str, avoids: bool, nodes: &[String]) -> Done {
+/// Parses one or more of `NODE[=SCORE]`.
+fn parse_nodes(words: &[String]) -> Result<Vec<Preference>, Failure> {
+    if words.is_empty() {
+        return Err(usage());
+    }
     let mut preferences = Vec::new();
-    for word in nodes {
-        let (node, score) = word.split_once('=').unwrap_or((word, "INFINITY"));
+    for word in words {
+        let (node, score) = word.split_once('=').unwrap_or((word, DEFAULT_SCORE));
         if node.is_empty() {
             return Err(Failure::Message(format!("missing node name in '{word}'")));
         }
-        let score = match (avoids && values::is_score(score), score.strip_prefix('-')) {
-            (false, _) => score.to_owned(),
-            (true, Some(score)) => score.to_owned(),
-            (true, None) => format!("-{score}"),
-        };
-        preferences.push(Preference { node: node.to_owned(), score });
+        preferences.push(Preference { node: node.to_owned(), score: score.to_owned() });
     }
-    let (resource, is_pattern) = target(resource)?;
+    Ok(preferences)
+}
+
+/// Changes the sign of the score. An invalid score stays as it is, so that the error quotes what the user wrote.
+fn negated(mut preference: Preference) -> Preference {
+    if values::is_score(&preference.score) {
+        preference.score = match preference.score.strip_prefix('-') {
+            Some(positive) => positive.to_owned(),
+            None => format!("-{}", preference.score),
+        };
+    }
+    preference
+}
+
+fn add_preferences(context: &mut Context, resource: &str, preferences: Vec<Preference>) -> Done {
+    let Subject { resource, is_pattern } = Subject::parse(resource)?;
     let request =
         Request { resource, is_pattern, preferences, force: context.options.force(), ..Request::default() };
     context.change(table::CONSTRAINT_LOCATION_ADD, &request)
 }
 
+/// Runs `ID RESOURCE NODE [SCORE] [NAME=VALUE...]`.
 pub fn add(context: &mut Context, words: &[String]) -> Done {
     let [id, resource, node, rest @ ..] = words else { return Err(usage()) };
-    let mut score = "INFINITY".to_owned();
-    let mut options = rest;
-    if let Some((first, others)) = rest.split_first()
-        && !first.contains('=')
-    {
-        deprecated!("A score without its name is deprecated; write score=<value>");
-        score = first.clone();
-        options = others;
-    }
+    let (mut score, options) = match rest {
+        [score, options @ ..] if !score.contains('=') => {
+            warn_of_bare_score();
+            (score.clone(), options)
+        }
+        _ => (DEFAULT_SCORE.to_owned(), rest),
+    };
     let mut resource_discovery = None;
-    for (name, value) in crate::grammar::pairs(options)? {
+    for (name, value) in grammar::pairs(options)? {
         match name.as_str() {
             "score" => score = value,
             "resource-discovery" => resource_discovery = Some(value),
@@ -74,7 +103,7 @@ pub fn add(context: &mut Context, words: &[String]) -> Done {
             }
         }
     }
-    let (resource, is_pattern) = target(resource)?;
+    let Subject { resource, is_pattern } = Subject::parse(resource)?;
     let request = Request {
         resource,
         is_pattern,

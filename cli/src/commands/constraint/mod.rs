@@ -8,12 +8,14 @@ mod reference;
 mod remove;
 mod rule;
 mod set;
+mod ticket;
 
 pub use rule::warn_if_unquoted;
 
 use super::{Noun, Verb};
 
 const CONFIG: &[&str] = &["-f", "--all", "--full", "--output-format"];
+/// For `location` and `order`, which list constraints without arguments and create one with them.
 const CONFIG_OR_CHANGE: &[&str] = &["-f", "--all", "--dry-run", "--force", "--full", "--output-format"];
 const CHANGE: &[&str] = &["-f", "--dry-run", "--force"];
 
@@ -39,9 +41,13 @@ pub const NOUN: Noun = Noun {
         Verb { words: "colocation", options: CONFIG, run: config::colocation },
         Verb { words: "colocation set", options: CHANGE, run: set::colocation },
         Verb { words: "ticket", options: CONFIG, run: config::ticket },
-        Verb { words: "ticket add", options: CHANGE, run: set::ticket_add },
+        Verb { words: "ticket add", options: CHANGE, run: ticket::add },
         Verb { words: "ticket set", options: CHANGE, run: set::ticket },
-        Verb { words: "ticket remove|delete", options: CHANGE, run: set::ticket_remove },
+        Verb { words: "ticket remove|delete", options: CHANGE, run: ticket::remove },
         Verb { words: "ref", options: &["-f"], run: reference::run },
     ],
 };
+
+fn warn_of_bare_score() {
+    deprecated!("A score without its name is deprecated; write score=<value>");
+}

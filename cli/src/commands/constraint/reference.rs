@@ -6,6 +6,7 @@ use crate::context::Context;
 use rhapsody_ops::constraint::config::Request;
 use rhapsody_ops::dto::constraints::{Constraints, Set};
 use rhapsody_ops::table;
+use std::collections::BTreeSet;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
@@ -15,9 +16,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         context.run_for_display(table::CONSTRAINT_GET_CONFIG, &Request { evaluate_rules: false })?;
     for id in words {
         context.line(format!("Resource: {id}"));
-        let mut referring = referring_ids(&constraints, id);
-        referring.sort();
-        referring.dedup();
+        let referring = referring_ids(&constraints, id);
         if referring.is_empty() {
             context.line("  No Matches");
         }
@@ -28,43 +27,44 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     Ok(())
 }
 
-fn referring_ids(constraints: &Constraints, id: &str) -> Vec<String> {
+/// Returns the ids of the constraints that name the resource `id`, directly or in a set.
+fn referring_ids(constraints: &Constraints, id: &str) -> BTreeSet<String> {
     let in_sets = |sets: &[Set]| sets.iter().any(|set| set.resources_ids.iter().any(|member| member == id));
-    let mut referring: Vec<String> = Vec::new();
-    let mut add = |refers_to_id: bool, name: &str| {
+    let mut referring = BTreeSet::new();
+    let mut add_if = |refers_to_id: bool, constraint_id: &str| {
         if refers_to_id {
-            referring.push(name.to_owned());
+            referring.insert(constraint_id.to_owned());
         }
     };
-    for constraint in &constraints.location {
-        add(constraint.resource_id.as_deref() == Some(id), &constraint.attributes.constraint_id);
+    for location in &constraints.location {
+        add_if(location.resource_id.as_deref() == Some(id), &location.attributes.constraint_id);
     }
-    for constraint in &constraints.location_set {
-        add(in_sets(&constraint.resource_sets), &constraint.attributes.constraint_id);
+    for location in &constraints.location_set {
+        add_if(in_sets(&location.resource_sets), &location.attributes.constraint_id);
     }
-    for constraint in &constraints.colocation {
-        add(
-            constraint.resource_id == id || constraint.with_resource_id == id,
-            &constraint.attributes.constraint_id,
+    for colocation in &constraints.colocation {
+        add_if(
+            colocation.resource_id == id || colocation.with_resource_id == id,
+            &colocation.attributes.constraint_id,
         );
     }
-    for constraint in &constraints.colocation_set {
-        add(in_sets(&constraint.resource_sets), &constraint.attributes.constraint_id);
+    for colocation in &constraints.colocation_set {
+        add_if(in_sets(&colocation.resource_sets), &colocation.attributes.constraint_id);
     }
-    for constraint in &constraints.order {
-        add(
-            constraint.first_resource_id == id || constraint.then_resource_id == id,
-            &constraint.attributes.constraint_id,
+    for order in &constraints.order {
+        add_if(
+            order.first_resource_id == id || order.then_resource_id == id,
+            &order.attributes.constraint_id,
         );
     }
-    for constraint in &constraints.order_set {
-        add(in_sets(&constraint.resource_sets), &constraint.attributes.constraint_id);
+    for order in &constraints.order_set {
+        add_if(in_sets(&order.resource_sets), &order.attributes.constraint_id);
     }
-    for constraint in &constraints.ticket {
-        add(constraint.resource_id == id, &constraint.attributes.constraint_id);
+    for ticket in &constraints.ticket {
+        add_if(ticket.resource_id == id, &ticket.attributes.constraint_id);
     }
-    for constraint in &constraints.ticket_set {
-        add(in_sets(&constraint.resource_sets), &constraint.attributes.constraint_id);
+    for ticket in &constraints.ticket_set {
+        add_if(in_sets(&ticket.resource_sets), &ticket.attributes.constraint_id);
     }
     referring
 }

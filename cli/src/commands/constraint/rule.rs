@@ -1,7 +1,7 @@
 //! `constraint location RESOURCE rule ...`. With `constraint%ID` in place of the resource, it adds a rule to that
 //! constraint.
 
-use super::location::target;
+use super::location::Subject;
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
@@ -10,42 +10,38 @@ use rhapsody_ops::constraint::rule::Request;
 use rhapsody_ops::constraint::set::Options;
 use rhapsody_ops::table;
 
-const OPTIONS: &[&str] = &["id", "role", "score", "score-attribute", "resource-discovery", "constraint-id"];
-
 pub fn run(context: &mut Context, resource: &str, words: &[String]) -> Done {
-    let request = request(context, words)?;
+    let request = parse_request(context, words)?;
     if let Some(constraint) = resource.strip_prefix("constraint%") {
+        // The options of an existing constraint cannot be changed here.
         if !request.constraint_options.is_empty() {
             return Err(usage());
         }
         let request = Request { add_to: Some(constraint.to_owned()), ..request };
         return context.change(table::CONSTRAINT_LOCATION_CREATE_WITH_RULE, &request);
     }
-    let (resource_id, pattern) = target(resource)?;
-    let resource_id_type = if pattern { "REGEX" } else { "PLAIN" }.to_owned();
-    context.change(
-        table::CONSTRAINT_LOCATION_CREATE_WITH_RULE,
-        &Request { resource_id_type, resource_id, ..request },
-    )
+    let subject = Subject::parse(resource)?;
+    let resource_id_type = if subject.is_pattern { "REGEX" } else { "PLAIN" }.to_owned();
+    let request = Request { resource_id_type, resource_id: subject.resource, ..request };
+    context.change(table::CONSTRAINT_LOCATION_CREATE_WITH_RULE, &request)
 }
 
-/// Parses the options and the expression of a rule.
-fn request(context: &Context, words: &[String]) -> Result<Request, Failure> {
+/// Parses `[NAME=VALUE...] EXPRESSION`. The expression begins at the first word that is not a known option.
+fn parse_request(context: &Context, words: &[String]) -> Result<Request, Failure> {
     let mut rule_options = Options::new();
     let mut constraint_options = Options::new();
-    let mut option_count = 0;
-    while let Some((name, value)) = words.get(option_count).and_then(|word| word.split_once('=')) {
-        if !OPTIONS.contains(&name) {
-            break;
-        }
-        match name {
-            "constraint-id" => constraint_options.insert("id".to_owned(), value.to_owned()),
-            "resource-discovery" => constraint_options.insert(name.to_owned(), value.to_owned()),
-            _ => rule_options.insert(name.to_owned(), value.to_owned()),
+    let mut rule = words;
+    while let [word, rest @ ..] = rule {
+        let Some((name, value)) = word.split_once('=') else { break };
+        let (options, name) = match name {
+            "id" | "role" | "score" | "score-attribute" => (&mut rule_options, name),
+            "resource-discovery" => (&mut constraint_options, name),
+            "constraint-id" => (&mut constraint_options, "id"),
+            _ => break,
         };
-        option_count += 1;
+        options.insert(name.to_owned(), value.to_owned());
+        rule = rest;
     }
-    let rule = &words[option_count..];
     if rule.is_empty() {
         return Err(usage());
     }

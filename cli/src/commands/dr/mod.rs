@@ -1,6 +1,6 @@
 //! `dr`: disaster recovery. Configures and shows the recovery site that takes over if this cluster is lost.
 
-use super::{Noun, Verb, usage};
+use super::{Noun, Verb, no_arguments, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -8,6 +8,9 @@ use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::dr::{Role, SetSite, SiteStatus, Sites};
 use rhapsody_rest::state::StatusOf;
+
+/// The exit code of `dr status` if a site did not report its status.
+const SITE_UNREACHABLE: u8 = 2;
 
 pub const NOUN: Noun = Noun {
     name: "dr",
@@ -29,11 +32,11 @@ fn role_name(role: Role) -> &'static str {
 fn config(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let sites = context.run(rest::DR_CONFIG, &Nothing {})?;
-    lines(&sites).iter().for_each(|line| context.line(line));
+    config_lines(&sites).iter().for_each(|line| context.line(line));
     Ok(())
 }
 
-fn lines(sites: &Sites) -> Vec<String> {
+fn config_lines(sites: &Sites) -> Vec<String> {
     let mut lines = vec!["Local site:".to_owned(), format!("  Role: {}", role_name(sites.local.role))];
     for site in &sites.remote_sites {
         lines.push("Remote site:".to_owned());
@@ -46,7 +49,7 @@ fn lines(sites: &Sites) -> Vec<String> {
     lines
 }
 
-/// Prints the status of each site. The exit code is 2 if a site did not report its status.
+/// Prints the status of each site.
 fn status(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let request = StatusOf {
@@ -54,20 +57,20 @@ fn status(context: &mut Context, words: &[String]) -> Done {
         hide_inactive: context.options.has("--hide-inactive"),
     };
     let statuses = context.run(rest::DR_STATUS, &request)?;
-    let mut all_reported = true;
-    let sites = std::iter::once(("Local", &statuses.local))
-        .chain(statuses.remote.iter().map(|site| ("Remote", site)));
-    for (index, (label, SiteStatus { role, text })) in sites.enumerate() {
-        if index > 0 {
-            context.line("\n");
-        }
-        context.line(format!("--- {label} cluster - {} site ---", role_name(*role)));
-        all_reported &= text.is_some();
-        context.line(
-            text.as_deref().unwrap_or("Error: Unable to get status of the cluster from any node").trim_end(),
-        );
+    print_site_status(context, "Local", &statuses.local);
+    for site in &statuses.remote {
+        context.line("\n");
+        print_site_status(context, "Remote", site);
     }
-    if all_reported { Ok(()) } else { Err(Failure::Code(2)) }
+    let all_reported =
+        statuses.local.text.is_some() && statuses.remote.iter().all(|site| site.text.is_some());
+    if all_reported { Ok(()) } else { Err(Failure::Code(SITE_UNREACHABLE)) }
+}
+
+fn print_site_status(context: &mut Context, label: &str, site: &SiteStatus) {
+    context.line(format!("--- {label} cluster - {} site ---", role_name(site.role)));
+    let text = site.text.as_deref().unwrap_or("Error: Unable to get status of the cluster from any node");
+    context.line(text.trim_end());
 }
 
 fn set_recovery_site(context: &mut Context, words: &[String]) -> Done {
@@ -80,10 +83,6 @@ fn destroy(context: &mut Context, words: &[String]) -> Done {
     context.run(rest::DR_DESTROY, &Nothing {})
 }
 
-fn no_arguments(words: &[String]) -> Done {
-    if words.is_empty() { Ok(()) } else { Err(usage()) }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -91,10 +90,12 @@ mod tests {
 
     #[test]
     fn sites_are_shown_as_pcs_shows_them() {
-        let sites = json!({"local": {"role": "PRIMARY"},
-                           "remote_sites": [{"role": "RECOVERY", "nodes": [{"name": "n4"}, {"name": "n3"}]}]});
+        let sites = json!({
+            "local": {"role": "PRIMARY"},
+            "remote_sites": [{"role": "RECOVERY", "nodes": [{"name": "n4"}, {"name": "n3"}]}],
+        });
         let sites: Sites = serde_json::from_value(sites).unwrap();
         let shown = "Local site:\n  Role: Primary\nRemote site:\n  Role: Recovery\n  Nodes:\n    n3\n    n4";
-        assert_eq!(lines(&sites).join("\n"), shown);
+        assert_eq!(config_lines(&sites).join("\n"), shown);
     }
 }

@@ -1,10 +1,14 @@
 //! `host`: the table of the commands that manage authentication to other hosts.
 
-mod address;
+pub mod address;
 pub mod auth;
 mod deauth;
+pub mod login;
 
 use super::{Noun, Verb};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::live::{self, LiveError};
 
 pub const NOUN: Noun = Noun {
     name: "host",
@@ -13,3 +17,13 @@ pub const NOUN: Noun = Noun {
         Verb { words: "deauth", options: &[], run: deauth::run },
     ],
 };
+
+/// Returns whether the command manages the machine's tokens, which pcsd stores and shares within the cluster. Otherwise
+/// it manages the calling user's own known-hosts file.
+fn acts_for_machine(context: &Context) -> bool {
+    live::is_root() && context.options.value("--host").is_none()
+}
+
+fn known_hosts_failure(error: LiveError) -> Failure {
+    Failure::Message(error.to_string())
+}

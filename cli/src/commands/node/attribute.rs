@@ -10,23 +10,56 @@ use crate::output::json;
 use crate::output::nvset_text::{self, indent};
 use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::node::attribute::{Node, Nodes, Request};
+use rhapsody_ops::property::config::Properties;
 use rhapsody_ops::table;
 
+/// The exit code for removing an attribute that does not exist, as in pcs.
+const NO_SUCH_ATTRIBUTE: u8 = 2;
+
+/// The two kinds of name-value pairs that a node has.
+#[derive(Clone, Copy)]
+pub enum NodeValues {
+    Attributes,
+    Utilization,
+}
+
+impl NodeValues {
+    fn sets(self, node: &Node) -> &[Nvset] {
+        match self {
+            NodeValues::Attributes => &node.instance_attributes,
+            NodeValues::Utilization => &node.utilization,
+        }
+    }
+
+    fn verb(self) -> &'static str {
+        match self {
+            NodeValues::Attributes => "attribute",
+            NodeValues::Utilization => "utilization",
+        }
+    }
+
+    fn title(self) -> &'static str {
+        match self {
+            NodeValues::Attributes => "Attributes",
+            NodeValues::Utilization => "Utilization",
+        }
+    }
+}
+
 pub fn attribute(context: &mut Context, words: &[String]) -> Done {
-    run(context, words, false)
+    run(context, words, NodeValues::Attributes)
 }
 
 pub fn utilization(context: &mut Context, words: &[String]) -> Done {
     if context.format(&["cmd", "json", "text"])? == "text" {
         warn_placement(context)?;
     }
-    run(context, words, true)
+    run(context, words, NodeValues::Utilization)
 }
 
 /// Warns if `placement-strategy` makes the scheduler ignore utilization.
 pub fn warn_placement(context: &mut Context) -> Done {
-    let properties: rhapsody_ops::property::config::Properties =
-        context.run(table::CLUSTER_PROPERTY_GET_PROPERTIES, &Default::default())?;
+    let properties: Properties = context.run(table::CLUSTER_PROPERTY_GET_PROPERTIES, &Default::default())?;
     let strategy =
         properties.nvsets.iter().find_map(|block| block.get("placement-strategy")).unwrap_or("default");
     if strategy == "default" {
@@ -38,119 +71,112 @@ pub fn warn_placement(context: &mut Context) -> Done {
     Ok(())
 }
 
-/// Shows or sets the nodes' utilization if `utilization` is true, and their attributes otherwise.
-fn run(context: &mut Context, words: &[String], utilization: bool) -> Done {
+/// Sets values for `NODE NAME=VALUE...`, and otherwise shows those of one node or of all.
+fn run(context: &mut Context, words: &[String], kind: NodeValues) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
-    let name = context.options.value("--name").map(str::to_owned);
-    if let [node, pairs @ ..] = words
-        && !pairs.is_empty()
-    {
-        if format != "text" {
-            return Err(usage());
+    match words {
+        [] => show(context, format, None, kind),
+        [node] => show(context, format, Some(node.as_str()), kind),
+        _ if format != "text" => Err(usage()),
+        [node, pairs @ ..] => {
+            let request = Request {
+                name: node.clone(),
+                attributes: grammar::pairs(pairs)?,
+                force: context.options.force(),
+            };
+            match kind {
+                NodeValues::Attributes => set_attributes(context, &request),
+                NodeValues::Utilization => context.change(table::NODE_UTILIZATION, &request),
+            }
         }
-        let request = Request {
-            name: node.clone(),
-            attributes: grammar::pairs(pairs)?,
-            force: context.options.force(),
-        };
-        return change(context, &request, utilization);
     }
-    if format != "text" && (name.is_some() || !words.is_empty()) {
+}
+
+fn set_attributes(context: &mut Context, request: &Request) -> Done {
+    let response = context.run_raw(table::NODE_ATTRIBUTE, request)?;
+    crate::output::reports::print(&response.reports, false);
+    if response.succeeded {
+        Ok(())
+    } else if response.reports.iter().any(|report| report.message.code == "ATTRIBUTE_DOES_NOT_EXIST") {
+        Err(Failure::Code(NO_SUCH_ATTRIBUTE))
+    } else {
+        Err(Failure::Reported)
+    }
+}
+
+fn show(context: &mut Context, format: &str, node_name: Option<&str>, kind: NodeValues) -> Done {
+    if format != "text" && (context.options.has("--name") || node_name.is_some()) {
         return Err(Failure::message("filtering is not supported with --output-format=cmd|json"));
     }
     let config: Nodes = context.run_for_display(table::NODE_CONFIG, &Default::default())?;
     match format {
         "json" => context.line(json::line(&config)),
-        "cmd" => context.commands(&commands(&config, utilization)),
-        _ => print(context, &config, words.first(), name.as_deref(), utilization)?,
+        "cmd" => context.commands(&commands(&config, kind)),
+        _ => print_text(context, &select_nodes(&config, node_name)?, kind),
     }
     Ok(())
-}
-
-fn change(context: &mut Context, request: &Request, utilization: bool) -> Done {
-    if utilization {
-        context.change(table::NODE_UTILIZATION, request)?;
-        return Ok(());
-    }
-    let response = context.run_raw(table::NODE_ATTRIBUTE, request)?;
-    let absent = response.reports.iter().any(|report| report.message.code == "ATTRIBUTE_DOES_NOT_EXIST");
-    crate::output::reports::print(&response.reports, false);
-    match (response.succeeded, absent) {
-        (true, _) => Ok(()),
-        // As in pcs, removing an attribute that does not exist has its own exit code.
-        (false, true) => Err(Failure::Code(2)),
-        (false, false) => Err(Failure::Reported),
-    }
-}
-
-fn blocks(node: &Node, utilization: bool) -> &[Nvset] {
-    if utilization { &node.utilization } else { &node.instance_attributes }
 }
 
 /// Returns the commands that set the nodes' attributes or utilization.
-pub fn commands(config: &Nodes, utilization: bool) -> Vec<Vec<String>> {
-    config.nodes.iter().filter_map(|node| as_command(node, utilization)).map(|line| vec![line]).collect()
+pub fn commands(config: &Nodes, kind: NodeValues) -> Vec<Vec<String>> {
+    config.nodes.iter().filter_map(|node| as_command(node, kind)).map(|line| vec![line]).collect()
 }
 
-fn as_command(node: &Node, utilization: bool) -> Option<String> {
-    let pairs: Vec<String> = blocks(node, utilization)
-        .first()?
-        .nvpairs
-        .iter()
-        .map(|nvpair| cmd::pair(&nvpair.name, &nvpair.value))
-        .collect();
-    let verb = if utilization { "utilization" } else { "attribute" };
-    (!pairs.is_empty()).then(|| format!("rhapsody -- node {verb} {} {}", quote(&node.uname), pairs.join(" ")))
+fn as_command(node: &Node, kind: NodeValues) -> Option<String> {
+    let set = kind.sets(node).first().filter(|set| !set.nvpairs.is_empty())?;
+    let pairs: Vec<String> =
+        set.nvpairs.iter().map(|nvpair| cmd::pair(&nvpair.name, &nvpair.value)).collect();
+    Some(format!("rhapsody -- node {} {} {}", kind.verb(), quote(&node.uname), pairs.join(" ")))
 }
 
-fn one_line(node: &Node, name: Option<&str>, utilization: bool) -> Option<String> {
-    let pairs = blocks(node, utilization).first()?.nvpairs.iter();
-    let pairs = pairs.filter(|pair| name.is_none_or(|name| pair.name == name));
-    let mut pairs: Vec<String> = pairs.map(|pair| format!("{}={}", pair.name, pair.value)).collect();
-    pairs.sort();
-    (!pairs.is_empty()).then(|| format!(" {}: {}", node.uname, pairs.join(" ")))
-}
-
-fn print(
-    context: &mut Context,
-    config: &Nodes,
-    node_filter: Option<&String>,
-    name: Option<&str>,
-    utilization: bool,
-) -> Done {
-    if let Some(node_filter) = node_filter
-        && !config.nodes.iter().any(|node| node.uname == *node_filter)
+/// Returns the named node, or all nodes sorted by name.
+fn select_nodes<'a>(config: &'a Nodes, name: Option<&str>) -> Result<Vec<&'a Node>, Failure> {
+    let mut nodes: Vec<&Node> =
+        config.nodes.iter().filter(|node| name.is_none_or(|name| node.uname == name)).collect();
+    if let Some(name) = name
+        && nodes.is_empty()
     {
-        return Err(Failure::Message(format!("Unable to find a node: {node_filter}")));
+        return Err(Failure::Message(format!("Unable to find a node: {name}")));
     }
-    let title = if utilization { "Utilization" } else { "Attributes" };
-    let mut nodes: Vec<&Node> = config
-        .nodes
-        .iter()
-        .filter(|node| node_filter.is_none_or(|node_filter| node.uname == *node_filter))
-        .collect();
     nodes.sort_by(|left, right| left.uname.cmp(&right.uname));
+    Ok(nodes)
+}
+
+fn print_text(context: &mut Context, nodes: &[&Node], kind: NodeValues) {
+    let name = context.options.value("--name");
+    let mut lines = Vec::new();
     // Automation parses the older form, with one line for each node.
     if crate::version::is_called_pcs() && !context.options.has("-f") {
-        context.line(format!("Node {title}:"));
-        nodes.iter().filter_map(|node| one_line(node, name, utilization)).for_each(|line| context.line(line));
-        return Ok(());
+        lines.push(format!("Node {}:", kind.title()));
+        lines.extend(nodes.iter().filter_map(|node| one_line(node, name, kind)));
+    } else {
+        lines.extend(nodes.iter().flat_map(|node| node_lines(node, name, kind)));
     }
-    for node in nodes {
-        let mut lines = Vec::new();
-        for block in blocks(node, utilization) {
-            let mut block = block.clone();
-            block.nvpairs.retain(|pair| name.is_none_or(|name| pair.name == name));
-            if !block.nvpairs.is_empty() {
-                lines.extend(nvset_text::block(title, &block));
-            }
-        }
-        if !lines.is_empty() {
-            context.line(format!("Node: {}", node.uname));
-            for line in indent(lines) {
-                context.line(line);
-            }
-        }
+    lines.iter().for_each(|line| context.line(line));
+}
+
+/// Formats the node's first set on one line. With `name`, only that pair is shown.
+fn one_line(node: &Node, name: Option<&str>, kind: NodeValues) -> Option<String> {
+    let set = filtered(kind.sets(node).first()?, name)?;
+    let mut pairs: Vec<String> =
+        set.nvpairs.iter().map(|pair| format!("{}={}", pair.name, pair.value)).collect();
+    pairs.sort();
+    Some(format!(" {}: {}", node.uname, pairs.join(" ")))
+}
+
+/// Formats all sets of the node below its name. With `name`, only that pair is shown.
+fn node_lines(node: &Node, name: Option<&str>, kind: NodeValues) -> Vec<String> {
+    let sets = kind.sets(node).iter().filter_map(|set| filtered(set, name));
+    let mut lines = indent(sets.flat_map(|set| nvset_text::block(kind.title(), &set)).collect());
+    if !lines.is_empty() {
+        lines.insert(0, format!("Node: {}", node.uname));
     }
-    Ok(())
+    lines
+}
+
+/// Returns a copy of the set with only the pair `name`, or with all pairs. Returns `None` if no pair remains.
+fn filtered(set: &Nvset, name: Option<&str>) -> Option<Nvset> {
+    let mut set = set.clone();
+    set.nvpairs.retain(|pair| name.is_none_or(|name| pair.name == name));
+    (!set.nvpairs.is_empty()).then_some(set)
 }

@@ -7,9 +7,13 @@ mod standby;
 pub use attribute::warn_placement;
 
 use super::{Noun, Verb};
+use crate::context::Context;
+use crate::failure::Failure;
+use rhapsody_rest::{self as rest, Nothing};
+use standby::Mode;
 
-const OPTIONS: &[&str] = &["-f", "--all", "--dry-run", "--wait"];
-const OPTIONS_WITH_REASON: &[&str] = &["-f", "--all", "--dry-run", "--reason", "--until", "--wait"];
+const LEAVE_MODE: &[&str] = &["-f", "--all", "--dry-run", "--wait"];
+const ENTER_MODE: &[&str] = &["-f", "--all", "--dry-run", "--reason", "--until", "--wait"];
 
 pub const NOUN: Noun = Noun {
     name: "node",
@@ -26,25 +30,30 @@ pub const NOUN: Noun = Noun {
         },
         Verb {
             words: "standby",
-            options: OPTIONS_WITH_REASON,
-            run: |context, words| standby::run(context, words, "standby", true),
+            options: ENTER_MODE,
+            run: |context, words| standby::enter(context, words, Mode::Standby),
         },
         Verb {
             words: "unstandby",
-            options: OPTIONS,
-            run: |context, words| standby::run(context, words, "standby", false),
+            options: LEAVE_MODE,
+            run: |context, words| standby::leave(context, words, Mode::Standby),
         },
         Verb {
             words: "maintenance",
-            options: OPTIONS_WITH_REASON,
-            run: |context, words| standby::run(context, words, "maintenance", true),
+            options: ENTER_MODE,
+            run: |context, words| standby::enter(context, words, Mode::Maintenance),
         },
         Verb {
             words: "unmaintenance",
-            options: OPTIONS,
-            run: |context, words| standby::run(context, words, "maintenance", false),
+            options: LEAVE_MODE,
+            run: |context, words| standby::leave(context, words, Mode::Maintenance),
         },
         Verb { words: "drain", options: &["--dry-run", "--force", "--reason", "--wait"], run: drain::drain },
         Verb { words: "return", options: &["--force", "--wait"], run: drain::bring_back },
     ],
 };
+
+/// Returns the name of the node that handles the requests.
+pub fn local_name(context: &mut Context) -> Result<String, Failure> {
+    Ok(context.run(rest::CORE_MEMBERS, &Nothing {})?.local)
+}

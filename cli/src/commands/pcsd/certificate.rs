@@ -10,6 +10,10 @@ use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::hosts::CertKey;
 
+/// The codes of the reports about a node that does not respond.
+const OFFLINE_CODES: &[&str] =
+    &["NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT", "NODE_COMMUNICATION_ERROR_TIMED_OUT"];
+
 pub fn certkey(context: &mut Context, words: &[String]) -> Done {
     let [certificate, key] = words else { return Err(usage()) };
     let read = |path: &String| {
@@ -30,11 +34,11 @@ pub fn sync(context: &mut Context, words: &[String]) -> Done {
     // pcsd always updates the nodes that respond, so `--skip-offline` only turns the other nodes' errors into warnings.
     let mut response = context.run_raw(rest::PCSD_SYNC_CERTIFICATES, &Nothing {})?;
     if context.options.has("--skip-offline") {
-        const OFFLINE: [&str; 2] =
-            ["NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT", "NODE_COMMUNICATION_ERROR_TIMED_OUT"];
-        let offline =
-            response.reports.iter_mut().filter(|report| OFFLINE.contains(&report.message.code.as_str()));
-        offline.for_each(|report| report.severity.level = Level::Warning);
+        for report in &mut response.reports {
+            if OFFLINE_CODES.contains(&report.message.code.as_str()) {
+                report.severity.level = Level::Warning;
+            }
+        }
         response.succeeded = !response.reports.iter().any(Report::is_error);
     }
     context.handle_response(response).map(drop)

@@ -3,14 +3,17 @@
 mod certificate;
 mod tokens;
 
-use super::{Noun, Verb};
-use rhapsody_rest as rest;
-use rhapsody_rest::hosts::PcsdStatus;
+pub use tokens::read_token;
 
+use super::{Noun, Verb};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
-pub use tokens::read_token;
+use rhapsody_rest as rest;
+use rhapsody_rest::hosts::PcsdStatus;
+
+/// The exit code of `pcsd status` if any node is not online, as automation expects.
+const NOT_ALL_ONLINE: u8 = 2;
 
 pub const NOUN: Noun = Noun {
     name: "pcsd",
@@ -23,7 +26,7 @@ pub const NOUN: Noun = Noun {
     ],
 };
 
-/// Also runs `status pcsd`. The exit code is 2 if any node is not online, as automation expects.
+/// Prints the state of pcsd on each node. `status pcsd` and `cluster pcsd-status` run it too.
 pub fn status(context: &mut Context, words: &[String]) -> Done {
     let nodes = context.run(rest::PCSD_STATUS, &PcsdStatus { nodes: words.to_vec() })?;
     let mut all_online = true;
@@ -31,5 +34,5 @@ pub fn status(context: &mut Context, words: &[String]) -> Done {
         all_online &= state == "Online";
         context.line(format!("{node}: {state}"));
     }
-    if all_online { Ok(()) } else { Err(Failure::Code(2)) }
+    if all_online { Ok(()) } else { Err(Failure::Code(NOT_ALL_ONLINE)) }
 }

@@ -8,22 +8,20 @@ use rhapsody_rest as rest;
 use rhapsody_rest::hosts::{AcceptToken, DropTokens};
 use rhapsody_text::input::{self, Kind};
 
+/// The size limit of a binary token file, which is the same in pcs.
+const FILE_BYTES_MAX: usize = 256;
+
 pub fn deauth(context: &mut Context, words: &[String]) -> Done {
     context.run(rest::PCSD_DEAUTH, &DropTokens { tokens: words.to_vec() })
 }
 
 pub fn accept_token(context: &mut Context, words: &[String]) -> Done {
-    let path = match words {
-        [path] => path,
-        _ => return Err(Failure::message("1 argument required")),
-    };
+    let [path] = words else { return Err(Failure::message("1 argument required")) };
     let token = read_token(path)?;
     context.run(rest::PCSD_ACCEPT_TOKEN, &AcceptToken { token })
 }
 
-/// The size limit of a binary token file, which is the same in pcs.
-const FILE_BYTES_MAX: usize = 256;
-
+/// Reads a token from a file of text or of arbitrary bytes.
 pub fn read_token(path: &str) -> Result<String, Failure> {
     let unreadable = |error: String| Failure::Message(format!("Unable to read file '{path}': {error}"));
     let bytes = input::binary_file(path, Kind::Settings.bytes_max())
@@ -41,10 +39,23 @@ fn token_of(bytes: &[u8]) -> Option<String> {
     }
 }
 
-#[test]
-fn any_bytes_make_a_token() {
-    assert_eq!(token_of(b"plain-text\r\n").unwrap(), "plain-text");
-    assert_eq!(token_of(b"a;b").unwrap(), "YTti");
-    assert_eq!(token_of(&[0xff; 3]).unwrap(), "////");
-    assert_eq!(token_of(&[0xff; 257]), None);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_is_the_token_without_its_line_end() {
+        assert_eq!(token_of(b"plain-text\r\n").unwrap(), "plain-text");
+    }
+
+    #[test]
+    fn bytes_that_are_invalid_in_a_cookie_are_encoded() {
+        assert_eq!(token_of(b"a;b").unwrap(), "YTti");
+        assert_eq!(token_of(&[0xff; 3]).unwrap(), "////");
+    }
+
+    #[test]
+    fn a_binary_file_over_the_limit_is_refused() {
+        assert_eq!(token_of(&[0xff; 257]), None);
+    }
 }

@@ -1,7 +1,7 @@
 //! `property get_cluster_properties_definition`: prints the properties in the JSON format that the web interface of
 //! older pcs versions reads. New clients should not use it.
 
-use super::config::{long_description, metadata};
+use super::describe::{long_description, read_metadata};
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
@@ -32,6 +32,7 @@ const FORM_FIELDS: &[(&str, &str, Shown)] = &[
 #[derive(Clone, Copy, PartialEq)]
 enum Shown {
     Always,
+    /// Only among the advanced settings, like the properties that are not in [`FORM_FIELDS`].
     Advanced,
 }
 
@@ -39,10 +40,11 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());
     }
-    let described = metadata(context)?;
+    let metadata = read_metadata(context)?;
     // The cluster sets these two properties itself, so the form has no field for them.
-    let is_editable = |p: &&Parameter| !matches!(p.name.as_str(), "dc-version" | "cluster-infrastructure");
-    let definitions: Map<String, Value> = described
+    let is_editable =
+        |parameter: &&Parameter| !matches!(parameter.name.as_str(), "dc-version" | "cluster-infrastructure");
+    let definitions: Map<String, Value> = metadata
         .properties_metadata
         .iter()
         .filter(is_editable)
@@ -75,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_select_is_an_enum_and_an_unlisted_property_is_advanced() {
+    fn a_select_is_an_enum() {
         let choice = Parameter {
             name: "no-quorum-policy".to_owned(),
             shortdesc: Some("What to do".to_owned()),
@@ -87,10 +89,15 @@ mod tests {
         assert_eq!(
             definition(&choice),
             json!({
-                "name": "no-quorum-policy", "shortdesc": "What to do", "longdesc": "", "type": "enum", "default": "",
-                "advanced": false, "readable_name": "No Quorum Policy", "source": "cluster-options", "enum": ["stop"],
+                "name": "no-quorum-policy", "shortdesc": "What to do", "longdesc": "", "type": "enum",
+                "default": "", "advanced": false, "readable_name": "No Quorum Policy",
+                "source": "cluster-options", "enum": ["stop"],
             })
         );
+    }
+
+    #[test]
+    fn an_unlisted_property_is_advanced_and_shown_by_its_name() {
         let other = Parameter { name: "x".to_owned(), kind: "string".to_owned(), ..Parameter::default() };
         let other = definition(&other);
         assert_eq!((&other["advanced"], &other["readable_name"]), (&json!(true), &json!("x")));

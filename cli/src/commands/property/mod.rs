@@ -2,9 +2,10 @@
 
 pub mod config;
 mod definition;
+mod describe;
 mod set;
 
-pub use config::describe_lines;
+pub use describe::describe_lines;
 
 use super::{Noun, Verb};
 
@@ -18,8 +19,8 @@ pub const NOUN: Noun = Noun {
         Verb { words: "list", options: CONFIG, run: config::run },
         Verb { words: "set", options: &["-f", "--force", "--dry-run"], run: set::set },
         Verb { words: "unset", options: &["-f", "--force", "--dry-run"], run: set::unset },
-        Verb { words: "defaults", options: &["--full"], run: config::defaults },
-        Verb { words: "describe", options: &["--full", "--output-format"], run: config::describe },
+        Verb { words: "defaults", options: &["--full"], run: describe::defaults },
+        Verb { words: "describe", options: &["--full", "--output-format"], run: describe::run },
         Verb { words: "get_cluster_properties_definition", options: &[], run: definition::run },
     ],
 };

@@ -12,12 +12,12 @@ use rhapsody_status::{Entry, Status};
 
 pub fn resources(context: &mut Context, words: &[String]) -> Done {
     let text = text(context, words, false)?;
-    colour::status(context, text.trim_end())
+    colour::print_status(context, text.trim_end())
 }
 
 pub fn stonith(context: &mut Context, words: &[String]) -> Done {
     let text = text(context, words, true)?;
-    colour::status(context, text.trim_end())?;
+    colour::print_status(context, text.trim_end())?;
     if words.is_empty() {
         crate::commands::stonith::print_levels_after(context)?;
     }

@@ -24,7 +24,7 @@ pub fn run(context: &mut Context, is_json: bool) -> Done {
                 if std::io::stdout().is_terminal() {
                     let _ = std::io::stdout().write_all(CLEAR_SCREEN);
                 }
-                colour::status(context, &shown.text)?;
+                colour::print_status(context, &shown.text)?;
             }
             context.flush()?;
         }

@@ -47,7 +47,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             resource::unit_failures::lines(context, None).into_iter().map(|line| format!("\n{line}")),
         );
     }
-    colour::status(context, &text)
+    colour::print_status(context, &text)
 }
 
 pub fn get(context: &mut Context) -> Result<Shown<Value>, Failure> {
@@ -82,10 +82,10 @@ fn from_files(context: &mut Context, options: PcsOptions) -> Result<Shown<Value>
     // For a file, the warnings are those of `cluster verify` instead of the advice that a running cluster gets.
     let mut warnings = fencing_options(&cib);
     let problems = cluster::problems(&cib);
-    let invalid = problems.iter().any(|(severity, _)| *severity == "error");
+    let invalid = problems.iter().any(|problem| problem.is_error);
     let has_problems = !problems.is_empty();
     warnings.extend(cluster::upgrade_warnings(&cib));
-    warnings.extend(problems.into_iter().map(|(severity, text)| format!("{severity}: {text}")));
+    warnings.extend(problems.iter().map(cluster::Problem::to_string));
     if has_problems {
         let verdict = if invalid { "Configuration invalid" } else { "Configuration may need attention" };
         warnings.push(verdict.to_owned());

@@ -1,7 +1,9 @@
 //! Joins the nodes' configurations into the content of one cluster file.
 
 use super::Omissions;
-use super::node::{Address, Check, Group, Node};
+use super::model::{
+    Address, BAN_WEIGHT, Check, Group, IPV4_HOST_PREFIX, IPV6_HOST_PREFIX, Node, Parameters, Tracked,
+};
 use indexmap::IndexMap;
 use rhapsody_ops::ids;
 use rhapsody_ops::resource::check::{self, NODE_CHECK, PASSING_SCORE};
@@ -12,58 +14,81 @@ use std::net::IpAddr;
 /// A stickiness above any sum of priorities and weights, so that only a ban moves the addresses.
 const NO_PREEMPTION: i64 = 100_000;
 
-/// The groups that have the same addresses, each with its node.
-type Peers<'a> = Vec<(&'a str, &'a Group)>;
+/// One node's definition of a group of addresses.
+struct Peer<'a> {
+    node: &'a str,
+    group: &'a Group,
+}
+
+/// A check that becomes one clone.
+struct CheckResource<'a> {
+    check: &'a Check,
+    id: String,
+    /// The nodes that run the check.
+    nodes: BTreeSet<&'a str>,
+}
+
+/// The effect of a check on one group.
+struct Tracker<'a> {
+    check_id: String,
+    weight: i64,
+    /// The nodes on which the group tracks the check with this weight.
+    nodes: BTreeSet<&'a str>,
+}
+
+impl Tracker<'_> {
+    /// The score of a node that passes the check.
+    fn bonus(&self) -> i64 {
+        if self.weight == BAN_WEIGHT { PASSING_SCORE } else { self.weight.abs() }
+    }
+}
 
 /// The sections of the cluster file while it is built.
 #[derive(Default)]
-struct File<'a> {
-    ids: HashSet<String>,
+struct Builder<'a> {
+    used_ids: HashSet<String>,
     resources: Map<String, Value>,
     groups: Map<String, Value>,
+    clones: Map<String, Value>,
     constraints: Vec<Value>,
-    /// Each check with its resource id and the nodes that run it.
-    checks: Vec<(&'a Check, String, BTreeSet<&'a str>)>,
+    /// The checks are added after all groups, because only then are their nodes known.
+    pending_checks: Vec<CheckResource<'a>>,
 }
 
 /// Returns the content of the cluster file. Fails if the nodes' files contradict each other.
 pub fn cluster_file(nodes: &[Node], omissions: &mut Omissions) -> Result<Value, String> {
-    let mut file = File::default();
-    for peers in peers(nodes)? {
-        file.add_group(&peers, omissions);
+    let mut builder = Builder::default();
+    for peers in match_groups(nodes)? {
+        builder.add_group(&peers, omissions);
     }
-    let mut clones = Map::new();
-    for (check, id, nodes) in std::mem::take(&mut file.checks) {
-        let timeout = check::monitor_timeout(check.parameters.get("timeout").map(String::as_str));
-        let operations = json!([{"name": "monitor", "interval": check.interval, "timeout": timeout}]);
-        let resource = json!({"agent": NODE_CHECK, "parameters": check.parameters, "operations": operations});
-        let clone = file.unique_id(&format!("{id}-clone"));
-        file.confine(&clone, nodes);
-        clones.insert(clone, json!({"resource": id}));
-        file.resources.insert(id, resource);
+    for check in std::mem::take(&mut builder.pending_checks) {
+        builder.add_check(check);
     }
-    Ok(
-        json!({"resources": file.resources, "groups": file.groups, "clones": clones, "constraints": file.constraints}),
-    )
+    Ok(json!({
+        "resources": builder.resources,
+        "groups": builder.groups,
+        "clones": builder.clones,
+        "constraints": builder.constraints,
+    }))
 }
 
 /// Matches the nodes' groups by their addresses, because their names often differ between the nodes.
-fn peers(nodes: &[Node]) -> Result<Vec<Peers<'_>>, String> {
-    let mut by_addresses: IndexMap<BTreeSet<IpAddr>, Peers> = IndexMap::new();
-    for (node, group) in
-        nodes.iter().flat_map(|node| node.groups.iter().map(move |group| (&*node.name, group)))
-    {
-        let ips: BTreeSet<IpAddr> = group.addresses.iter().map(|address| address.ip).collect();
-        for (other_ips, peers) in &by_addresses {
+fn match_groups(nodes: &[Node]) -> Result<Vec<Vec<Peer<'_>>>, String> {
+    let mut by_addresses: IndexMap<BTreeSet<IpAddr>, Vec<Peer<'_>>> = IndexMap::new();
+    let all_peers =
+        nodes.iter().flat_map(|node| node.groups.iter().map(move |group| Peer { node: &node.name, group }));
+    for peer in all_peers {
+        let ips: BTreeSet<IpAddr> = peer.group.addresses.iter().map(|address| address.ip).collect();
+        for (other_ips, others) in &by_addresses {
             let Some(ip) = other_ips.intersection(&ips).next() else { continue };
-            if *other_ips != ips || peers.iter().any(|(other, _)| *other == node) {
-                let (location, other) = (&group.location, &peers[0].1.location);
+            if *other_ips != ips || others.iter().any(|other| other.node == peer.node) {
                 return Err(format!(
-                    "{location} and {other} both have {ip}, but are not the same instance on two nodes"
+                    "{} and {} both have {ip}, but are not the same instance on two nodes",
+                    peer.group.location, others[0].group.location
                 ));
             }
         }
-        by_addresses.entry(ips).or_default().push((node, group));
+        by_addresses.entry(ips).or_default().push(peer);
     }
     Ok(by_addresses.into_values().collect())
 }
@@ -73,120 +98,153 @@ fn uname_rule(nodes: &BTreeSet<&str>, operator: &str, separator: &str) -> String
     nodes.iter().map(|node| format!("#uname {operator} {node}")).collect::<Vec<_>>().join(separator)
 }
 
-impl<'a> File<'a> {
-    /// Turns a name into a valid id that is not in use yet, and reserves it.
-    fn unique_id(&mut self, wanted: &str) -> String {
-        let wanted: String =
-            wanted.chars().map(|c| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' }).collect();
-        let wanted = if wanted.starts_with(char::is_alphabetic) { wanted } else { format!("vrrp-{wanted}") };
-        let id = ids::free_among(&self.ids, &wanted);
-        self.ids.insert(id.clone());
-        id
-    }
-
-    fn add_rule(&mut self, id: &str, resource: &str, rule: String, score: Value) {
-        let id = self.unique_id(id);
-        self.constraints
-            .push(json!({"type": "location", "id": id, "resource": resource, "rule": rule, "score": score}));
-    }
-
-    /// Bans the resource from all other nodes. The cluster may have more, such as one that only provides quorum.
-    fn confine(&mut self, resource: &str, nodes: BTreeSet<&str>) {
-        self.add_rule(
-            &format!("{resource}-nodes"),
-            resource,
-            uname_rule(&nodes, "ne", " and "),
-            json!("-INFINITY"),
-        );
-    }
-
-    /// Adds the resource group for one set of addresses. The peer with the highest priority supplies its settings.
-    fn add_group(&mut self, peers: &Peers<'a>, omissions: &mut Omissions) {
-        let Some(&(_, first)) = peers.iter().rev().max_by_key(|(_, group)| group.priority) else { return };
-        let id = self.unique_id(&first.name);
-        let mut members: IndexMap<IpAddr, String> = IndexMap::new();
-        for address in &first.addresses {
-            members.entry(address.ip).or_insert_with(|| self.add_address(address, peers, omissions));
+impl<'a> Builder<'a> {
+    /// Adds the resource group for one set of addresses. The first peer with the highest priority supplies its settings.
+    fn add_group(&mut self, peers: &[Peer<'a>], omissions: &mut Omissions) {
+        let Some(preferred) = peers.iter().rev().map(|peer| peer.group).max_by_key(|group| group.priority)
+        else {
+            return;
+        };
+        let id = self.reserve_id(&preferred.name);
+        let mut members = Vec::new();
+        let mut added_ips = HashSet::new();
+        for address in &preferred.addresses {
+            if added_ips.insert(address.ip) {
+                members.push(self.add_address(address, peers, omissions));
+            }
         }
-        let mut members: Vec<String> = members.into_values().collect();
-        for (_, other) in peers.iter().filter(|(_, other)| other.hooks != first.hooks) {
+        for other in peers.iter().filter(|other| other.group.hooks != preferred.hooks) {
             omissions.refused.push(format!(
                 "{}: the notify scripts differ from those of {}",
-                other.location, first.location
+                other.group.location, preferred.location
             ));
         }
-        for parameters in &first.hooks {
-            let hook = self.unique_id(&format!("{id}-notify"));
-            self.resources
-                .insert(hook.clone(), json!({"agent": "ocf:rhapsody:Hook", "parameters": parameters}));
-            members.push(hook);
-        }
-        let stickiness = if first.preempts { json!(0) } else { json!(NO_PREEMPTION) };
-        self.groups
-            .insert(id.clone(), json!({"members": members, "meta": {"resource-stickiness": stickiness}}));
-        self.confine(&id, peers.iter().map(|(node, _)| *node).collect());
+        members.extend(preferred.hooks.iter().map(|parameters| self.add_hook(&id, parameters)));
+        let stickiness = if preferred.preempts { 0 } else { NO_PREEMPTION };
+        let group = json!({"members": members, "meta": {"resource-stickiness": stickiness}});
+        self.groups.insert(id.clone(), group);
+        self.confine(&id, &peers.iter().map(|peer| peer.node).collect());
         self.add_scores(&id, peers);
     }
 
-    fn add_address(&mut self, address: &Address, peers: &Peers, omissions: &mut Omissions) -> String {
+    /// Adds the resource for `address`, and returns its id. Refuses an address that one resource cannot express.
+    fn add_address(&mut self, address: &Address, peers: &[Peer<'_>], omissions: &mut Omissions) -> String {
         let Address { ip, prefix, interface, label } = address;
         let mut nic = interface.as_ref();
-        for (_, group) in peers {
+        for Peer { group, .. } in peers {
             let other = group.addresses.iter().find(|other| other.ip == *ip).unwrap_or(address);
-            // Without a name, the agent finds the interface by the address's network.
-            nic = nic.filter(|_| other.interface == *interface);
-            if other.prefix != *prefix || (other.interface != *interface && matches!(prefix, 32 | 128)) {
+            let interface_differs = other.interface != *interface;
+            if interface_differs {
+                // Without a name, the agent finds the interface by the address's network.
+                nic = None;
+            }
+            let has_no_network = matches!(*prefix, IPV4_HOST_PREFIX | IPV6_HOST_PREFIX);
+            if other.prefix != *prefix || (interface_differs && has_no_network) {
                 let problem =
                     "differs between the nodes; give it the same prefix length, that of its network";
                 omissions.refused.push(format!("{}: {ip} {problem}", group.location));
             }
         }
-        let id = self.unique_id(&format!("ip-{ip}"));
+        let id = self.reserve_id(&format!("ip-{ip}"));
         let parameters = json!({"ip": ip, "cidr_netmask": prefix, "nic": nic, "iflabel": label});
-        self.resources
-            .insert(id.clone(), json!({"agent": "ocf:heartbeat:IPaddr2", "parameters": parameters}));
+        let resource = json!({"agent": "ocf:heartbeat:IPaddr2", "parameters": parameters});
+        self.resources.insert(id.clone(), resource);
         id
     }
 
-    /// Returns the resource id of `check`, and records that `node` runs it. Equal checks share one resource.
-    fn check_id(&mut self, check: &'a Check, node: &'a str) -> String {
-        if let Some((_, id, nodes)) = self.checks.iter_mut().find(|(known, ..)| *known == check) {
-            nodes.insert(node);
-            return id.clone();
-        }
-        let id = self.unique_id(&format!("{}-check", check.name));
-        self.checks.push((check, id.clone(), [node].into()));
+    /// Adds the resource for a `notify` script, and returns its id.
+    fn add_hook(&mut self, group_id: &str, parameters: &Parameters) -> String {
+        let id = self.reserve_id(&format!("{group_id}-notify"));
+        self.resources.insert(id.clone(), json!({"agent": "ocf:rhapsody:Hook", "parameters": parameters}));
         id
+    }
+
+    fn add_check(&mut self, pending: CheckResource<'_>) {
+        let CheckResource { check, id, nodes } = pending;
+        let timeout = check::monitor_timeout(check.parameters.get("timeout").map(String::as_str));
+        let operations = json!([{"name": "monitor", "interval": check.interval, "timeout": timeout}]);
+        let resource = json!({"agent": NODE_CHECK, "parameters": check.parameters, "operations": operations});
+        let clone_id = self.reserve_id(&format!("{id}-clone"));
+        self.confine(&clone_id, &nodes);
+        self.clones.insert(clone_id, json!({"resource": id}));
+        self.resources.insert(id, resource);
     }
 
     /// Adds the location scores. A negative score would ban the group, so a penalty for failing a check becomes a bonus
     /// for passing it. Nodes without that check always get the bonus.
-    fn add_scores(&mut self, group: &str, peers: &Peers<'a>) {
-        let mut tracked: IndexMap<(String, i64), BTreeSet<&str>> = IndexMap::new();
-        for &(node, peer) in peers {
-            for (check, weight) in &peer.tracked {
-                tracked.entry((self.check_id(check, node), *weight)).or_default().insert(node);
-            }
+    fn add_scores(&mut self, group_id: &str, peers: &[Peer<'a>]) {
+        let trackers = self.register_trackers(peers);
+        for Peer { node, group } in peers {
+            let spared =
+                trackers.iter().filter(|tracker| tracker.weight <= 0 && !tracker.nodes.contains(node));
+            let score = group.priority + spared.map(Tracker::bonus).sum::<i64>();
+            let location = json!({"type": "location", "resource": group_id, "node": node, "score": score});
+            self.constraints.push(location);
         }
-        let bonus = |weight: i64| if weight == 0 { PASSING_SCORE } else { weight.abs() };
-        for (node, peer) in peers {
-            let unchecked =
-                tracked.iter().filter(|((_, weight), nodes)| *weight <= 0 && !nodes.contains(node));
-            let score = peer.priority + unchecked.map(|((_, weight), _)| bonus(*weight)).sum::<i64>();
-            self.constraints
-                .push(json!({"type": "location", "resource": group, "node": node, "score": score}));
-        }
-        for ((check, weight), nodes) in tracked {
-            let node_condition = if nodes.len() < peers.len() {
-                format!(" and ({})", uname_rule(&nodes, "eq", " or "))
+        for tracker in &trackers {
+            let node_condition = if tracker.nodes.len() < peers.len() {
+                format!(" and ({})", uname_rule(&tracker.nodes, "eq", " or "))
             } else {
                 String::new()
             };
-            let rule = |value: u8| format!("{} eq {value}{node_condition}", check::attribute(&check));
-            if weight == 0 {
-                self.add_rule(&format!("{check}-ban-{group}"), group, rule(0), json!("-INFINITY"));
+            let check_id = &tracker.check_id;
+            // The attribute is 1 while the check passes, and 0 while it fails.
+            let attribute = check::attribute(check_id);
+            if tracker.weight == BAN_WEIGHT {
+                let fails = format!("{attribute} eq 0{node_condition}");
+                self.add_rule(&format!("{check_id}-ban-{group_id}"), group_id, fails, json!("-INFINITY"));
             }
-            self.add_rule(&format!("{check}-bonus-{group}"), group, rule(1), json!(bonus(weight)));
+            let passes = format!("{attribute} eq 1{node_condition}");
+            self.add_rule(&format!("{check_id}-bonus-{group_id}"), group_id, passes, json!(tracker.bonus()));
         }
+    }
+
+    /// Registers the peers' checks, and returns one tracker for each combination of a check and a weight.
+    fn register_trackers(&mut self, peers: &[Peer<'a>]) -> Vec<Tracker<'a>> {
+        let mut nodes_by_effect: IndexMap<(String, i64), BTreeSet<&'a str>> = IndexMap::new();
+        for &Peer { node, group } in peers {
+            for Tracked { check, weight } in &group.tracked {
+                let check_id = self.register_check(check, node);
+                nodes_by_effect.entry((check_id, *weight)).or_default().insert(node);
+            }
+        }
+        nodes_by_effect
+            .into_iter()
+            .map(|((check_id, weight), nodes)| Tracker { check_id, weight, nodes })
+            .collect()
+    }
+
+    /// Records that `node` runs `check`, and returns the check's resource id. Equal checks share one resource.
+    fn register_check(&mut self, check: &'a Check, node: &'a str) -> String {
+        if let Some(pending) = self.pending_checks.iter_mut().find(|pending| pending.check == check) {
+            pending.nodes.insert(node);
+            return pending.id.clone();
+        }
+        let id = self.reserve_id(&format!("{}-check", check.name));
+        self.pending_checks.push(CheckResource { check, id: id.clone(), nodes: [node].into() });
+        id
+    }
+
+    /// Bans the resource from all other nodes. The cluster may have more, such as one that only provides quorum.
+    fn confine(&mut self, resource: &str, nodes: &BTreeSet<&str>) {
+        let is_other_node = uname_rule(nodes, "ne", " and ");
+        self.add_rule(&format!("{resource}-nodes"), resource, is_other_node, json!("-INFINITY"));
+    }
+
+    fn add_rule(&mut self, name: &str, resource: &str, rule: String, score: Value) {
+        let id = self.reserve_id(name);
+        let location =
+            json!({"type": "location", "id": id, "resource": resource, "rule": rule, "score": score});
+        self.constraints.push(location);
+    }
+
+    /// Turns a name into a valid id that is not in use yet, and reserves it.
+    fn reserve_id(&mut self, name: &str) -> String {
+        let base: String =
+            name.chars().map(|c| if c.is_ascii_alphanumeric() || c == '_' { c } else { '-' }).collect();
+        let base = if base.starts_with(char::is_alphabetic) { base } else { format!("vrrp-{base}") };
+        let id = ids::free_among(&self.used_ids, &base);
+        self.used_ids.insert(id.clone());
+        id
     }
 }

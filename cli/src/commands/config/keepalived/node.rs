@@ -1,16 +1,54 @@
 //! Interprets one node's keepalived.conf. Every keyword is used, listed as not needed, or refused.
 
 use super::Omissions;
+use super::model::{
+    Address, BAN_WEIGHT, Check, Group, IPV4_HOST_PREFIX, IPV6_HOST_PREFIX, Node, Parameters, Tracked,
+};
+use super::notify::{self, Script, Scripts, SectionKind};
 use super::syntax::Item;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::ops::RangeInclusive;
+
+/// The top-level sections that are converted.
+const SECTIONS: &[&str] = &["global_defs", "vrrp_script", "vrrp_instance", "vrrp_sync_group"];
 
 /// Keywords that only concern the VRRP protocol or the keepalived daemon.
-const UNNEEDED: &str = "accept advert_int authentication debug dynamic_interfaces enable_script_security global_tracking \
-    init_fail lvs_id max_auto_priority mcast_src_ip no_email_faults preempt process_names router_id unicast_peer \
-    unicast_src_ip version virtual_router_id vrrp_check_unicast_src vrrp_gna_interval vrrp_iptables vrrp_mcast_group4 \
-    vrrp_mcast_group6 vrrp_no_swap vrrp_priority vrrp_skip_check_adv_addr vrrp_startup_delay vrrp_strict vrrp_version";
-const MAIL: [&str; 6] = [
+const UNNEEDED_KEYWORDS: &[&str] = &[
+    "accept",
+    "advert_int",
+    "authentication",
+    "debug",
+    "dynamic_interfaces",
+    "enable_script_security",
+    "global_tracking",
+    "init_fail",
+    "lvs_id",
+    "max_auto_priority",
+    "mcast_src_ip",
+    "no_email_faults",
+    "preempt",
+    "process_names",
+    "router_id",
+    "unicast_peer",
+    "unicast_src_ip",
+    "version",
+    "virtual_router_id",
+    "vrrp_check_unicast_src",
+    "vrrp_gna_interval",
+    "vrrp_iptables",
+    "vrrp_mcast_group4",
+    "vrrp_mcast_group6",
+    "vrrp_no_swap",
+    "vrrp_priority",
+    "vrrp_skip_check_adv_addr",
+    "vrrp_startup_delay",
+    "vrrp_strict",
+    "vrrp_version",
+];
+
+/// Keywords for the mail that keepalived sends. An alert replaces them.
+const MAIL_KEYWORDS: &[&str] = &[
     "notification_email",
     "notification_email_from",
     "smtp_alert",
@@ -21,72 +59,40 @@ const MAIL: [&str; 6] = [
 
 /// keepalived's priority for an instance that sets none.
 const DEFAULT_PRIORITY: i64 = 100;
+const PRIORITIES: RangeInclusive<i64> = 1..=255;
+const WEIGHTS: RangeInclusive<i64> = -254..=254;
+/// The valid values of a script's `interval` and `timeout` in seconds, and of its `fall` and `rise`.
+const SCRIPT_NUMBERS: RangeInclusive<i64> = 1..=86_400;
 
-pub type Parameters = BTreeMap<&'static str, String>;
-
-pub struct Node {
-    pub name: String,
-    pub groups: Vec<Group>,
-}
-
-/// A sync group, or an instance that is in none.
-#[derive(Clone, Default)]
-pub struct Group {
-    pub name: String,
-    /// `FILE:LINE` of the section, for messages.
-    pub location: String,
-    pub priority: i64,
-    pub preempts: bool,
-    pub addresses: Vec<Address>,
-    /// Each check with its weight; 0 is a ban.
-    pub tracked: Vec<(Check, i64)>,
-    /// The parameters of `ocf:rhapsody:Hook`.
-    pub hooks: Vec<Parameters>,
-}
-
-#[derive(Clone)]
-pub struct Address {
-    pub ip: IpAddr,
-    pub prefix: u8,
-    pub interface: Option<String>,
-    /// The part of the address's label after the colon.
-    pub label: Option<String>,
-}
-
-#[derive(Clone, PartialEq)]
-pub struct Check {
-    pub name: String,
-    pub interval: String,
-    /// The parameters of `ocf:rhapsody:NodeCheck`.
-    pub parameters: Parameters,
-}
+/// The interval of a `vrrp_script` that sets none.
+const DEFAULT_SCRIPT_INTERVAL: &str = "1s";
+/// The interval of the check that replaces the tracking of an interface.
+const INTERFACE_INTERVAL: &str = "2s";
 
 struct Reader<'a> {
     omissions: &'a mut Omissions,
+    /// The user of the scripts that name none.
     script_user: Option<String>,
-    scripts: BTreeMap<String, (Check, i64)>,
+    /// Each `vrrp_script` with its default weight, by name.
+    scripts: BTreeMap<String, Tracked>,
 }
 
+/// Interprets the file of the node `name`. Sections may appear in any order, so each kind is read before those that
+/// refer to it.
 pub fn read(name: &str, items: &[Item], omissions: &mut Omissions) -> Node {
     let mut reader = Reader { omissions, script_user: None, scripts: BTreeMap::new() };
     let sections = |keyword: &'static str| items.iter().filter(move |item| item.keyword == keyword);
-    for item in sections("global_defs").flat_map(|section| &section.block) {
-        match item.keyword.as_str() {
-            "script_user" => reader.script_user = reader.user(item, &item.values),
-            _ => reader.handle_unused(item),
-        }
-    }
-    sections("vrrp_script").for_each(|item| reader.script(item));
-    let mut groups: Vec<Group> = sections("vrrp_instance").map(|item| reader.instance(item)).collect();
-    for item in sections("vrrp_sync_group") {
-        let group = reader.sync_group(item, &mut groups);
+    sections("global_defs").for_each(|section| reader.read_global_defs(section));
+    sections("vrrp_script").for_each(|section| reader.read_script(section));
+    let mut groups: Vec<Group> =
+        sections("vrrp_instance").map(|section| reader.read_instance(section)).collect();
+    for section in sections("vrrp_sync_group") {
+        let group = reader.read_sync_group(section, &mut groups);
         groups.push(group);
     }
-    let handled = ["global_defs", "vrrp_script", "vrrp_instance", "vrrp_sync_group"];
-    items
-        .iter()
-        .filter(|item| !handled.contains(&item.keyword.as_str()))
-        .for_each(|item| reader.handle_unused(item));
+    for item in items.iter().filter(|item| !SECTIONS.contains(&item.keyword.as_str())) {
+        reader.record_unused(item);
+    }
     for group in groups.extract_if(.., |group| group.addresses.is_empty()) {
         omissions.refused.push(format!("{}: '{}' has no address", group.location, group.name));
     }
@@ -97,69 +103,197 @@ fn first_value(item: &Item) -> String {
     item.values.first().cloned().unwrap_or_default()
 }
 
-/// Returns the check that corresponds to tracking a network interface.
-fn interface_check(name: &str) -> Check {
-    let parameters =
-        [("interface", name), ("fall", "1"), ("rise", "1")].map(|(name, value)| (name, value.to_owned()));
-    Check { name: name.to_owned(), interval: "2s".to_owned(), parameters: parameters.into() }
+/// Returns the value of the last line of `section` that has `keyword`.
+fn last_setting(section: &Item, keyword: &str) -> Option<String> {
+    section.block.iter().rfind(|item| item.keyword == keyword).map(first_value)
 }
 
+/// Returns the parameters with which a single result changes the state of a check, as it does in keepalived.
+fn default_thresholds() -> Parameters {
+    Parameters::from([("fall", "1".to_owned()), ("rise", "1".to_owned())])
+}
+
+/// Returns the check that corresponds to tracking a network interface without a weight.
+fn tracked_interface(name: &str) -> Tracked {
+    let mut parameters = default_thresholds();
+    parameters.insert("interface", name.to_owned());
+    let check = Check { name: name.to_owned(), interval: INTERFACE_INTERVAL.to_owned(), parameters };
+    Tracked { check, weight: BAN_WEIGHT }
+}
+
+/// The sections.
 impl Reader<'_> {
-    fn refuse(&mut self, item: &Item, problem: &str) {
-        self.omissions.refused.push(format!("{}: '{}' {problem}", item.location, item.keyword));
-    }
-
-    fn note(&mut self, text: impl Into<String>) {
-        self.omissions.notes.insert(text.into());
-    }
-
-    /// Records a keyword that is not converted: as unneeded, in a note, or as refused.
-    fn handle_unused(&mut self, item: &Item) {
-        let keyword = item.keyword.as_str();
-        if UNNEEDED.split_whitespace().any(|entry| entry == keyword)
-            || keyword.trim_start_matches("vrrp_").starts_with("garp_")
-        {
-            self.omissions.unneeded.insert(keyword.to_owned());
-        } else if MAIL.contains(&keyword) {
-            self.note("The settings for mail are left out. Create an alert with the program /usr/lib/rhapsody/alerts/mail.");
-        } else {
-            self.refuse(item, "has no equivalent");
+    fn read_global_defs(&mut self, section: &Item) {
+        for item in &section.block {
+            match item.keyword.as_str() {
+                "script_user" => self.script_user = self.parse_user(item, &item.values),
+                _ => self.record_unused(item),
+            }
         }
     }
 
-    /// Parses a number in `range`. An invalid one is refused and replaced by 1, so that reading continues.
-    fn number(&mut self, item: &Item, text: &str, range: std::ops::RangeInclusive<i64>) -> i64 {
+    /// Reads a `vrrp_script`, and stores it for the `track_script` blocks that name it.
+    fn read_script(&mut self, section: &Item) {
+        let mut parameters = default_thresholds();
+        parameters.extend(self.script_user.clone().map(|user| ("user", user)));
+        let mut interval = DEFAULT_SCRIPT_INTERVAL.to_owned();
+        let mut weight = BAN_WEIGHT;
+        for item in &section.block {
+            let mut number = || self.parse_number(item, &first_value(item), SCRIPT_NUMBERS);
+            match item.keyword.as_str() {
+                "interval" => interval = format!("{}s", number()),
+                "timeout" => _ = parameters.insert("timeout", format!("{}s", number())),
+                "fall" => _ = parameters.insert("fall", number().to_string()),
+                "rise" => _ = parameters.insert("rise", number().to_string()),
+                "weight" => weight = self.parse_weight(item, &item.values),
+                "user" => parameters.extend(self.parse_user(item, &item.values).map(|user| ("user", user))),
+                "script" if item.values.len() > 1 => self.refuse(item, "has arguments outside its quotes"),
+                "script" => _ = parameters.insert("command", self.parse_command(item)),
+                _ => self.record_unused(item),
+            }
+        }
+        if parameters.contains_key("command") {
+            let check = Check { name: first_value(section), interval, parameters };
+            self.scripts.insert(check.name.clone(), Tracked { check, weight });
+        }
+    }
+
+    fn read_instance(&mut self, section: &Item) -> Group {
+        let interface = last_setting(section, "interface");
+        // keepalived ignores nopreempt in an instance that begins as master.
+        let begins_as_master = last_setting(section, "state").as_deref() == Some("MASTER");
+        let mut group = Group {
+            name: first_value(section),
+            location: section.location.clone(),
+            priority: DEFAULT_PRIORITY,
+            preempts: begins_as_master || last_setting(section, "nopreempt").is_none(),
+            ..Group::default()
+        };
+        let mut other_items = Vec::new();
+        for item in &section.block {
+            match item.keyword.as_str() {
+                // These are read with `last_setting`.
+                "interface" | "state" | "nopreempt" | "dont_track_primary" => {}
+                "priority" => group.priority = self.parse_number(item, &first_value(item), PRIORITIES),
+                "virtual_ipaddress" | "virtual_ipaddress_excluded" => {
+                    for line in &item.block {
+                        group.addresses.extend(self.parse_address(line, interface.as_deref()));
+                    }
+                }
+                _ => other_items.push(item),
+            }
+        }
+        self.read_shared_keywords(&other_items, SectionKind::Instance, &mut group);
+        // An instance tracks its own interface too.
+        if let Some(primary) = interface.as_deref().map(tracked_interface)
+            && last_setting(section, "dont_track_primary").is_none()
+            && !group.tracked.iter().any(|tracked| tracked.check == primary.check)
+        {
+            group.tracked.push(primary);
+        }
+        group
+    }
+
+    /// Builds a sync group, and removes its members from `instances`.
+    fn read_sync_group(&mut self, section: &Item, instances: &mut Vec<Group>) -> Group {
+        let mut group =
+            Group { name: first_value(section), location: section.location.clone(), ..Group::default() };
+        let (lists, mut other_items): (Vec<&Item>, Vec<&Item>) =
+            section.block.iter().partition(|item| item.keyword == "group");
+        // The members' weights are always applied to the group, with or without this keyword.
+        other_items.retain(|item| item.keyword != "sync_group_tracking_weight");
+        let lines = lists.into_iter().flat_map(|list| &list.block);
+        for name in lines.flat_map(|line| std::iter::once(&line.keyword).chain(&line.values)) {
+            match instances.iter().position(|instance| instance.name == *name) {
+                Some(index) => self.add_member(&mut group, instances.remove(index)),
+                None => self.refuse(section, &format!("names '{name}', which is not a free vrrp_instance")),
+            }
+        }
+        self.read_shared_keywords(&other_items, SectionKind::SyncGroup, &mut group);
+        group
+    }
+
+    /// Merges an instance into its sync group. The group has the priority of its first member with an address.
+    fn add_member(&mut self, group: &mut Group, member: Group) {
+        if group.addresses.is_empty() {
+            group.priority = member.priority;
+            group.preempts = member.preempts;
+        }
+        if member.tracked.iter().any(|tracked| tracked.weight != BAN_WEIGHT) {
+            self.note(format!("{}: the weights of {} apply to the whole group.", group.name, member.name));
+        }
+        group.addresses.extend(member.addresses);
+        group.tracked.extend(member.tracked);
+        group.hooks.extend(member.hooks);
+    }
+
+    /// Reads the keywords that instances and sync groups have in common.
+    fn read_shared_keywords(&mut self, items: &[&Item], kind: SectionKind, group: &mut Group) {
+        let mut scripts = Scripts::new();
+        for &item in items {
+            match item.keyword.as_str() {
+                "track_script" | "track_interface" => self.read_tracked(item, group),
+                keyword if notify::is_keyword(keyword) => {
+                    scripts.insert(keyword, self.parse_notify_script(item));
+                }
+                _ => self.record_unused(item),
+            }
+        }
+        group.hooks.extend(notify::hooks(&scripts, kind, &group.name, self.omissions));
+    }
+
+    /// Reads a `track_script` or `track_interface` block, whose lines are `NAME [weight WEIGHT]`.
+    fn read_tracked(&mut self, list: &Item, group: &mut Group) {
+        for item in &list.block {
+            let tracked = match list.keyword.as_str() {
+                "track_script" => self.scripts.get(&item.keyword).cloned(),
+                _ => Some(tracked_interface(&item.keyword)),
+            };
+            match (tracked, &item.values[..]) {
+                (None, _) => self.refuse(item, "is not a vrrp_script with a command"),
+                (Some(tracked), []) => group.tracked.push(tracked),
+                (Some(tracked), [word, rest @ ..]) if word == "weight" => {
+                    group.tracked.push(Tracked { weight: self.parse_weight(item, rest), ..tracked });
+                }
+                _ => self.refuse(item, "may be followed only by a weight"),
+            }
+        }
+    }
+}
+
+/// The values of single lines. An invalid value is recorded in the omissions, and reading continues.
+impl Reader<'_> {
+    /// Parses a number in `range`. An invalid one is replaced by 1, which is in every range.
+    fn parse_number(&mut self, item: &Item, text: &str, range: RangeInclusive<i64>) -> i64 {
         text.parse().ok().filter(|number| range.contains(number)).unwrap_or_else(|| {
-            self.refuse(
-                item,
-                &format!("needs a whole number from {} to {}, not '{text}'", range.start(), range.end()),
-            );
+            let (min, max) = (range.start(), range.end());
+            self.refuse(item, &format!("needs a whole number from {min} to {max}, not '{text}'"));
             1
         })
     }
 
-    fn weight(&mut self, item: &Item, words: &[String]) -> i64 {
+    /// Parses `WEIGHT [noreverse]`.
+    fn parse_weight(&mut self, item: &Item, words: &[String]) -> i64 {
         if words.len() > 1 && words[1..] != ["noreverse"] {
             self.refuse(item, &format!("has '{}', which has no equivalent", words[1..].join(" ")));
         }
-        self.number(item, words.first().map_or("", String::as_str), -254..=254)
+        self.parse_number(item, words.first().map_or("", String::as_str), WEIGHTS)
     }
 
     /// Parses `USER [GROUP]`, and returns the user.
-    fn user(&mut self, item: &Item, words: &[String]) -> Option<String> {
-        if words.len() > 2 {
-            self.refuse(item, "has too many words; put a command with arguments in quotes");
-        } else if words.len() == 2 && words[0] != words[1] {
-            self.note(format!(
-                "Scripts of the user {} run with that user's own group, not {}.",
-                words[0], words[1]
-            ));
+    fn parse_user(&mut self, item: &Item, words: &[String]) -> Option<String> {
+        match words {
+            [user, group] if user != group => {
+                self.note(format!("Scripts of the user {user} run with that user's own group, not {group}."));
+            }
+            [_, _, _, ..] => self.refuse(item, "has too many words; put a command with arguments in quotes"),
+            _ => {}
         }
         words.first().cloned()
     }
 
     /// Returns the item's command, and refuses one that needs a shell. Versions of keepalived before 2 used a shell.
-    fn command(&mut self, item: &Item) -> String {
+    fn parse_command(&mut self, item: &Item) -> String {
         let text = first_value(item);
         let needs_shell =
             |word: &String| word.starts_with(['|', '&', '<', '>', ';']) || word.starts_with("2>");
@@ -173,60 +307,26 @@ impl Reader<'_> {
         text
     }
 
-    /// Reads a `vrrp_script`, and stores it for the `track_script` blocks that name it.
-    fn script(&mut self, section: &Item) {
-        let mut parameters = Parameters::from([("fall", "1".to_owned()), ("rise", "1".to_owned())]);
-        parameters.extend(self.script_user.clone().map(|user| ("user", user)));
-        let (mut interval, mut weight) = ("1s".to_owned(), 0);
-        for item in &section.block {
-            let mut count = || self.number(item, &first_value(item), 1..=86_400);
-            match item.keyword.as_str() {
-                "interval" => interval = format!("{}s", count()),
-                "timeout" => drop(parameters.insert("timeout", format!("{}s", count()))),
-                "fall" => drop(parameters.insert("fall", count().to_string())),
-                "rise" => drop(parameters.insert("rise", count().to_string())),
-                "weight" => weight = self.weight(item, &item.values),
-                "user" => parameters.extend(self.user(item, &item.values).map(|user| ("user", user))),
-                "script" if item.values.len() > 1 => self.refuse(item, "has arguments outside its quotes"),
-                "script" => drop(parameters.insert("command", self.command(item))),
-                _ => self.handle_unused(item),
-            }
-        }
-        if parameters.contains_key("command") {
-            self.scripts.insert(
-                first_value(section),
-                (Check { name: first_value(section), interval, parameters }, weight),
-            );
-        }
+    /// Parses `COMMAND [USER [GROUP]]`.
+    fn parse_notify_script(&mut self, item: &Item) -> Script {
+        let user = self.parse_user(item, item.values.get(1..).unwrap_or_default());
+        Script { command: self.parse_command(item), user: user.or_else(|| self.script_user.clone()) }
     }
 
-    fn add_tracked(&mut self, list: &Item, group: &mut Group) {
-        for item in &list.block {
-            let tracker = match list.keyword.as_str() {
-                "track_script" => self.scripts.get(&item.keyword).cloned(),
-                _ => Some((interface_check(&item.keyword), 0)),
-            };
-            match (tracker, &item.values[..]) {
-                (None, _) => self.refuse(item, "is no vrrp_script with a command"),
-                (Some(tracked), []) => group.tracked.push(tracked),
-                (Some((check, _)), [word, rest @ ..]) if word == "weight" => {
-                    group.tracked.push((check, self.weight(item, rest)))
-                }
-                _ => self.refuse(item, "may be followed only by a weight"),
-            }
-        }
-    }
-
-    fn address(&mut self, item: &Item, interface: Option<&String>) -> Option<Address> {
-        let (ip, prefix) =
-            item.keyword.split_once('/').map_or((&*item.keyword, None), |(ip, bits)| (ip, Some(bits)));
+    /// Parses `IP[/PREFIX] [OPTION VALUE]...`. `interface` is that of the instance, which the option `dev` overrides.
+    fn parse_address(&mut self, item: &Item, interface: Option<&str>) -> Option<Address> {
+        let (ip, prefix) = match item.keyword.split_once('/') {
+            Some((ip, prefix)) => (ip, Some(prefix)),
+            None => (item.keyword.as_str(), None),
+        };
         let Ok(ip) = ip.parse::<IpAddr>() else {
             self.refuse(item, "is not an address");
             return None;
         };
-        let bits = if ip.is_ipv4() { 32 } else { 128 };
-        let prefix = prefix.map_or(bits, |text| self.number(item, text, 1..=bits)) as u8;
-        let mut address = Address { ip, prefix, interface: interface.cloned(), label: None };
+        let host_prefix = if ip.is_ipv4() { IPV4_HOST_PREFIX } else { IPV6_HOST_PREFIX };
+        let prefix = prefix
+            .map_or(host_prefix, |text| self.parse_number(item, text, 1..=i64::from(host_prefix)) as u8);
+        let mut address = Address { ip, prefix, interface: interface.map(str::to_owned), label: None };
         for pair in item.values.chunks(2) {
             match (pair[0].as_str(), pair.get(1)) {
                 ("dev", Some(name)) => address.interface = Some(name.clone()),
@@ -239,101 +339,27 @@ impl Reader<'_> {
         Some(address)
     }
 
-    /// The keywords that instances and sync groups share. `kind` is the first argument of a `notify` script.
-    fn read_shared_keywords(&mut self, items: Vec<&Item>, kind: &str, group: &mut Group) {
-        let mut scripts = BTreeMap::new();
-        for item in items {
-            match item.keyword.as_str() {
-                "track_script" | "track_interface" => self.add_tracked(item, group),
-                name @ ("notify" | "notify_master" | "notify_backup" | "notify_fault" | "notify_stop") => {
-                    let user = self.user(item, item.values.get(1..).unwrap_or_default());
-                    scripts.insert(name, (self.command(item), user.or(self.script_user.clone())));
-                }
-                _ => self.handle_unused(item),
-            }
+    /// Records a keyword that is not converted: as unneeded, in a note, or as refused.
+    fn record_unused(&mut self, item: &Item) {
+        let keyword = item.keyword.as_str();
+        let is_gratuitous_arp = keyword.trim_start_matches("vrrp_").starts_with("garp_");
+        if is_gratuitous_arp || UNNEEDED_KEYWORDS.contains(&keyword) {
+            self.omissions.unneeded.insert(keyword.to_owned());
+        } else if MAIL_KEYWORDS.contains(&keyword) {
+            self.note(
+                "The settings for mail are left out. \
+                 Create an alert with the program /usr/lib/rhapsody/alerts/mail.",
+            );
+        } else {
+            self.refuse(item, "has no equivalent");
         }
-        let mut leaving = ["notify_backup", "notify_fault", "notify_stop"]
-            .into_iter()
-            .filter(|entry| scripts.contains_key(entry));
-        let used = leaving.next().unwrap_or_default();
-        for unused in leaving.filter(|name| scripts[name] != scripts[used]) {
-            self.note(format!(
-                "{}: {used} runs whenever the addresses leave a node, and {unused} never.",
-                group.name
-            ));
-        }
-        let mut add = |name: &'static str, script: Option<&(String, Option<String>)>, arguments: &str| {
-            let Some((command, user)) = script else { return };
-            let user = user.clone().map(|user| ("user", user));
-            group.hooks.push([(name, format!("{command}{arguments}"))].into_iter().chain(user).collect());
-        };
-        // A group stops in reverse order, and `notify` must run last in both directions.
-        let name = shlex::try_quote(&group.name).unwrap_or_default();
-        add("on_stop", scripts.get("notify"), &format!(" {kind} {name} BACKUP 0"));
-        add("on_stop", scripts.get(used), "");
-        add("on_start", scripts.get("notify_master"), "");
-        add("on_start", scripts.get("notify"), &format!(" {kind} {name} MASTER 0"));
     }
 
-    fn instance(&mut self, section: &Item) -> Group {
-        let value =
-            |keyword: &str| section.block.iter().rfind(|item| item.keyword == keyword).map(first_value);
-        let (device, mut rest) = (value("interface"), Vec::new());
-        // keepalived ignores nopreempt in an instance that begins as master.
-        let preempts = value("nopreempt").is_none() || value("state").as_deref() == Some("MASTER");
-        let mut group = Group {
-            name: first_value(section),
-            location: section.location.clone(),
-            priority: DEFAULT_PRIORITY,
-            preempts,
-            ..Group::default()
-        };
-        for item in &section.block {
-            match item.keyword.as_str() {
-                "interface" | "state" | "nopreempt" | "dont_track_primary" => {}
-                "priority" => group.priority = self.number(item, &first_value(item), 1..=255),
-                "virtual_ipaddress" | "virtual_ipaddress_excluded" => {
-                    group
-                        .addresses
-                        .extend(item.block.iter().filter_map(|line| self.address(line, device.as_ref())));
-                }
-                _ => rest.push(item),
-            }
-        }
-        self.read_shared_keywords(rest, "INSTANCE", &mut group);
-        let is_tracked =
-            |name: &String| group.tracked.iter().any(|(check, _)| *check == interface_check(name));
-        let device = device.filter(|name| value("dont_track_primary").is_none() && !is_tracked(name));
-        group.tracked.extend(device.map(|name| (interface_check(&name), 0)));
-        group
+    fn refuse(&mut self, item: &Item, problem: &str) {
+        self.omissions.refused.push(format!("{}: '{}' {problem}", item.location, item.keyword));
     }
 
-    /// Builds a sync group, and removes its members from `instances`. The group has the priority of its first member.
-    fn sync_group(&mut self, section: &Item, instances: &mut Vec<Group>) -> Group {
-        let mut group =
-            Group { name: first_value(section), location: section.location.clone(), ..Group::default() };
-        let (lists, mut rest): (Vec<&Item>, Vec<&Item>) =
-            section.block.iter().partition(|item| item.keyword == "group");
-        rest.retain(|item| item.keyword != "sync_group_tracking_weight");
-        for item in lists.into_iter().flat_map(|list| &list.block) {
-            for name in [&item.keyword].into_iter().chain(&item.values) {
-                let Some(at) = instances.iter().position(|instance| instance.name == *name) else {
-                    self.refuse(section, &format!("names '{name}', which is no free vrrp_instance"));
-                    continue;
-                };
-                let member = instances.remove(at);
-                if group.addresses.is_empty() {
-                    (group.priority, group.preempts) = (member.priority, member.preempts);
-                }
-                if member.tracked.iter().any(|(_, weight)| *weight != 0) {
-                    self.note(format!("{}: the weights of {name} apply to the whole group.", group.name));
-                }
-                group.addresses.extend(member.addresses);
-                group.tracked.extend(member.tracked);
-                group.hooks.extend(member.hooks);
-            }
-        }
-        self.read_shared_keywords(rest, "GROUP", &mut group);
-        group
+    fn note(&mut self, text: impl Into<String>) {
+        self.omissions.notes.insert(text.into());
     }
 }

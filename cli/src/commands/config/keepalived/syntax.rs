@@ -1,11 +1,20 @@
 //! The syntax of keepalived.conf(5): lines of words, blocks in braces, comments, quotes and includes.
 
 use std::path::{Path, PathBuf};
+use std::str::Chars;
 
 /// The maximum nesting of blocks, and of includes.
 const DEPTH_MAX: usize = 16;
+/// The maximum number of files that one configuration reads.
 const FILES_MAX: usize = 1000;
+/// `include` and its variants, which are all treated alike.
 const INCLUDES: [&str; 6] = ["include", "includer", "includem", "includew", "includeb", "includea"];
+
+/// A file with its content.
+pub struct Source {
+    pub path: PathBuf,
+    pub text: String,
+}
 
 /// A line, with the block that follows it.
 #[derive(Debug, Clone, PartialEq)]
@@ -19,78 +28,80 @@ pub struct Item {
 
 #[derive(PartialEq)]
 enum Token {
+    /// The words up to the next brace or the end of the line. There is at least one.
     Words(Vec<String>),
     Open,
     Close,
 }
 
-/// Takes the including file and a pattern, and returns the files that match with their texts.
-pub type Include<'a> = &'a dyn Fn(&Path, &str) -> Result<Vec<(PathBuf, String)>, String>;
+/// Takes the including file and a pattern, and returns the files that match.
+pub type Include<'a> = &'a dyn Fn(&Path, &str) -> Result<Vec<Source>, String>;
 
 struct Reader<'a> {
     include: Include<'a>,
-    files: usize,
+    files_read: usize,
     /// The items of each open block, the outermost first. The last item of each owns the next block.
-    open: Vec<Vec<Item>>,
+    open_blocks: Vec<Vec<Item>>,
 }
 
-pub fn parse(path: &Path, text: &str, include: Include<'_>) -> Result<Vec<Item>, String> {
-    let mut reader = Reader { include, files: 0, open: vec![Vec::new()] };
-    reader.file(path, text, 0)?;
-    let items = reader.open.pop().unwrap_or_default();
-    match reader.open.last().and_then(|outer| outer.last()) {
+/// Returns the top-level items of a file. Included files are inserted in place.
+pub fn parse(source: &Source, include: Include<'_>) -> Result<Vec<Item>, String> {
+    let mut reader = Reader { include, files_read: 0, open_blocks: vec![Vec::new()] };
+    reader.read_file(source, 0)?;
+    let items = reader.open_blocks.pop().unwrap_or_default();
+    match reader.open_blocks.last().and_then(|outer| outer.last()) {
         Some(owner) => Err(format!("{}: the block of '{}' is not closed", owner.location, owner.keyword)),
         None => Ok(items),
     }
 }
 
 impl Reader<'_> {
-    fn file(&mut self, path: &Path, text: &str, depth: usize) -> Result<(), String> {
-        self.files += 1;
-        if depth > DEPTH_MAX || self.files > FILES_MAX {
+    /// `depth` is the number of includes that have led to this file.
+    fn read_file(&mut self, source: &Source, depth: usize) -> Result<(), String> {
+        let path = source.path.as_path();
+        self.files_read += 1;
+        if depth > DEPTH_MAX || self.files_read > FILES_MAX {
             return Err(format!("{}: too many includes; does a file include itself?", path.display()));
         }
-        for (index, line) in text.lines().enumerate() {
+        for (index, line) in source.text.lines().enumerate() {
             let location = format!("{}:{}", path.display(), index + 1);
-            let at = |problem: &str| format!("{location}: {problem}");
-            let tokens = tokens(line).ok_or_else(|| at("a quote is not closed"))?;
+            let located = |problem: &str| format!("{location}: {problem}");
+            let tokens = tokenize(line).ok_or_else(|| located("a quote is not closed"))?;
             let has_braces = tokens.contains(&Token::Open);
             for token in tokens {
                 match token {
                     Token::Words(words) if INCLUDES.contains(&words[0].as_str()) => {
-                        let ([_, pattern], false) = (&words[..], has_braces) else {
-                            return Err(at("an include must have one file or pattern, without braces"));
-                        };
-                        for (path, text) in (self.include)(path, pattern).map_err(|problem| at(&problem))? {
-                            self.file(&path, &text, depth + 1)?;
+                        if words.len() != 2 || has_braces {
+                            return Err(located("an include must have one file or pattern, without braces"));
+                        }
+                        for included in
+                            (self.include)(path, &words[1]).map_err(|problem| located(&problem))?
+                        {
+                            self.read_file(&included, depth + 1)?;
                         }
                     }
-                    token => self.add(token, &location).map_err(at)?,
+                    token => self.add_token(token, &location).map_err(located)?,
                 }
             }
         }
         Ok(())
     }
 
-    fn add(&mut self, token: Token, location: &str) -> Result<(), &'static str> {
-        let innermost = self.open.len() - 1;
+    fn add_token(&mut self, token: Token, location: &str) -> Result<(), &'static str> {
+        let innermost = self.open_blocks.len() - 1;
         match token {
             Token::Words(mut values) => {
                 let keyword = values.remove(0);
-                self.open[innermost].push(Item {
-                    keyword,
-                    values,
-                    block: Vec::new(),
-                    location: location.to_owned(),
-                });
+                let item = Item { keyword, values, block: Vec::new(), location: location.to_owned() };
+                self.open_blocks[innermost].push(item);
             }
-            Token::Open if self.open[innermost].is_empty() => return Err("'{' follows no keyword"),
+            Token::Open if self.open_blocks[innermost].is_empty() => return Err("'{' follows no keyword"),
             Token::Open if innermost >= DEPTH_MAX => return Err("the blocks are nested too deeply"),
-            Token::Open => self.open.push(Vec::new()),
+            Token::Open => self.open_blocks.push(Vec::new()),
             Token::Close if innermost == 0 => return Err("'}' closes no block"),
             Token::Close => {
-                let block = self.open.remove(innermost);
-                if let Some(owner) = self.open[innermost - 1].last_mut() {
+                let block = self.open_blocks.remove(innermost);
+                if let Some(owner) = self.open_blocks[innermost - 1].last_mut() {
                     owner.block.extend(block);
                 }
             }
@@ -99,27 +110,39 @@ impl Reader<'_> {
     }
 }
 
-/// Splits a line into tokens. Returns `None` if a quote is not closed.
-fn tokens(line: &str) -> Option<Vec<Token>> {
-    let (mut tokens, mut words, mut word) = (Vec::new(), Vec::new(), None::<String>);
+/// Splits a line into tokens. `#` and `!` begin a comment. Returns `None` if a quote is not closed.
+fn tokenize(line: &str) -> Option<Vec<Token>> {
+    let mut tokens = Vec::new();
+    // The current word is `Some` even while it is empty, because `""` is a word.
+    let mut word: Option<String> = None;
     let mut chars = line.chars();
-    loop {
-        let next = chars.next().filter(|c| !matches!(c, '#' | '!'));
-        match next {
-            Some(quote @ ('"' | '\'')) => quoted(&mut chars, quote, word.get_or_insert_default())?,
-            Some(c) if c.is_whitespace() => words.extend(word.take()),
-            Some('{' | '}') | None => {
-                words.extend(word.take());
-                tokens.extend((!words.is_empty()).then(|| Token::Words(std::mem::take(&mut words))));
-                let Some(brace) = next else { return Some(tokens) };
-                tokens.push(if brace == '{' { Token::Open } else { Token::Close });
+    while let Some(c) = chars.next() {
+        match c {
+            '#' | '!' => break,
+            '"' | '\'' => read_quoted(&mut chars, c, word.get_or_insert_default())?,
+            '{' | '}' => {
+                end_word(&mut word, &mut tokens);
+                tokens.push(if c == '{' { Token::Open } else { Token::Close });
             }
-            Some(c) => word.get_or_insert_default().push(c),
+            _ if c.is_whitespace() => end_word(&mut word, &mut tokens),
+            _ => word.get_or_insert_default().push(c),
         }
+    }
+    end_word(&mut word, &mut tokens);
+    Some(tokens)
+}
+
+/// Moves the current word, if there is one, to the end of `tokens`.
+fn end_word(word: &mut Option<String>, tokens: &mut Vec<Token>) {
+    let Some(word) = word.take() else { return };
+    match tokens.last_mut() {
+        Some(Token::Words(words)) => words.push(word),
+        _ => tokens.push(Token::Words(vec![word])),
     }
 }
 
-fn quoted(chars: &mut std::str::Chars<'_>, quote: char, word: &mut String) -> Option<()> {
+/// Appends the text up to the closing `quote` to `word`. Returns `None` if the line ends first.
+fn read_quoted(chars: &mut Chars<'_>, quote: char, word: &mut String) -> Option<()> {
     loop {
         match chars.next()? {
             c if c == quote => return Some(()),

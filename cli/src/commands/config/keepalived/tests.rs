@@ -1,7 +1,9 @@
 //! Tests of `config import-keepalived`, from the text of keepalived.conf to the cluster file.
 
+use super::syntax::Source;
 use super::*;
 
+/// The file of the preferred node. It includes [`SCRIPTS`].
 const PRIMARY: &str = r#"! Configuration File for keepalived
 global_defs
 {
@@ -21,19 +23,30 @@ vrrp_instance VI_1 {
     notify_master "/usr/local/bin/role 'now master'" joe
 }
 "#;
+/// The content of scripts.conf, with DOS line ends.
 const SCRIPTS: &str =
     "vrrp_script haproxy{\r\n script \"killall -0 haproxy\"\r\n weight -20\r\n fall 2\r\n}\r\n";
 
+/// Parses `text` as k.conf. An include of any file but scripts.conf yields `text` again.
 fn parse(text: &str) -> Result<Vec<syntax::Item>, String> {
-    let include = |_: &Path, name: &str| {
-        Ok(vec![(name.into(), if name == "scripts.conf" { SCRIPTS } else { text }.to_owned())])
+    let source = |name: &str| {
+        let text = if name == "scripts.conf" { SCRIPTS } else { text };
+        Source { path: name.into(), text: text.to_owned() }
     };
-    syntax::parse(Path::new("k.conf"), text, &include)
+    syntax::parse(&source("k.conf"), &|_: &Path, name: &str| Ok(vec![source(name)]))
 }
 
-fn imported(texts: &[&str], force: bool) -> Result<String, String> {
-    let files = texts.iter().zip(1..).map(|(text, number)| Ok((format!("n{number}"), parse(text)?)));
-    import(&files.collect::<Result<Vec<_>, String>>()?, force).map(|(text, _)| text)
+/// Parses the texts as the files of the nodes n1, n2 and so on.
+fn node_files(texts: &[&str]) -> Result<NodeFiles, String> {
+    texts.iter().zip(1..).map(|(text, number)| Ok((format!("n{number}"), parse(text)?))).collect()
+}
+
+fn imported(texts: &[&str]) -> Result<String, String> {
+    import(&node_files(texts)?, false).map(|(text, _)| text)
+}
+
+fn imported_with_force(texts: &[&str]) -> Result<String, String> {
+    import(&node_files(texts)?, true).map(|(text, _)| text)
 }
 
 fn assert_has(text: &str, parts: &[&str]) {
@@ -45,7 +58,7 @@ fn two_nodes_become_one_group() {
     let backup =
         PRIMARY.replace("110", "100").replace("VI_1", "other").replace("track_script { haproxy }", "");
     assert_has(
-        &imported(&[PRIMARY, &backup], false).unwrap(),
+        &imported(&[PRIMARY, &backup]).unwrap(),
         &[
             "# Not needed without VRRP: authentication, router_id\n",
             r#"parameters = { ip = "192.0.2.10", cidr_netmask = 24, nic = "eth0", iflabel = "1" }"#,
@@ -63,10 +76,10 @@ fn two_nodes_become_one_group() {
 
 #[test]
 fn a_sync_group_joins_its_instances() {
-    let more = "vrrp_sync_group both {\n group {\n VI_1\n VI_2\n }\n notify /bin/n\n}\n\
+    let sync_group = "vrrp_sync_group both {\n group {\n VI_1\n VI_2\n }\n notify /bin/n\n}\n\
                 vrrp_instance VI_2 {\n virtual_ipaddress { 2001:db8::1 dev eth1 }\n}";
     assert_has(
-        &imported(&[&format!("{PRIMARY}{more}")], false).unwrap(),
+        &imported(&[&format!("{PRIMARY}{sync_group}")]).unwrap(),
         &[
             "[groups.both]\nmembers = [\"ip-192-0-2-10\", \"ip-2001-db8--1\", ",
             "\"/bin/n GROUP both MASTER 0\"",
@@ -83,10 +96,14 @@ fn unsupported_settings_are_refused_with_name_and_line() {
         "k.conf:11: 'priority' needs",
         "k.conf:19: 'virtual_server'",
     ];
-    assert_has(&imported(&[&text], false).unwrap_err(), &refusals);
-    assert_has(&imported(&[&text], true).unwrap(), &refusals);
-    let more = PRIMARY.replace("eth0:1", "eth0:1\n192.0.2.11");
-    assert_has(&imported(&[PRIMARY, &more], true).unwrap_err(), &["both have 192.0.2.10"]);
+    assert_has(&imported(&[&text]).unwrap_err(), &refusals);
+    assert_has(&imported_with_force(&[&text]).unwrap(), &refusals);
+}
+
+#[test]
+fn instances_that_share_only_some_addresses_are_an_error_even_with_force() {
+    let two_addresses = PRIMARY.replace("eth0:1", "eth0:1\n192.0.2.11");
+    assert_has(&imported_with_force(&[PRIMARY, &two_addresses]).unwrap_err(), &["both have 192.0.2.10"]);
 }
 
 #[test]
@@ -104,7 +121,8 @@ fn syntax_errors_are_reported() {
 
 #[test]
 fn shuffled_words_give_an_error_or_a_file_that_can_be_read() {
-    let (mut random, mut accepted) = (fastrand::Rng::with_seed(1), 0);
+    let mut random = fastrand::Rng::with_seed(1);
+    let mut accepted = 0;
     let words: Vec<&str> = PRIMARY.split(' ').chain(["é", "\0", "\"", "\\", "{", "}", "\n"]).collect();
     for _ in 0..1000 {
         let mut text: Vec<&str> = PRIMARY.split(' ').collect();
@@ -112,10 +130,10 @@ fn shuffled_words_give_an_error_or_a_file_that_can_be_read() {
             let at = random.usize(..text.len());
             text[at] = words[random.usize(..words.len())];
         }
-        if let Ok(file) = imported(&[&text.join(" "), PRIMARY], true) {
+        if let Ok(file) = imported_with_force(&[&text.join(" "), PRIMARY]) {
             assert!(rhapsody_ops::plan::Wanted::parse(&file).is_ok(), "{file}");
             accepted += 1;
         }
     }
-    assert!(accepted > 100);
+    assert!(accepted > 100, "too few of the inputs were valid to test the output");
 }

@@ -80,7 +80,7 @@ pub fn run(config: Config, words: &[String]) -> Outcome {
         shows_keys: false,
     };
     watch.config.show.colours =
-        matches!(watch.destination, Destination::Screen(_)) && crate::colour::is_wanted();
+        matches!(watch.destination, Destination::Screen(_)) && crate::colour::is_enabled();
     watch.run_loop(&receiver)
 }
 

@@ -1,19 +1,21 @@
-//! `cluster start`, `stop`, `enable` and `disable`, which all take a list of nodes.
+//! `cluster start`, `stop`, `kill`, `enable` and `disable`: control the cluster's daemons.
 
 use crate::Done;
+use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_rest as rest;
+use rhapsody_rest::Nothing;
 use rhapsody_rest::cluster::Where;
 
 pub fn start(context: &mut Context, words: &[String]) -> Done {
-    let mut request = targets(context, words)?;
+    let mut request = select_nodes(context, words)?;
     request.wait = context.wait()?;
     context.run(rest::CLUSTER_START, &request)
 }
 
 pub fn stop(context: &mut Context, words: &[String]) -> Done {
-    let mut request = targets(context, words)?;
+    let mut request = select_nodes(context, words)?;
     // A stop always waits, but a mistyped time is still an error.
     context.wait()?;
     request.force_flags = context.force_flags();
@@ -22,25 +24,41 @@ pub fn stop(context: &mut Context, words: &[String]) -> Done {
         return Err(Failure::message("--pacemaker and --corosync act only on this node"));
     }
     // `--pacemaker` alone stops the resources, and leaves the node a member.
-    request.force_flags.0.extend((pacemaker && !corosync).then(|| "KEEP_MEMBERSHIP".to_owned()));
+    if pacemaker && !corosync {
+        request.force_flags.0.push("KEEP_MEMBERSHIP".to_owned());
+    }
     crate::dry_run::run_or_preview(context, rest::CLUSTER_STOP, &request)
 }
 
+/// Kills the daemons of this node.
+pub fn kill(context: &mut Context, words: &[String]) -> Done {
+    no_arguments(words)?;
+    context.run(rest::CLUSTER_KILL, &Nothing {})
+}
+
 pub fn enable(context: &mut Context, words: &[String]) -> Done {
-    let request = targets(context, words)?;
+    let request = select_nodes(context, words)?;
     context.run(rest::CLUSTER_ENABLE, &request)
 }
 
 pub fn disable(context: &mut Context, words: &[String]) -> Done {
-    let request = targets(context, words)?;
+    let request = select_nodes(context, words)?;
     context.run(rest::CLUSTER_DISABLE, &request)
 }
 
 /// Selects all nodes with `--all`, or the named nodes, or by default the local node.
-fn targets(context: &Context, words: &[String]) -> Result<Where, Failure> {
+fn select_nodes(context: &Context, words: &[String]) -> Result<Where, Failure> {
     let all = context.options.has("--all");
     if all && !words.is_empty() {
         return Err(Failure::message("Cannot specify both --all and a list of nodes."));
     }
     Ok(Where { nodes: words.to_vec(), all, ..Where::default() })
+}
+
+/// Refuses `--wait` without `--start`, in the commands that may start new nodes.
+pub fn check_wait_has_start(context: &Context) -> Done {
+    if context.options.has("--wait") && !context.options.has("--start") {
+        return Err(Failure::message("Cannot specify '--wait' without specifying '--start'"));
+    }
+    Ok(())
 }

@@ -1,0 +1,78 @@
+//! Converts keepalived's `notify` scripts to the parameters of `ocf:rhapsody:Hook` resources.
+
+use super::Omissions;
+use super::model::Parameters;
+use std::collections::BTreeMap;
+
+/// The keywords for the ways in which a node loses the addresses. A hook has only `on_stop`, which gets the first of
+/// these that is set.
+const LEAVING_KEYWORDS: [&str; 3] = ["notify_backup", "notify_fault", "notify_stop"];
+
+#[derive(PartialEq)]
+pub struct Script {
+    pub command: String,
+    pub user: Option<String>,
+}
+
+/// The scripts of one section, by their keyword.
+pub type Scripts<'a> = BTreeMap<&'a str, Script>;
+
+/// The kind of section that has the scripts.
+#[derive(Clone, Copy)]
+pub enum SectionKind {
+    Instance,
+    SyncGroup,
+}
+
+pub fn is_keyword(keyword: &str) -> bool {
+    matches!(keyword, "notify" | "notify_master") || LEAVING_KEYWORDS.contains(&keyword)
+}
+
+/// Returns the hooks of the section `name`, in the order in which they start.
+pub fn hooks(
+    scripts: &Scripts<'_>,
+    kind: SectionKind,
+    name: &str,
+    omissions: &mut Omissions,
+) -> Vec<Parameters> {
+    let leaving = leaving_script(scripts, name, omissions);
+    let notify = scripts.get("notify");
+    // A group stops in reverse order, and `notify` must run last in both directions.
+    let hooks = [
+        notify.map(|script| script.hook("on_stop", &notify_arguments(kind, name, "BACKUP"))),
+        leaving.map(|script| script.hook("on_stop", "")),
+        scripts.get("notify_master").map(|script| script.hook("on_start", "")),
+        notify.map(|script| script.hook("on_start", &notify_arguments(kind, name, "MASTER"))),
+    ];
+    hooks.into_iter().flatten().collect()
+}
+
+/// Selects the script that runs when the addresses leave a node, and notes the different ones that are dropped.
+fn leaving_script<'a>(scripts: &'a Scripts<'_>, name: &str, omissions: &mut Omissions) -> Option<&'a Script> {
+    let mut candidates =
+        LEAVING_KEYWORDS.into_iter().filter_map(|keyword| Some((keyword, scripts.get(keyword)?)));
+    let (used, script) = candidates.next()?;
+    for (unused, _) in candidates.filter(|(_, other)| *other != script) {
+        let note = format!("{name}: {used} runs whenever the addresses leave a node, and {unused} never.");
+        omissions.notes.insert(note);
+    }
+    Some(script)
+}
+
+/// Formats the arguments that keepalived appends to a `notify` script. The last one, the priority, is always 0 here.
+fn notify_arguments(kind: SectionKind, name: &str, state: &str) -> String {
+    let kind = match kind {
+        SectionKind::Instance => "INSTANCE",
+        SectionKind::SyncGroup => "GROUP",
+    };
+    format!(" {kind} {} {state} 0", shlex::try_quote(name).unwrap_or_default())
+}
+
+impl Script {
+    /// Returns a hook that runs this script on `event`, which is the parameter `on_start` or `on_stop`.
+    fn hook(&self, event: &'static str, arguments: &str) -> Parameters {
+        let mut parameters = Parameters::from([(event, format!("{}{arguments}", self.command))]);
+        parameters.extend(self.user.clone().map(|user| ("user", user)));
+        parameters
+    }
+}

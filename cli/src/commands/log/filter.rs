@@ -1,0 +1,88 @@
+//! `--node` and `--resource`: selects the lines of the log that concern a node or a resource.
+
+use super::merge::Entry;
+use crate::compat::store::Store;
+use crate::options::Options;
+use rhapsody_api::core::{Event, EventData, Topic};
+use rhapsody_cib::Cib;
+
+pub struct Filter {
+    node: Option<String>,
+    /// The named resource, or the primitives in it.
+    resources: Option<Vec<String>>,
+}
+
+impl Filter {
+    pub fn from_options(options: &Options) -> Filter {
+        // The log is also read while the cluster is down, and for resources that have been removed.
+        let resources = options.value("--resource").map(|id| {
+            local_cib(options).and_then(|cib| primitives_in(&cib, id)).unwrap_or_else(|| vec![id.to_owned()])
+        });
+        Filter { node: options.value("--node").map(str::to_owned), resources }
+    }
+
+    pub fn accepts(&self, entry: &Entry<'_>) -> bool {
+        let matches_resource = self
+            .resources
+            .as_ref()
+            .is_none_or(|ids| ids.iter().any(|id| is_about(entry, entry.event.resource(), id)));
+        let matches_node = self
+            .node
+            .as_deref()
+            .is_none_or(|node| node == entry.node || is_about(entry, entry.event.node(), node));
+        matches_resource && matches_node
+    }
+}
+
+/// Returns this node's CIB, or `None` if it cannot be read or the command is for another host.
+fn local_cib(options: &Options) -> Option<Cib> {
+    if options.has("--host") {
+        return None;
+    }
+    Store::open_ignoring_shadow("rhapsody log").ok()?.cib().ok()
+}
+
+/// Returns the ids of the primitives in a resource.
+fn primitives_in(cib: &Cib, id: &str) -> Option<Vec<String>> {
+    let resource = cib.descendants(cib.resources()?).find(|element| cib.attr(*element, "id") == Some(id))?;
+    let primitives = cib.descendants(resource).filter(|element| cib.name(*element) == "primitive");
+    Some(primitives.filter_map(|element| cib.attr(element, "id")).map(str::to_owned).collect())
+}
+
+/// Returns whether the entry concerns the node or resource `name`. `subject` is the one in the event's fields, if any.
+fn is_about(entry: &Entry<'_>, subject: Option<&str>, name: &str) -> bool {
+    match subject {
+        // `web:1` is an instance of `web`.
+        Some(subject) => subject == name || subject.split(':').next() == Some(name),
+        None if has_several_subjects(entry.event) => {
+            entry.line.text.split(' ').any(|word| word.trim_end_matches(['.', ',']) == name)
+        }
+        None => false,
+    }
+}
+
+/// Returns whether each line of the event names its own nodes or resources.
+fn has_several_subjects(event: &Event) -> bool {
+    let data = event.data();
+    matches!(data, EventData::ViewInstalled { .. } | EventData::Change { .. })
+        || data.topic() == Topic::Transition
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::log::test_event;
+    use rhapsody_story::Story;
+    use serde_json::json;
+
+    #[test]
+    fn the_node_filter_shows_the_loss_of_that_node() {
+        let lost = test_event(0, "view_installed", json!({"members": ["n1"], "before": ["n1", "n2", "n3"]}));
+        let filter = Filter { node: Some("n2".into()), resources: None };
+        let lines = Story::default().tell(&lost);
+        let entries = lines.into_iter().map(|line| Entry { node: "n1", event: &lost, line });
+        let shown: String =
+            entries.filter(|entry| filter.accepts(entry)).map(|entry| entry.line.text).collect();
+        assert!(shown.contains("Node n2 is lost.") && !shown.contains("n3"), "{shown}");
+    }
+}

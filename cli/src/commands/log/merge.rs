@@ -1,0 +1,125 @@
+//! Merges the journals of several nodes into one log.
+
+use rhapsody_api::core::Event;
+use rhapsody_rest::journal::OfNode;
+use rhapsody_story::{Line, Story};
+use std::collections::BTreeMap;
+
+/// Equal lines from different nodes within this time, which allows for clock skew, count as one event.
+const DUPLICATE_WINDOW_MS: u64 = 5_000;
+
+/// A line of the merged log.
+pub struct Entry<'a> {
+    /// The node whose journal has the event.
+    pub node: &'a str,
+    pub event: &'a Event,
+    pub line: Line,
+}
+
+/// Where and when a line was last added to the log.
+struct Occurrence {
+    journal: usize,
+    wall_ms: u64,
+}
+
+/// Orders the lines of all journals by time. A line that several nodes have appears only once. Also returns the
+/// formatter of the first journal, with which `--follow` continues.
+pub fn merge(journals: &[OfNode]) -> (Vec<Entry<'_>>, Story) {
+    let mut formatters: Vec<Story> = journals.iter().map(|_| Story::default()).collect();
+    let mut occurrences: BTreeMap<String, Occurrence> = BTreeMap::new();
+    let mut entries: Vec<Entry<'_>> = Vec::new();
+    for (journal, event) in events_by_time(journals) {
+        for (other, formatter) in formatters.iter_mut().enumerate() {
+            if other != journal {
+                formatter.overhear(event);
+            }
+        }
+        for line in formatters[journal].tell(event) {
+            let is_duplicate = occurrences.get(&line.text).is_some_and(|earlier| {
+                earlier.journal != journal
+                    && event.wall_ms.saturating_sub(earlier.wall_ms) <= DUPLICATE_WINDOW_MS
+            });
+            if !is_duplicate {
+                occurrences.insert(line.text.clone(), Occurrence { journal, wall_ms: event.wall_ms });
+                entries.push(Entry { node: &journals[journal].node, event, line });
+            }
+        }
+        if let Some((disproved_text, correction)) = formatters[journal].take_withdrawn()
+            && let Some(entry) = entries.iter_mut().rfind(|entry| entry.line.text == disproved_text)
+        {
+            entry.line = correction;
+        }
+    }
+    (entries, formatters.into_iter().next().unwrap_or_default())
+}
+
+/// Returns the events to format, each with the index of its journal.
+fn events_by_time(journals: &[OfNode]) -> Vec<(usize, &Event)> {
+    let mut events = Vec::new();
+    for (index, journal) in journals.iter().enumerate() {
+        let needed = journal.events.iter().filter(|event| is_needed(event, journals));
+        events.extend(needed.map(|event| (index, event)));
+    }
+    events.sort_by_key(|(_, event)| event.wall_ms);
+    events
+}
+
+/// A node's own record of an event is preferred. Another node's copy of an operation is needed only if the journal of
+/// the node that ran it is missing. A single journal is shown in full.
+fn is_needed(event: &Event, journals: &[OfNode]) -> bool {
+    if !event.is_elsewhere() || journals.len() == 1 {
+        return true;
+    }
+    event.resource().is_some() && journals.iter().all(|journal| event.node() != Some(journal.node.as_str()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::commands::log::test_event;
+    use serde_json::json;
+
+    #[test]
+    fn the_logs_of_all_nodes_are_merged() {
+        let view =
+            |at: u64, members: &[&str]| test_event(at, "view_installed", json!({ "members": members }));
+        let started = json!({
+            "node": "n3", "resource": "web", "operation": "start", "phase": "done",
+            "rc": 0, "exec_ms": 5,
+        });
+        let journals = [
+            OfNode {
+                node: "n1".into(),
+                events: vec![
+                    view(0, &["n1", "n2", "n3"]),
+                    view(10_000, &["n1", "n3"]),
+                    test_event(10_100, "transition", json!({"phase": "start"})),
+                    test_event(10_500, "transition", json!({"phase": "end"})),
+                ],
+            },
+            OfNode {
+                node: "n3".into(),
+                events: vec![
+                    view(1, &["n1", "n2", "n3"]),
+                    view(10_001, &["n1", "n3"]),
+                    test_event(10_200, "operation", started),
+                ],
+            },
+        ];
+        let (entries, _) = merge(&journals);
+        let lines: Vec<String> =
+            entries.iter().map(|entry| format!("{} {}", entry.node, entry.line.text)).collect();
+        assert_eq!(
+            lines,
+            [
+                "n1 Node n1 is online.",
+                "n1 Node n2 is online.",
+                "n1 Node n3 is online.",
+                "n1 Node n2 is lost.",
+                "n1 Start fail-over: node n2 is lost.",
+                "n3 Resource web started on n3. (rc=0, 0.005 s)",
+                "n1 Fail-over is complete after 0.200 s: web on n3.",
+            ]
+        );
+    }
+}

@@ -1,0 +1,201 @@
+//! `log`: prints the cluster's events, with one short line for each.
+
+mod filter;
+mod merge;
+pub mod time;
+
+use super::{Noun, Verb, no_arguments};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::options::Options;
+use crate::target_file::now;
+use crate::{Done, colour};
+use filter::Filter;
+use merge::Entry;
+use rhapsody_api::core::EventData;
+use rhapsody_client::ClientError;
+use rhapsody_engine::session::Session;
+use rhapsody_rest as rest;
+use rhapsody_rest::journal::{Log, OfNode};
+use rhapsody_story::Story;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use time::{DAY_S, to_timestamp};
+
+pub const NOUN: Noun = Noun {
+    name: "log",
+    verbs: &[Verb {
+        words: "",
+        options: &[
+            "--since",
+            "--until",
+            "--node",
+            "--resource",
+            "--all",
+            "--follow",
+            "--full",
+            "--output-format",
+            "--request-timeout",
+        ],
+        run,
+    }],
+};
+
+/// The timeout of one wait for an event with `--follow`. When it expires, the wait starts again.
+const EVENT_TIMEOUT: Duration = Duration::from_secs(3600);
+
+#[derive(Clone, Copy, PartialEq)]
+enum Format {
+    Text,
+    Json,
+}
+
+/// One line of the JSON output.
+#[derive(Serialize)]
+struct JsonLine<'a> {
+    wall_ms: u64,
+    node: &'a str,
+    priority: &'a str,
+    text: &'a str,
+    event: &'a str,
+    fields: &'a serde_json::Value,
+}
+
+fn run(context: &mut Context, words: &[String]) -> Done {
+    no_arguments(words)?;
+    let filter = Filter::from_options(&context.options);
+    let format = if context.format(&["text", "json"])? == "json" { Format::Json } else { Format::Text };
+    let request = request_from_options(&context.options)?;
+    let journals = context.run(rest::LOG, &request)?;
+    let (mut entries, formatter) = merge::merge(&journals);
+    entries.retain(|entry| filter.accepts(entry));
+    if format == Format::Text && !context.options.has("--full") {
+        entries = without_finished_starts(entries);
+    }
+    for entry in &entries {
+        print_entry(context, entry, format);
+    }
+    if context.options.has("--follow") {
+        return follow(context, journals.first(), formatter, &filter, format);
+    }
+    Ok(())
+}
+
+/// Selects the nodes and the period, which by default is the last day.
+fn request_from_options(options: &Options) -> Result<Log, Failure> {
+    let until = time::from_option(options, "--until")?;
+    let since = time::from_option(options, "--since")?.unwrap_or(until.unwrap_or_else(now) - DAY_S);
+    let all = options.has("--all");
+    if options.has("--follow") && (all || until.is_some()) {
+        return Err(Failure::message(
+            "--follow shows only this node, and cannot be used with --all or --until",
+        ));
+    }
+    if until.is_some_and(|until| since > until) {
+        return Err(Failure::message("--since is later than --until"));
+    }
+    Ok(Log { from: to_timestamp(since), to: to_timestamp(until.unwrap_or_else(now)), all })
+}
+
+/// Drops the line for the start of each operation whose result follows.
+fn without_finished_starts(entries: Vec<Entry<'_>>) -> Vec<Entry<'_>> {
+    let mut slots: Vec<Option<Entry<'_>>> = Vec::new();
+    // The slot of each running operation's start, by node, resource and action.
+    let mut running = BTreeMap::new();
+    for entry in entries {
+        match entry.event.data() {
+            EventData::OperationStarted { node, resource, operation, .. } => {
+                running.insert((node, resource, operation), slots.len());
+            }
+            EventData::OperationDone { node, resource, operation, .. } => {
+                if let Some(start) = running.remove(&(node, resource, operation)) {
+                    slots[start] = None;
+                }
+            }
+            _ => {}
+        }
+        slots.push(Some(entry));
+    }
+    slots.into_iter().flatten().collect()
+}
+
+/// Prints this node's new events until an error occurs. `formatter` has already processed `journal`.
+fn follow(
+    context: &mut Context,
+    journal: Option<&OfNode>,
+    mut formatter: Story,
+    filter: &Filter,
+    format: Format,
+) -> Done {
+    context.flush()?;
+    let node = journal.map_or("", |journal| journal.node.as_str());
+    let last_number = journal.and_then(|journal| journal.events.last()).map_or(0, |event| event.number);
+    let mut events =
+        Session::connect("rhapsody log").and_then(|core| core.events(last_number)).map_err(cannot_follow)?;
+    loop {
+        let Some(event) = events.next(EVENT_TIMEOUT).map_err(cannot_follow)? else { continue };
+        for line in formatter.tell(&event) {
+            let entry = Entry { node, event: &event, line };
+            if filter.accepts(&entry) {
+                print_entry(context, &entry, format);
+            }
+        }
+        context.flush()?;
+    }
+}
+
+fn cannot_follow(error: ClientError) -> Failure {
+    Failure::Message(format!("cannot follow: {error}\n--follow needs root on a node of a running cluster"))
+}
+
+fn print_entry(context: &mut Context, entry: &Entry<'_>, format: Format) {
+    let Entry { node, event, line } = entry;
+    match format {
+        Format::Text => colour::print_log_line(context, line.priority, &line.logged(event.wall_ms, node)),
+        Format::Json => {
+            let json = JsonLine {
+                wall_ms: event.wall_ms,
+                node,
+                priority: line.priority.as_str(),
+                text: &line.text,
+                event: &event.code,
+                fields: &event.fields,
+            };
+            context.line(serde_json::to_string(&json).unwrap_or_default());
+        }
+    }
+}
+
+#[cfg(test)]
+fn test_event(wall_ms: u64, code: &str, fields: serde_json::Value) -> rhapsody_api::core::Event {
+    rhapsody_api::core::Event {
+        number: 1,
+        wall_ms,
+        mono_ms: 0,
+        code: code.into(),
+        text: String::new(),
+        fields,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rhapsody_story::{Line, Priority};
+    use serde_json::json;
+
+    #[test]
+    fn only_unfinished_operations_keep_their_start_line() {
+        let records = [("a", "start"), ("b", "start"), ("a", "done")].map(|(resource, phase)| {
+            let fields =
+                json!({"node": "n1", "resource": resource, "operation": "start", "phase": phase, "rc": 0});
+            let line = Line { priority: Priority::Info, text: format!("{resource} {phase}") };
+            (test_event(0, "operation", fields), line)
+        });
+        let entries = records.iter().map(|(event, line)| Entry { node: "n1", event, line: line.clone() });
+        let remaining = without_finished_starts(entries.collect());
+        let texts: Vec<&str> = remaining.iter().map(|entry| entry.line.text.as_str()).collect();
+        assert_eq!(texts, ["b start", "a done"]);
+    }
+}
