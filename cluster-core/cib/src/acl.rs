@@ -4,7 +4,8 @@
 //! ancestor. If one element has several marks, `deny` overrides `write`, and `write` overrides `read`. Without a mark
 //! there is no access. ACLs apply only while the property `enable-acl` is on, and never to root and hacluster.
 
-use crate::{Cib, boolean};
+use crate::cib::CLUSTER_MANAGED_ATTRIBUTES;
+use crate::{Cib, ClusterOptions, boolean};
 use rhapsody_xml::xpath::{Xpath, path_of};
 use rhapsody_xml::{Document, Element};
 use rustc_hash::FxHashMap;
@@ -25,7 +26,7 @@ pub struct Denied {
     pub path: String,
 }
 
-/// The variants are in ascending order of precedence.
+/// The kind of a permission. The variants are in ascending order of precedence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Mark {
     Read,
@@ -33,18 +34,11 @@ enum Mark {
     Deny,
 }
 
-/// Attributes of the root element that the cluster writes itself. They do not count as a user's change.
-pub(crate) const CLUSTER_MANAGED_ATTRIBUTES: &[&str] = &[
-    "epoch",
-    "num_updates",
-    "cib-last-written",
-    "update-origin",
-    "update-client",
-    "update-user",
-    "have-quorum",
-    "dc-uuid",
-    "execution-date",
-];
+/// An `acl_permission`: it gives `mark` to the elements that `xpath` selects.
+struct Permission {
+    mark: Mark,
+    xpath: String,
+}
 
 /// Whether ACLs apply to this user.
 pub fn concern(cib: &Cib, user: &str) -> bool {
@@ -54,7 +48,7 @@ pub fn concern(cib: &Cib, user: &str) -> bool {
 /// Whether `enable-acl` is on at any time. Access is also checked by code that has no clock, so a date rule never
 /// disables ACLs.
 pub fn enabled(cib: &Cib) -> bool {
-    crate::ClusterOptions::possible_values(cib, "enable-acl").into_iter().any(boolean::is_true)
+    ClusterOptions::possible_values(cib, "enable-acl").into_iter().any(boolean::is_true)
 }
 
 /// Returns the part of the CIB that a user may read, or `None` if there is none. Unreadable ancestors of readable
@@ -92,17 +86,22 @@ fn retain_visible(
         return true;
     }
     if has_visible_child {
-        let hidden: Vec<String> =
-            doc.attrs(e).map(|(name, _)| name.to_owned()).filter(|name| name != "id").collect();
-        for name in hidden {
-            doc.remove_attr(e, &name);
-        }
-        let comments: Vec<Element> = doc.nodes(e).filter(|node| !doc.is_element(*node)).collect();
-        for comment in comments {
-            doc.remove(comment);
-        }
+        strip_to_id(doc, e);
     }
     has_visible_child
+}
+
+/// Removes the comments of an element, and all attributes but its id.
+fn strip_to_id(doc: &mut Document, e: Element) {
+    let hidden: Vec<String> =
+        doc.attrs(e).map(|(name, _)| name.to_owned()).filter(|name| name != "id").collect();
+    for name in hidden {
+        doc.remove_attr(e, &name);
+    }
+    let comments: Vec<Element> = doc.nodes(e).filter(|node| !doc.is_element(*node)).collect();
+    for comment in comments {
+        doc.remove(comment);
+    }
 }
 
 /// Checks that a user may change `old` into `new`. The ACLs of `old` decide, so that a change cannot grant the
@@ -114,11 +113,7 @@ pub fn check(old: &Cib, new: &Cib, who: Who) -> Result<(), Denied> {
         new: Marks::new(new, &permissions),
         user: who.user,
     };
-    let root_attributes = |doc| -> Vec<(&str, &str)> {
-        let all = attributes(doc, doc.root());
-        all.into_iter().filter(|(name, _)| !CLUSTER_MANAGED_ATTRIBUTES.contains(name)).collect()
-    };
-    let mut changed = root_attributes(old.document()) != root_attributes(new.document());
+    let mut changed = user_managed_root_attributes(old) != user_managed_root_attributes(new);
     if changed {
         checker.may_write(&checker.new, new.root())?;
     }
@@ -130,18 +125,27 @@ pub fn check(old: &Cib, new: &Cib, who: Who) -> Result<(), Denied> {
     if changed { Ok(()) } else { checker.may_write(&checker.new, new.root()) }
 }
 
-/// Whether a user may change the section that a path names (`/cib/status`).
+/// Checks that a user may change the section that a path names, such as `/cib/status`.
 pub fn may_write(cib: &Cib, who: Who, path: &str) -> Result<(), Denied> {
     let marks = Marks::new(cib, &permissions(cib, who));
-    let found = Xpath::parse(path).map(|path| path.select(cib)).unwrap_or_default();
-    let allowed = !found.is_empty() && found.iter().all(|e| marks.at(*e) == Some(Mark::Write));
+    let selected = Xpath::parse(path).map(|path| path.select(cib)).unwrap_or_default();
+    let allowed = !selected.is_empty() && selected.iter().all(|e| marks.at(*e) == Some(Mark::Write));
     if allowed { Ok(()) } else { Err(Denied { user: who.user.to_owned(), path: path.to_owned() }) }
 }
 
-/// Returns the mark and the XPath of each permission in the roles of the user and of the user's groups.
-fn permissions(cib: &Cib, who: Who) -> Vec<(Mark, String)> {
+/// The permissions in the roles of the user and of the user's groups.
+fn permissions(cib: &Cib, who: Who) -> Vec<Permission> {
     let Some(section) = cib.acls() else { return Vec::new() };
-    let is_assigned = |e: &Element| {
+    let role_ids = assigned_role_ids(cib, section, who);
+    cib.children_named(section, "acl_role")
+        .filter(|role| cib.attr(*role, "id").is_some_and(|id| role_ids.contains(&id)))
+        .flat_map(|role| cib.children_named(role, "acl_permission"))
+        .filter_map(|permission| Permission::read(cib, permission))
+        .collect()
+}
+
+fn assigned_role_ids<'a>(cib: &'a Cib, acls: Element, who: Who) -> Vec<&'a str> {
+    let applies_to_user = |e: &Element| {
         let name = cib.attr(*e, "name").or_else(|| cib.attr(*e, "id"));
         match cib.name(*e) {
             "acl_target" => name == Some(who.user),
@@ -149,31 +153,28 @@ fn permissions(cib: &Cib, who: Who) -> Vec<(Mark, String)> {
             _ => false,
         }
     };
-    let roles = cib.children(section).filter(is_assigned).flat_map(|e| cib.children_named(e, "role"));
-    let ids: Vec<&str> = roles.filter_map(|role| cib.attr(role, "id")).collect();
-    let mut found = Vec::new();
-    for role in cib.children_named(section, "acl_role") {
-        if !cib.attr(role, "id").is_some_and(|id| ids.contains(&id)) {
-            continue;
-        }
-        for permission in cib.children_named(role, "acl_permission") {
-            let mark = match cib.attr(permission, "kind") {
-                Some("read") => Mark::Read,
-                Some("write") => Mark::Write,
-                _ => Mark::Deny,
-            };
-            let get = |name: &str| cib.attr(permission, name);
-            let path = match (get("xpath"), get("reference"), get("object-type"), get("attribute")) {
-                (Some(path), ..) => path.to_owned(),
-                (_, Some(id), ..) => format!("//*[@id='{id}']"),
-                (_, _, Some(name), Some(attribute)) => format!("//{name}[@{attribute}]"),
-                (_, _, Some(name), None) => format!("//{name}"),
-                _ => continue,
-            };
-            found.push((mark, path));
-        }
+    let roles = cib.children(acls).filter(applies_to_user).flat_map(|e| cib.children_named(e, "role"));
+    roles.filter_map(|role| cib.attr(role, "id")).collect()
+}
+
+impl Permission {
+    /// Returns `None` if the element does not specify what it applies to. An unknown kind counts as `deny`.
+    fn read(cib: &Cib, permission: Element) -> Option<Permission> {
+        let attr = |name: &str| cib.attr(permission, name);
+        let mark = match attr("kind") {
+            Some("read") => Mark::Read,
+            Some("write") => Mark::Write,
+            _ => Mark::Deny,
+        };
+        let xpath = match (attr("xpath"), attr("reference"), attr("object-type"), attr("attribute")) {
+            (Some(xpath), ..) => xpath.to_owned(),
+            (_, Some(id), ..) => format!("//*[@id='{id}']"),
+            (_, _, Some(name), Some(attribute)) => format!("//{name}[@{attribute}]"),
+            (_, _, Some(name), None) => format!("//{name}"),
+            _ => return None,
+        };
+        Some(Permission { mark, xpath })
     }
-    found
 }
 
 /// The marks in one document.
@@ -183,18 +184,18 @@ struct Marks<'a> {
 }
 
 impl<'a> Marks<'a> {
-    fn new(doc: &'a Document, permissions: &[(Mark, String)]) -> Marks<'a> {
+    fn new(doc: &'a Document, permissions: &[Permission]) -> Marks<'a> {
         let mut marked = FxHashMap::default();
-        for (mark, path) in permissions {
-            let found = match Xpath::parse(path) {
+        for Permission { mark, xpath } in permissions {
+            let selected = match Xpath::parse(xpath) {
                 Ok(path) => path.select(doc),
                 // A denial with an unparsable path could mean any element, so it applies to all.
                 Err(_) if *mark == Mark::Deny => doc.descendants(doc.root()).collect(),
                 Err(_) => Vec::new(),
             };
-            for e in found {
-                let at = marked.entry(e).or_insert(*mark);
-                *at = (*at).max(*mark);
+            for e in selected {
+                let strongest = marked.entry(e).or_insert(*mark);
+                *strongest = (*strongest).max(*mark);
             }
         }
         Marks { doc, marked }
@@ -202,17 +203,11 @@ impl<'a> Marks<'a> {
 
     /// The mark of the element, or of its nearest marked ancestor.
     fn at(&self, e: Element) -> Option<Mark> {
-        let mut here = Some(e);
-        while let Some(e) = here {
-            if let Some(mark) = self.marked.get(&e) {
-                return Some(*mark);
-            }
-            here = self.doc.parent(e);
-        }
-        None
+        std::iter::successors(Some(e), |e| self.doc.parent(*e)).find_map(|e| self.marked.get(&e).copied())
     }
 }
 
+/// Compares two versions of a CIB, and checks each difference against one user's marks.
 struct ChangeChecker<'a> {
     old: Marks<'a>,
     new: Marks<'a>,
@@ -231,18 +226,20 @@ impl ChangeChecker<'_> {
     fn compare(&self, before: Element, after: Element) -> Result<bool, Denied> {
         let (old, new) = (self.old.doc, self.new.doc);
         let text = |doc: &Document, e| if doc.has_text(e) { doc.text(e) } else { String::new() };
-        let mut element_changed =
-            attributes(old, before) != attributes(new, after) || text(old, before) != text(new, after);
+        let mut element_changed = sorted_attributes(old, before) != sorted_attributes(new, after)
+            || text(old, before) != text(new, after);
         let mut descendant_changed = false;
-        let mut old_children: FxHashMap<Key, (usize, Element)> =
-            keyed(old, before).enumerate().map(|(at, (key, e))| (key, (at, e))).collect();
+        let mut old_children: FxHashMap<Key, (usize, Element)> = keyed_children(old, before)
+            .enumerate()
+            .map(|(position, (key, e))| (key, (position, e)))
+            .collect();
         let mut last_position = 0;
-        for (key, e) in keyed(new, after) {
+        for (key, e) in keyed_children(new, after) {
             match old_children.remove(&key) {
-                Some((at, old_child)) => {
+                Some((old_position, old_child)) => {
                     // The order of children can be significant, so a reordering is a change of the parent.
-                    element_changed |= at < last_position;
-                    last_position = last_position.max(at);
+                    element_changed |= old_position < last_position;
+                    last_position = last_position.max(old_position);
                     descendant_changed |= self.compare(old_child, e)?;
                 }
                 None => {
@@ -277,22 +274,34 @@ impl ChangeChecker<'_> {
     }
 }
 
-fn attributes(doc: &Document, e: Element) -> Vec<(&str, &str)> {
+fn sorted_attributes(doc: &Document, e: Element) -> Vec<(&str, &str)> {
     let mut attributes: Vec<_> = doc.attrs(e).collect();
     attributes.sort_unstable();
     attributes
 }
 
-/// The element name, the id, and the number of the occurrence among siblings that share both.
-type Key<'a> = (&'a str, &'a str, usize);
+fn user_managed_root_attributes(cib: &Cib) -> Vec<(&str, &str)> {
+    let mut attributes = sorted_attributes(cib, cib.root());
+    attributes.retain(|(name, _)| !CLUSTER_MANAGED_ATTRIBUTES.contains(name));
+    attributes
+}
 
-fn keyed<'a>(doc: &'a Document, parent: Element) -> impl Iterator<Item = (Key<'a>, Element)> {
-    let mut seen: FxHashMap<(&str, &str), usize> = FxHashMap::default();
+/// Identifies a child in both versions of its parent.
+#[derive(PartialEq, Eq, Hash)]
+struct Key<'a> {
+    name: &'a str,
+    id: &'a str,
+    /// Distinguishes siblings with the same name and id.
+    occurrence: usize,
+}
+
+fn keyed_children<'a>(doc: &'a Document, parent: Element) -> impl Iterator<Item = (Key<'a>, Element)> {
+    let mut counts: FxHashMap<(&str, &str), usize> = FxHashMap::default();
     doc.children(parent).map(move |e| {
         let (name, id) = (doc.name(e), doc.attr(e, "id").unwrap_or_default());
-        let count = seen.entry((name, id)).or_default();
+        let count = counts.entry((name, id)).or_default();
         *count += 1;
-        ((name, id, *count), e)
+        (Key { name, id, occurrence: *count }, e)
     })
 }
 

@@ -19,7 +19,7 @@ pub fn is_true(text: &str) -> bool {
 }
 
 #[test]
-fn all_spellings() {
+fn spellings_are_parsed_in_any_case() {
     for (text, value) in [("TRUE", Some(true)), ("y", Some(true)), ("Off", Some(false)), ("0", Some(false))] {
         assert_eq!(parse(text), value);
     }

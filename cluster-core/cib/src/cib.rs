@@ -5,6 +5,7 @@ use rhapsody_xml::{Document, Element, ParseError};
 use std::ops::{Deref, DerefMut};
 use thiserror::Error;
 
+/// The reason why a text or document is not a CIB.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum CibError {
     #[error("the CIB is not well-formed XML: {0}")]
@@ -37,8 +38,26 @@ impl DerefMut for Cib {
 
 /// The sections a configuration always has.
 const SECTIONS: [&str; 4] = ["crm_config", "nodes", "resources", "constraints"];
+/// The elements that define a resource, or a template for one.
+pub(crate) const RESOURCE_ELEMENTS: [&str; 6] =
+    ["primitive", "group", "clone", "master", "bundle", "template"];
 /// An error shows at most this much of an unexpected root element's name.
 const ROOT_NAME_CHARS_MAX: usize = 60;
+/// The id of the `cluster_property_set` that takes precedence over all others.
+pub(crate) const BOOTSTRAP_SET_ID: &str = "cib-bootstrap-options";
+
+/// Attributes of the root element that the cluster writes itself. They do not count as a user's change.
+pub(crate) const CLUSTER_MANAGED_ATTRIBUTES: &[&str] = &[
+    "epoch",
+    "num_updates",
+    "cib-last-written",
+    "update-origin",
+    "update-client",
+    "update-user",
+    "have-quorum",
+    "dc-uuid",
+    "execution-date",
+];
 
 impl Cib {
     /// Checks only the XML syntax, the root element and the presence of `<configuration>`.
@@ -108,7 +127,7 @@ impl Cib {
         self.set_attr(root, "update-client", &format!("{name}#{epoch}"));
     }
 
-    /// The program that has made the last change.
+    /// The client that made the last change, without the epoch that [`Cib::set_client`] appends.
     pub fn client(&self) -> Option<&str> {
         self.attr(self.root(), "update-client")?.split('#').next()
     }
@@ -118,6 +137,7 @@ impl Cib {
         self.attr(self.root(), "validate-with")
     }
 
+    /// The root's `have-quorum` attribute; false if it is missing or invalid.
     pub fn have_quorum(&self) -> bool {
         self.attr(self.root(), "have-quorum").and_then(crate::boolean::parse).unwrap_or(false)
     }
@@ -175,8 +195,7 @@ impl Cib {
         self.section("fencing-topology")
     }
 
-    // The `_mut` accessors create the section if it is absent.
-
+    /// Returns `<configuration>`, and creates it if it is absent.
     pub fn configuration_mut(&mut self) -> Element {
         match self.configuration() {
             Some(e) => e,
@@ -187,6 +206,7 @@ impl Cib {
         }
     }
 
+    /// Returns `<status>`, and creates it if it is absent.
     pub fn status_mut(&mut self) -> Element {
         match self.status() {
             Some(e) => e,
@@ -197,6 +217,7 @@ impl Cib {
         }
     }
 
+    /// Returns a child of `<configuration>`, and creates it if it is absent, as do the `_mut` accessors below.
     pub fn section_mut(&mut self, name: &str) -> Element {
         let configuration = self.configuration_mut();
         match self.child(configuration, name) {
@@ -250,13 +271,19 @@ impl Cib {
         self.children_named(self.status()?, "node_state").find(|e| self.attr(*e, "uname") == Some(uname))
     }
 
+    /// The template that a primitive refers to, if it exists.
+    pub(crate) fn template_of(&self, primitive: Element) -> Option<Element> {
+        let id = self.attr(primitive, "template")?;
+        self.children_named(self.resources()?, "template").find(|e| self.attr(*e, "id") == Some(id))
+    }
+
     /// A cluster property as written (no defaults, no rules): `cib-bootstrap-options` wins. For display only;
     /// decisions use [`ClusterOptions`](crate::ClusterOptions).
     pub fn property(&self, name: &str) -> Option<&str> {
         let config = self.crm_config()?;
         let sets = || self.children_named(config, "cluster_property_set");
-        let bootstrap = sets().filter(|s| self.attr(*s, "id") == Some("cib-bootstrap-options"));
-        let others = sets().filter(|s| self.attr(*s, "id") != Some("cib-bootstrap-options"));
+        let bootstrap = sets().filter(|set| self.attr(*set, "id") == Some(BOOTSTRAP_SET_ID));
+        let others = sets().filter(|set| self.attr(*set, "id") != Some(BOOTSTRAP_SET_ID));
         bootstrap.chain(others).find_map(|set| crate::nvpair::get(self, set, name))
     }
 }
@@ -281,15 +308,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_empty_cib_has_all_sections() {
-        let mut cib = Cib::empty();
+    fn an_empty_cib_has_the_required_sections() {
+        let cib = Cib::empty();
         assert_eq!(cib.version(), Version::default());
-        assert!(cib.nodes().is_some() && cib.status().is_some() && cib.tags().is_none());
+        assert!(cib.nodes().is_some() && cib.status().is_some());
+        let reparsed = Cib::parse(&cib.to_xml()).unwrap();
+        assert_eq!(reparsed.schema(), Some("pacemaker-3.9"));
+    }
+
+    #[test]
+    fn an_optional_section_is_created_once() {
+        let mut cib = Cib::empty();
+        assert_eq!(cib.tags(), None);
         let tags = cib.tags_mut();
         assert_eq!(cib.tags(), Some(tags));
         assert_eq!(cib.tags_mut(), tags);
-        let again = Cib::parse(&cib.to_xml()).unwrap();
-        assert_eq!(again.schema(), Some("pacemaker-3.9"));
     }
 
     #[test]
@@ -312,8 +345,12 @@ mod tests {
     fn the_bootstrap_options_win() {
         let cib = Cib::parse(
             "<cib><configuration><crm_config>
-            <cluster_property_set id='a'><nvpair id='1' name='x' value='a'/><nvpair id='2' name='y' value='a'/></cluster_property_set>
-            <cluster_property_set id='cib-bootstrap-options'><nvpair id='3' name='x' value='b'/></cluster_property_set>
+              <cluster_property_set id='a'>
+                <nvpair id='1' name='x' value='a'/><nvpair id='2' name='y' value='a'/>
+              </cluster_property_set>
+              <cluster_property_set id='cib-bootstrap-options'>
+                <nvpair id='3' name='x' value='b'/>
+              </cluster_property_set>
             </crm_config></configuration></cib>",
         )
         .unwrap();

@@ -18,12 +18,12 @@ pub fn op_digest<'a>(params: impl IntoIterator<Item = (&'a str, &'a str)>) -> St
     md5_hex(text.as_bytes())
 }
 
-/// Whether this parameter is part of an operation's digest. Meta attributes are not, except for the timeout of a
-/// recurring operation.
+/// Whether this parameter is part of an operation's digest. Those that the cluster adds itself are not, and neither
+/// are meta attributes, except for the timeout of a recurring operation.
 pub fn in_op_digest(name: &str, recurring: bool) -> bool {
-    const NEVER: [&str; 6] =
+    const ADDED_BY_CLUSTER: [&str; 6] =
         ["id", "crm_feature_set", "op-digest", "on_node", "on_node_uuid", "pcmk_external_ip"];
-    if NEVER.contains(&name) {
+    if ADDED_BY_CLUSTER.contains(&name) {
         return false;
     }
     !name.starts_with("CRM_meta_") || (recurring && name == "CRM_meta_timeout")
@@ -31,7 +31,7 @@ pub fn in_op_digest(name: &str, recurring: bool) -> bool {
 
 /// The digest of `cibadmin --md5-sum`, which Pacemaker stores next to a CIB file.
 pub fn cib_file_digest(doc: &Document) -> String {
-    let mut text = String::with_capacity(doc.memory() / 2);
+    let mut text = buffer_for(doc);
     text.push(' ');
     write_for_digest(doc, &mut text, |_| true);
     text.push('\n');
@@ -43,20 +43,24 @@ pub fn cib_file_digest(doc: &Document) -> String {
 pub fn cib_digest(doc: &Document) -> String {
     const SKIPPED: [&str; 5] =
         ["cib-last-written", "update-origin", "update-client", "update-user", "crm-debug-origin"];
-    let mut text = String::with_capacity(doc.memory() / 2);
+    let mut text = buffer_for(doc);
     write_for_digest(doc, &mut text, |name| !SKIPPED.contains(&name));
     md5_hex(text.as_bytes())
 }
 
 /// The MD5 digest in lower-case hexadecimal.
 pub fn md5_hex(bytes: &[u8]) -> String {
-    let mut out = String::with_capacity(32);
+    const DIGITS: &[u8; 16] = b"0123456789abcdef";
+    let mut hex = String::with_capacity(32);
     for byte in Md5::digest(bytes) {
-        for nibble in [byte >> 4, byte & 15] {
-            out.push(char::from_digit(nibble.into(), 16).unwrap_or('0'));
-        }
+        hex.extend([byte >> 4, byte & 0xf].map(|nibble| char::from(DIGITS[usize::from(nibble)])));
     }
-    out
+    hex
+}
+
+/// An empty string with room for the serialized document, estimated from the document's size in memory.
+fn buffer_for(doc: &Document) -> String {
+    String::with_capacity(doc.memory() / 2)
 }
 
 /// Serializes the document as Pacemaker does for a digest: without white space or text, and with only the attributes
@@ -66,13 +70,13 @@ fn write_for_digest(doc: &Document, out: &mut String, keep: impl Fn(&str) -> boo
         Open(Element),
         Close(Element),
     }
-    let mut todo = vec![Step::Open(doc.root())];
-    while let Some(step) = todo.pop() {
+    let mut stack = vec![Step::Open(doc.root())];
+    while let Some(step) = stack.pop() {
         match step {
             Step::Open(e) if doc.is_element(e) => {
                 out.push('<');
                 out.push_str(doc.name(e));
-                for (name, value) in doc.attrs(e).filter(|(n, _)| keep(n)) {
+                for (name, value) in doc.attrs(e).filter(|(name, _)| keep(name)) {
                     push_attr(out, name, value);
                 }
                 if doc.nodes(e).next().is_none() {
@@ -80,10 +84,11 @@ fn write_for_digest(doc: &Document, out: &mut String, keep: impl Fn(&str) -> boo
                     continue;
                 }
                 out.push('>');
-                todo.push(Step::Close(e));
-                let from = todo.len();
-                todo.extend(doc.nodes(e).map(Step::Open));
-                todo[from..].reverse();
+                stack.push(Step::Close(e));
+                // Reverse the children, so that the first is popped first.
+                let children_start = stack.len();
+                stack.extend(doc.nodes(e).map(Step::Open));
+                stack[children_start..].reverse();
             }
             Step::Open(e) => {
                 if let Some(comment) = doc.comment(e) {
@@ -106,9 +111,9 @@ fn push_attr(out: &mut String, name: &str, value: &str) {
     out.push(' ');
     out.push_str(name);
     out.push_str("=\"");
-    let mut from = 0;
-    for (at, b) in value.bytes().enumerate() {
-        let replacement: Cow<str> = match b {
+    let mut plain_start = 0;
+    for (index, byte) in value.bytes().enumerate() {
+        let replacement: Cow<str> = match byte {
             b'&' => "&amp;".into(),
             b'<' => "&lt;".into(),
             b'>' => "&gt;".into(),
@@ -117,14 +122,14 @@ fn push_attr(out: &mut String, name: &str, value: &str) {
             b'\n' => "\\n".into(),
             b'\r' => "\\r".into(),
             b'\t' => "    ".into(),
-            0..=0x1f | 0x7f => format!("\\{b:03o}").into(),
+            _ if byte.is_ascii_control() => format!("\\{byte:03o}").into(),
             _ => continue,
         };
-        out.push_str(&value[from..at]);
+        out.push_str(&value[plain_start..index]);
         out.push_str(&replacement);
-        from = at + 1;
+        plain_start = index + 1;
     }
-    out.push_str(&value[from..]);
+    out.push_str(&value[plain_start..]);
     out.push('"');
 }
 
@@ -133,10 +138,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn digests_of_real_operations() {
+    fn digests_match_well_known_values() {
         // The digest of an operation without parameters, which appears in most real CIBs.
         assert_eq!(op_digest([]), "f2317cad3d54cec5d7d7aa7d0bf35cf8");
         assert_eq!(md5_hex(b""), "d41d8cd98f00b204e9800998ecf8427e");
+    }
+
+    #[test]
+    fn the_order_of_parameters_does_not_matter() {
         let unsorted = op_digest([("nic", "eth0"), ("ip", "192.0.2.1")]);
         assert_eq!(unsorted, op_digest([("ip", "192.0.2.1"), ("nic", "eth0")]));
     }
@@ -152,8 +161,9 @@ mod tests {
     #[test]
     fn digests_of_cibs_as_cibadmin_prints_them() {
         let doc = Document::parse(
-            "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"5\" num_updates=\"3\" \
-             admin_epoch=\"0\" update-client=\"c\">\n <configuration><crm_config/><nodes/><resources><!-- c -->\
+            "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"5\" \
+             num_updates=\"3\" admin_epoch=\"0\" update-client=\"c\">\n \
+             <configuration><crm_config/><nodes/><resources><!-- c -->\
              </resources><constraints/></configuration><status><x v=\"a'&lt;&#10;&#9;\u{7f}\"/></status></cib>",
         )
         .unwrap();

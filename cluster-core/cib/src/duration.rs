@@ -1,44 +1,67 @@
 //! Parses intervals, timeouts and ISO 8601 calendar durations.
 
-/// Each unit in microseconds, with its names. The first name is a prefix of the others, and `ms` must precede `m`.
-const UNITS: [(u64, &[&str]); 5] = [
-    (1_000, &["ms", "msec", "msecs"]),
-    (1, &["us", "usec", "usecs"]),
-    (1_000_000, &["s", "sec", "secs", "second", "seconds"]),
-    (60_000_000, &["m", "min", "mins", "minute", "minutes"]),
-    (3_600_000_000, &["h", "hr", "hrs", "hour", "hours"]),
+pub(crate) const MINUTE_S: i64 = 60;
+pub(crate) const HOUR_S: i64 = 60 * MINUTE_S;
+pub(crate) const DAY_S: i64 = 24 * HOUR_S;
+
+struct Unit {
+    length_us: u64,
+    /// The first name is a prefix of the others.
+    names: &'static [&'static str],
+}
+
+/// Units are matched by prefix in this order, so `ms` must precede `m`.
+const UNITS: [Unit; 5] = [
+    Unit { length_us: 1_000, names: &["ms", "msec", "msecs"] },
+    Unit { length_us: 1, names: &["us", "usec", "usecs"] },
+    Unit { length_us: 1_000_000, names: &["s", "sec", "secs", "second", "seconds"] },
+    Unit { length_us: 60_000_000, names: &["m", "min", "mins", "minute", "minutes"] },
+    Unit { length_us: 3_600_000_000, names: &["h", "hr", "hrs", "hour", "hours"] },
 ];
 
-/// Milliseconds of a stored time, as Pacemaker reads it: `10`, `10s`, `1min`, `2hours`, `100ms`, `5us` or an ISO 8601
-/// duration (`PT10S`). Plain numbers are seconds. A fraction is dropped, and only the beginning of the unit counts.
-/// Too large ones are clamped. A month counts 30 days, a year 365.
+/// Parses an interval or timeout into milliseconds, as Pacemaker does: `10`, `10s`, `1min`, `2hours`, `100ms`, `5us`
+/// or an ISO 8601 duration (`PT10S`). A plain number means seconds. A fraction is dropped, only the beginning of the
+/// unit counts, and an overlarge value is clamped. A month counts 30 days, a year 365.
 pub fn parse_ms(text: &str) -> Option<u64> {
-    parse_with_exactness(text).map(|(ms, _)| ms)
+    parse(text).map(|parsed| parsed.ms)
 }
 
 /// As [`parse_ms`], but `None` if a part of the text would be dropped. Use it for user input.
 pub fn parse_exact_ms(text: &str) -> Option<u64> {
-    parse_with_exactness(text).filter(|(_, is_exact)| *is_exact).map(|(ms, _)| ms)
+    parse(text).filter(|parsed| parsed.is_exact).map(|parsed| parsed.ms)
 }
 
-/// Returns the milliseconds, and whether no part of the text was dropped.
-fn parse_with_exactness(text: &str) -> Option<(u64, bool)> {
+struct Parsed {
+    ms: u64,
+    /// No part of the text was dropped.
+    is_exact: bool,
+}
+
+fn parse(text: &str) -> Option<Parsed> {
     let text = text.trim();
     if text.starts_with('P') {
-        return Some((u64::try_from(iso(text)?.approximate_seconds().saturating_mul(1000)).ok()?, true));
+        let ms = iso(text)?.approximate_seconds().saturating_mul(1000);
+        return Some(Parsed { ms: u64::try_from(ms).ok()?, is_exact: true });
     }
-    let text = text.strip_prefix('+').unwrap_or(text);
-    let after_digits = text.trim_start_matches(|c: char| c.is_ascii_digit());
-    let digits = Some(&text[..text.len() - after_digits.len()]).filter(|digits| !digits.is_empty())?;
-    let after_fraction = after_digits.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-    let is_whole =
-        after_digits[..after_digits.len() - after_fraction.len()].bytes().all(|b| matches!(b, b'.' | b'0'));
-    let unit = after_fraction.trim_start().to_ascii_lowercase();
-    let unit = if unit.is_empty() { "s" } else { &unit };
-    let (size_us, names) = UNITS.iter().find(|(_, names)| unit.starts_with(names[0]))?;
-    let ms = u128::from(digits.parse().unwrap_or(u64::MAX)) * u128::from(*size_us) / 1000;
-    // Clamp the result so that it also fits into an `i64`.
-    Some((ms.min(i64::MAX as u128) as u64, is_whole && names.contains(&unit)))
+    let (digits, rest) = split_leading(text.strip_prefix('+').unwrap_or(text), |c| c.is_ascii_digit());
+    if digits.is_empty() {
+        return None;
+    }
+    let (fraction, rest) = split_leading(rest, |c| c.is_ascii_digit() || c == '.');
+    let unit_name = rest.trim_start().to_ascii_lowercase();
+    let unit_name = if unit_name.is_empty() { "s" } else { &unit_name };
+    let unit = UNITS.iter().find(|unit| unit_name.starts_with(unit.names[0]))?;
+    let ms = u128::from(digits.parse().unwrap_or(u64::MAX)) * u128::from(unit.length_us) / 1000;
+    Some(Parsed {
+        // Clamp the result so that it also fits into an `i64`.
+        ms: ms.min(i64::MAX as u128) as u64,
+        is_exact: fraction.bytes().all(|b| matches!(b, b'.' | b'0')) && unit.names.contains(&unit_name),
+    })
+}
+
+/// Splits the text before the first character that `accept` rejects.
+fn split_leading(text: &str, accept: impl Fn(char) -> bool) -> (&str, &str) {
+    text.split_at(text.find(|c: char| !accept(c)).unwrap_or(text.len()))
 }
 
 /// As [`parse_ms`], in whole seconds rounded down.
@@ -59,7 +82,7 @@ impl Duration {
     /// The length in seconds, with 30 days for a month and 365 for a year.
     pub fn approximate_seconds(self) -> i64 {
         let days = self.years.saturating_mul(365).saturating_add(self.months.saturating_mul(30));
-        days.saturating_add(self.days).saturating_mul(86400).saturating_add(self.seconds)
+        days.saturating_add(self.days).saturating_mul(DAY_S).saturating_add(self.seconds)
     }
 
     /// The negated duration.
@@ -97,8 +120,8 @@ pub fn iso(text: &str) -> Option<Duration> {
             'M' if !in_time => (&mut duration.months, 1),
             'W' => (&mut duration.days, 7),
             'D' => (&mut duration.days, 1),
-            'H' => (&mut duration.seconds, 3600),
-            'M' => (&mut duration.seconds, 60),
+            'H' => (&mut duration.seconds, HOUR_S),
+            'M' => (&mut duration.seconds, MINUTE_S),
             'S' => (&mut duration.seconds, 1),
             _ => return None,
         };
@@ -113,7 +136,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn units() {
+    fn numbers_with_units_become_milliseconds() {
         for (text, ms) in [
             ("10", 10_000),
             ("10s", 10_000),
@@ -150,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn calendar_durations() {
+    fn iso_durations_keep_their_calendar_parts() {
         let parts = |text: &str| iso(text).map(|d| (d.years, d.months, d.days, d.seconds));
         assert_eq!(parts("P1Y2M3W4DT5H6M7S"), Some((1, 2, 25, 18_367)));
         assert_eq!(parts("P-1M-5D"), Some((0, -1, -5, 0)));

@@ -14,26 +14,25 @@ fn is_reference(doc: &Document, element: Element) -> bool {
     }
 }
 
-/// All elements that define an id. The status is excluded, because it may still list deleted resources.
-fn defined(doc: &Document) -> impl Iterator<Item = (&str, Element)> {
-    let configuration = doc.child(doc.root(), "configuration").unwrap_or(doc.root());
-    doc.descendants(configuration)
-        .filter(|element| !is_reference(doc, *element))
-        .filter_map(|element| Some((doc.attr(element, "id")?, element)))
+/// The element below which ids are defined. The status is excluded, because it may still list deleted resources.
+fn id_scope(doc: &Document) -> Element {
+    doc.child(doc.root(), "configuration").unwrap_or(doc.root())
 }
 
 /// The element of the configuration with this id. A remote node's `node` element shares the id of its resource; the
 /// resource is returned.
 pub fn find(doc: &Document, id: &str) -> Option<Element> {
-    let configuration = doc.child(doc.root(), "configuration").unwrap_or(doc.root());
-    let mut named = doc.with_attr(configuration, "id", id, |element| !is_reference(doc, element));
-    let first = named.next()?;
-    if doc.name(first) == "node" { named.next().or(Some(first)) } else { Some(first) }
+    let mut matches = doc.with_attr(id_scope(doc), "id", id, |element| !is_reference(doc, element));
+    let first = matches.next()?;
+    if doc.name(first) == "node" { matches.next().or(Some(first)) } else { Some(first) }
 }
 
-/// All ids of the configuration.
+/// All ids that the configuration defines.
 pub fn taken(doc: &Document) -> HashSet<String> {
-    defined(doc).map(|(id, _)| id.to_owned()).collect()
+    doc.descendants(id_scope(doc))
+        .filter(|element| !is_reference(doc, *element))
+        .filter_map(|element| doc.attr(element, "id").map(str::to_owned))
+        .collect()
 }
 
 /// Returns `base` if it is unused, otherwise the first unused one of `base-1`, `base-2`, ...
@@ -41,10 +40,11 @@ pub fn free(doc: &Document, base: &str) -> String {
     if find(doc, base).is_none() {
         return base.to_owned();
     }
+    // Without an index, each lookup would walk the whole configuration.
     if !doc.is_indexed() {
         return free_among(&taken(doc), base);
     }
-    (1..).map(|n| format!("{base}-{n}")).find(|id| find(doc, id).is_none()).unwrap_or_else(|| base.to_owned())
+    with_free_suffix(base, |id| find(doc, id).is_some())
 }
 
 /// As [`free`], but avoids the ids in `taken` instead of those of a document.
@@ -52,7 +52,11 @@ pub fn free_among(taken: &HashSet<String>, base: &str) -> String {
     if !taken.contains(base) {
         return base.to_owned();
     }
-    (1..).map(|n| format!("{base}-{n}")).find(|id| !taken.contains(id)).unwrap_or_else(|| base.to_owned())
+    with_free_suffix(base, |id| taken.contains(id))
+}
+
+fn with_free_suffix(base: &str, is_taken: impl Fn(&str) -> bool) -> String {
+    (1..).map(|n| format!("{base}-{n}")).find(|id| !is_taken(id)).unwrap_or_else(|| base.to_owned())
 }
 
 fn may_begin(c: char) -> bool {
@@ -96,8 +100,12 @@ pub fn for_now_by(id: &str) -> Option<&str> {
 
 /// The first character that makes `text` an invalid id, and whether it is at the start of the text.
 pub fn invalid_character(text: &str) -> Option<(char, bool)> {
-    let allowed = |(at, c): &(usize, char)| if *at == 0 { may_begin(*c) } else { may_follow(*c) };
-    text.chars().enumerate().find(|c| !allowed(c)).map(|(at, c)| (c, at == 0))
+    let mut chars = text.chars();
+    let first = chars.next()?;
+    if !may_begin(first) {
+        return Some((first, true));
+    }
+    chars.find(|c| !may_follow(*c)).map(|c| (c, false))
 }
 
 #[cfg(test)]
@@ -111,23 +119,42 @@ mod tests {
         assert_eq!(for_now_by("away-for-now-asked-by-n1"), None);
     }
 
-    #[test]
-    fn references_and_status_define_no_ids() {
-        let doc = Document::parse(
-            "<cib><configuration><nodes><node id='n'/><node id='t'/></nodes><acls><acl_target id='u'><role id='r'/></acl_target></acls>\
-             <tags><tag id='t'><obj_ref id='x'/></tag></tags></configuration>\
-             <status><lrm_resource id='x'/></status></cib>",
+    fn sample() -> Document {
+        Document::parse(
+            "<cib>
+               <configuration>
+                 <nodes><node id='node'/><node id='shared'/></nodes>
+                 <acls><acl_target id='user'><role id='role'/></acl_target></acls>
+                 <tags><tag id='shared'><obj_ref id='deleted'/></tag></tags>
+               </configuration>
+               <status><lrm_resource id='deleted'/></status>
+             </cib>",
         )
-        .unwrap();
-        assert!(find(&doc, "x").is_none() && find(&doc, "r").is_none() && find(&doc, "t").is_some());
-        assert!(find(&doc, "u").is_none() && find(&doc, "n").is_some());
-        assert_eq!(find(&doc, "t").map(|tag| doc.name(tag)), Some("tag"));
-        assert_eq!(free(&doc, "t"), "t-1");
-        assert_eq!(free(&doc, "x"), "x");
+        .unwrap()
     }
 
     #[test]
-    fn ids_are_cleaned() {
+    fn references_and_status_define_no_ids() {
+        for id in ["deleted", "role", "user"] {
+            assert_eq!(find(&sample(), id), None, "{id}");
+        }
+    }
+
+    #[test]
+    fn a_node_is_found_unless_another_element_shares_its_id() {
+        let doc = sample();
+        assert_eq!(find(&doc, "node").map(|e| doc.name(e)), Some("node"));
+        assert_eq!(find(&doc, "shared").map(|e| doc.name(e)), Some("tag"));
+    }
+
+    #[test]
+    fn only_a_taken_id_gets_a_suffix() {
+        assert_eq!(free(&sample(), "shared"), "shared-1");
+        assert_eq!(free(&sample(), "deleted"), "deleted");
+    }
+
+    #[test]
+    fn invalid_characters_are_replaced_or_reported() {
         assert_eq!(sanitized("1a b#c", ""), "abc");
         assert_eq!(sanitized("a:b", "-"), "a-b");
         assert_eq!(invalid_character("a/b"), Some(('/', false)));

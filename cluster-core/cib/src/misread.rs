@@ -1,6 +1,8 @@
 //! Finds the settings that the cluster would not read as they were meant: a value that does not fit its type in the
 //! table of options, or a name that is nearly one of the table's. Other names may belong to agents or to the site.
 
+use crate::cib::RESOURCE_ELEMENTS;
+use crate::score::HEALTH_COLOURS;
 use crate::{Cib, Role, Score, boolean, duration, nvpair};
 use rhapsody_options::{CLONE_META, FENCING, OPERATION, OTHER_META, PRIMITIVE_META, PROPERTIES, Setting};
 use rhapsody_xml::Element;
@@ -9,7 +11,8 @@ use std::fmt;
 
 /// A longer value is cut in a message.
 const SHOWN_CHARS_MAX: usize = 40;
-/// A shorter name is too common a word to be taken for a known name without its first word.
+/// A name such as `stickiness` is taken for an abbreviation of `resource-stickiness` only from this length on, because
+/// shorter words are too common.
 const SUFFIX_CHARS_MIN: usize = 7;
 const META_TABLES: &[&[Setting]] = &[PRIMITIVE_META, CLONE_META, OTHER_META];
 
@@ -32,120 +35,147 @@ impl fmt::Display for Misread {
 
 /// Finds all such settings, including those in sets that a rule applies only at times.
 pub fn all(cib: &Cib) -> Vec<Misread> {
-    let mut search = Search { cib, found: Vec::new() };
-    for (section, sets, place, tables) in [
-        ("crm_config", "cluster_property_set", "the cluster properties", &[PROPERTIES][..]),
-        ("rsc_defaults", "meta_attributes", "the resource defaults", META_TABLES),
-        ("op_defaults", "meta_attributes", "the operation defaults", &[OPERATION][..]),
-    ] {
-        if let Some(element) = cib.section(section) {
-            search.check_sets(element, sets, &Owner { id: section, place: &|| place.to_owned(), tables });
-        }
+    let mut search = Search { cib, misreads: Vec::new() };
+    if let Some(section) = cib.crm_config() {
+        search.check_sets(section, "cluster_property_set", Owner::ClusterProperties, &[PROPERTIES]);
     }
-    cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes)).for_each(|node| search.check_node(node));
+    if let Some(section) = cib.rsc_defaults() {
+        search.check_sets(section, "meta_attributes", Owner::ResourceDefaults, META_TABLES);
+    }
+    if let Some(section) = cib.op_defaults() {
+        search.check_sets(section, "meta_attributes", Owner::OperationDefaults, &[OPERATION]);
+    }
+    for node in cib.nodes().into_iter().flat_map(|section| cib.children(section)) {
+        search.check_node(node);
+    }
     for element in cib.resources().into_iter().flat_map(|section| cib.descendants(section)) {
-        if matches!(cib.name(element), "primitive" | "template" | "group" | "clone" | "master" | "bundle") {
+        if RESOURCE_ELEMENTS.contains(&cib.name(element)) {
             search.check_resource(element);
         }
     }
-    search.found
+    search.misreads
 }
 
 /// Finds those settings of `new` that `old` does not have.
 pub fn since(old: &Cib, new: &Cib) -> Vec<Misread> {
-    let mut found = all(new);
-    if !found.is_empty() {
-        let known: HashSet<Misread> = all(old).into_iter().collect();
-        found.retain(|misread| !known.contains(misread));
+    let mut misreads = all(new);
+    if !misreads.is_empty() {
+        let existing: HashSet<Misread> = all(old).into_iter().collect();
+        misreads.retain(|misread| !existing.contains(misread));
     }
-    found
+    misreads
 }
 
-/// The object whose settings are checked, with the tables of the names that it may have.
-struct Owner<'a> {
-    id: &'a str,
-    /// Describes the owner for a message.
-    place: &'a dyn Fn() -> String,
-    tables: &'a [&'a [Setting]],
+/// The object that has a setting. It is displayed as a part of a sentence.
+#[derive(Clone, Copy)]
+enum Owner<'a> {
+    ClusterProperties,
+    ResourceDefaults,
+    OperationDefaults,
+    Node(&'a str),
+    Resource(&'a str),
+    Operation { resource: &'a str, name: &'a str },
+}
+
+impl<'a> Owner<'a> {
+    /// The value for [`Misread::owner`].
+    fn id(self) -> &'a str {
+        match self {
+            Owner::ClusterProperties => "crm_config",
+            Owner::ResourceDefaults => "rsc_defaults",
+            Owner::OperationDefaults => "op_defaults",
+            Owner::Node(id) | Owner::Resource(id) | Owner::Operation { resource: id, .. } => id,
+        }
+    }
+}
+
+impl fmt::Display for Owner<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Owner::ClusterProperties => f.write_str("the cluster properties"),
+            Owner::ResourceDefaults => f.write_str("the resource defaults"),
+            Owner::OperationDefaults => f.write_str("the operation defaults"),
+            Owner::Node(name) => write!(f, "node '{}'", name.escape_debug()),
+            Owner::Resource(id) => write!(f, "'{}'", id.escape_debug()),
+            Owner::Operation { resource, name } => {
+                write!(f, "the {} operation of '{}'", name.escape_debug(), resource.escape_debug())
+            }
+        }
+    }
 }
 
 struct Search<'a> {
     cib: &'a Cib,
-    found: Vec<Misread>,
+    misreads: Vec<Misread>,
 }
 
 impl Search<'_> {
     fn check_resource(&mut self, resource: Element) {
         let cib = self.cib;
         let id = cib.attr(resource, "id").unwrap_or_default();
-        let place = || format!("'{}'", id.escape_debug());
-        self.check_sets(resource, "meta_attributes", &Owner { id, place: &place, tables: META_TABLES });
+        self.check_sets(resource, "meta_attributes", Owner::Resource(id), META_TABLES);
         if cib.attr(resource, "class") == Some("stonith") {
-            let owner = Owner { id, place: &place, tables: &[FENCING] };
             // Misspelt `pcmk_*` names are found by `unsupported`.
-            self.visit_pairs(resource, "instance_attributes", |search, name, value| {
-                _ = search.check_value(&owner, name, value)
+            visit_pairs(cib, resource, "instance_attributes", |name, value| {
+                if let Some(setting) = find_setting(&[FENCING], name) {
+                    self.check_value(Owner::Resource(id), setting.kind, name, value);
+                }
             });
         }
-        for op in cib.children_named(resource, "operations").flat_map(|all| cib.children_named(all, "op")) {
-            let place = || {
-                format!(
-                    "the {} operation of {}",
-                    cib.attr(op, "name").unwrap_or_default().escape_debug(),
-                    place()
-                )
-            };
-            let owner = Owner { id, place: &place, tables: &[OPERATION] };
-            cib.attrs(op).for_each(|(name, value)| _ = self.check_value(&owner, name, value));
-            self.check_sets(op, "meta_attributes", &owner);
+        for op in cib.children_named(resource, "operations").flat_map(|ops| cib.children_named(ops, "op")) {
+            let owner = Owner::Operation { resource: id, name: cib.attr(op, "name").unwrap_or_default() };
+            for (name, value) in cib.attrs(op) {
+                if let Some(setting) = find_setting(&[OPERATION], name) {
+                    self.check_value(owner, setting.kind, name, value);
+                }
+            }
+            self.check_sets(op, "meta_attributes", owner, &[OPERATION]);
         }
     }
 
     fn check_node(&mut self, node: Element) {
-        let id = self.cib.attr(node, "uname").unwrap_or_default();
-        let owner = Owner { id, place: &|| format!("node '{}'", id.escape_debug()), tables: &[] };
-        self.visit_pairs(node, "instance_attributes", |search, name, value| {
-            if matches!(name, "standby" | "maintenance") {
-                search.check_type(&owner, "boolean", name, value);
-            }
-        });
-    }
-
-    fn visit_pairs(&mut self, parent: Element, kind: &str, mut visit: impl FnMut(&mut Self, &str, &str)) {
         let cib = self.cib;
-        for set in cib.children_named(parent, kind) {
-            nvpair::values_of(cib, set, &mut |name, value| visit(self, name, value));
-        }
-    }
-
-    fn check_sets(&mut self, parent: Element, kind: &str, owner: &Owner<'_>) {
-        self.visit_pairs(parent, kind, |search, name, value| {
-            if !search.check_value(owner, name, value)
-                && let Some(meant) = nearest_known_name(name, owner.tables)
-            {
-                let text = format!(
-                    "'{}' in {} has no effect; did you mean '{meant}'?",
-                    shorten_and_quote(name),
-                    (owner.place)()
-                );
-                search.found.push(Misread { owner: owner.id.to_owned(), name: name.to_owned(), text });
+        let owner = Owner::Node(cib.attr(node, "uname").unwrap_or_default());
+        visit_pairs(cib, node, "instance_attributes", |name, value| {
+            if matches!(name, "standby" | "maintenance") {
+                self.check_value(owner, "boolean", name, value);
             }
         });
     }
 
-    /// Checks a value, and returns whether its name is known.
-    fn check_value(&mut self, owner: &Owner<'_>, name: &str, value: &str) -> bool {
-        let setting =
-            owner.tables.iter().copied().flatten().find(|row| row.names().any(|known| known == name));
-        setting.inspect(|setting| self.check_type(owner, setting.kind, name, value)).is_some()
+    /// Checks the names and values in the `set_tag` children of `parent` against the settings in `tables`.
+    fn check_sets(&mut self, parent: Element, set_tag: &str, owner: Owner<'_>, tables: &[&[Setting]]) {
+        let cib = self.cib;
+        visit_pairs(cib, parent, set_tag, |name, value| {
+            if let Some(setting) = find_setting(tables, name) {
+                self.check_value(owner, setting.kind, name, value);
+            } else if let Some(meant) = nearest_known_name(name, tables) {
+                let shown = shorten_and_quote(name);
+                let text = format!("'{shown}' in {owner} has no effect; did you mean '{meant}'?");
+                self.record(owner, name, text);
+            }
+        });
     }
 
-    fn check_type(&mut self, owner: &Owner<'_>, kind: &str, name: &str, value: &str) {
-        if let Some(problem) = problem(kind, name, value) {
-            let text = format!("{name}={} in {} {problem}", shorten_and_quote(value), (owner.place)());
-            self.found.push(Misread { owner: owner.id.to_owned(), name: name.to_owned(), text });
+    fn check_value(&mut self, owner: Owner<'_>, kind: &str, name: &str, value: &str) {
+        if let Some(problem) = value_problem(kind, name, value) {
+            self.record(owner, name, format!("{name}={} in {owner} {problem}", shorten_and_quote(value)));
         }
     }
+
+    fn record(&mut self, owner: Owner<'_>, name: &str, text: String) {
+        self.misreads.push(Misread { owner: owner.id().to_owned(), name: name.to_owned(), text });
+    }
+}
+
+fn visit_pairs(cib: &Cib, parent: Element, set_tag: &str, mut visit: impl FnMut(&str, &str)) {
+    for set in cib.children_named(parent, set_tag) {
+        nvpair::values_of(cib, set, &mut visit);
+    }
+}
+
+fn find_setting<'a>(tables: &[&'a [Setting]], name: &str) -> Option<&'a Setting> {
+    tables.iter().copied().flatten().find(|setting| setting.names().any(|known| known == name))
 }
 
 fn shorten_and_quote(text: &str) -> String {
@@ -154,11 +184,12 @@ fn shorten_and_quote(text: &str) -> String {
     if shown.is_empty() || shown.contains(' ') { format!("\"{shown}\"") } else { shown }
 }
 
-/// If the value does not fit its type, returns the end of the sentence that says so.
-fn problem(kind: &str, name: &str, value: &str) -> Option<String> {
+/// If the value does not fit `kind`, a [`Setting::kind`], returns the end of the sentence that says so.
+fn value_problem(kind: &str, name: &str, value: &str) -> Option<String> {
     let unreadable = |advice: &str| Some(format!("cannot be read; use {advice}"));
     let is_boolean_or_word = kind == "boolean" || kind.starts_with("select:");
-    if (value.is_empty() && !is_boolean_or_word) || value.eq_ignore_ascii_case("default") {
+    let asks_for_default = (value.is_empty() && !is_boolean_or_word) || value.eq_ignore_ascii_case("default");
+    if asks_for_default {
         return None;
     }
     match kind {
@@ -168,13 +199,13 @@ fn problem(kind: &str, name: &str, value: &str) -> Option<String> {
         "timeout" if name.ends_with("watchdog-timeout") => {
             time_problem(value.strip_prefix('-').unwrap_or(value))
         }
+        // Pacemaker reads no ISO 8601 duration in these two options of an operation.
         "timeout" if matches!(name, "timeout" | "start-delay") && value.starts_with('P') => {
             Some("is ignored by Pacemaker; use a time such as 30s".to_owned())
         }
         "duration" | "time" | "timeout" => time_problem(value),
-        "integer" | "nonnegative_integer" | "port" if !is_integer(value, kind == "integer") => {
-            unreadable("a whole number")
-        }
+        "integer" if value.trim().parse::<i64>().is_err() => unreadable("a whole number"),
+        "nonnegative_integer" | "port" if !is_nonnegative_integer(value) => unreadable("a whole number"),
         _ => {
             let words = kind.strip_prefix("select:")?;
             let is_known =
@@ -184,8 +215,8 @@ fn problem(kind: &str, name: &str, value: &str) -> Option<String> {
     }
 }
 
-fn is_integer(value: &str, may_be_negative: bool) -> bool {
-    value.trim().parse::<i64>().is_ok_and(|number| may_be_negative || number >= 0)
+fn is_nonnegative_integer(value: &str) -> bool {
+    value.trim().parse::<i64>().is_ok_and(|number| number >= 0)
 }
 
 /// Whether this is a legacy value that the cluster reads but that commands do not offer.
@@ -201,11 +232,13 @@ fn is_legacy_value(name: &str, value: &str) -> bool {
 
 fn score_problem(value: &str) -> Option<String> {
     const ADVICE: &str = "use a whole number, INFINITY or -INFINITY";
+    if HEALTH_COLOURS.iter().any(|colour| colour.eq_ignore_ascii_case(value)) {
+        return None;
+    }
     let is_number = value.contains(|c: char| c.is_ascii_digit());
-    let is_colour = ["red", "yellow", "green"].iter().any(|colour| colour.eq_ignore_ascii_case(value));
     match (Score::parse(value), Score::read(value)) {
-        _ if is_colour => None,
         (Some(_), _) if is_number || matches!(value, "INFINITY" | "+INFINITY" | "-INFINITY") => None,
+        // Pacemaker knows no other spelling of infinity.
         (Some(score), _) => Some(format!("is 0 for Pacemaker; write {score}")),
         (None, Some(score)) => Some(format!("is read as {score}; {ADVICE}")),
         (None, None) => Some(format!("cannot be read; {ADVICE}")),
@@ -252,68 +285,4 @@ fn nearest_known_name(name: &str, tables: &[&[Setting]]) -> Option<&'static str>
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn with_meta(name: &str, value: &str) -> Cib {
-        Cib::parse(&format!(
-            "<cib><configuration><resources><primitive id='a'><meta_attributes><nvpair name='{name}' value='{value}'/>\
-             </meta_attributes></primitive></resources></configuration></cib>"
-        ))
-        .unwrap()
-    }
-
-    #[test]
-    fn values_and_names_that_would_be_misread_are_named() {
-        for (name, value, expected) in [
-            ("target-role", "Stoped", "target-role=Stoped in 'a' cannot be read; use one of Stopped,"),
-            ("migration-threshold", "three", "migration-threshold=three in 'a' cannot be read"),
-            ("resource-stickiness", "1,000", "resource-stickiness=1,000 in 'a' is read as 1;"),
-            ("resource-stickiness", "infinity", "resource-stickiness=infinity in 'a' is 0 for Pacemaker"),
-            ("failure-timeout", "1.5min", "failure-timeout=1.5min in 'a' is read as 60s;"),
-            ("failure-timeout", "P1DT1S", "failure-timeout=P1DT1S in 'a' is 86401s, but not for Pacemaker"),
-            ("failure-timeout", "P5M", "failure-timeout=P5M in 'a' is 12960000s, because an M"),
-            ("is-managed", "", "is-managed=\"\" in 'a' cannot be read"),
-            ("promoteable", "true", "'promoteable' in 'a' has no effect; did you mean 'promotable'?"),
-            ("Target_Role", "Stopped", "'Target_Role' in 'a' has no effect; did you mean 'target-role'?"),
-            ("stickiness", "5", "'stickiness' in 'a' has no effect; did you mean 'resource-stickiness'?"),
-        ] {
-            let cib = with_meta(name, value);
-            let found = all(&cib);
-            assert!(found.len() == 1 && found[0].text.starts_with(expected), "{found:?}");
-            assert_eq!((since(&Cib::empty(), &cib), since(&cib, &cib)), (found, Vec::new()));
-        }
-    }
-
-    #[test]
-    fn valid_spellings_and_the_sites_own_names_pass() {
-        for (name, value) in [
-            ("target-role", "master"),
-            ("failure-timeout", "5minutes"),
-            ("failure-timeout", "PT25H"),
-            ("priority", "-INFINITY"),
-            ("owner", "x"),
-        ] {
-            assert_eq!(all(&with_meta(name, value)), []);
-        }
-        for setting in [PROPERTIES, FENCING, OPERATION].iter().chain(META_TABLES).copied().flatten() {
-            let default = setting.default.and_then(|default| problem(setting.kind, setting.name, default));
-            assert_eq!(default, None, "{}", setting.name);
-        }
-    }
-
-    #[test]
-    fn defaults_operations_devices_and_nodes_are_checked() {
-        let cib = Cib::parse(
-            "<cib><configuration><crm_config><cluster_property_set><nvpair name='stonith-enabled' value='flase'/>\
-             </cluster_property_set></crm_config><nodes><node uname='n1'><instance_attributes>\
-             <nvpair name='standby' value='ture'/></instance_attributes></node></nodes><resources>\
-             <primitive id='f' class='stonith'><instance_attributes><nvpair name='pcmk_delay_max' value='x'/>\
-             </instance_attributes><operations><op name='monitor' interval='1d'/></operations></primitive></resources>\
-             <op_defaults><meta_attributes><nvpair name='timout' value='5'/></meta_attributes></op_defaults>\
-             </configuration></cib>",
-        );
-        let names: Vec<String> = all(&cib.unwrap()).into_iter().map(|found| found.name).collect();
-        assert_eq!(names, ["stonith-enabled", "timout", "standby", "pcmk_delay_max", "interval"]);
-    }
-}
+mod tests;

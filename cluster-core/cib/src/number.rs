@@ -8,30 +8,36 @@ pub fn integer(text: &str) -> Option<i64> {
 /// The sign and digits of the integer at the start of the text.
 pub(crate) fn integer_text(text: &str) -> &str {
     let text = text.trim_start();
-    let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
-    let end = digits.bytes().position(|b| !b.is_ascii_digit()).unwrap_or(digits.len());
-    &text[..text.len() - digits.len() + end]
+    let rest = skip_digits(skip_sign(text));
+    &text[..text.len() - rest.len()]
 }
 
-/// The decimal number a text begins with.
+/// The decimal number at the start of the text, with an optional fraction and exponent. A word that begins with `inf`
+/// is infinite, but a number that overflows gives `None`.
 pub fn decimal(text: &str) -> Option<f64> {
     let text = text.trim_start();
-    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
-    if unsigned.get(..3).is_some_and(|word| word.eq_ignore_ascii_case("inf")) {
+    let unsigned = skip_sign(text);
+    if unsigned.get(.."inf".len()).is_some_and(|word| word.eq_ignore_ascii_case("inf")) {
         return Some(if text.starts_with('-') { f64::NEG_INFINITY } else { f64::INFINITY });
     }
-    let digits = |from: &str| from.bytes().take_while(u8::is_ascii_digit).count();
-    let mut end = digits(unsigned);
-    if unsigned[end..].starts_with('.') {
-        end += 1 + digits(&unsigned[end + 1..]);
+    let mut rest = skip_digits(unsigned);
+    if let Some(fraction) = rest.strip_prefix('.') {
+        rest = skip_digits(fraction);
     }
-    if let Some(exponent) = unsigned[end..].strip_prefix(['e', 'E']) {
-        let power = exponent.strip_prefix(['+', '-']).unwrap_or(exponent);
-        if digits(power) > 0 {
-            end += 1 + exponent.len() - power.len() + digits(power);
-        }
+    if let Some(exponent) = rest.strip_prefix(['e', 'E']).map(skip_sign)
+        && exponent.starts_with(|c: char| c.is_ascii_digit())
+    {
+        rest = skip_digits(exponent);
     }
-    text[..text.len() - unsigned.len() + end].parse().ok().filter(|number: &f64| number.is_finite())
+    text[..text.len() - rest.len()].parse().ok().filter(|number: &f64| number.is_finite())
+}
+
+fn skip_sign(text: &str) -> &str {
+    text.strip_prefix(['+', '-']).unwrap_or(text)
+}
+
+fn skip_digits(text: &str) -> &str {
+    text.trim_start_matches(|c: char| c.is_ascii_digit())
 }
 
 #[test]

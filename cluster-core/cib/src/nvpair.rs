@@ -60,7 +60,8 @@ pub fn have_rules(doc: &Document, blocks: &[Element]) -> bool {
     blocks.iter().filter_map(|block| rules::referenced(doc, *block)).any(has_rule)
 }
 
-/// Visits the names and values of one block in order, with references followed.
+/// Visits the names and values of one block in order, with references followed. A pair whose value is `#default`
+/// counts as absent.
 pub(crate) fn values_of<'a>(doc: &'a Document, block: Element, visit: &mut impl FnMut(&'a str, &'a str)) {
     for pair in doc.children(block) {
         match doc.name(pair) {
@@ -81,11 +82,9 @@ pub(crate) fn values_of<'a>(doc: &'a Document, block: Element, visit: &mut impl 
     }
 }
 
-// Access to the pairs of one block, by name.
-
 /// The first `nvpair` of this name in the block. References are not followed.
 pub fn find(doc: &Document, block: Element, name: &str) -> Option<Element> {
-    doc.children_named(block, "nvpair").find(|p| doc.attr(*p, "name") == Some(name))
+    doc.children_named(block, "nvpair").find(|pair| doc.attr(*pair, "name") == Some(name))
 }
 
 /// The value of the first pair of this name in the block.
@@ -93,7 +92,7 @@ pub fn get<'a>(doc: &'a Document, block: Element, name: &str) -> Option<&'a str>
     doc.attr(find(doc, block, name)?, "value")
 }
 
-/// The value in the first block of this kind that has one.
+/// The value in the first of the owner's `kind` blocks that has one. Unlike [`resolve`], it ignores scores and rules.
 pub fn value<'a>(doc: &'a Document, owner: Element, kind: &str, name: &str) -> Option<&'a str> {
     doc.children_named(owner, kind).find_map(|block| get(doc, block, name))
 }
@@ -101,8 +100,8 @@ pub fn value<'a>(doc: &'a Document, owner: Element, kind: &str, name: &str) -> O
 /// Sets the value, or adds a pair with the id `BLOCK-NAME`. Duplicates of the name are removed.
 pub fn set(doc: &mut Document, block: Element, name: &str, value: &str) {
     let pairs = doc.children_named(block, "nvpair");
-    let found: Vec<Element> = pairs.filter(|pair| doc.attr(*pair, "name") == Some(name)).collect();
-    match found.split_first() {
+    let existing: Vec<Element> = pairs.filter(|pair| doc.attr(*pair, "name") == Some(name)).collect();
+    match existing.split_first() {
         Some((first, others)) => {
             doc.set_attr(*first, "value", value);
             for pair in others {
@@ -113,9 +112,9 @@ pub fn set(doc: &mut Document, block: Element, name: &str, value: &str) {
     }
 }
 
-/// Adds a pair with an id made of the block's id and `part`.
-pub fn add(doc: &mut Document, block: Element, part: &str, name: &str, value: &str) {
-    let base = format!("{}-{}", doc.attr(block, "id").unwrap_or("nvset"), ids::sanitized_part(part));
+/// Adds a pair whose id is the block's id followed by `id_suffix`, made unique.
+pub fn add(doc: &mut Document, block: Element, id_suffix: &str, name: &str, value: &str) {
+    let base = format!("{}-{}", doc.attr(block, "id").unwrap_or("nvset"), ids::sanitized_part(id_suffix));
     let id = ids::free(doc, &base);
     let pair = doc.append(block, "nvpair");
     doc.set_attr(pair, "id", &id);
@@ -123,14 +122,14 @@ pub fn add(doc: &mut Document, block: Element, part: &str, name: &str, value: &s
     doc.set_attr(pair, "value", value);
 }
 
-/// Removes all pairs of the name; true when there was one.
+/// Removes all pairs of this name, and returns whether there were any.
 pub fn remove(doc: &mut Document, block: Element, name: &str) -> bool {
-    let mut found = false;
+    let mut removed = false;
     while let Some(pair) = find(doc, block, name) {
         doc.remove(pair);
-        found = true;
+        removed = true;
     }
-    found
+    removed
 }
 
 /// As [`set`], but an empty value removes the pair, as in pcs.
@@ -165,8 +164,8 @@ mod tests {
 
     fn values(xml: &str) -> String {
         let doc = Document::parse(xml).unwrap();
-        let found = resolve(&doc, doc.root(), "meta_attributes", &RuleContext::at(0));
-        found.iter().map(|(n, v)| format!("{n}={v} ")).collect()
+        let values = resolve(&doc, doc.root(), "meta_attributes", &RuleContext::at(0));
+        values.iter().map(|(name, value)| format!("{name}={value} ")).collect()
     }
 
     #[test]
@@ -177,14 +176,17 @@ mod tests {
           <meta_attributes id='c' score='5'><rule><expression attribute='z' operation='defined'/></rule>
             <nvpair name='x' value='4'/></meta_attributes>
           <meta_attributes id='d'><nvpair name='y' value='5'/><nvpair name='z' value='6'/></meta_attributes>
-          <meta_attributes id='e'><nvpair name='z' value='7'/><nvpair name='u' value='#default'/></meta_attributes></p>";
+          <meta_attributes id='e'><nvpair name='z' value='7'/>
+            <nvpair name='u' value='#default'/></meta_attributes></p>";
         assert_eq!(values(xml), "y=3 z=7 x=1 ");
     }
 
     #[test]
     fn references_are_followed() {
         let xml = "<p><meta_attributes id-ref='s'/><other>
-            <meta_attributes id='s'><nvpair id='n' name='x' value='1'/><nvpair id-ref='n' name='y'/></meta_attributes>
+            <meta_attributes id='s'>
+              <nvpair id='n' name='x' value='1'/><nvpair id-ref='n' name='y'/>
+            </meta_attributes>
             </other><meta_attributes id-ref='missing'/></p>";
         assert_eq!(values(xml), "x=1 y=1 ");
     }
@@ -192,13 +194,16 @@ mod tests {
     #[test]
     fn the_named_set_goes_first() {
         let doc = Document::parse(
-            "<c><s id='a' score='9'><nvpair name='x' value='a'/></s><s id='b'><nvpair name='x' value='b'/></s></c>",
+            "<sets>
+               <set id='a' score='9'><nvpair name='x' value='a'/></set>
+               <set id='b'><nvpair name='x' value='b'/></set>
+             </sets>",
         )
         .unwrap();
-        let mut found = Values::default();
+        let mut resolved = Values::default();
         let blocks: Vec<Element> = doc.children(doc.root()).collect();
-        resolve_blocks(&doc, &blocks, &RuleContext::at(0), Some("b"), &mut found);
-        assert_eq!(found["x"], "b");
+        resolve_blocks(&doc, &blocks, &RuleContext::at(0), Some("b"), &mut resolved);
+        assert_eq!(resolved["x"], "b");
     }
 
     #[test]

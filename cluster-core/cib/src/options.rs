@@ -3,12 +3,11 @@
 //! Sets count in this order: `cib-bootstrap-options`, then by score; a set whose rule fails is skipped. A missing
 //! or invalid value gives the default from the table in `rhapsody-options`.
 
+use crate::cib::BOOTSTRAP_SET_ID;
 use crate::rules::{self, RuleContext};
 use crate::{Cib, Score, boolean, duration, nvpair};
 use rhapsody_xml::{Document, Element};
 use std::cell::Cell;
-
-const BOOTSTRAP: &str = "cib-bootstrap-options";
 
 /// The values of the property `no-quorum-policy`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,7 +29,7 @@ pub struct ClusterOptions<'a> {
 }
 
 impl<'a> ClusterOptions<'a> {
-    /// `now` is in seconds since 1970.
+    /// The properties in effect at `now`, in seconds since 1970.
     pub fn at(cib: &'a Cib, now: i64) -> ClusterOptions<'a> {
         let mut sets = sets_by_precedence(cib);
         let next_change = Cell::new(None);
@@ -44,7 +43,7 @@ impl<'a> ClusterOptions<'a> {
 
     /// Evaluates the given sets in the caller's rule context, whose `next_change` is updated too.
     pub fn of_sets(cib: &'a Document, sets: &[Element], context: &RuleContext) -> ClusterOptions<'a> {
-        let mut sets = nvpair::by_precedence(cib, sets, Some(BOOTSTRAP));
+        let mut sets = nvpair::by_precedence(cib, sets, Some(BOOTSTRAP_SET_ID));
         sets.retain(|set| rules::any_passes(cib, *set, context));
         ClusterOptions { cib, sets, next_change: context.next_change.and_then(Cell::get) }
     }
@@ -55,6 +54,7 @@ impl<'a> ClusterOptions<'a> {
         for set in sets_by_precedence(cib) {
             let Some(value) = value_in(cib, set, name) else { continue };
             values.push(value);
+            // A set without a rule always applies, and so hides the remaining ones.
             if cib.child(set, "rule").is_none() {
                 break;
             }
@@ -114,7 +114,7 @@ impl<'a> ClusterOptions<'a> {
         self.flag("maintenance-mode")
     }
 
-    /// As configured. `Fence` also needs fencing to be enabled.
+    /// The configured policy. It may be `Fence` although fencing is disabled, so callers must check that too.
     pub fn no_quorum_policy(&self) -> NoQuorumPolicy {
         match self.choice("no-quorum-policy") {
             "freeze" => NoQuorumPolicy::Freeze,
@@ -127,19 +127,20 @@ impl<'a> ClusterOptions<'a> {
 }
 
 fn sets_by_precedence(cib: &Cib) -> Vec<Element> {
-    let all =
-        cib.crm_config().into_iter().flat_map(|config| cib.children_named(config, "cluster_property_set"));
-    nvpair::by_precedence(cib, &all.collect::<Vec<_>>(), Some(BOOTSTRAP))
+    let Some(config) = cib.crm_config() else { return Vec::new() };
+    let sets: Vec<Element> = cib.children_named(config, "cluster_property_set").collect();
+    nvpair::by_precedence(cib, &sets, Some(BOOTSTRAP_SET_ID))
 }
 
-fn value_in<'a>(cib: &'a Document, set: Element, wanted: &str) -> Option<&'a str> {
-    let mut found = None;
+/// The first value of a property in one set, with references followed.
+fn value_in<'a>(cib: &'a Document, set: Element, property: &str) -> Option<&'a str> {
+    let mut first = None;
     nvpair::values_of(cib, set, &mut |name, value| {
-        if found.is_none() && name == wanted {
-            found = Some(value);
+        if first.is_none() && name == property {
+            first = Some(value);
         }
     });
-    found
+    first
 }
 
 #[cfg(test)]
@@ -151,14 +152,16 @@ mod tests {
     const UNTIL_NEW_YEAR: &str =
         "<rule id='r' score='0'><date_expression id='d' operation='lt' end='2030-01-01 00:00:00Z'/></rule>";
 
-    fn cib(sets: &[(&str, &str, &str)]) -> Cib {
-        let set = |(attributes, rule, pairs): &(&str, &str, &str)| {
-            let pairs = pairs.split(' ').filter_map(|pair| pair.split_once('='));
-            let pairs: String =
-                pairs.map(|(name, value)| format!("<nvpair name='{name}' value='{value}'/>")).collect();
-            format!("<cluster_property_set {attributes}>{rule}{pairs}</cluster_property_set>")
-        };
-        let sets: String = sets.iter().map(set).collect();
+    /// A `cluster_property_set` with these XML attributes, a rule if any, and pairs given as `name=value ...`.
+    fn set(attributes: &str, rule: Option<&str>, pairs: &str) -> String {
+        let pairs = pairs.split(' ').filter_map(|pair| pair.split_once('='));
+        let pairs: String =
+            pairs.map(|(name, value)| format!("<nvpair name='{name}' value='{value}'/>")).collect();
+        format!("<cluster_property_set {attributes}>{}{pairs}</cluster_property_set>", rule.unwrap_or(""))
+    }
+
+    fn cib(sets: &[String]) -> Cib {
+        let sets = sets.concat();
         Cib::parse(&format!("<cib><configuration><crm_config>{sets}</crm_config></configuration></cib>"))
             .unwrap()
     }
@@ -166,8 +169,12 @@ mod tests {
     #[test]
     fn a_set_counts_while_its_rule_passes() {
         let cib = cib(&[
-            ("id='always' score='1'", "", "no-quorum-policy=freeze"),
-            ("id='window' score='2'", UNTIL_NEW_YEAR, "stonith-enabled=false no-quorum-policy=Ignore"),
+            set("id='always' score='1'", None, "no-quorum-policy=freeze"),
+            set(
+                "id='window' score='2'",
+                Some(UNTIL_NEW_YEAR),
+                "stonith-enabled=false no-quorum-policy=Ignore",
+            ),
         ]);
         let before = ClusterOptions::at(&cib, NEW_YEAR - 60);
         assert_eq!((before.fencing_enabled(), before.no_quorum_policy()), (false, NoQuorumPolicy::Ignore));
@@ -180,8 +187,8 @@ mod tests {
     #[test]
     fn the_bootstrap_set_and_the_newer_name_take_precedence() {
         let cib = cib(&[
-            ("id='cib-bootstrap-options'", "", "stonith-timeout=5s batch-limit=3 dc-deadtime=#default"),
-            ("id='other' score='9'", "", "fencing-timeout=7s batch-limit=4"),
+            set("id='cib-bootstrap-options'", None, "stonith-timeout=5s batch-limit=3 dc-deadtime=#default"),
+            set("id='other' score='9'", None, "fencing-timeout=7s batch-limit=4"),
         ]);
         let options = ClusterOptions::at(&cib, 0);
         assert_eq!(options.integer("batch-limit"), 3);
@@ -199,20 +206,20 @@ mod tests {
             ("", true),
         ] {
             assert_eq!(
-                ClusterOptions::at(&cib(&[("id='o'", "", pairs)]), 0).fencing_enabled(),
+                ClusterOptions::at(&cib(&[set("id='o'", None, pairs)]), 0).fencing_enabled(),
                 fencing,
                 "{pairs}"
             );
         }
-        let cib = cib(&[("id='o'", "", "no-quorum-policy=explode")]);
+        let cib = cib(&[set("id='o'", None, "no-quorum-policy=explode")]);
         assert_eq!(ClusterOptions::at(&cib, 0).no_quorum_policy(), NoQuorumPolicy::Stop);
     }
 
     #[test]
-    fn a_rule_cannot_switch_acls_off() {
+    fn a_rule_cannot_disable_acls() {
         let cib = cib(&[
-            ("id='b' score='2'", UNTIL_NEW_YEAR, "enable-acl=false"),
-            ("id='a'", "", "enable-acl=true"),
+            set("id='b' score='2'", Some(UNTIL_NEW_YEAR), "enable-acl=false"),
+            set("id='a'", None, "enable-acl=true"),
         ]);
         assert!(crate::acl::enabled(&cib));
     }

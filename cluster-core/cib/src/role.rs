@@ -25,7 +25,7 @@ impl Role {
             ("Slave", Role::Unpromoted),
             ("Master", Role::Promoted),
         ];
-        NAMES.iter().find(|(n, _)| n.eq_ignore_ascii_case(text)).map(|(_, r)| *r)
+        NAMES.iter().find(|(name, _)| name.eq_ignore_ascii_case(text)).map(|(_, role)| *role)
     }
 
     pub fn as_str(self) -> &'static str {
@@ -46,9 +46,13 @@ impl fmt::Display for Role {
 }
 
 #[test]
-fn old_names_are_understood() {
+fn current_and_legacy_names_are_parsed_in_any_case() {
     assert_eq!(Role::parse("master"), Some(Role::Promoted));
     assert_eq!(Role::parse("UNPROMOTED"), Some(Role::Unpromoted));
     assert_eq!(Role::parse(""), None);
+}
+
+#[test]
+fn promoted_ranks_above_started() {
     assert!(Role::Promoted > Role::Started);
 }

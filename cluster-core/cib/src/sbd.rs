@@ -1,7 +1,8 @@
-//! Fence devices that write a message to sbd's shared disk, and the wait for a watchdog.
+//! Reads the settings for fencing with sbd: the devices that use its shared disks, and `stonith-watchdog-timeout`.
 //!
-//! Such agents report success after a fixed time, whether or not the target has read the message. Each node
-//! therefore publishes which disks its sbd daemon reads, and a device only counts against a node that reads one.
+//! The agents of those devices write a message to a disk, and report success after a fixed time, whether or not the
+//! target has read it. Each node therefore publishes which disks its sbd daemon reads, and a device can only fence a
+//! node that reads one of the device's disks.
 
 use crate::{Cib, ClusterOptions, duration, nvpair};
 use rhapsody_xml::Element;
@@ -16,6 +17,7 @@ pub const MISFIT_ATTRIBUTE: &str = "#watchdog-misfit";
 pub const WATCHDOG_AGENT: &str = "fence_watchdog";
 /// The id of the watchdog pseudo device, if none is configured.
 pub const WATCHDOG_DEVICE: &str = "watchdog";
+/// The current and the former name of one property.
 const WATCHDOG_TIMEOUT_PROPERTIES: [&str; 2] = ["fencing-watchdog-timeout", "stonith-watchdog-timeout"];
 /// The parameters that name the disks: of `fence_sbd` and of `external/sbd`.
 const DISK_PARAMETERS: [&str; 3] = ["devices", "device", "sbd_device"];
@@ -48,22 +50,24 @@ impl Device {
     }
 }
 
-/// The value of `stonith-watchdog-timeout`: the least time after which a lost node counts as reset by its watchdog. It
-/// is 0 for a negative value, which has the time computed from the watchdog's own timeout, and `None` if watchdog
-/// fencing is off.
+/// The value of `stonith-watchdog-timeout`: the minimum time after which a lost node counts as reset by its watchdog.
+/// Returns `None` if watchdog fencing is off. A negative value asks to compute the time from the watchdog's own
+/// timeout, and is returned as 0.
 pub fn watchdog_wait_ms(cib: &Cib, now: i64) -> Option<u64> {
     parse_wait_ms(ClusterOptions::at(cib, now).configured(WATCHDOG_TIMEOUT_PROPERTIES[0])?)
 }
 
 /// As [`watchdog_wait_ms`], for every value that rules can put into effect, each with its `name=value`.
 pub fn watchdog_waits(cib: &Cib) -> Vec<(String, u64)> {
-    let waits_of_property = |name: &'static str| {
-        let values = ClusterOptions::possible_values(cib, name).into_iter();
-        values.filter_map(move |value| {
-            Some((format!("{name}={}", value.escape_debug()), parse_wait_ms(value)?))
-        })
-    };
-    WATCHDOG_TIMEOUT_PROPERTIES.into_iter().flat_map(waits_of_property).collect()
+    let mut waits = Vec::new();
+    for name in WATCHDOG_TIMEOUT_PROPERTIES {
+        for value in ClusterOptions::possible_values(cib, name) {
+            if let Some(wait_ms) = parse_wait_ms(value) {
+                waits.push((format!("{name}={}", value.escape_debug()), wait_ms));
+            }
+        }
+    }
+    waits
 }
 
 fn parse_wait_ms(value: &str) -> Option<u64> {
@@ -80,26 +84,24 @@ pub fn is_sbd(agent: &str) -> bool {
 /// The sbd devices of a CIB, with the disks of all their parameter sets.
 pub fn devices(cib: &Cib) -> Vec<Device> {
     let resources = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
-    let device = |e: Element| {
-        let template = agent_of(cib, e);
-        let agent = cib.attr(template, "type").filter(|agent| is_sbd(agent))?;
-        let mut parameters = Vec::new();
-        for owner in [e].into_iter().chain((template != e).then_some(template)) {
-            let blocks: Vec<Element> = cib.children_named(owner, "instance_attributes").collect();
-            for block in nvpair::by_precedence(cib, &blocks, None) {
-                nvpair::values_of(cib, block, &mut |name, value| parameters.push((name, value)));
-            }
-        }
-        Device::new(cib.attr(e, "id")?, agent, parameters.into_iter())
-    };
-    resources.filter(|e| cib.name(*e) == "primitive").filter_map(device).collect()
+    resources
+        .filter(|e| cib.name(*e) == "primitive")
+        .filter_map(|primitive| read_device(cib, primitive))
+        .collect()
 }
 
-/// The element that names the agent of a primitive: its template, or itself.
-pub(crate) fn agent_of(cib: &Cib, e: Element) -> Element {
-    let template =
-        |id| cib.children_named(cib.resources()?, "template").find(|t| cib.attr(*t, "id") == Some(id));
-    cib.attr(e, "template").and_then(template).unwrap_or(e)
+/// Returns `None` unless the primitive is an sbd device. The parameters of its template count too.
+fn read_device(cib: &Cib, primitive: Element) -> Option<Device> {
+    let template = cib.template_of(primitive);
+    let agent = cib.attr(template.unwrap_or(primitive), "type").filter(|agent| is_sbd(agent))?;
+    let mut parameters = Vec::new();
+    for owner in std::iter::once(primitive).chain(template) {
+        let blocks: Vec<Element> = cib.children_named(owner, "instance_attributes").collect();
+        for block in nvpair::by_precedence(cib, &blocks, None) {
+            nvpair::values_of(cib, block, &mut |name, value| parameters.push((name, value)));
+        }
+    }
+    Device::new(cib.attr(primitive, "id")?, agent, parameters.into_iter())
 }
 
 #[cfg(test)]
@@ -115,15 +117,24 @@ mod tests {
     #[test]
     fn a_device_is_read_where_sbd_watches_one_of_its_disks() {
         let cib = Cib::parse(
-            "<cib><configuration><resources><template id='t' class='stonith' type='fence_sbd'>\
-             <instance_attributes id='i'><nvpair id='p' name='devices' value='/dev/a, /dev/b'/></instance_attributes>\
-             </template><primitive id='two' template='t'/><primitive id='other' class='stonith' type='fence_xvm'/>\
-             <clone id='c'><primitive id='any' class='stonith' type='external/sbd'/></clone>\
+            "<cib><configuration><resources>
+               <template id='t' class='stonith' type='fence_sbd'>
+                 <instance_attributes id='i'>
+                   <nvpair id='p' name='devices' value='/dev/a, /dev/b'/>
+                 </instance_attributes>
+               </template>
+               <primitive id='two-disks' template='t'/>
+               <primitive id='other' class='stonith' type='fence_xvm'/>
+               <clone id='c'><primitive id='any-disk' class='stonith' type='external/sbd'/></clone>
              </resources></configuration></cib>",
         )
         .unwrap();
-        let [two, any] = &devices(&cib)[..] else { panic!("{:?}", devices(&cib)) };
-        assert!(two.is_read_by(Some("/dev/x;/dev/b")) && any.is_read_by(Some("/dev/x")));
-        assert!(!two.is_read_by(Some("/dev/x")) && !two.is_read_by(None) && !any.is_read_by(None));
+        let [two_disks, any_disk] = &devices(&cib)[..] else { panic!("{:?}", devices(&cib)) };
+        assert!(two_disks.is_read_by(Some("/dev/x;/dev/b")) && any_disk.is_read_by(Some("/dev/x")));
+        assert!(
+            !two_disks.is_read_by(Some("/dev/x"))
+                && !two_disks.is_read_by(None)
+                && !any_disk.is_read_by(None)
+        );
     }
 }

@@ -3,6 +3,9 @@
 use std::fmt;
 use std::ops::{Add, AddAssign, Neg};
 
+/// The values of node health attributes, which may stand in for a score.
+pub(crate) const HEALTH_COLOURS: [&str; 3] = ["red", "yellow", "green"];
+
 /// A score. Additions saturate at the infinities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Score(pub i32);
@@ -12,8 +15,8 @@ impl Score {
     pub const MINUS_INFINITY: Score = Score(-1_000_000);
     pub const ZERO: Score = Score(0);
 
-    /// Integers (clamped), `INFINITY`, `+INFINITY`, `-INFINITY`. The health words (`red`, `green`,
-    /// `yellow`) depend on options and are not scores here.
+    /// Strictly parses an integer, which is clamped, or `INFINITY` with an optional sign. The colours of node health
+    /// are refused, because their scores depend on cluster properties.
     pub fn parse(text: &str) -> Option<Score> {
         let text = text.trim();
         if text.eq_ignore_ascii_case("INFINITY") || text.eq_ignore_ascii_case("+INFINITY") {
@@ -27,8 +30,8 @@ impl Score {
             return None;
         }
         // More digits than an i64 holds are beyond infinity anyway.
-        let size = digits.parse::<i64>().unwrap_or(i64::MAX);
-        Some(Score::clamped(if text.starts_with('-') { -size } else { size }))
+        let magnitude = digits.parse::<i64>().unwrap_or(i64::MAX);
+        Some(Score::clamped(if text.starts_with('-') { -magnitude } else { magnitude }))
     }
 
     /// Parses a stored score as the cluster does: text after a number is ignored, and the colours of node health are
@@ -44,8 +47,9 @@ impl Score {
 
     /// The score nearest to `value`.
     pub fn clamped(value: i64) -> Score {
+        let infinity = i64::from(Score::INFINITY.0);
         // The clamped value fits into an `i32`.
-        Score(value.clamp(-1_000_000, 1_000_000) as i32)
+        Score(value.clamp(-infinity, infinity) as i32)
     }
 
     pub fn is_infinite(self) -> bool {
@@ -97,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parsing() {
+    fn integers_and_infinities_are_parsed_and_clamped() {
         for (text, score) in [
             ("5", 5),
             ("-7", -7),
@@ -112,18 +116,25 @@ mod tests {
         for text in ["", "x", "1.5", "--1", "INF", "1 2"] {
             assert_eq!(Score::parse(text), None, "{text}");
         }
+    }
+
+    #[test]
+    fn a_stored_score_may_have_trailing_text_or_be_a_colour() {
         for (text, score) in [("15abc", Some(15)), ("1.5", Some(1)), ("Red", Some(-1_000_000)), ("x", None)] {
             assert_eq!(Score::read(text), score.map(Score), "{text}");
         }
     }
 
     #[test]
-    fn adding() {
-        let s = Score;
+    fn sums_saturate_and_minus_infinity_wins() {
         assert_eq!(Score::INFINITY + Score::MINUS_INFINITY, Score::MINUS_INFINITY);
-        assert_eq!(Score::INFINITY + s(-5), Score::INFINITY);
-        assert_eq!(s(999_999) + s(999_999), Score::INFINITY);
-        assert_eq!(s(2) + s(-3), s(-1));
+        assert_eq!(Score::INFINITY + Score(-5), Score::INFINITY);
+        assert_eq!(Score(999_999) + Score(999_999), Score::INFINITY);
+        assert_eq!(Score(2) + Score(-3), Score(-1));
+    }
+
+    #[test]
+    fn infinity_is_displayed_as_a_word() {
         assert_eq!(Score::INFINITY.to_string(), "INFINITY");
     }
 }

@@ -5,8 +5,11 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-/// The format that is written, and the newest that is read. Files without a marker have format 0 or 1.
+/// The format that is written, and the newest that is read. A header without `format_version` is read as format 0.
 const FORMAT: u32 = 1;
+/// The header line has its JSON between these two.
+const HEADER_START: &str = "<!-- rhapsody ";
+const HEADER_END: &str = " -->";
 
 /// The contents of one file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -21,10 +24,11 @@ pub struct Stored {
     pub origin: String,
 }
 
-/// The [`Stored::meta`] of a backup that was restored on one node, whose disk may have held later changes. `beside` is
-/// the serialized name of the node's persistent state.
+/// The [`Stored::meta`] of a backup that was restored on one node. It marks the node's own configuration as lost,
+/// because its disk may have held later changes. `beside` is the serialized name of the node's persistent state.
 pub const RESTORED_META: &[u8] = br#"{"beside":{"lost":true}}"#;
 
+/// The reason why a file cannot be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum StoredError {
     /// The header line is missing or malformed.
@@ -34,27 +38,29 @@ pub enum StoredError {
     Checksum,
     /// The file has this format version, which is newer than this program reads.
     #[error(
-        "it has format {0}, and this program reads formats up to {FORMAT}; install the newer version of Rhapsody again"
+        "it has format {0}, and this program reads formats up to {FORMAT}; \
+         install the newer version of Rhapsody again"
     )]
     Newer(u32),
 }
 
 /// Parsed before the rest of the header, which a newer format may have changed.
 #[derive(Deserialize)]
-struct Marker {
+struct FormatMarker {
     #[serde(default)]
     format_version: u32,
 }
 
 /// The JSON in the header line.
 #[derive(Serialize, Deserialize)]
-struct Head {
+struct Header {
     #[serde(default)]
     format_version: u32,
     /// The checksum of the meta data and the XML.
     sha256: String,
     admin_epoch: u64,
     epoch: u64,
+    /// In base64.
     meta: String,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     origin: String,
@@ -63,7 +69,7 @@ struct Head {
 impl Stored {
     /// The text of the file, with a new checksum.
     pub fn render(&self) -> String {
-        let head = Head {
+        let header = Header {
             format_version: FORMAT,
             sha256: checksum(&self.meta, &self.xml),
             admin_epoch: self.admin_epoch,
@@ -73,36 +79,37 @@ impl Stored {
             origin: self.origin.replace("--", "- -"),
         };
         // Serializing strings and numbers cannot fail.
-        let head = serde_json::to_string(&head).unwrap_or_default();
-        format!("<!-- rhapsody {head} -->\n{}", self.xml)
+        let json = serde_json::to_string(&header).unwrap_or_default();
+        format!("{HEADER_START}{json}{HEADER_END}\n{}", self.xml)
     }
 
     /// Parses a file, and verifies its format version and checksum.
     pub fn parse(text: &str) -> Result<Stored, StoredError> {
-        let (head, xml) = text.split_once('\n').ok_or(StoredError::Head)?;
-        let head = head.strip_prefix("<!-- rhapsody ").and_then(|head| head.strip_suffix(" -->"));
-        let head = head.ok_or(StoredError::Head)?;
-        let Marker { format_version } = serde_json::from_str(head).map_err(|_| StoredError::Head)?;
+        let (line, xml) = text.split_once('\n').ok_or(StoredError::Head)?;
+        let json = line.strip_prefix(HEADER_START).and_then(|rest| rest.strip_suffix(HEADER_END));
+        let json = json.ok_or(StoredError::Head)?;
+        let FormatMarker { format_version } = serde_json::from_str(json).map_err(|_| StoredError::Head)?;
         if format_version > FORMAT {
             return Err(StoredError::Newer(format_version));
         }
-        let head: Head = serde_json::from_str(head).map_err(|_| StoredError::Head)?;
-        let meta = BASE64_STANDARD.decode(&head.meta).map_err(|_| StoredError::Head)?;
-        if checksum(&meta, xml) != head.sha256 {
+        let header: Header = serde_json::from_str(json).map_err(|_| StoredError::Head)?;
+        let meta = BASE64_STANDARD.decode(&header.meta).map_err(|_| StoredError::Head)?;
+        if checksum(&meta, xml) != header.sha256 {
             return Err(StoredError::Checksum);
         }
         Ok(Stored {
             xml: xml.to_owned(),
             meta,
-            admin_epoch: head.admin_epoch,
-            epoch: head.epoch,
-            origin: head.origin,
+            admin_epoch: header.admin_epoch,
+            epoch: header.epoch,
+            origin: header.origin,
         })
     }
 }
 
 fn checksum(meta: &[u8], xml: &str) -> String {
     let mut hash = Sha256::new();
+    // The length fixes the boundary between the two parts.
     hash.update((meta.len() as u64).to_be_bytes());
     hash.update(meta);
     hash.update(xml.as_bytes());
@@ -113,20 +120,31 @@ fn checksum(meta: &[u8], xml: &str) -> String {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_file_round_trips_and_damage_is_detected() {
-        let stored = Stored {
+    fn sample() -> Stored {
+        Stored {
             xml: "<cib epoch=\"4\"><configuration/><status/></cib>\n".to_owned(),
             meta: vec![1, 255],
             admin_epoch: 1,
             epoch: 4,
             origin: "n2 -- of the other side".to_owned(),
-        };
-        let text = stored.render();
-        let back = Stored::parse(&text).unwrap();
-        assert_eq!(back, Stored { origin: "n2 - - of the other side".to_owned(), ..stored });
-        assert!(crate::Cib::parse(&text).is_ok(), "any reader of a CIB takes it");
-        assert_eq!(Stored::parse(&text.replace("=\"4\"", "=\"5\"")), Err(StoredError::Checksum));
+        }
+    }
+
+    #[test]
+    fn a_file_round_trips_except_for_double_hyphens_in_the_origin() {
+        let expected = Stored { origin: "n2 - - of the other side".to_owned(), ..sample() };
+        assert_eq!(Stored::parse(&sample().render()), Ok(expected));
+    }
+
+    #[test]
+    fn a_file_is_also_a_plain_cib() {
+        assert!(crate::Cib::parse(&sample().render()).is_ok());
+    }
+
+    #[test]
+    fn damage_is_detected() {
+        let altered = sample().render().replace("=\"4\"", "=\"5\"");
+        assert_eq!(Stored::parse(&altered), Err(StoredError::Checksum));
         for other in ["", "<cib/>", "<!-- rhapsody {} -->\n<cib/>"] {
             assert_eq!(Stored::parse(other), Err(StoredError::Head));
         }

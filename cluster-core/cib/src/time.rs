@@ -21,25 +21,26 @@ fn timestamp(local_time: DateTime, utc_offset_s: i32) -> Option<i64> {
     Some(Offset::from_seconds(utc_offset_s).ok()?.to_timestamp(local_time).ok()?.as_second())
 }
 
-/// `2026-11-20 09:30:00Z`, as crm_simulate and crm_mon print times.
+/// Formats a time like `2026-11-20 09:30:00Z`, as crm_simulate and crm_mon print times.
 pub fn format_utc(seconds: i64) -> String {
     match civil(seconds, 0) {
-        Some(t) => t.strftime("%Y-%m-%d %H:%M:%SZ").to_string(),
+        Some(time) => time.strftime("%Y-%m-%d %H:%M:%SZ").to_string(),
         None => seconds.to_string(),
     }
 }
 
-/// `Fri Nov 20 09:30:00 2026`, as in `cib-last-written`.
+/// Formats a time like `Fri Nov 20 09:30:00 2026`, as in `cib-last-written`.
 pub fn format_ctime(seconds: i64, utc_offset_s: i32) -> String {
     match civil(seconds, utc_offset_s) {
-        Some(t) => t.strftime("%a %b %e %H:%M:%S %Y").to_string(),
+        Some(time) => time.strftime("%a %b %e %H:%M:%S %Y").to_string(),
         None => seconds.to_string(),
     }
 }
 
-/// The zone of this machine, read once as the C library does it.
+/// The local time zone, from `TZ` or else from `/etc/localtime`. It is read only once.
 pub fn zone() -> TimeZone {
-    // `TimeZone::system` first lists all installed zones, which takes a quarter of the run time of `status`.
+    // `TimeZone::system` first lists all installed zones, which takes a quarter of the run time of the `status`
+    // command. So it is only the fallback.
     static ZONE: LazyLock<TimeZone> = LazyLock::new(|| {
         let file = std::fs::read("/etc/localtime").ok().filter(|_| std::env::var_os("TZ").is_none());
         file.and_then(|bytes| TimeZone::tzif("local", &bytes).ok()).unwrap_or_else(TimeZone::system)
@@ -52,15 +53,15 @@ pub fn local_offset_s(seconds: i64) -> i32 {
     Timestamp::from_second(seconds).map_or(0, |at| zone().to_offset(at).seconds())
 }
 
-/// `2026-11-20 09:30:00` in the zone of this machine.
+/// Formats a time like `2026-11-20 09:30:00`, in the local time zone.
 pub fn format_local(seconds: i64) -> String {
     match Timestamp::from_second(seconds) {
-        Ok(t) => t.to_zoned(zone()).strftime("%Y-%m-%d %H:%M:%S").to_string(),
+        Ok(time) => time.to_zoned(zone()).strftime("%Y-%m-%d %H:%M:%S").to_string(),
         Err(_) => seconds.to_string(),
     }
 }
 
-/// `2026-1-2 3:04:05` (also without seconds, or a day alone) in the zone of this machine.
+/// Parses a time like `2026-1-2 3:04:05` in the local time zone. The seconds, or the whole time of day, may be omitted.
 pub fn parse_local(text: &str) -> Option<i64> {
     let (date, time) = text.trim().split_once([' ', 'T']).unwrap_or((text.trim(), "0:0:0"));
     let mut date = date.splitn(3, '-');
@@ -104,6 +105,14 @@ fn durations_are_added_on_the_calendar() {
         let end = add(start, crate::duration::iso(duration).unwrap(), 0).unwrap();
         assert_eq!(format_utc(end), sum, "{duration}");
     }
+}
+
+#[test]
+fn a_sum_beyond_the_calendar_is_none() {
     assert_eq!(add(0, Duration { years: 9000, ..Duration::default() }, 0), None);
+}
+
+#[test]
+fn ctime_applies_the_offset_and_pads_the_day() {
     assert_eq!(format_ctime(0, 3600), "Thu Jan  1 01:00:00 1970");
 }

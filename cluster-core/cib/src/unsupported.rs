@@ -24,19 +24,20 @@ impl fmt::Display for Unsupported {
 
 /// All unsupported settings, including those that a rule applies only at times.
 pub fn all(cib: &Cib) -> Vec<Unsupported> {
-    let mut found = unsupported_properties(cib);
+    let mut unsupported = unsupported_properties(cib);
     let resources = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
     for block in resources.filter(|e| cib.name(*e) == "instance_attributes") {
-        collect_fencing_parameters(cib, block, &mut found);
+        collect_fencing_parameters(cib, block, &mut unsupported);
     }
-    found
+    unsupported
 }
 
-/// A setting that affects safety and that `next` adds or alters. One that `before` has too is left for its owner
-/// to remove, and does not block other changes.
+/// The first setting that affects safety and that `next` adds or alters. A setting that `before` has too does not
+/// block other changes.
 pub fn unsafe_since(next: &Cib, before: &Cib) -> Option<Unsupported> {
-    let mut found = unsupported_properties(next).into_iter().filter(|found| found.affects_safety);
-    found.find(|found| !unsupported_properties(before).contains(found))
+    unsupported_properties(next)
+        .into_iter()
+        .find(|property| property.affects_safety && !unsupported_properties(before).contains(property))
 }
 
 /// Whether this value of a cluster property asks for something that is not supported.
@@ -46,53 +47,60 @@ pub fn is_ignored_property(name: &str, value: &str) -> bool {
 
 /// Whether the setting is unsupported, and the value is not one of the neutral ones that ask for nothing.
 fn is_ignored(setting: &Setting, value: &str) -> bool {
-    let equals = |neutral: &&str| match boolean::parse(neutral) {
-        Some(flag) if matches!(setting.kind, "boolean" | "") => boolean::is_true(value) == flag,
-        _ if matches!(setting.kind, "duration" | "timeout") => {
-            duration::parse_ms(value) == duration::parse_ms(neutral)
-        }
-        _ => value.eq_ignore_ascii_case(neutral),
-    };
-    matches!(setting.support, Support::Unsupported | Support::Unsafe)
+    is_unsupported(setting)
         && !value.is_empty()
-        && !setting.neutral.iter().any(equals)
+        && !setting.neutral.iter().any(|neutral| means_the_same(setting, value, neutral))
+}
+
+fn is_unsupported(setting: &Setting) -> bool {
+    matches!(setting.support, Support::Unsupported | Support::Unsafe)
+}
+
+/// Compares a value with a neutral one by the setting's type. A setting without a type counts as a boolean if the
+/// neutral value is one.
+fn means_the_same(setting: &Setting, value: &str, neutral: &str) -> bool {
+    match (setting.kind, boolean::parse(neutral)) {
+        ("boolean" | "", Some(flag)) => boolean::is_true(value) == flag,
+        ("duration" | "timeout", _) => duration::parse_ms(value) == duration::parse_ms(neutral),
+        _ => value.eq_ignore_ascii_case(neutral),
+    }
 }
 
 fn unsupported_properties(cib: &Cib) -> Vec<Unsupported> {
-    let mut found = Vec::new();
-    for setting in
-        PROPERTIES.iter().filter(|row| matches!(row.support, Support::Unsupported | Support::Unsafe))
-    {
+    let mut unsupported = Vec::new();
+    for setting in PROPERTIES.iter().filter(|setting| is_unsupported(setting)) {
         for name in setting.names() {
             let values = ClusterOptions::possible_values(cib, name).into_iter();
-            found.extend(values.filter(|value| is_ignored(setting, value)).map(|value| Unsupported {
+            unsupported.extend(values.filter(|value| is_ignored(setting, value)).map(|value| Unsupported {
                 subject: format!("The cluster property {name}={}", value.escape_debug()),
                 note: setting.note,
                 affects_safety: setting.support == Support::Unsafe,
             }));
         }
     }
-    found
+    unsupported
 }
 
-fn collect_fencing_parameters(cib: &Cib, block: Element, found: &mut Vec<Unsupported>) {
+/// If the block belongs to a fence device, adds its `pcmk_*` parameters that are unsupported or unknown.
+fn collect_fencing_parameters(cib: &Cib, block: Element, unsupported: &mut Vec<Unsupported>) {
     let Some(owner) = cib.parent(block) else { return };
     nvpair::values_of(cib, block, &mut |name, value| {
-        if !name.starts_with("pcmk_")
-            || cib.attr(crate::sbd::agent_of(cib, owner), "class") != Some("stonith")
-        {
+        if !name.starts_with("pcmk_") || !is_fence_device(cib, owner) {
             return;
         }
         let note = match rhapsody_options::fencing_parameter(name) {
-            Some(setting) => is_ignored(setting, value).then_some(setting.note),
-            None => Some("No parameter has this name; check its spelling."),
+            Some(setting) if is_ignored(setting, value) => setting.note,
+            Some(_) => return,
+            None => "No parameter has this name; check its spelling.",
         };
-        found.extend(note.map(|note| {
-            let id = cib.attr(owner, "id").unwrap_or_default();
-            let subject = format!("The parameter {} of '{}'", name.escape_debug(), id.escape_debug());
-            Unsupported { subject, note, affects_safety: false }
-        }));
+        let id = cib.attr(owner, "id").unwrap_or_default();
+        let subject = format!("The parameter {} of '{}'", name.escape_debug(), id.escape_debug());
+        unsupported.push(Unsupported { subject, note, affects_safety: false });
     });
+}
+
+fn is_fence_device(cib: &Cib, resource: Element) -> bool {
+    cib.attr(cib.template_of(resource).unwrap_or(resource), "class") == Some("stonith")
 }
 
 #[cfg(test)]
@@ -109,9 +117,11 @@ mod tests {
 
     fn with_parameter(class: &str, name: &str, value: &str) -> Cib {
         Cib::parse(&format!(
-            "<cib><configuration><resources><primitive id='d' class='{class}' type='t'><instance_attributes id='i'>\
-             <nvpair id='p' name='{name}' value='{value}'/></instance_attributes></primitive></resources>\
-             </configuration></cib>"
+            "<cib><configuration><resources><primitive id='d' class='{class}' type='t'>
+               <instance_attributes id='i'>
+                 <nvpair id='p' name='{name}' value='{value}'/>
+               </instance_attributes>
+             </primitive></resources></configuration></cib>"
         ))
         .unwrap()
     }
@@ -122,9 +132,9 @@ mod tests {
             for name in setting.names() {
                 let cib = with_property(name, "1");
                 let is_reported = matches!(setting.support, Support::Unsupported | Support::Unsafe);
-                let found = all(&cib);
-                assert_eq!(found.len(), usize::from(is_reported), "{name}");
-                assert!(found.iter().all(|found| found.to_string().contains(name)));
+                let reports = all(&cib);
+                assert_eq!(reports.len(), usize::from(is_reported), "{name}");
+                assert!(reports.iter().all(|report| report.to_string().contains(name)));
                 assert_eq!(
                     unsafe_since(&cib, &Cib::empty()).is_some(),
                     setting.support == Support::Unsafe,
@@ -139,12 +149,21 @@ mod tests {
     }
 
     #[test]
-    fn unknown_fencing_parameters_are_reported() {
+    fn fencing_parameters_are_reported_as_the_table_says() {
         for setting in rhapsody_options::FENCING {
             assert_ne!(setting.support, Support::Unsafe, "unsafe_since only looks at properties");
-            let found = all(&with_parameter("stonith", setting.name, "1"));
-            assert_eq!(found.len(), usize::from(setting.support == Support::Unsupported), "{}", setting.name);
+            let reports = all(&with_parameter("stonith", setting.name, "1"));
+            assert_eq!(
+                reports.len(),
+                usize::from(setting.support == Support::Unsupported),
+                "{}",
+                setting.name
+            );
         }
+    }
+
+    #[test]
+    fn an_unknown_pcmk_parameter_is_reported_only_for_a_fence_device() {
         assert_eq!(
             all(&with_parameter("stonith", "pcmk_hostlist", "n1"))[0].subject,
             "The parameter pcmk_hostlist of 'd'"

@@ -18,7 +18,7 @@ impl Version {
         Version { admin_epoch, epoch, num_updates }
     }
 
-    /// The part that a configuration change is based on.
+    /// `(admin_epoch, epoch)`, which identifies the configuration that a change was made from.
     pub fn base(self) -> (u64, u64) {
         (self.admin_epoch, self.epoch)
     }

@@ -3,64 +3,118 @@
 
 use super::*;
 
-const CIB: &str = r#"<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="5" num_updates="0" admin_epoch="0"><configuration>
-<crm_config><cluster_property_set id="o"><nvpair id="o-acl" name="enable-acl" value="true"/><nvpair id="o-s" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
-<nodes/><resources>
-<primitive id="a" class="ocf" provider="heartbeat" type="Dummy"><instance_attributes id="a-i"><nvpair id="a-i-p" name="passwd" value="x"/></instance_attributes><meta_attributes id="a-m"><nvpair id="a-m-t" name="target-role" value="Started"/></meta_attributes></primitive>
-<primitive id="b" class="ocf" provider="heartbeat" type="Dummy"/>
-</resources><constraints><rsc_location id="l" rsc="a" node="n1" score="1"/></constraints><acls>
-<acl_role id="read"><acl_permission id="p1" kind="read" xpath="/cib"/></acl_role>
-<acl_role id="write"><acl_permission id="p2" kind="write" xpath="/cib"/></acl_role>
-<acl_role id="deny"><acl_permission id="p3" kind="deny" xpath="/cib"/></acl_role>
-<acl_role id="a-only"><acl_permission id="p4" kind="read" reference="a"/></acl_role>
-<acl_role id="leaf"><acl_permission id="p5" kind="read" reference="a-m-t"/></acl_role>
-<acl_role id="nested"><acl_permission id="p6" kind="deny" reference="a"/><acl_permission id="p7" kind="read" xpath="/cib"/><acl_permission id="p8" kind="write" reference="a-m"/></acl_role>
-<acl_role id="resources"><acl_permission id="p9" kind="read" xpath="/cib"/><acl_permission id="p10" kind="write" xpath="//resources"/></acl_role>
-<acl_role id="not-b"><acl_permission id="p11" kind="write" xpath="/cib"/><acl_permission id="p12" kind="deny" reference="b"/></acl_role>
-<acl_role id="pairs"><acl_permission id="p13" kind="read" xpath="/cib"/><acl_permission id="p14" kind="write" object-type="nvpair" attribute="value"/></acl_role>
-<acl_role id="odd"><acl_permission id="p15" kind="write" xpath="/cib"/><acl_permission id="p16" kind="deny" xpath="id('b')"/></acl_role>
-<acl_target id="both"><role id="write"/><role id="deny"/></acl_target>
-<acl_target id="u-read"><role id="read"/></acl_target>
-<acl_target id="u-write"><role id="read"/><role id="write"/></acl_target>
-<acl_target id="u-deny"><role id="deny"/></acl_target>
-<acl_target id="u-a-only"><role id="a-only"/></acl_target>
-<acl_target id="u-leaf"><role id="leaf"/></acl_target>
-<acl_target id="u-nested"><role id="nested"/></acl_target>
-<acl_target id="u-resources"><role id="resources"/></acl_target>
-<acl_target id="u-not-b"><role id="not-b"/></acl_target>
-<acl_target id="u-pairs"><role id="pairs"/></acl_target>
-<acl_target id="u-odd"><role id="odd"/></acl_target>
-<acl_group id="staff"><role id="read"/></acl_group>
-</acls></configuration><status/></cib>"#;
+/// Each user `u-ROLE` has the role `ROLE`.
+const CIB: &str = r#"
+<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="5" num_updates="0" admin_epoch="0">
+  <configuration>
+    <crm_config>
+      <cluster_property_set id="options">
+        <nvpair id="options-acl" name="enable-acl" value="true"/>
+        <nvpair id="options-stonith" name="stonith-enabled" value="false"/>
+      </cluster_property_set>
+    </crm_config>
+    <nodes/>
+    <resources>
+      <primitive id="a" class="ocf" provider="heartbeat" type="Dummy">
+        <instance_attributes id="a-params">
+          <nvpair id="a-passwd" name="passwd" value="x"/>
+        </instance_attributes>
+        <meta_attributes id="a-meta">
+          <nvpair id="a-target-role" name="target-role" value="Started"/>
+        </meta_attributes>
+      </primitive>
+      <primitive id="b" class="ocf" provider="heartbeat" type="Dummy"/>
+    </resources>
+    <constraints><rsc_location id="l" rsc="a" node="n1" score="1"/></constraints>
+    <acls>
+      <acl_role id="read"><acl_permission id="p1" kind="read" xpath="/cib"/></acl_role>
+      <acl_role id="write"><acl_permission id="p2" kind="write" xpath="/cib"/></acl_role>
+      <acl_role id="deny"><acl_permission id="p3" kind="deny" xpath="/cib"/></acl_role>
+      <acl_role id="a-only"><acl_permission id="p4" kind="read" reference="a"/></acl_role>
+      <acl_role id="leaf"><acl_permission id="p5" kind="read" reference="a-target-role"/></acl_role>
+      <acl_role id="nested">
+        <acl_permission id="p6" kind="deny" reference="a"/>
+        <acl_permission id="p7" kind="read" xpath="/cib"/>
+        <acl_permission id="p8" kind="write" reference="a-meta"/>
+      </acl_role>
+      <acl_role id="resources">
+        <acl_permission id="p9" kind="read" xpath="/cib"/>
+        <acl_permission id="p10" kind="write" xpath="//resources"/>
+      </acl_role>
+      <acl_role id="not-b">
+        <acl_permission id="p11" kind="write" xpath="/cib"/>
+        <acl_permission id="p12" kind="deny" reference="b"/>
+      </acl_role>
+      <acl_role id="pairs">
+        <acl_permission id="p13" kind="read" xpath="/cib"/>
+        <acl_permission id="p14" kind="write" object-type="nvpair" attribute="value"/>
+      </acl_role>
+      <acl_role id="bad-xpath">
+        <acl_permission id="p15" kind="write" xpath="/cib"/>
+        <acl_permission id="p16" kind="deny" xpath="id('b')"/>
+      </acl_role>
+      <acl_target id="write-and-deny"><role id="write"/><role id="deny"/></acl_target>
+      <acl_target id="u-read"><role id="read"/></acl_target>
+      <acl_target id="u-write"><role id="read"/><role id="write"/></acl_target>
+      <acl_target id="u-deny"><role id="deny"/></acl_target>
+      <acl_target id="u-a-only"><role id="a-only"/></acl_target>
+      <acl_target id="u-leaf"><role id="leaf"/></acl_target>
+      <acl_target id="u-nested"><role id="nested"/></acl_target>
+      <acl_target id="u-resources"><role id="resources"/></acl_target>
+      <acl_target id="u-not-b"><role id="not-b"/></acl_target>
+      <acl_target id="u-pairs"><role id="pairs"/></acl_target>
+      <acl_target id="u-bad-xpath"><role id="bad-xpath"/></acl_target>
+      <acl_group id="staff"><role id="read"/></acl_group>
+    </acls>
+  </configuration>
+  <status/>
+</cib>"#;
+
+const RESOURCE_B: &str = r#"<primitive id="b" class="ocf" provider="heartbeat" type="Dummy"/>"#;
+const TARGET_ROLE: &str = r#"<nvpair id="a-target-role" name="target-role" value="Started"/>"#;
+
+const USERS: [&str; 12] = [
+    "stranger",
+    "write-and-deny",
+    "u-read",
+    "u-write",
+    "u-deny",
+    "u-a-only",
+    "u-leaf",
+    "u-nested",
+    "u-resources",
+    "u-not-b",
+    "u-pairs",
+    "u-bad-xpath",
+];
+
+fn on_one_line(xml: &str) -> String {
+    xml.lines().map(str::trim).collect()
+}
 
 fn cib() -> Cib {
-    Cib::parse(CIB).unwrap()
+    Cib::parse(&on_one_line(CIB)).unwrap()
 }
 
-fn seen(user: &str, groups: &[&str]) -> Option<String> {
+/// The next epoch of the CIB, with a text replaced.
+fn edited(from: &str, to: &str) -> Cib {
+    Cib::parse(&on_one_line(CIB).replace(from, to).replace(r#"epoch="5""#, r#"epoch="6""#)).unwrap()
+}
+
+fn with_child_of_b(child: &str) -> Cib {
+    edited(RESOURCE_B, &RESOURCE_B.replace("/>", &format!(">{child}</primitive>")))
+}
+
+fn visible_xml(user: &str, groups: &[&str]) -> Option<String> {
     let groups: Vec<String> = groups.iter().map(|group| (*group).to_owned()).collect();
     let doc = visible(&cib(), Who { user, groups: &groups })?;
-    let text = doc.to_xml();
-    // Line breaks and indentation do not matter here.
-    Some(text.lines().map(str::trim).collect::<String>())
+    Some(on_one_line(&doc.to_xml()))
 }
 
-#[test]
-fn users_see_only_readable_elements() {
-    for user_without_access in ["stranger", "u-deny", "both"] {
-        assert_eq!(seen(user_without_access, &[]), None, "{user_without_access}");
-    }
-    let all = seen("u-read", &[]).unwrap();
-    assert_eq!(all, CIB.lines().collect::<String>());
-    assert_eq!(seen("stranger", &["other", "staff"]).unwrap(), all);
-    let leaf = r#"<cib><configuration><resources><primitive id="a"><meta_attributes id="a-m"><nvpair id="a-m-t" name="target-role" value="Started"/></meta_attributes></primitive></resources></configuration></cib>"#;
-    assert_eq!(seen("u-leaf", &[]).unwrap(), leaf);
-    let whole_a = seen("u-a-only", &[]).unwrap();
-    assert!(whole_a.contains(r#"<primitive id="a" class="ocf""#) && !whole_a.contains("\"b\""), "{whole_a}");
-    let nested = seen("u-nested", &[]).unwrap();
-    assert!(nested.contains(r#"<primitive id="a"><meta_attributes id="a-m">"#), "{nested}");
-    assert!(nested.contains(r#"<cib crm_feature_set"#) && !nested.contains("passwd"), "{nested}");
-    assert_eq!(seen("u-odd", &[]), None, "a denial that is not understood denies all");
+/// The users that may change the CIB into `new`.
+fn allowed_users(new: &Cib) -> Vec<&'static str> {
+    let old = cib();
+    USERS.into_iter().filter(|&user| check(&old, new, Who { user, groups: &[] }).is_ok()).collect()
 }
 
 #[test]
@@ -68,80 +122,117 @@ fn acls_apply_to_ordinary_users_while_enabled() {
     let mut cib = cib();
     assert!(concern(&cib, "joe"));
     assert!(["", "root", "hacluster"].iter().all(|user| !concern(&cib, user)));
-    let option = cib.by_id("o-acl").unwrap();
+    let option = cib.by_id("options-acl").unwrap();
     cib.set_attr(option, "value", "no");
     assert!(!concern(&cib, "joe"));
 }
 
-/// Each case lists the users that may make the change. All others must be refused.
 #[test]
-fn users_change_only_writable_elements() {
-    let replace = |from: &str, to: &str| {
-        let text = CIB.replace(from, to).replace("epoch=\"5\"", "epoch=\"6\"");
-        Cib::parse(&text).unwrap()
-    };
-    let b = r#"<primitive id="b" class="ocf" provider="heartbeat" type="Dummy"/>"#;
-    let pair = r#"<nvpair id="a-m-t" name="target-role" value="Started"/>"#;
-    let location = r#"<rsc_location id="l" rsc="a" node="n1" score="1"/>"#;
-    let all_users = [
-        "stranger",
-        "both",
-        "u-read",
-        "u-write",
-        "u-deny",
-        "u-a-only",
-        "u-leaf",
-        "u-nested",
-        "u-resources",
-        "u-not-b",
-        "u-pairs",
-        "u-odd",
-    ];
-    let cases: &[(&str, Cib, &[&str])] = &[
-        ("a value", replace("\"Started\"", "\"Stopped\""), &["u-write", "u-nested", "u-resources", "u-not-b", "u-pairs"]),
-        (
-            "a new pair",
-            replace(pair, &format!("{pair}<nvpair id='n' name='x' value='y'/>")),
-            &["u-write", "u-nested", "u-resources", "u-not-b", "u-pairs"],
-        ),
-        (
-            "a new block with a pair",
-            replace(b, &b.replace("/>", "><meta_attributes id='m'><nvpair id='n' name='x' value='y'/></meta_attributes></primitive>")),
-            &["u-write", "u-resources", "u-pairs"],
-        ),
-        ("an empty block", replace(b, &b.replace("/>", "><meta_attributes id='m'/></primitive>")), &["u-write", "u-resources"]),
-        ("a new resource", replace(b, &format!("{b}<primitive id='c' type='Dummy'/>")), &["u-write", "u-resources", "u-not-b"]),
-        ("b is gone", replace(b, ""), &["u-write", "u-resources"]),
-        ("a password is gone", replace(r#"<nvpair id="a-i-p" name="passwd" value="x"/>"#, ""), &["u-write", "u-resources", "u-not-b", "u-pairs"]),
-        ("a constraint is gone", replace(location, ""), &["u-write", "u-not-b"]),
-        ("a property", replace("value=\"false\"", "value=\"true\""), &["u-write", "u-not-b", "u-pairs"]),
-        ("ACLs off", replace("value=\"true\"", "value=\"false\""), &["u-write", "u-not-b", "u-pairs"]),
-        ("a role for oneself", replace(r#"<acl_target id="u-read">"#, r#"<acl_target id="u-read"><role id="write"/>"#), &["u-write", "u-not-b"]),
-        ("more in one's role", replace("kind=\"read\"", "kind=\"write\""), &["u-write", "u-not-b"]),
-        ("a new epoch", replace("", ""), &["u-write", "u-not-b"]),
-        ("another schema", replace("pacemaker-3.9", "pacemaker-3.8"), &["u-write", "u-not-b"]),
-        ("admin_epoch", replace("admin_epoch=\"0\"", "admin_epoch=\"1\""), &["u-write", "u-not-b"]),
-    ];
-    let old = cib();
-    for (what, new, may) in cases {
-        let can = |user: &&str| check(&old, new, Who { user, groups: &[] }).is_ok();
-        let found: Vec<&str> = all_users.into_iter().filter(can).collect();
-        assert_eq!(found, *may, "{what}");
+fn a_user_without_a_role_or_with_a_denial_sees_nothing() {
+    for user in ["stranger", "u-deny", "write-and-deny"] {
+        assert_eq!(visible_xml(user, &[]), None, "{user}");
     }
-    // Reordering resources is a change of their section.
-    let swapped = replace(b, "").to_xml().replace("<resources>", &format!("<resources>{b}"));
-    let swapped = Cib::parse(&swapped).unwrap();
-    let may = |user| check(&old, &swapped, Who { user, groups: &[] });
-    assert!(may("u-resources").is_ok());
-    let refused = may("u-read").unwrap_err().to_string();
-    assert!(
-        refused.starts_with("Permission denied") && refused.contains("/cib/configuration/resources"),
-        "{refused}"
-    );
+}
+
+#[test]
+fn a_denial_with_an_unsupported_xpath_denies_everything() {
+    assert_eq!(visible_xml("u-bad-xpath", &[]), None);
+}
+
+#[test]
+fn read_access_comes_from_the_role_of_a_user_or_of_a_group() {
+    assert_eq!(visible_xml("u-read", &[]).unwrap(), on_one_line(CIB));
+    assert_eq!(visible_xml("stranger", &["other", "staff"]).unwrap(), on_one_line(CIB));
+}
+
+#[test]
+fn unreadable_ancestors_keep_only_their_ids() {
+    let expected = r#"
+        <cib><configuration><resources><primitive id="a"><meta_attributes id="a-meta">
+          <nvpair id="a-target-role" name="target-role" value="Started"/>
+        </meta_attributes></primitive></resources></configuration></cib>"#;
+    assert_eq!(visible_xml("u-leaf", &[]).unwrap(), on_one_line(expected));
+}
+
+#[test]
+fn the_nearest_mark_decides_what_is_visible() {
+    let only_a = visible_xml("u-a-only", &[]).unwrap();
+    assert!(only_a.contains(r#"<primitive id="a" class="ocf""#) && !only_a.contains(r#""b""#), "{only_a}");
+    let nested = visible_xml("u-nested", &[]).unwrap();
+    assert!(nested.contains(r#"<primitive id="a"><meta_attributes id="a-meta">"#), "{nested}");
+    assert!(nested.contains("<cib crm_feature_set") && !nested.contains("passwd"), "{nested}");
+}
+
+#[test]
+fn changing_a_value_needs_write_access_to_its_pair() {
+    let target_role = edited(r#""Started""#, r#""Stopped""#);
+    assert_eq!(allowed_users(&target_role), ["u-write", "u-nested", "u-resources", "u-not-b", "u-pairs"]);
+    let fencing_on = edited(r#"value="false""#, r#"value="true""#);
+    assert_eq!(allowed_users(&fencing_on), ["u-write", "u-not-b", "u-pairs"]);
+}
+
+#[test]
+fn creating_an_element_needs_write_access_to_it() {
+    let new_pair = edited(TARGET_ROLE, &format!("{TARGET_ROLE}<nvpair id='n' name='x' value='y'/>"));
+    assert_eq!(allowed_users(&new_pair), ["u-write", "u-nested", "u-resources", "u-not-b", "u-pairs"]);
+    let new_resource = edited(RESOURCE_B, &format!("{RESOURCE_B}<primitive id='c' type='Dummy'/>"));
+    assert_eq!(allowed_users(&new_resource), ["u-write", "u-resources", "u-not-b"]);
+}
+
+#[test]
+fn a_container_may_be_created_along_with_writable_children() {
+    let with_pair =
+        with_child_of_b("<meta_attributes id='m'><nvpair id='n' name='x' value='y'/></meta_attributes>");
+    assert_eq!(allowed_users(&with_pair), ["u-write", "u-resources", "u-pairs"]);
+    let empty = with_child_of_b("<meta_attributes id='m'/>");
+    assert_eq!(allowed_users(&empty), ["u-write", "u-resources"]);
+}
+
+#[test]
+fn deleting_an_element_needs_write_access_to_it() {
+    assert_eq!(allowed_users(&edited(RESOURCE_B, "")), ["u-write", "u-resources"]);
+    let password = r#"<nvpair id="a-passwd" name="passwd" value="x"/>"#;
+    assert_eq!(allowed_users(&edited(password, "")), ["u-write", "u-resources", "u-not-b", "u-pairs"]);
+    let location = r#"<rsc_location id="l" rsc="a" node="n1" score="1"/>"#;
+    assert_eq!(allowed_users(&edited(location, "")), ["u-write", "u-not-b"]);
+}
+
+#[test]
+fn a_change_of_the_acls_is_checked_against_the_old_acls() {
+    let acls_off = edited(r#"value="true""#, r#"value="false""#);
+    assert_eq!(allowed_users(&acls_off), ["u-write", "u-not-b", "u-pairs"]);
+    let new_role = edited(r#"<acl_target id="u-read">"#, r#"<acl_target id="u-read"><role id="write"/>"#);
+    assert_eq!(allowed_users(&new_role), ["u-write", "u-not-b"]);
+    let wider_roles = edited(r#"kind="read""#, r#"kind="write""#);
+    assert_eq!(allowed_users(&wider_roles), ["u-write", "u-not-b"]);
+}
+
+#[test]
+fn a_new_version_or_schema_needs_write_access_to_the_root() {
+    for (from, to) in [
+        (r#"epoch="5""#, r#"epoch="6""#),
+        (r#"admin_epoch="0""#, r#"admin_epoch="1""#),
+        ("pacemaker-3.9", "pacemaker-3.8"),
+    ] {
+        assert_eq!(allowed_users(&edited(from, to)), ["u-write", "u-not-b"], "{to}");
+    }
+}
+
+#[test]
+fn reordering_resources_is_a_change_of_their_section() {
+    let b_first = edited(RESOURCE_B, "").to_xml().replace("<resources>", &format!("<resources>{RESOURCE_B}"));
+    let b_first = Cib::parse(&b_first).unwrap();
+    let reorder_as = |user| check(&cib(), &b_first, Who { user, groups: &[] });
+    assert!(reorder_as("u-resources").is_ok());
+    let error = reorder_as("u-read").unwrap_err().to_string();
+    assert!(error.starts_with("Permission denied"), "{error}");
+    assert!(error.contains("/cib/configuration/resources"), "{error}");
 }
 
 #[test]
 fn a_section_is_writable_as_a_whole() {
-    let may = |user| may_write(&cib(), Who { user, groups: &[] }, "/cib/status").is_ok();
-    assert!(may("u-write") && !may("u-resources") && !may("u-read"));
+    let may_write_status = |user| may_write(&cib(), Who { user, groups: &[] }, "/cib/status").is_ok();
+    assert!(may_write_status("u-write"));
+    assert!(!may_write_status("u-resources"));
+    assert!(!may_write_status("u-read"));
 }

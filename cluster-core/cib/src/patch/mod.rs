@@ -5,6 +5,8 @@
 
 mod apply;
 mod diff;
+mod matching;
+mod path;
 
 use crate::{Cib, Version};
 use rhapsody_xml::{Document, Element, ParseError};
@@ -16,6 +18,7 @@ pub use diff::diff;
 const SHOWN_NAME_CHARS_MAX: usize = 60;
 const SHOWN_VALUE_CHARS_MAX: usize = 20;
 
+/// The reason why a patch cannot be parsed or applied.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum PatchError {
     #[error("the patch is not well-formed XML: {0}")]
@@ -35,6 +38,7 @@ pub struct Patch {
 }
 
 impl Patch {
+    /// Checks the root element and the format. The changes are checked when the patch is applied.
     pub fn parse(text: &str) -> Result<Patch, PatchError> {
         let doc = Document::parse(text)?;
         let root = doc.root();
@@ -75,10 +79,10 @@ impl Patch {
 
     /// Whether the patch touches anything below `<configuration>`. Patches of the status alone change no epoch.
     pub fn changes_configuration(&self) -> bool {
-        self.changes().any(|c| {
-            let path = self.doc.attr(c, "path").unwrap_or("");
+        self.changes().any(|change| {
+            let path = self.doc.attr(change, "path").unwrap_or("");
             path.starts_with("/cib/configuration")
-                || (path == "/cib" && self.doc.attr(c, "operation") == Some("create"))
+                || (path == "/cib" && self.doc.attr(change, "operation") == Some("create"))
         })
     }
 
@@ -108,6 +112,11 @@ impl Patch {
 /// Parses and applies a patch; see [`Patch::apply`].
 pub fn apply(cib: &mut Cib, patch: &str) -> Result<(), PatchError> {
     Patch::parse(patch)?.apply(cib)
+}
+
+/// Whether a node counts in the positions of a patch. Elements and comments do, processing instructions do not.
+fn has_position(doc: &Document, node: Element) -> bool {
+    doc.is_element(node) || doc.comment(node).is_some()
 }
 
 #[cfg(test)]

@@ -14,7 +14,8 @@ fn resources(cib: &Cib) -> String {
     cib.compact(cib.resources().unwrap())
 }
 
-/// Checks that the computed patch turns `before` into `after`, and returns a summary of its operations.
+/// Checks that the computed patch turns `before` into `after`, and returns its changes as `OPERATION PATH[@POSITION];`.
+/// Paths are relative to `<resources>`, and the change of the version is left out.
 fn check(before: &str, after: &str) -> String {
     let (old, new) = (cib(before, 1), cib(after, 2));
     let text = diff(&old, &new).unwrap();
@@ -24,11 +25,12 @@ fn check(before: &str, after: &str) -> String {
     assert_eq!(patched.version(), Version::new(0, 2, 0));
     let doc = Document::parse(&text).unwrap();
     doc.children_named(doc.root(), "change")
-        .filter(|c| doc.attr(*c, "path") != Some("/cib"))
-        .map(|c| {
-            let path = doc.attr(c, "path").unwrap().replace("/cib/configuration/resources", "");
-            let position = doc.attr(c, "position").map_or(String::new(), |p| format!("@{p}"));
-            format!("{} {path}{position};", doc.attr(c, "operation").unwrap())
+        .filter(|change| doc.attr(*change, "path") != Some("/cib"))
+        .map(|change| {
+            let path = doc.attr(change, "path").unwrap().replace("/cib/configuration/resources", "");
+            let position =
+                doc.attr(change, "position").map_or(String::new(), |position| format!("@{position}"));
+            format!("{} {path}{position};", doc.attr(change, "operation").unwrap())
         })
         .collect()
 }
@@ -47,14 +49,14 @@ fn elements_are_created_deleted_and_modified() {
 
 #[test]
 fn the_fewest_elements_are_moved() {
-    let p = |ids: &str| ids.chars().map(|c| format!("<p id='{c}'/>")).collect::<String>();
-    assert_eq!(check(&p("abcde"), &p("eabcd")), "move /p[@id='e']@0;");
-    assert_eq!(check(&p("abcde"), &p("bcdea")), "move /p[@id='a']@4;");
+    let elements = |ids: &str| ids.chars().map(|c| format!("<p id='{c}'/>")).collect::<String>();
+    assert_eq!(check(&elements("abcde"), &elements("eabcd")), "move /p[@id='e']@0;");
+    assert_eq!(check(&elements("abcde"), &elements("bcdea")), "move /p[@id='a']@4;");
     assert_eq!(
-        check(&p("abcd"), &p("xdby")),
+        check(&elements("abcd"), &elements("xdby")),
         "delete /p[@id='a'];delete /p[@id='c'];create @0;move /p[@id='d']@1;create @3;"
     );
-    check(&p("abcdefgh"), &p("hgfedcba"));
+    check(&elements("abcdefgh"), &elements("hgfedcba"));
 }
 
 #[test]
@@ -65,6 +67,10 @@ fn nodes_without_a_unique_path_are_recreated() {
         "delete /p[@id='a'];create @0;"
     );
     check("<x v='1'/><p id='a'/><p id='b'/><x v='1'/>", "<p id='b'/><x v='1'/><x v='1'/><p id='a'/>");
+}
+
+#[test]
+fn comments_and_text_are_patched() {
     check("<!--1--><p id='a'/><!--2--><!--3--><p id='b'/>", "<p id='b'/><!--3--><!--4--><p id='a'/><!--1-->");
     check("<p id='a'>text</p>", "<p id='a'>other</p>");
 }
@@ -72,8 +78,14 @@ fn nodes_without_a_unique_path_are_recreated() {
 #[test]
 fn equal_documents_need_no_patch() {
     let old = cib("<p id='a'/>", 1);
-    let mut new = Cib::parse(&old.write(old.root())).unwrap();
-    assert_eq!(diff(&old, &new), None);
+    let indented = Cib::parse(&old.write(old.root())).unwrap();
+    assert_eq!(diff(&old, &indented), None);
+}
+
+#[test]
+fn a_new_num_updates_does_not_change_the_configuration() {
+    let old = cib("<p id='a'/>", 1);
+    let mut new = old.clone();
     new.set_version(Version::new(0, 1, 1));
     let patch = Patch::parse(&diff(&old, &new).unwrap()).unwrap();
     assert!(!patch.changes_configuration());
@@ -87,27 +99,42 @@ fn a_patch_that_does_not_fit_changes_nothing() {
     let before = other.to_xml();
     assert!(matches!(apply(&mut other, &patch), Err(PatchError::NoMatch(path)) if path.contains("'a'")));
     assert_eq!(other.to_xml(), before);
+}
+
+#[test]
+fn only_another_epoch_makes_a_patch_stale() {
+    let (old, new) = (cib("<p id='a'/><q id='b'/>", 1), cib("<p id='a' x='1'/>", 2));
+    let patch = diff(&old, &new).unwrap();
     let mut later = cib("<p id='a'/><q id='b'/>", 3);
     assert!(matches!(apply(&mut later, &patch), Err(PatchError::Stale { .. })));
-    // A newer `num_updates` does not make the patch stale, because only the epochs are compared.
     let mut newer_status = old.clone();
     newer_status.set_version(Version::new(0, 1, 9));
     apply(&mut newer_status, &patch).unwrap();
     assert_eq!(resources(&newer_status), "<resources><p id=\"a\" x=\"1\"/></resources>");
+}
+
+#[test]
+fn malformed_patches_are_refused() {
     for bad in ["", "<x/>", "<diff/>", "<diff format='1'/>", "<diff format='2'><change/></diff>"] {
-        assert!(apply(&mut other, bad).is_err(), "{bad}");
+        assert!(apply(&mut cib("<q id='b'/>", 1), bad).is_err(), "{bad}");
     }
 }
 
 #[test]
 fn edits_within_a_deleted_element_are_dropped() {
-    let patch = "<diff format='2'>
-      <change operation='modify' path=\"/cib/configuration/resources/g[@id='g']/p[@id='p']\"><change-result><p id='p' x='1'/></change-result></change>
-      <change operation='move' path=\"/cib/configuration/resources/g[@id='g']/p[@id='p']\" position='1'/>
-      <change operation='create' path=\"/cib/configuration/resources/g[@id='g']\" position='0'><p/></change>
-      <change operation='delete' path=\"/cib/configuration/resources/g[@id='g']/p[@id='q']\"/>
-      <change operation='delete' path=\"/cib/configuration/resources/g[@id='g']\"/></diff>";
+    let group = "/cib/configuration/resources/g[@id='g']";
+    let patch = format!(
+        r#"<diff format="2">
+             <change operation="modify" path="{group}/p[@id='p']">
+               <change-result><p id="p" x="1"/></change-result>
+             </change>
+             <change operation="move" path="{group}/p[@id='p']" position="1"/>
+             <change operation="create" path="{group}" position="0"><p/></change>
+             <change operation="delete" path="{group}/p[@id='q']"/>
+             <change operation="delete" path="{group}"/>
+           </diff>"#
+    );
     let mut doc = cib("<g id='g'><p id='p'/><p id='q'/></g>", 1);
-    apply(&mut doc, patch).unwrap();
+    apply(&mut doc, &patch).unwrap();
     assert_eq!(resources(&doc), "<resources/>");
 }

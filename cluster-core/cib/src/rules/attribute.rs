@@ -8,9 +8,10 @@ use std::cmp::Ordering;
 
 /// Evaluates an `expression`. Returns `None` if it is malformed or the context has no node.
 pub(super) fn evaluate(doc: &Document, e: Element, ctx: &RuleContext) -> Option<bool> {
-    let name = expand(doc.attr(e, "attribute")?, ctx.matched);
+    let name = expand_submatches(doc.attr(e, "attribute")?, ctx.matched);
     let actual = ctx.node?.get(name.as_ref()).map(|value| value.as_str());
-    let test: fn(Ordering) -> bool = match doc.attr(e, "operation")?.to_ascii_lowercase().as_str() {
+    let operation = doc.attr(e, "operation")?.to_ascii_lowercase();
+    let accepts: fn(Ordering) -> bool = match operation.as_str() {
         "defined" => return Some(actual.is_some()),
         "not_defined" => return Some(actual.is_none()),
         "eq" => Ordering::is_eq,
@@ -21,8 +22,7 @@ pub(super) fn evaluate(doc: &Document, e: Element, ctx: &RuleContext) -> Option<
         "gte" => Ordering::is_ge,
         _ => return None,
     };
-    // True for `lt`, `lte`, `gt` and `gte`, and false for `eq` and `ne`.
-    let is_ordering = test(Ordering::Less) != test(Ordering::Greater);
+    let is_equality = matches!(operation.as_str(), "eq" | "ne");
     let value = doc.attr(e, "value")?;
     let expected = match doc.attr(e, "value-source") {
         None | Some("literal") => Some(value),
@@ -32,19 +32,50 @@ pub(super) fn evaluate(doc: &Document, e: Element, ctx: &RuleContext) -> Option<
     };
     let (Some(actual), Some(expected)) = (actual, expected) else {
         // A missing value is unequal to a present one, but neither less nor greater.
-        return Some(!is_ordering && test(actual.cmp(&expected)));
+        return Some(is_equality && accepts(actual.cmp(&expected)));
     };
-    let order = match doc.attr(e, "type").map(str::to_ascii_lowercase).as_deref() {
-        None if !is_ordering => None,
-        None if actual.contains('.') || expected.contains('.') => compare_numbers(actual, expected),
-        None | Some("integer") => compare_integers(actual, expected),
-        Some("number") => compare_numbers(actual, expected),
-        Some("version") => Some(compare_versions(actual, expected)),
-        Some("string") => None,
-        Some(_) => return None,
+    let value_type = match doc.attr(e, "type") {
+        Some(type_name) => ValueType::parse(type_name)?,
+        None if is_equality => ValueType::String,
+        None if actual.contains('.') || expected.contains('.') => ValueType::Number,
+        None => ValueType::Integer,
     };
-    // Values that are not numbers are compared as text, ignoring case.
-    Some(test(order.unwrap_or_else(|| actual.to_ascii_lowercase().cmp(&expected.to_ascii_lowercase()))))
+    Some(accepts(value_type.compare(actual, expected)))
+}
+
+/// The `type` of an expression, which decides how its values are compared.
+#[derive(Clone, Copy)]
+enum ValueType {
+    String,
+    Integer,
+    Number,
+    Version,
+}
+
+impl ValueType {
+    fn parse(name: &str) -> Option<ValueType> {
+        match name.to_ascii_lowercase().as_str() {
+            "string" => Some(ValueType::String),
+            "integer" => Some(ValueType::Integer),
+            "number" => Some(ValueType::Number),
+            "version" => Some(ValueType::Version),
+            _ => None,
+        }
+    }
+
+    /// A numeric type falls back to comparing strings if a value is not a number.
+    fn compare(self, a: &str, b: &str) -> Ordering {
+        match self {
+            ValueType::String => compare_strings(a, b),
+            ValueType::Integer => compare_integers(a, b).unwrap_or_else(|| compare_strings(a, b)),
+            ValueType::Number => compare_numbers(a, b).unwrap_or_else(|| compare_strings(a, b)),
+            ValueType::Version => compare_versions(a, b),
+        }
+    }
+}
+
+fn compare_strings(a: &str, b: &str) -> Ordering {
+    a.to_ascii_lowercase().cmp(&b.to_ascii_lowercase())
 }
 
 fn compare_integers(a: &str, b: &str) -> Option<Ordering> {
@@ -57,14 +88,14 @@ fn compare_numbers(a: &str, b: &str) -> Option<Ordering> {
 
 /// Compares versions part by part as numbers. Missing parts count as 0, and text after a part's digits is ignored.
 fn compare_versions(a: &str, b: &str) -> Ordering {
-    let part = |part: Option<&str>| part.and_then(integer).unwrap_or(0);
-    let (mut left, mut right) = (a.split('.'), b.split('.'));
+    let number = |part: Option<&str>| part.and_then(integer).unwrap_or(0);
+    let (mut a_parts, mut b_parts) = (a.split('.'), b.split('.'));
     loop {
-        let (x, y) = (left.next(), right.next());
-        if x.is_none() && y.is_none() {
+        let (a_part, b_part) = (a_parts.next(), b_parts.next());
+        if a_part.is_none() && b_part.is_none() {
             return Ordering::Equal;
         }
-        match part(x).cmp(&part(y)) {
+        match number(a_part).cmp(&number(b_part)) {
             Ordering::Equal => {}
             unequal => return unequal,
         }
@@ -72,14 +103,14 @@ fn compare_versions(a: &str, b: &str) -> Ordering {
 }
 
 /// Replaces `%0` to `%9` with the submatches of the resource pattern.
-fn expand<'a>(name: &'a str, matched: &[String]) -> Cow<'a, str> {
+fn expand_submatches<'a>(name: &'a str, matched: &[String]) -> Cow<'a, str> {
     if matched.is_empty() || !name.contains('%') {
         return Cow::Borrowed(name);
     }
     let mut out = String::new();
     let mut chars = name.chars().peekable();
     while let Some(c) = chars.next() {
-        match chars.peek().and_then(|d| d.to_digit(10)).filter(|_| c == '%') {
+        match chars.peek().and_then(|next| next.to_digit(10)).filter(|_| c == '%') {
             Some(digit) => {
                 chars.next();
                 out.push_str(matched.get(digit as usize).map_or("", String::as_str));

@@ -17,10 +17,13 @@ pub enum Effect {
 /// The reason why a rule's effect cannot be determined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unclear {
+    /// The rule has no `date_expression`.
     NoDate,
+    /// The rule has more than one `date_expression`.
     SeveralDates,
     /// A `date_spec` without `years` recurs, so it never expires.
     NoYears,
+    /// The date expression is malformed, or an `id-ref` has no target.
     Invalid,
 }
 

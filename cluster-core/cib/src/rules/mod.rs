@@ -19,8 +19,9 @@ pub struct RuleContext<'a> {
     pub utc_offset_s: i32,
     /// Attributes of the node.
     pub node: Option<&'a Values>,
-    /// Parameters and meta-attributes of the resource, for `value-source`.
+    /// Parameters of the resource, for `value-source="param"`.
     pub params: Option<&'a Values>,
+    /// Meta attributes of the resource, for `value-source="meta"`.
     pub meta: Option<&'a Values>,
     /// The submatches of the resource pattern, which replace `%0` to `%9` in attribute names.
     pub matched: &'a [String],
@@ -39,7 +40,7 @@ impl<'a> RuleContext<'a> {
     }
 
     /// Records that a result may change at `time`, if that is the earliest such time in the future.
-    fn changes_at(&self, time: i64) {
+    fn record_change_at(&self, time: i64) {
         if let Some(next) = self.next_change
             && time > self.now
             && next.get().is_none_or(|earliest| time < earliest)
@@ -63,7 +64,8 @@ pub fn any_passes(doc: &Document, e: Element, ctx: &RuleContext) -> bool {
     rules.peek().is_none() || rules.any(|rule| evaluate(doc, rule, ctx))
 }
 
-/// The element that the `id-ref` of `e` refers to, or `e` itself if it has none.
+/// The element that the `id-ref` of `e` refers to, or `e` itself if it has none. Returns `None` if the target is
+/// missing or is a reference itself.
 pub fn referenced(doc: &Document, e: Element) -> Option<Element> {
     let Some(id) = doc.attr(e, "id-ref") else { return Some(e) };
     let is_target = |other: &Element| doc.attr(*other, "id") == Some(id) && doc.name(*other) == doc.name(e);
@@ -81,7 +83,7 @@ fn passes(doc: &Document, rule: Element, ctx: &RuleContext, depth: usize) -> boo
     if conditions.peek().is_none() {
         return true;
     }
-    let mut passes = conditions.map(|condition| match doc.name(condition) {
+    let mut results = conditions.map(|condition| match doc.name(condition) {
         "rule" => passes(doc, condition, ctx, depth + 1),
         "date_expression" => date::evaluate(doc, condition, ctx),
         "expression" => attribute::evaluate(doc, condition, ctx).unwrap_or(false),
@@ -89,7 +91,7 @@ fn passes(doc: &Document, rule: Element, ctx: &RuleContext, depth: usize) -> boo
         "op_expression" => matches_operation(doc, condition, ctx),
         _ => false,
     });
-    if is_or { passes.any(|passed| passed) } else { passes.all(|passed| passed) }
+    if is_or { results.any(|passed| passed) } else { results.all(|passed| passed) }
 }
 
 fn matches_agent(doc: &Document, e: Element, ctx: &RuleContext) -> bool {

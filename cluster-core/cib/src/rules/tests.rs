@@ -19,8 +19,18 @@ fn passes(rule: &str, ctx: &RuleContext) -> bool {
     check(rule, ctx).0
 }
 
-fn at(text: &str) -> i64 {
+fn timestamp(text: &str) -> i64 {
     time::parse(text, 0, 0).unwrap()
+}
+
+fn effect_at(rule: &str, now: &str) -> Result<Effect, Unclear> {
+    let doc = Document::parse(rule).unwrap();
+    effect(&doc, doc.root(), &utc(timestamp(now)))
+}
+
+/// A rule with one `date_spec` that has these attributes.
+fn date_spec(fields: &str) -> String {
+    format!("<rule><date_expression operation='date_spec'><date_spec {fields}/></date_expression></rule>")
 }
 
 fn values(pairs: &[(&str, &str)]) -> Values {
@@ -28,7 +38,7 @@ fn values(pairs: &[(&str, &str)]) -> Values {
 }
 
 #[test]
-fn operators_combine() {
+fn conditions_are_combined_by_the_boolean_operator() {
     let node = Values::default();
     let ctx = RuleContext { node: Some(&node), ..utc(0) };
     let (yes, no) = (
@@ -48,6 +58,11 @@ fn operators_combine() {
         let nested = format!("<rule><rule boolean-op='{op}'>{}</rule></rule>", conditions.concat());
         assert_eq!(passes(&nested, &ctx), expected, "{nested}");
     }
+}
+
+#[test]
+fn an_unknown_condition_or_a_dangling_reference_fails() {
+    let ctx = utc(0);
     assert!(!passes("<rule><unknown/></rule>", &ctx));
     assert!(!passes("<rule><rule id-ref='nowhere'/></rule>", &ctx));
 }
@@ -70,33 +85,48 @@ fn values_come_from_parameters_and_patterns() {
         let rule = format!("<rule><expression {expression}/></rule>");
         assert_eq!(passes(&rule, &ctx), expected, "{expression}");
     }
-    // Without a node in the context, every attribute expression fails.
+}
+
+#[test]
+fn an_attribute_expression_fails_without_a_node() {
     assert!(!passes("<rule><expression attribute='n' operation='not_defined'/></rule>", &utc(0)));
 }
 
 #[test]
 fn date_ranges_report_their_next_change() {
     let range = "<rule><date_expression start='2020-01-01' end='2020-01-31 12:00:00'/></rule>";
-    let end = at("2020-01-31 12:00:00");
-    let check = |rule: &str, now| check(rule, &utc(now));
-    assert_eq!(check(range, at("2019-12-31")), (false, Some(at("2020-01-01"))));
-    assert_eq!(check(range, end), (true, Some(end + 1)));
-    assert_eq!(check(range, end + 1), (false, None));
-    let later = "<rule><date_expression operation='gt' start='2020-01-01'/></rule>";
-    assert_eq!(check(later, at("2020-01-01")), (false, Some(at("2020-01-01") + 1)));
+    let end = timestamp("2020-01-31 12:00:00");
+    assert_eq!(check(range, &utc(timestamp("2019-12-31"))), (false, Some(timestamp("2020-01-01"))));
+    assert_eq!(check(range, &utc(end)), (true, Some(end + 1)));
+    assert_eq!(check(range, &utc(end + 1)), (false, None));
+}
+
+#[test]
+fn the_bounds_of_gt_and_lt_are_exclusive() {
+    let bound = timestamp("2020-01-01");
+    let after = "<rule><date_expression operation='gt' start='2020-01-01'/></rule>";
+    assert_eq!(check(after, &utc(bound)), (false, Some(bound + 1)));
     let before = "<rule><date_expression operation='lt' end='2020-01-01'/></rule>";
-    assert_eq!(check(before, at("2019-01-01")), (true, Some(at("2020-01-01"))));
-    let lasting =
+    assert_eq!(check(before, &utc(timestamp("2019-01-01"))), (true, Some(bound)));
+}
+
+#[test]
+fn a_duration_gives_a_range_its_end() {
+    let rule =
         "<rule><date_expression start='2020-01-31'><duration months='1' hours='1'/></date_expression></rule>";
-    assert!(check(lasting, at("2020-02-29 01:00:00")).0);
-    assert!(!check(lasting, at("2020-02-29 01:00:01")).0);
-    assert!(!check("<rule><date_expression/></rule>", 0).0);
+    assert!(passes(rule, &utc(timestamp("2020-02-29 01:00:00"))));
+    assert!(!passes(rule, &utc(timestamp("2020-02-29 01:00:01"))));
+}
+
+#[test]
+fn a_range_without_bounds_fails() {
+    assert!(!passes("<rule><date_expression/></rule>", &utc(0)));
 }
 
 #[test]
 fn specs_match_the_calendar() {
     // A Friday, the 325th day, in week 47.
-    let ctx = utc(at("2026-11-20 21:05:30"));
+    let ctx = utc(timestamp("2026-11-20 21:05:30"));
     for (spec, expected) in [
         ("hours='9-16'", false),
         ("hours='21' weekdays='1-5'", true),
@@ -108,18 +138,19 @@ fn specs_match_the_calendar() {
         ("years='2027'", false),
         ("", true),
     ] {
-        let rule = format!(
-            "<rule><date_expression operation='date_spec'><date_spec {spec}/></date_expression></rule>"
-        );
-        assert_eq!(passes(&rule, &ctx), expected, "{spec}");
+        assert_eq!(passes(&date_spec(spec), &ctx), expected, "{spec}");
     }
-    let abroad = RuleContext { utc_offset_s: 4 * 3600, ..ctx };
-    let saturday =
-        "<rule><date_expression operation='date_spec'><date_spec weekdays='6'/></date_expression></rule>";
-    assert!(passes(saturday, &abroad));
-    // The result may change at the next midnight in the context's time zone.
-    assert_eq!(check(saturday, &abroad).1, Some(at("2026-11-21 20:00")));
-    assert_eq!(check(saturday, &ctx), (false, Some(at("2026-11-21"))));
+}
+
+#[test]
+fn specs_use_the_time_zone_of_the_context() {
+    // Friday in UTC, but already Saturday four hours to the east.
+    let ctx = utc(timestamp("2026-11-20 21:05:30"));
+    let east = RuleContext { utc_offset_s: 4 * 3600, ..ctx };
+    let saturday = date_spec("weekdays='6'");
+    // The result may change at the next local midnight.
+    assert_eq!(check(&saturday, &east), (true, Some(timestamp("2026-11-21 20:00"))));
+    assert_eq!(check(&saturday, &ctx), (false, Some(timestamp("2026-11-21"))));
 }
 
 #[test]
@@ -139,24 +170,21 @@ fn resources_and_operations_match() {
 
 #[test]
 fn a_rule_with_one_date_is_in_effect_or_not() {
-    let at = |rule: &str, now: &str| {
-        let doc = Document::parse(rule).unwrap();
-        effect(&doc, doc.root(), &utc(at(now)))
-    };
     let date = "<date_expression operation='in_range' start='2020-01-01' end='2021-01-01'/>";
     let attr = "<expression attribute='a' operation='defined'/>";
-    let spec = |fields: &str| {
-        format!("<rule><date_expression operation='date_spec'><date_spec {fields}/></date_expression></rule>")
-    };
     let nested = format!("<rule>{attr}<rule>{date}</rule></rule>");
-    assert_eq!(at(&nested, "2019-06-01"), Ok(Effect::NotYet));
-    assert_eq!(at(&nested, "2020-06-01"), Ok(Effect::InEffect));
-    assert_eq!(at(&nested, "2022-06-01"), Ok(Effect::Expired));
-    assert_eq!(at(&format!("<rule>{attr}</rule>"), "2020-06-01"), Err(Unclear::NoDate));
-    assert_eq!(at(&format!("<rule>{date}{date}</rule>"), "2020-06-01"), Err(Unclear::SeveralDates));
-    assert_eq!(at(&spec("months='6'"), "2020-06-01"), Err(Unclear::NoYears));
-    assert_eq!(at(&spec("years='2020' hours='9-16'"), "2020-06-01"), Ok(Effect::NotYet));
-    assert_eq!(at(&spec("years='2020' months='6'"), "2020-06-01"), Ok(Effect::Satisfied));
-    assert_eq!(at(&spec("years='2020' months='5'"), "2020-06-01"), Ok(Effect::Expired));
-    assert_eq!(at(&spec("years='x'"), "2020-06-01"), Err(Unclear::Invalid));
+    assert_eq!(effect_at(&nested, "2019-06-01"), Ok(Effect::NotYet));
+    assert_eq!(effect_at(&nested, "2020-06-01"), Ok(Effect::InEffect));
+    assert_eq!(effect_at(&nested, "2022-06-01"), Ok(Effect::Expired));
+    assert_eq!(effect_at(&format!("<rule>{attr}</rule>"), "2020-06-01"), Err(Unclear::NoDate));
+    assert_eq!(effect_at(&format!("<rule>{date}{date}</rule>"), "2020-06-01"), Err(Unclear::SeveralDates));
+}
+
+#[test]
+fn the_effect_of_a_date_spec_needs_years() {
+    assert_eq!(effect_at(&date_spec("months='6'"), "2020-06-01"), Err(Unclear::NoYears));
+    assert_eq!(effect_at(&date_spec("years='2020' hours='9-16'"), "2020-06-01"), Ok(Effect::NotYet));
+    assert_eq!(effect_at(&date_spec("years='2020' months='6'"), "2020-06-01"), Ok(Effect::Satisfied));
+    assert_eq!(effect_at(&date_spec("years='2020' months='5'"), "2020-06-01"), Ok(Effect::Expired));
+    assert_eq!(effect_at(&date_spec("years='x'"), "2020-06-01"), Err(Unclear::Invalid));
 }

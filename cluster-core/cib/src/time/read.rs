@@ -18,64 +18,71 @@ pub fn parse_with_offset(text: &str, now: i64, utc_offset_s: i32) -> Option<(i64
     if text.eq_ignore_ascii_case("epoch") {
         return Some((0, 0));
     }
-    let mut rest = Rest(text);
+    let mut scanner = Scanner { rest: text };
+    // A time alone begins with `T` or with `HH:`.
     let is_time_alone = text.starts_with('T') || text.as_bytes().get(2) == Some(&b':');
-    let date = if is_time_alone { civil(now, utc_offset_s)?.date() } else { rest.date()? };
+    let date = if is_time_alone { civil(now, utc_offset_s)?.date() } else { scanner.date()? };
     let midnight = date.at(0, 0, 0, 0);
-    let has_time = rest.skip('T') || rest.0.starts_with(' ');
-    rest.0 = rest.0.trim_start();
-    if matches!(rest.0, "" | "Z") {
+    let has_time = scanner.skip('T') || scanner.rest.starts_with(' ');
+    scanner.rest = scanner.rest.trim_start();
+    if matches!(scanner.rest, "" | "Z") {
         return Some((timestamp(midnight, 0)?, 0));
     }
     if !has_time && !is_time_alone {
         return None;
     }
-    let seconds = rest.time_of_day()?;
-    let offset = rest.offset(utc_offset_s)?;
+    let seconds = scanner.time_of_day()?;
+    let offset = scanner.offset(utc_offset_s)?;
     // Pacemaker ignores trailing text. It is rejected here, because its author must have meant another time.
-    rest.0.trim().is_empty().then_some((timestamp(midnight, offset)? + seconds, offset))
+    scanner.rest.trim().is_empty().then_some((timestamp(midnight, offset)? + seconds, offset))
 }
 
-/// The unparsed rest of the input.
-struct Rest<'a>(&'a str);
+struct Scanner<'a> {
+    /// The input that is not consumed yet.
+    rest: &'a str,
+}
 
-impl Rest<'_> {
+impl Scanner<'_> {
     /// Consumes `c` if it is next, and returns whether it was.
     fn skip(&mut self, c: char) -> bool {
-        let rest = self.0.strip_prefix(c);
-        self.0 = rest.unwrap_or(self.0);
+        let rest = self.rest.strip_prefix(c);
+        self.rest = rest.unwrap_or(self.rest);
         rest.is_some()
     }
 
     /// Consumes a number of at most `digits_max` digits.
     fn number(&mut self, digits_max: usize) -> Option<i16> {
-        let end = self.0.bytes().take(digits_max).take_while(u8::is_ascii_digit).count();
-        let (digits, rest) = self.0.split_at(end);
-        self.0 = rest;
+        let end = self.rest.bytes().take(digits_max).take_while(u8::is_ascii_digit).count();
+        let (digits, rest) = self.rest.split_at(end);
+        self.rest = rest;
         digits.parse().ok()
     }
 
     /// Consumes a calendar, ordinal or week date.
     fn date(&mut self) -> Option<Date> {
-        if self.0.bytes().take_while(u8::is_ascii_digit).count() < 4 {
+        const YEAR_DIGITS: usize = 4;
+        if self.rest.bytes().take_while(u8::is_ascii_digit).count() < YEAR_DIGITS {
             return None;
         }
-        let year = self.number(4)?;
+        let year = self.number(YEAR_DIGITS)?;
         let to_i8 = |number: i16| i8::try_from(number).ok();
+        // YYYYMMDD
         if !self.skip('-') {
             return Date::new(year, to_i8(self.number(2)?)?, to_i8(self.number(2)?)?).ok();
         }
+        // YYYY-Www-D
         if self.skip('W') {
             let week = to_i8(self.number(2)?)?;
             let day = self.skip('-').then(|| self.number(1)).flatten()?;
             let day = Weekday::from_monday_one_offset(to_i8(day)?).ok()?;
             return Some(ISOWeekDate::new(year, week, day).ok()?.date());
         }
-        let number = self.number(3)?;
+        // YYYY-MM-DD or YYYY-DDD
+        let month_or_day = self.number(3)?;
         if self.skip('-') {
-            return Date::new(year, to_i8(number)?, to_i8(self.number(2)?)?).ok();
+            return Date::new(year, to_i8(month_or_day)?, to_i8(self.number(2)?)?).ok();
         }
-        Date::new(year, 1, 1).ok()?.with().day_of_year(number).build().ok()
+        Date::new(year, 1, 1).ok()?.with().day_of_year(month_or_day).build().ok()
     }
 
     /// Consumes a time, and returns the seconds since midnight. Fractions of a second are dropped.
@@ -86,25 +93,25 @@ impl Rest<'_> {
         self.skip(':');
         let second = self.number(2).unwrap_or(0);
         if self.skip('.') || self.skip(',') {
-            self.0 = self.0.trim_start_matches(|c: char| c.is_ascii_digit());
+            self.rest = self.rest.trim_start_matches(|c: char| c.is_ascii_digit());
         }
-        let is_valid = hour < 24 && minute < 60 && second < 60 || (hour, minute, second) == (24, 0, 0);
+        let is_valid = (hour < 24 && minute < 60 && second < 60) || (hour, minute, second) == (24, 0, 0);
         is_valid.then(|| i64::from(hour) * 3600 + i64::from(minute) * 60 + i64::from(second))
     }
 
     /// Consumes `Z` or `+HH[:MM]`, and returns the offset in seconds. Without either, returns the default.
     fn offset(&mut self, default_offset_s: i32) -> Option<i32> {
-        self.0 = self.0.trim_start();
-        let sign = match self.0.chars().next() {
+        self.rest = self.rest.trim_start();
+        let sign = match self.rest.chars().next() {
             Some('Z' | 'z') => {
-                self.0 = &self.0[1..];
+                self.rest = &self.rest[1..];
                 return Some(0);
             }
             Some('+') => 1,
             Some('-') => -1,
             _ => return Some(default_offset_s),
         };
-        self.0 = &self.0[1..];
+        self.rest = &self.rest[1..];
         let hours = self.number(2)?;
         self.skip(':');
         let minutes = self.number(2).unwrap_or(0);
@@ -117,9 +124,11 @@ mod tests {
     use super::*;
     use crate::time::format_utc;
 
+    /// 2026-12-17 12:30:00 UTC.
+    const NOW: i64 = 1_797_510_600;
+
     #[test]
-    fn dates_in_every_spelling() {
-        let now = 1_797_510_600;
+    fn every_supported_form_is_parsed() {
         for (text, expected) in [
             ("1970-01-01", "1970-01-01 00:00:00Z"),
             ("19700102", "1970-01-02 00:00:00Z"),
@@ -137,8 +146,12 @@ mod tests {
             ("12:30", "2026-12-17 12:30:00Z"),
             ("Epoch", "1970-01-01 00:00:00Z"),
         ] {
-            assert_eq!(parse(text, now, 0).map(format_utc).as_deref(), Some(expected), "{text}");
+            assert_eq!(parse(text, NOW, 0).map(format_utc).as_deref(), Some(expected), "{text}");
         }
+    }
+
+    #[test]
+    fn malformed_and_impossible_times_are_refused() {
         for text in [
             "",
             "x",
@@ -160,7 +173,7 @@ mod tests {
             "10000-10-01",
             "-0001-10-01",
         ] {
-            assert_eq!(parse(text, now, 0), None, "{text}");
+            assert_eq!(parse(text, NOW, 0), None, "{text}");
         }
     }
 

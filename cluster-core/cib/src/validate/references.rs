@@ -1,120 +1,171 @@
 //! Checks that each reference names an existing element of the right kind.
 
-use super::{Checker, short};
+use super::{Checker, truncated};
+use crate::cib::RESOURCE_ELEMENTS;
 use crate::ids;
 use rhapsody_xml::{Document, Element};
 use rustc_hash::{FxHashMap, FxHashSet};
-
-const RESOURCES: [&str; 6] = ["primitive", "group", "clone", "master", "bundle", "template"];
+use std::collections::HashSet;
 
 /// Reports dangling references. The checker must already have collected the ids.
 pub(super) fn check(checker: &mut Checker) {
     let cib = checker.cib;
     let Some(configuration) = cib.configuration() else { return };
-    // Everything that a constraint may name: resources, templates and tags.
-    let mut targets: FxHashSet<&str> = FxHashSet::default();
-    let mut by_name_and_id: FxHashMap<(&str, &str), Element> = FxHashMap::default();
-    let mut nodes: FxHashSet<&str> = FxHashSet::default();
-    let mut primitives: FxHashMap<&str, Element> = FxHashMap::default();
+    let definitions = Definitions::collect(cib, configuration);
     for e in cib.descendants(configuration) {
-        let name = cib.name(e);
-        if let Some(id) = cib.attr(e, "id") {
-            if RESOURCES.contains(&name) || name == "tag" {
-                targets.insert(id);
-            }
-            if name == "primitive" {
-                primitives.insert(id, e);
-            }
-            by_name_and_id.insert((name, id), e);
-        }
-        if name == "node"
-            && let Some(uname) = cib.attr(e, "uname")
-        {
-            nodes.insert(uname);
-        }
-    }
-    let mut known_ids = ids::taken(cib);
-    known_ids.extend(guests(cib).map(str::to_owned));
-    for e in cib.descendants(configuration) {
-        // The attributes that hold a reference, each with the kind of element that it must name.
-        let references: &[(&str, &str)] = match cib.name(e) {
-            "rsc_location" | "rsc_ticket" => &[("rsc", "resource")],
-            "rsc_colocation" => &[("rsc", "resource"), ("with-rsc", "resource")],
-            "rsc_order" => &[("first", "resource"), ("then", "resource")],
-            "resource_ref" => &[("id", "resource")],
-            "primitive" => &[("template", "template")],
-            "role" | "role_ref" => &[("id", "acl_role")],
-            "acl_permission" => &[("reference", "element")],
-            _ => &[],
-        };
-        for (attr, kind) in references {
-            let Some(id) = cib.attr(e, attr) else { continue };
-            let exists = match *kind {
-                "resource" => targets.contains(id),
-                "element" => checker.ids.contains_key(id),
-                kind => by_name_and_id.contains_key(&(kind, id)),
-            };
-            if exists {
-                continue;
-            }
-            // The id of these elements is the reference itself, so report the problem at their parent.
-            let id_is_reference = matches!(cib.name(e), "resource_ref" | "role" | "role_ref");
-            let reported_at = if id_is_reference { cib.parent(e).unwrap_or(e) } else { e };
-            match checker.ids.get(id) {
-                None => checker.dangling(reported_at, format!("there is no {kind} `{}`", short(id))),
-                Some(other) => {
-                    let other = cib.name(*other);
-                    checker.warn(reported_at, format!("`{}` is a {other}, not a {kind}", short(id)));
-                }
+        for &(attribute, target) in reference_attributes(cib.name(e)) {
+            if let Some(id) = cib.attr(e, attribute) {
+                check_reference(checker, &definitions, e, id, target);
             }
         }
         match cib.name(e) {
-            "obj_ref" => {
-                if let Some(id) = cib.attr(e, "id")
-                    && !known_ids.contains(id)
-                {
-                    let owner = cib.parent(e).unwrap_or(e);
-                    checker.warn(owner, format!("there is no element `{}`", short(id)));
-                }
-            }
-            "fencing-level" => {
-                for device in cib.attr(e, "devices").unwrap_or("").split(',').map(str::trim) {
-                    let is_device =
-                        primitives.get(device).is_some_and(|p| cib.attr(*p, "class") != Some("ocf"));
-                    if !device.is_empty() && !is_device {
-                        checker.warn(e, format!("there is no fence device `{}`", short(device)));
-                    }
-                }
-                if let Some(target) = cib.attr(e, "target")
-                    && !nodes.is_empty()
-                    && !nodes.contains(target)
-                    && !known_ids.contains(target)
-                {
-                    checker.warn(e, format!("there is no node `{}`", short(target)));
-                }
-            }
+            "obj_ref" => check_tag_member(checker, &definitions, e),
+            "fencing-level" => check_fencing_level(checker, &definitions, e),
             _ => {}
         }
-        if let Some(id) = cib.attr(e, "id-ref") {
-            match by_name_and_id.get(&(cib.name(e), id)) {
-                None => {
-                    checker.dangling(e, format!("there is no {} `{}` to refer to", cib.name(e), short(id)));
-                }
-                Some(target) if cib.is_within(e, *target) => {
-                    checker.error(e, format!("it refers to `{}`, in which it is itself", short(id)));
-                }
-                Some(_) => {}
-            }
+        check_id_ref(checker, &definitions, e);
+    }
+}
+
+/// The kind of element that a reference must name.
+#[derive(Clone, Copy)]
+enum Target {
+    /// A resource, a template or a tag.
+    Resource,
+    AnyElement,
+    ElementNamed(&'static str),
+}
+
+impl Target {
+    fn noun(self) -> &'static str {
+        match self {
+            Target::Resource => "resource",
+            Target::AnyElement => "element",
+            Target::ElementNamed(name) => name,
         }
     }
 }
 
+/// The attributes of an element that hold a reference, each with what it must name.
+fn reference_attributes(element: &str) -> &'static [(&'static str, Target)] {
+    match element {
+        "rsc_location" | "rsc_ticket" => &[("rsc", Target::Resource)],
+        "rsc_colocation" => &[("rsc", Target::Resource), ("with-rsc", Target::Resource)],
+        "rsc_order" => &[("first", Target::Resource), ("then", Target::Resource)],
+        "resource_ref" => &[("id", Target::Resource)],
+        "primitive" => &[("template", Target::ElementNamed("template"))],
+        "role" | "role_ref" => &[("id", Target::ElementNamed("acl_role"))],
+        "acl_permission" => &[("reference", Target::AnyElement)],
+        _ => &[],
+    }
+}
+
+/// Everything in a configuration that a reference can name.
+#[derive(Default)]
+struct Definitions<'a> {
+    by_name_and_id: FxHashMap<(&'a str, &'a str), Element>,
+    /// The ids of resources, templates and tags.
+    resource_ids: FxHashSet<&'a str>,
+    node_names: FxHashSet<&'a str>,
+    ids_and_guest_names: HashSet<String>,
+}
+
+impl<'a> Definitions<'a> {
+    fn collect(cib: &'a Document, configuration: Element) -> Definitions<'a> {
+        let mut definitions = Definitions { ids_and_guest_names: ids::taken(cib), ..Definitions::default() };
+        definitions.ids_and_guest_names.extend(guest_names(cib).map(str::to_owned));
+        for e in cib.descendants(configuration) {
+            let name = cib.name(e);
+            if let Some(id) = cib.attr(e, "id") {
+                if RESOURCE_ELEMENTS.contains(&name) || name == "tag" {
+                    definitions.resource_ids.insert(id);
+                }
+                definitions.by_name_and_id.insert((name, id), e);
+            }
+            if name == "node" {
+                definitions.node_names.extend(cib.attr(e, "uname"));
+            }
+        }
+        definitions
+    }
+
+    fn element(&self, name: &str, id: &str) -> Option<Element> {
+        self.by_name_and_id.get(&(name, id)).copied()
+    }
+}
+
+/// Checks that `id`, which `e` refers to, exists and is of the right kind.
+fn check_reference(checker: &mut Checker, definitions: &Definitions, e: Element, id: &str, target: Target) {
+    let cib = checker.cib;
+    let exists = match target {
+        Target::Resource => definitions.resource_ids.contains(id),
+        Target::AnyElement => checker.ids.contains_key(id),
+        Target::ElementNamed(name) => definitions.element(name, id).is_some(),
+    };
+    if exists {
+        return;
+    }
+    // The id of these elements is the reference itself, so report the problem at their parent.
+    let id_is_reference = matches!(cib.name(e), "resource_ref" | "role" | "role_ref");
+    let reported_at = if id_is_reference { cib.parent(e).unwrap_or(e) } else { e };
+    let (noun, shown_id) = (target.noun(), truncated(id));
+    match checker.ids.get(id).copied() {
+        None => checker.dangling(reported_at, format!("there is no {noun} `{shown_id}`")),
+        Some(other) => {
+            checker.warn(reported_at, format!("`{shown_id}` is a {}, not a {noun}", cib.name(other)))
+        }
+    }
+}
+
+fn check_tag_member(checker: &mut Checker, definitions: &Definitions, member: Element) {
+    let cib = checker.cib;
+    if let Some(id) = cib.attr(member, "id")
+        && !definitions.ids_and_guest_names.contains(id)
+    {
+        let tag = cib.parent(member).unwrap_or(member);
+        checker.warn(tag, format!("there is no element `{}`", truncated(id)));
+    }
+}
+
+fn check_fencing_level(checker: &mut Checker, definitions: &Definitions, level: Element) {
+    let cib = checker.cib;
+    for device in cib.attr(level, "devices").unwrap_or("").split(',').map(str::trim) {
+        // Only the class `ocf` is ruled out. A device that uses a template has no class of its own.
+        let primitive = definitions.element("primitive", device);
+        let may_be_device = primitive.is_some_and(|primitive| cib.attr(primitive, "class") != Some("ocf"));
+        if !device.is_empty() && !may_be_device {
+            checker.warn(level, format!("there is no fence device `{}`", truncated(device)));
+        }
+    }
+    // A remote node is named by the id of its resource. Without any nodes in the CIB, no name can be ruled out.
+    if let Some(target) = cib.attr(level, "target")
+        && !definitions.node_names.is_empty()
+        && !definitions.node_names.contains(target)
+        && !definitions.ids_and_guest_names.contains(target)
+    {
+        checker.warn(level, format!("there is no node `{}`", truncated(target)));
+    }
+}
+
+/// An `id-ref` must name an element of the same kind that does not contain it.
+fn check_id_ref(checker: &mut Checker, definitions: &Definitions, e: Element) {
+    let cib = checker.cib;
+    let Some(id) = cib.attr(e, "id-ref") else { return };
+    match definitions.element(cib.name(e), id) {
+        None => checker.dangling(e, format!("there is no {} `{}` to refer to", cib.name(e), truncated(id))),
+        Some(target) if cib.is_within(e, target) => {
+            checker.error(e, format!("it refers to `{}`, which contains it", truncated(id)));
+        }
+        Some(_) => {}
+    }
+}
+
 /// The names of guest nodes.
-fn guests(cib: &Document) -> impl Iterator<Item = &str> {
+fn guest_names(cib: &Document) -> impl Iterator<Item = &str> {
     cib.descendants(cib.root()).filter_map(|e| {
         let is_guest = cib.name(e) == "nvpair"
             && cib.attr(e, "name") == Some("remote-node")
-            && cib.parent(e).is_some_and(|p| cib.name(p) == "meta_attributes");
+            && cib.parent(e).is_some_and(|block| cib.name(block) == "meta_attributes");
         is_guest.then(|| cib.attr(e, "value")).flatten()
     })
 }

@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 struct Row {
     name: &'static str,
     /// Each attribute is its name, `!` if it is required, and optionally `:` and a type: `id`, `ref`, `bool`, `int`,
-    /// `score` or `this|or|that`. Without a type, any text is valid.
+    /// `score`, `role` or `this|or|that`. Without a type, any text is valid.
     attrs: &'static str,
     /// Each child is its name, followed by `?` for at most one, `+` for at least one or `*` for any number. Without a
     /// suffix, exactly one is required.
@@ -37,7 +37,8 @@ const TABLE: &[Row] = &[
     element(
         "configuration",
         "",
-        "crm_config nodes resources constraints rsc_defaults? op_defaults? fencing-topology? acls? tags? alerts?",
+        "crm_config nodes resources constraints rsc_defaults? op_defaults? fencing-topology? acls? tags? \
+         alerts?",
     ),
     element("crm_config", "", "cluster_property_set*"),
     element("rsc_defaults", "", "meta_attributes*"),
@@ -88,8 +89,8 @@ const TABLE: &[Row] = &[
     element("operations", "id:id id-ref:ref", "op*"),
     element(
         "op",
-        "id!:id name! interval! description start-delay interval-origin timeout enabled:bool record-pending:bool \
-         role:Stopped|Started|Promoted|Unpromoted|Slave|Master \
+        "id!:id name! interval! description start-delay interval-origin timeout enabled:bool \
+         record-pending:bool role:role \
          on-fail:ignore|block|demote|stop|restart|standby|fence|restart-container \
          requires:nothing|quorum|fencing|unfencing",
         ATTRIBUTE_SETS,
@@ -98,36 +99,31 @@ const TABLE: &[Row] = &[
     element("constraints", "", "rsc_location* rsc_colocation* rsc_order* rsc_ticket*"),
     element(
         "rsc_location",
-        "id!:id rsc:ref rsc-pattern role:Stopped|Started|Promoted|Unpromoted|Slave|Master node score:score \
-         resource-discovery:always|never|exclusive",
+        "id!:id rsc:ref rsc-pattern role:role node score:score resource-discovery:always|never|exclusive",
         "resource_set* rule* lifetime?",
     ),
     element(
         "rsc_colocation",
-        "id!:id score:score influence rsc:ref with-rsc:ref node-attribute \
-         rsc-role:Stopped|Started|Promoted|Unpromoted|Slave|Master \
-         with-rsc-role:Stopped|Started|Promoted|Unpromoted|Slave|Master score-attribute score-attribute-mangle \
-         rsc-instance:int with-rsc-instance:int",
+        "id!:id score:score influence rsc:ref with-rsc:ref node-attribute rsc-role:role with-rsc-role:role \
+         score-attribute score-attribute-mangle rsc-instance:int with-rsc-instance:int",
         "resource_set* lifetime?",
     ),
     element(
         "rsc_order",
-        "id!:id symmetrical:bool require-all:bool score:score kind:Optional|Mandatory|Serialize first:ref then:ref \
-         first-action:start|promote|demote|stop then-action:start|promote|demote|stop \
+        "id!:id symmetrical:bool require-all:bool score:score kind:Optional|Mandatory|Serialize first:ref \
+         then:ref first-action:start|promote|demote|stop then-action:start|promote|demote|stop \
          first-instance:int then-instance:int",
         "resource_set* lifetime?",
     ),
     element(
         "rsc_ticket",
-        "id!:id rsc:ref rsc-role:Stopped|Started|Promoted|Unpromoted|Slave|Master ticket! \
-         loss-policy:stop|demote|fence|freeze",
+        "id!:id rsc:ref rsc-role:role ticket! loss-policy:stop|demote|fence|freeze",
         "resource_set* lifetime?",
     ),
     element(
         "resource_set",
         "id:id id-ref:ref sequential:bool require-all:bool ordering:group|listed \
-         action:start|promote|demote|stop role:Stopped|Started|Promoted|Unpromoted|Slave|Master score:score \
-         kind:Optional|Mandatory|Serialize",
+         action:start|promote|demote|stop role:role score:score kind:Optional|Mandatory|Serialize",
         "resource_ref*",
     ),
     element("resource_ref", "id!:ref", ""),
@@ -151,23 +147,26 @@ const TABLE: &[Row] = &[
     ),
     element(
         "duration",
-        "id!:id years months weeks days hours minutes seconds monthdays weekdays yearsdays yeardays weekyears moon",
+        "id!:id years months weeks days hours minutes seconds monthdays weekdays yearsdays yeardays \
+         weekyears moon",
         "",
     ),
     element(
         "date_spec",
-        "id!:id years months monthdays hours minutes seconds yeardays weekyears weeks weekdays moon yearsdays",
+        "id!:id years months monthdays hours minutes seconds yeardays weekyears weeks weekdays moon \
+         yearsdays",
         "",
     ),
     element("rsc_expression", "id!:id class provider type", ""),
     element("op_expression", "id!:id name! interval", ""),
-    // the rest
+    // fencing levels
     element("fencing-topology", "", "fencing-level*"),
     element(
         "fencing-level",
         "id!:id target target-pattern target-attribute target-value index!:int devices!",
         "",
     ),
+    // ACLs
     element("acls", "", "acl_target* acl_group* acl_role* acl_user*"),
     element("acl_target", "id! name", "role*"),
     element("acl_group", "id!:id name", "role*"),
@@ -183,9 +182,11 @@ const TABLE: &[Row] = &[
     element("read", "id!:id ref:ref tag attribute xpath", ""),
     element("write", "id!:id ref:ref tag attribute xpath", ""),
     element("deny", "id!:id ref:ref tag attribute xpath", ""),
+    // tags
     element("tags", "", "tag*"),
     element("tag", "id!:id", "obj_ref+"),
     element("obj_ref", "id!", ""),
+    // alerts
     element("alerts", "", "alert*"),
     element("alert", "id!:id path! description", "meta_attributes* instance_attributes* select? recipient*"),
     element("recipient", "id!:id value! description", ATTRIBUTE_SETS),
@@ -206,8 +207,8 @@ pub(super) struct ElementRule {
 /// The table is parsed once, because validating a CIB looks up thousands of elements.
 static RULES: LazyLock<FxHashMap<&str, ElementRule>> = LazyLock::new(|| {
     let read = |row: &Row| ElementRule {
-        attrs: row.attrs.split_whitespace().map(attr_rule).collect(),
-        children: row.children.split_whitespace().map(child_rule).collect(),
+        attrs: row.attrs.split_whitespace().map(parse_attr_rule).collect(),
+        children: row.children.split_whitespace().map(parse_child_rule).collect(),
     };
     TABLE.iter().map(|row| (row.name, read(row))).collect()
 });
@@ -226,6 +227,7 @@ impl ElementRule {
     }
 }
 
+/// An attribute that an element may have.
 pub(super) struct AttrRule {
     pub name: &'static str,
     pub required: bool,
@@ -236,7 +238,9 @@ pub(super) struct AttrRule {
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Kind {
     Text,
+    /// Defines an id, which must be unique in the configuration.
     Id,
+    /// Has the syntax of an id, and refers to one.
     Ref,
     Bool,
     Int,
@@ -245,7 +249,7 @@ pub(super) enum Kind {
     OneOf(&'static str),
 }
 
-fn attr_rule(token: &'static str) -> AttrRule {
+fn parse_attr_rule(token: &'static str) -> AttrRule {
     let (name, kind) = token.split_once(':').unwrap_or((token, ""));
     let kind = match kind {
         "" => Kind::Text,
@@ -254,6 +258,7 @@ fn attr_rule(token: &'static str) -> AttrRule {
         "bool" => Kind::Bool,
         "int" => Kind::Int,
         "score" => Kind::Score,
+        "role" => Kind::OneOf("Stopped|Started|Promoted|Unpromoted|Slave|Master"),
         words => Kind::OneOf(words),
     };
     let required = name.ends_with('!');
@@ -263,17 +268,17 @@ fn attr_rule(token: &'static str) -> AttrRule {
 /// The allowed number of children with one name.
 pub(super) struct ChildRule {
     pub name: &'static str,
-    pub least: usize,
-    pub most: usize,
+    pub min: usize,
+    pub max: usize,
 }
 
-fn child_rule(token: &'static str) -> ChildRule {
+fn parse_child_rule(token: &'static str) -> ChildRule {
     let name = token.trim_end_matches(['?', '*', '+']);
-    let (least, most) = match &token[name.len()..] {
+    let (min, max) = match &token[name.len()..] {
         "?" => (0, 1),
         "*" => (0, usize::MAX),
         "+" => (1, usize::MAX),
         _ => (1, 1),
     };
-    ChildRule { name, least, most }
+    ChildRule { name, min, max }
 }
