@@ -10,7 +10,11 @@ use std::ops::Range;
 /// The error message for binary input.
 pub const NO_TEXT: &str = "it is no text";
 
+/// The byte order mark, as a character and in UTF-8.
+pub(crate) const BOM: char = '\u{feff}';
 const UTF_8_BOM: &[u8] = b"\xef\xbb\xbf";
+/// UTF-16 and UTF-32 are recognized from this many bytes.
+const DETECTION_BYTES: usize = 4;
 /// An XML declaration ends within this many bytes.
 const DECLARATION_BYTES_MAX: usize = 256;
 
@@ -22,29 +26,31 @@ pub fn text(mut bytes: Vec<u8>) -> Result<String, String> {
     let has_bom = bytes.starts_with(UTF_8_BOM);
     let mut text = if let Some(encoding) = detect_utf_16(&bytes) {
         convert(encoding, &bytes)?
-    } else if let Some(encoding) = declared_encoding(&bytes).filter(|_| !has_bom).transpose()? {
+    } else if !has_bom && let Some(encoding) = declared_encoding(&bytes)? {
         convert(encoding, &bytes)?
     } else {
-        bytes.drain(..if has_bom { UTF_8_BOM.len() } else { 0 });
+        if has_bom {
+            bytes.drain(..UTF_8_BOM.len());
+        }
         String::from_utf8(bytes).or_else(|error| decode_with_legacy_comments(error.as_bytes()))?
     };
     if text.contains('\0') {
         return Err(NO_TEXT.to_owned());
     }
     // A file that was converted more than once has several marks.
-    text.drain(..text.len() - text.trim_start_matches('\u{feff}').len());
+    text.drain(..text.len() - text.trim_start_matches(BOM).len());
     let mut text = without_bare_cr(text);
     fix_declaration(&mut text);
     if has_bom && text.starts_with('<') {
         // The XML parser keeps the mark, so that a file that is written back still has it.
-        text.insert(0, '\u{feff}');
+        text.insert(0, BOM);
     }
     Ok(text)
 }
 
 /// Whether an input that begins with these bytes, and has a zero byte, cannot be text.
 pub fn is_binary(start: &[u8]) -> bool {
-    start.len() >= 4 && detect_utf_16(start).is_none() && !is_utf_32(start)
+    start.len() >= DETECTION_BYTES && detect_utf_16(start).is_none() && !is_utf_32(start)
 }
 
 fn is_utf_32(bytes: &[u8]) -> bool {
@@ -60,19 +66,20 @@ fn detect_utf_16(bytes: &[u8]) -> Option<&'static Encoding> {
     }
 }
 
-/// The encoding that the XML declaration names, unless the bytes are to be read as UTF-8. A declaration
-/// of UTF-16 that is readable byte by byte was left behind by a conversion.
-fn declared_encoding(bytes: &[u8]) -> Option<Result<&'static Encoding, String>> {
+/// The encoding that the XML declaration names, or `None` if the bytes are to be read as UTF-8.
+fn declared_encoding(bytes: &[u8]) -> Result<Option<&'static Encoding>, String> {
     let start = bytes.trim_ascii_start();
     let head = String::from_utf8_lossy(&start[..start.len().min(DECLARATION_BYTES_MAX)]);
-    let label = &head[encoding_label(declaration(&head)?)?];
+    let Some(range) = declaration(&head).and_then(encoding_label) else { return Ok(None) };
+    let label = &head[range];
     if is_utf_8_label(label) {
-        return None;
+        return Ok(None);
     }
     match Encoding::for_label_no_replacement(label.as_bytes()) {
-        Some(encoding) if encoding.output_encoding() == UTF_8 => None,
-        Some(encoding) => Some(Ok(encoding)),
-        None => Some(Err(format!("its encoding '{label}' is not known; save it as UTF-8"))),
+        // This includes UTF-16. Its declaration was readable byte by byte, so a conversion has left it behind.
+        Some(encoding) if encoding.output_encoding() == UTF_8 => Ok(None),
+        Some(encoding) => Ok(Some(encoding)),
+        None => Err(format!("its encoding '{label}' is not known; save it as UTF-8")),
     }
 }
 
@@ -83,7 +90,7 @@ fn is_utf_8_label(label: &str) -> bool {
 /// The XML declaration that `text` begins with.
 fn declaration(text: &str) -> Option<&str> {
     text.strip_prefix("<?xml").filter(|rest| rest.starts_with(char::is_whitespace))?;
-    Some(&text[..text.find("?>")? + 2])
+    Some(&text[..text.find("?>")? + "?>".len()])
 }
 
 /// The range of the `encoding` value in an XML declaration, without its quotes.
@@ -112,7 +119,7 @@ fn fix_declaration(text: &mut String) {
 fn convert(encoding: &'static Encoding, bytes: &[u8]) -> Result<String, String> {
     let (text, malformed) = encoding.decode_with_bom_removal(bytes);
     if malformed {
-        let (line, column) = crate::position(&text[..text.find('\u{fffd}').unwrap_or(0)]);
+        let (line, column) = crate::position(&text[..text.find(char::REPLACEMENT_CHARACTER).unwrap_or(0)]);
         return Err(format!("it is not valid {} at line {line}, column {column}", encoding.name()));
     }
     Ok(text.into_owned())
@@ -131,7 +138,8 @@ fn decode_with_legacy_comments(bytes: &[u8]) -> Result<String, String> {
             let (line, column) = crate::position(&without_bare_cr(text));
             let declare = if is_xml { " or declare its encoding" } else { "" };
             return Err(format!(
-                "it is not UTF-8: byte 0x{byte:02X} at line {line}, column {column}; save it as UTF-8{declare}"
+                "it is not UTF-8: byte 0x{byte:02X} at line {line}, column {column}; \
+                 save it as UTF-8{declare}"
             ));
         }
         text.push_str(&WINDOWS_1252.decode_without_bom_handling(&line[first.valid().len()..]).0);
@@ -141,16 +149,18 @@ fn decode_with_legacy_comments(bytes: &[u8]) -> Result<String, String> {
 
 /// Whether a `#` that begins a word stands outside of quotes.
 fn ends_in_comment(line: &str) -> bool {
-    let (mut quote, mut previous) = (None, ' ');
-    line.chars().any(|c| {
-        let begins_word = std::mem::replace(&mut previous, c).is_whitespace();
-        match (quote, c) {
-            (None, '"' | '\'') => quote = Some(c),
-            (Some(open), _) if open == c => quote = None,
+    let mut open_quote = None;
+    let mut begins_word = true;
+    for c in line.chars() {
+        match (open_quote, c) {
+            (None, '#') if begins_word => return true,
+            (None, '"' | '\'') => open_quote = Some(c),
+            (Some(quote), _) if quote == c => open_quote = None,
             _ => {}
         }
-        quote.is_none() && c == '#' && begins_word
-    })
+        begins_word = c.is_whitespace();
+    }
+    false
 }
 
 /// Replaces each bare CR with LF. CR CR LF, which a repeated conversion leaves, counts as one line end.
@@ -167,16 +177,17 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
+    /// The decoded text, or the error message.
     fn read(bytes: &[u8]) -> String {
         text(bytes.to_vec()).unwrap_or_else(|problem| problem)
     }
 
     #[test]
     fn xml_declarations_are_followed_and_then_say_utf_8() {
-        let wanted = "<?xml version='1.0' encoding='UTF-8'?><a b='€'/>";
-        assert_eq!(read(b"<?xml version='1.0' encoding='ISO-8859-15'?><a b='\xa4'/>"), wanted);
-        assert_eq!(read(b"<?xml version='1.0' encoding='windows-1252'?><a b='\x80'/>"), wanted);
-        assert_eq!(read(wanted.replace("UTF-8", "utf-16").as_bytes()), wanted);
+        let expected = "<?xml version='1.0' encoding='UTF-8'?><a b='€'/>";
+        assert_eq!(read(b"<?xml version='1.0' encoding='ISO-8859-15'?><a b='\xa4'/>"), expected);
+        assert_eq!(read(b"<?xml version='1.0' encoding='windows-1252'?><a b='\x80'/>"), expected);
+        assert_eq!(read(expected.replace("UTF-8", "utf-16").as_bytes()), expected);
         assert_eq!(read(b"\n \n<?xml version='1.0'?>\n<a/>"), "<?xml version='1.0'?>\n\n\n<a/>");
         assert!(read(b"<?xml version='1.0' encoding='mine'?><a/>").contains("'mine' is not known"));
     }

@@ -4,7 +4,7 @@
 
 use crate::decode;
 use std::fs::File;
-use std::io::{self, Error, ErrorKind, Read};
+use std::io::{self, BufRead, Error, ErrorKind, Read};
 use std::path::Path;
 
 const CIB_BYTES_MAX: u64 = 512 << 20;
@@ -24,6 +24,7 @@ pub enum Kind {
 }
 
 impl Kind {
+    /// The size limit for this kind of input.
     pub fn bytes_max(self) -> u64 {
         match self {
             Kind::Cib => CIB_BYTES_MAX,
@@ -52,6 +53,7 @@ pub fn file_or_stdin(path: impl AsRef<Path>, kind: Kind) -> io::Result<String> {
     if path.as_ref() == Path::new("-") { stdin(kind) } else { file(path, kind) }
 }
 
+/// Reads standard input to its end.
 pub fn stdin(kind: Kind) -> io::Result<String> {
     stream(io::stdin().lock(), kind)
 }
@@ -67,20 +69,20 @@ pub fn binary_file(path: impl AsRef<Path>, bytes_max: u64) -> io::Result<Vec<u8>
     read_bounded(file, size, bytes_max, Content::Binary)
 }
 
+/// As [`binary_file`], from any reader.
 pub fn binary_stream(from: impl Read, bytes_max: u64) -> io::Result<Vec<u8>> {
     read_bounded(from, 0, bytes_max, Content::Binary)
 }
 
 /// Reads one line of standard input, such as a password, without its line end.
 pub fn stdin_line() -> io::Result<String> {
-    use std::io::BufRead;
     let mut bytes = Vec::new();
     io::stdin().lock().take(SETTINGS_BYTES_MAX + 1).read_until(b'\n', &mut bytes)?;
     if bytes.len() as u64 > SETTINGS_BYTES_MAX {
         return Err(too_large(SETTINGS_BYTES_MAX));
     }
     let line = String::from_utf8(bytes).map_err(|_| Error::new(ErrorKind::InvalidData, "it is not UTF-8"))?;
-    Ok(line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).to_owned())
+    Ok(line.trim_start_matches(decode::BOM).trim_end_matches(['\r', '\n']).to_owned())
 }
 
 fn decode_text(bytes: Vec<u8>, kind: Kind) -> io::Result<String> {
@@ -131,8 +133,9 @@ fn read_bounded(
 }
 
 fn too_large(bytes_max: u64) -> Error {
+    const MIB: u64 = 1 << 20;
     let limit = match bytes_max {
-        bytes if bytes % (1 << 20) == 0 => format!("{} MiB", bytes >> 20),
+        bytes if bytes.is_multiple_of(MIB) => format!("{} MiB", bytes / MIB),
         bytes => format!("{bytes} bytes"),
     };
     Error::new(ErrorKind::FileTooLarge, format!("it is larger than the limit of {limit}"))
@@ -150,6 +153,10 @@ mod tests {
             assert_eq!(read(bytes).unwrap_err().to_string(), "it is larger than the limit of 1 MiB");
         }
         assert_eq!(binary_file("/dev/zero", 4096).unwrap_err().kind(), ErrorKind::FileTooLarge);
+    }
+
+    #[test]
+    fn binary_input_is_refused_as_text() {
         assert_eq!(file("/dev/zero", Kind::Cib).unwrap_err().to_string(), "it is no text");
     }
 

@@ -11,41 +11,179 @@ enum Unit {
 }
 use Unit::{Bytes, Count};
 
-/// Each row has the description of a limit, its unit, and its constant as `file:NAME`.
-#[rustfmt::skip]
-const LIMITS: &[(&str, Unit, &str)] = &[
-    ("CIB or other XML, from a file or standard input, after decompression", Bytes, "cluster-core/text/src/input.rs:CIB_BYTES_MAX"),
-    ("Input of `batch`, `plan`, `apply` and `crm`", Bytes, "cluster-core/text/src/input.rs:COMMANDS_BYTES_MAX"),
-    ("Cluster file: keys, values, punctuation, spaces and line ends", Count("tokens"), "cluster-core/ops/src/plan/file/syntax.rs:TOKENS_MAX"),
-    ("JSON of `plan` and `apply`", Count("values"), "cluster-core/ops/src/plan/json.rs:VALUES_MAX"),
-    ("`corosync.conf`, `pcsd.toml`, booth and sbd configuration, certificates, keys, tokens", Bytes, "cluster-core/text/src/input.rs:SETTINGS_BYTES_MAX"),
-    ("XML nesting", Count("levels"), "cluster-core/xml/src/parse/mod.rs:MAX_DEPTH"),
-    ("Attributes of one XML element", Count("attributes"), "cluster-core/xml/src/parse/mod.rs:MAX_ATTRIBUTES"),
-    ("Paths within the predicates of an XPath query", Count("levels"), "cluster-core/xml/src/xpath/parse.rs:PATHS_DEEP_MAX"),
-    ("Section nesting in `corosync.conf`", Count("levels"), "cluster-core/conf/src/parse.rs:MAX_DEPTH"),
-    ("Nesting of a rule in a command", Count("levels"), "cluster-core/ops/src/rule_text/parse.rs:DEPTH_MAX"),
-    ("Length of a rule in a command", Count("words"), "cluster-core/ops/src/rule_text/parse.rs:WORDS_MAX"),
-    ("Cluster name", Count("characters"), "cluster-core/ops/src/cluster/setup.rs:NAME_CHARS_MAX"),
-    ("Booth ticket name", Count("characters"), "cluster-core/ops/src/booth/file.rs:TICKET_NAME_MAX"),
-    ("Nodes in `cluster setup`", Count("nodes"), "cluster-core/ops/src/cluster/setup.rs:NODES_MAX"),
-    ("Nodes discovered without a node list", Count("nodes"), "cluster-core/conf/src/discovery.rs:NODES_MAX"),
-    ("Known hosts", Count("hosts"), "cluster-core/host/src/known_hosts.rs:HOSTS_MAX"),
-    ("Cluster authkey", Bytes, "cluster-core/daemon/src/node_process/authkey.rs:KEY_BYTES"),
-    ("Archive for `config restore`", Bytes, "cli/src/commands/config/restore.rs:BYTES_MAX"),
-    ("Archive for `config restore`, after decompression", Bytes, "pcsd/src/backup.rs:BYTES_MAX"),
-    ("Metadata of an OCF agent", Bytes, "cluster-core/agents-run/src/installed.rs:METADATA_BYTES_MAX"),
-    ("Request to the core, such as a CIB pushed to a running cluster", Bytes, "cluster-core/daemon/src/node_process/socket.rs:REQUEST_BYTES_MAX"),
-    ("Message between nodes", Bytes, "cluster-core/node/src/channel/mod.rs:MESSAGE_BYTES_MAX"),
-    ("HTTP request to pcsd: header section", Bytes, "pcsd/src/serve.rs:HEAD_BYTES_MAX"),
-    ("HTTP request to pcsd: number of headers", Count("headers"), "pcsd/src/serve.rs:HEADERS_MAX"),
-    ("HTTP request to pcsd: body of a login", Bytes, "pcsd/src/admission.rs:SHORT_BYTES_MAX"),
-    ("User name or password for pcsd", Bytes, "pcsd/src/auth/mod.rs:CREDENTIAL_BYTES_MAX"),
+/// A row of the table.
+struct Limit {
+    description: &'static str,
+    unit: Unit,
+    /// The source file that defines the constant, relative to the workspace.
+    file: &'static str,
+    constant: &'static str,
+}
+
+const LIMITS: &[Limit] = &[
+    Limit {
+        description: "CIB or other XML, from a file or standard input, after decompression",
+        unit: Bytes,
+        file: "cluster-core/text/src/input.rs",
+        constant: "CIB_BYTES_MAX",
+    },
+    Limit {
+        description: "Input of `batch`, `plan`, `apply` and `crm`",
+        unit: Bytes,
+        file: "cluster-core/text/src/input.rs",
+        constant: "COMMANDS_BYTES_MAX",
+    },
+    Limit {
+        description: "Cluster file: keys, values, punctuation, spaces and line ends",
+        unit: Count("tokens"),
+        file: "cluster-core/ops/src/plan/file/syntax.rs",
+        constant: "TOKENS_MAX",
+    },
+    Limit {
+        description: "JSON of `plan` and `apply`",
+        unit: Count("values"),
+        file: "cluster-core/ops/src/plan/json.rs",
+        constant: "VALUES_MAX",
+    },
+    Limit {
+        description: "`corosync.conf`, `pcsd.toml`, booth and sbd configuration, \
+                      certificates, keys, tokens",
+        unit: Bytes,
+        file: "cluster-core/text/src/input.rs",
+        constant: "SETTINGS_BYTES_MAX",
+    },
+    Limit {
+        description: "XML nesting",
+        unit: Count("levels"),
+        file: "cluster-core/xml/src/parse/mod.rs",
+        constant: "MAX_DEPTH",
+    },
+    Limit {
+        description: "Attributes of one XML element",
+        unit: Count("attributes"),
+        file: "cluster-core/xml/src/parse/mod.rs",
+        constant: "MAX_ATTRIBUTES",
+    },
+    Limit {
+        description: "Paths within the predicates of an XPath query",
+        unit: Count("levels"),
+        file: "cluster-core/xml/src/xpath/parse.rs",
+        constant: "PATHS_DEEP_MAX",
+    },
+    Limit {
+        description: "Section nesting in `corosync.conf`",
+        unit: Count("levels"),
+        file: "cluster-core/conf/src/parse.rs",
+        constant: "MAX_DEPTH",
+    },
+    Limit {
+        description: "Nesting of a rule in a command",
+        unit: Count("levels"),
+        file: "cluster-core/ops/src/rule_text/parse.rs",
+        constant: "DEPTH_MAX",
+    },
+    Limit {
+        description: "Length of a rule in a command",
+        unit: Count("words"),
+        file: "cluster-core/ops/src/rule_text/parse.rs",
+        constant: "WORDS_MAX",
+    },
+    Limit {
+        description: "Cluster name",
+        unit: Count("characters"),
+        file: "cluster-core/ops/src/cluster/setup.rs",
+        constant: "NAME_CHARS_MAX",
+    },
+    Limit {
+        description: "Booth ticket name",
+        unit: Count("characters"),
+        file: "cluster-core/ops/src/booth/file.rs",
+        constant: "TICKET_NAME_MAX",
+    },
+    Limit {
+        description: "Nodes in `cluster setup`",
+        unit: Count("nodes"),
+        file: "cluster-core/ops/src/cluster/setup.rs",
+        constant: "NODES_MAX",
+    },
+    Limit {
+        description: "Nodes discovered without a node list",
+        unit: Count("nodes"),
+        file: "cluster-core/conf/src/discovery.rs",
+        constant: "NODES_MAX",
+    },
+    Limit {
+        description: "Known hosts",
+        unit: Count("hosts"),
+        file: "cluster-core/host/src/known_hosts.rs",
+        constant: "HOSTS_MAX",
+    },
+    Limit {
+        description: "Cluster authkey",
+        unit: Bytes,
+        file: "cluster-core/daemon/src/node_process/authkey.rs",
+        constant: "KEY_BYTES",
+    },
+    Limit {
+        description: "Archive for `config restore`",
+        unit: Bytes,
+        file: "cli/src/commands/config/restore.rs",
+        constant: "BYTES_MAX",
+    },
+    Limit {
+        description: "Archive for `config restore`, after decompression",
+        unit: Bytes,
+        file: "pcsd/src/backup.rs",
+        constant: "BYTES_MAX",
+    },
+    Limit {
+        description: "Metadata of an OCF agent",
+        unit: Bytes,
+        file: "cluster-core/agents-run/src/installed.rs",
+        constant: "METADATA_BYTES_MAX",
+    },
+    Limit {
+        description: "Request to the core, such as a CIB pushed to a running cluster",
+        unit: Bytes,
+        file: "cluster-core/daemon/src/node_process/socket.rs",
+        constant: "REQUEST_BYTES_MAX",
+    },
+    Limit {
+        description: "Message between nodes",
+        unit: Bytes,
+        file: "cluster-core/node/src/channel/mod.rs",
+        constant: "MESSAGE_BYTES_MAX",
+    },
+    Limit {
+        description: "HTTP request to pcsd: header section",
+        unit: Bytes,
+        file: "pcsd/src/serve.rs",
+        constant: "HEAD_BYTES_MAX",
+    },
+    Limit {
+        description: "HTTP request to pcsd: number of headers",
+        unit: Count("headers"),
+        file: "pcsd/src/serve.rs",
+        constant: "HEADERS_MAX",
+    },
+    Limit {
+        description: "HTTP request to pcsd: body of a login",
+        unit: Bytes,
+        file: "pcsd/src/admission.rs",
+        constant: "SHORT_BYTES_MAX",
+    },
+    Limit {
+        description: "User name or password for pcsd",
+        unit: Bytes,
+        file: "pcsd/src/auth/mod.rs",
+        constant: "CREDENTIAL_BYTES_MAX",
+    },
 ];
 
 const TABLE_HEADER: &str = "| Input | Limit |\n|---|---|\n";
 
 /// The value of `const NAME: TYPE = N;`, `= N << M;` or `= MIN..=N;`.
-fn constant(source: &str, name: &str) -> Option<u64> {
+fn constant_value(source: &str, name: &str) -> Option<u64> {
     let value = source.split_once(&format!("const {name}:"))?.1.split_once('=')?.1.split_once(';')?.0;
     let value = value.rsplit("..=").next()?;
     let number = |text: &str| text.trim().replace('_', "").parse::<u64>().ok();
@@ -53,27 +191,34 @@ fn constant(source: &str, name: &str) -> Option<u64> {
     Some(number(base)? << number(shift)?)
 }
 
+impl Limit {
+    /// Reads the constant from the workspace at `root`, and formats the row as Markdown.
+    fn row(&self, root: &Path) -> String {
+        const KIB: u64 = 1 << 10;
+        const MIB: u64 = 1 << 20;
+        let Limit { description, unit, file, constant } = self;
+        let source = fs::read_to_string(root.join(file)).unwrap_or_default();
+        let value =
+            constant_value(&source, constant).unwrap_or_else(|| panic!("{file} has no constant {constant}"));
+        let limit = match unit {
+            Bytes if value.is_multiple_of(MIB) => format!("{} MiB", value / MIB),
+            Bytes if value.is_multiple_of(KIB) => format!("{} KiB", value / KIB),
+            Bytes => format!("{value} bytes"),
+            Count(noun) => format!("{value} {noun}"),
+        };
+        format!("| {description} | {limit} |\n")
+    }
+}
+
 #[test]
 fn limits_page_matches_the_constants() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let mut table = TABLE_HEADER.to_owned();
-    for (description, unit, location) in LIMITS {
-        let (file, name) = location.split_once(':').unwrap();
-        let source = fs::read_to_string(root.join(file)).unwrap_or_default();
-        let value = constant(&source, name).unwrap_or_else(|| panic!("{file} has no constant {name}"));
-        let limit = match unit {
-            Bytes if value.is_multiple_of(1 << 20) => format!("{} MiB", value >> 20),
-            Bytes if value.is_multiple_of(1 << 10) => format!("{} KiB", value >> 10),
-            Bytes => format!("{value} bytes"),
-            Count(unit) => format!("{value} {unit}"),
-        };
-        table += &format!("| {description} | {limit} |\n");
-    }
+    let rows: String = LIMITS.iter().map(|limit| limit.row(&root)).collect();
     let path = root.join("docs/reference/limits.md");
     let page = fs::read_to_string(&path).unwrap();
     let (before, rest) = page.split_once(TABLE_HEADER).expect("the page has the table");
     let after: String = rest.split_inclusive('\n').skip_while(|line| line.starts_with('|')).collect();
-    let current = [before, &table, &after].concat();
+    let current = [before, TABLE_HEADER, &rows, &after].concat();
     if std::env::var_os("UPDATE").is_some() {
         fs::write(&path, &current).unwrap();
     } else {

@@ -4,6 +4,7 @@
 
 use std::borrow::Cow;
 use std::fmt::Write;
+use std::io::IsTerminal;
 
 /// Control characters other than tab, Unicode's line separators, and its overrides of the text direction.
 pub fn is_unprintable(c: char) -> bool {
@@ -23,18 +24,18 @@ pub fn lines(text: &str) -> Cow<'_, str> {
 /// For standard output: as [`lines`] on a terminal. A pipe or file gets the exact text, because programs
 /// read values and XML from it.
 pub fn for_stdout(text: &str) -> Cow<'_, str> {
-    use std::io::IsTerminal;
     match lines(text) {
         Cow::Owned(escaped) if std::io::stdout().is_terminal() => Cow::Owned(escaped),
         _ => Cow::Borrowed(text),
     }
 }
 
+/// Escapes the characters that `is_escaped` accepts. It gets each one with its byte offset.
 fn escape(text: &str, is_escaped: impl Fn(usize, char) -> bool) -> Cow<'_, str> {
     if !text.char_indices().any(|(at, c)| is_escaped(at, c)) {
         return Cow::Borrowed(text);
     }
-    let mut out = String::with_capacity(text.len() + 8);
+    let mut out = String::with_capacity(text.len());
     for (at, c) in text.char_indices() {
         match c {
             _ if !is_escaped(at, c) => out.push(c),

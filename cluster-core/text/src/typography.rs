@@ -3,6 +3,8 @@
 //! They are never replaced, because an en dash may stand for `-`, for `--` or for itself. Where syntax is
 //! expected they are named instead. Non-breaking spaces separate words like any other space.
 
+use crate::decode::BOM;
+
 /// Describes a look-alike, such as "the typographic dash – (U+2013)"; `None` for any other character.
 pub fn describe(c: char) -> Option<String> {
     let code = format!("U+{:04X}", u32::from(c));
@@ -43,21 +45,22 @@ pub fn in_word(word: &str, c: char) -> Option<Finding> {
     })
 }
 
-/// Describes a look-alike at the start of a command-line argument or of its value. The shell has removed
-/// the ASCII quotes by then, so it may be intended.
+/// Describes a look-alike at the start of a command-line argument or, in `name=value`, in the name or at the start of
+/// the value. The shell has removed the ASCII quotes by then, so the character may be intended.
 pub fn in_argument(argument: &str) -> Option<String> {
-    let (name, value) = argument.split_once('=').unwrap_or((argument, ""));
-    let is_pair = name.len() < argument.len() && !name.contains([' ', '<']);
-    // In `name=value`, the whole name and the value's first character are checked. Otherwise only the first character
-    // is.
-    let in_name = name.chars().take(if is_pair { usize::MAX } else { 1 });
-    in_name.chain(value.chars().take(usize::from(is_pair))).find_map(describe)
+    match argument.split_once('=') {
+        // A space or `<` before the `=` indicates prose or XML, not `name=value`.
+        Some((name, value)) if !name.contains([' ', '<']) => {
+            name.chars().chain(value.chars().next()).find_map(describe)
+        }
+        _ => argument.chars().next().and_then(describe),
+    }
 }
 
 /// Returns a suffix for a syntax error in `line` that names its first look-alike and the column. The suffix is empty
 /// if the line has none.
 pub fn hint(line: &str) -> String {
-    let mut columns = line.trim_start_matches('\u{feff}').chars().zip(1..);
+    let mut columns = line.trim_start_matches(BOM).chars().zip(1..);
     let description = columns.find_map(|(c, column)| Some((describe(c)?, column)));
     description
         .map(|(description, column)| format!("; column {column} has {description}"))
@@ -76,6 +79,10 @@ mod tests {
         }
         assert!(matches!(in_word("note=it", '’'), Some(Finding::Warning(_))));
         assert_eq!(in_word("", 'ü'), None);
+    }
+
+    #[test]
+    fn a_hint_names_the_first_look_alike_and_its_column() {
         assert_eq!(hint("a: “b”"), "; column 4 has the typographic quote “ (U+201C)");
     }
 
