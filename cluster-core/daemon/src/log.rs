@@ -5,6 +5,7 @@
 
 use crate::clock;
 use crate::store::log_file::LogFile;
+use rustix::fs::{Stat, fstat};
 use std::io::Write;
 use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
@@ -19,6 +20,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_millis(500);
 const STACK_BYTES: usize = 128 << 10;
 
 struct Log {
+    /// The name of this process in each line.
     process: String,
     stderr: Stderr,
     file: Mutex<LogFile>,
@@ -34,88 +36,120 @@ enum Stderr {
     Elsewhere,
 }
 
+impl Stderr {
+    fn detect(log_file: &mut LogFile) -> Stderr {
+        let identity = |stat: Stat| (stat.st_dev, stat.st_ino);
+        let log_identity = log_file.file().ok().and_then(|file| fstat(file).ok()).map(identity);
+        let Ok((device, inode)) = fstat(std::io::stderr()).map(identity) else { return Stderr::Elsewhere };
+        if log_identity == Some((device, inode)) {
+            Stderr::SameFile
+        } else if std::env::var("JOURNAL_STREAM").is_ok_and(|stream| stream == format!("{device}:{inode}")) {
+            Stderr::Journal
+        } else {
+            Stderr::Elsewhere
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Level {
+    Info,
+    Warning,
+    Error,
+}
+
+impl Level {
+    fn name(self) -> &'static str {
+        match self {
+            Level::Info => "info",
+            Level::Warning => "warning",
+            Level::Error => "error",
+        }
+    }
+
+    /// The syslog priority, which sd-daemon(3) reads from the prefix of a line.
+    fn priority(self) -> i32 {
+        match self {
+            Level::Info => libc::LOG_INFO,
+            Level::Warning => libc::LOG_WARNING,
+            Level::Error => libc::LOG_ERR,
+        }
+    }
+}
+
+/// One message, formatted for each destination.
 struct Line {
     to_stderr: String,
     to_file: String,
 }
 
-static LOG: OnceLock<Log> = OnceLock::new();
-/// The queue of the writing thread, and a channel that closes when that thread has ended.
-static WRITER: Mutex<Option<(SyncSender<Line>, Receiver<()>)>> = Mutex::new(None);
+/// The thread that writes the lines.
+struct Writer {
+    queue: SyncSender<Line>,
+    /// Closes when the thread has ended.
+    ended: Receiver<()>,
+}
 
-fn writer() -> MutexGuard<'static, Option<(SyncSender<Line>, Receiver<()>)>> {
+static LOG: OnceLock<Log> = OnceLock::new();
+/// `None` while each caller writes its own lines.
+static WRITER: Mutex<Option<Writer>> = Mutex::new(None);
+
+fn writer() -> MutexGuard<'static, Option<Writer>> {
     WRITER.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Moves the writing to a thread, so that no caller waits for the disk. Call [`flush`] before the process ends.
 pub fn write_in_background() {
-    let ((lines, waiting), (running, ended)) = (sync_channel(LINES_MAX), channel());
+    let (queue, waiting) = sync_channel(LINES_MAX);
+    let (running, ended) = channel();
     let work = move || {
         waiting.into_iter().for_each(append);
         drop(running);
     };
     if std::thread::Builder::new().name("log".to_owned()).stack_size(STACK_BYTES).spawn(work).is_ok() {
-        *writer() = Some((lines, ended));
+        *writer() = Some(Writer { queue, ended });
     }
 }
 
 /// Waits briefly for the queued lines to be written. Later lines are written directly.
 pub fn flush() {
-    let Some((lines, ended)) = writer().take() else { return };
-    drop(lines);
+    let Some(Writer { queue, ended }) = writer().take() else { return };
+    drop(queue);
     let _ = ended.recv_timeout(FLUSH_TIMEOUT);
 }
 
 /// Opens the log. `process` is the name that appears in each line.
 pub fn open(directory: &Path, process: &str) {
     let mut file = LogFile::new(directory.join("core.log"), BYTES_MAX, 1);
-    let identity = |stat: rustix::fs::Stat| (stat.st_dev, stat.st_ino);
-    let log_file = file.file().ok().and_then(|file| rustix::fs::fstat(file).ok()).map(identity);
-    let stderr = match rustix::fs::fstat(std::io::stderr()).ok().map(identity) {
-        stderr_file if stderr_file.is_some() && stderr_file == log_file => Stderr::SameFile,
-        Some((device, inode))
-            if std::env::var("JOURNAL_STREAM").is_ok_and(|stream| stream == format!("{device}:{inode}")) =>
-        {
-            Stderr::Journal
-        }
-        _ => Stderr::Elsewhere,
-    };
+    let stderr = Stderr::detect(&mut file);
     let _ = LOG.set(Log { process: process.to_owned(), stderr, file: Mutex::new(file) });
 }
 
 pub fn info(text: impl AsRef<str>) {
-    write("info", text.as_ref());
+    write(Level::Info, text.as_ref());
 }
 
 pub fn warning(text: impl AsRef<str>) {
-    write("warning", text.as_ref());
+    write(Level::Warning, text.as_ref());
 }
 
 pub fn error(text: impl AsRef<str>) {
-    write("error", text.as_ref());
+    write(Level::Error, text.as_ref());
 }
 
-fn write(level: &str, text: &str) {
+fn write(level: Level, text: &str) {
     let process = LOG.get().map_or("core", |log| log.process.as_str());
     let text = text.replace('\n', " | ");
     let text = rhapsody_text::printable::line(&text);
-    let line =
-        format!("{} {process}[{}] {level}: {text}\n", clock::utc(clock::wall_ms()), std::process::id());
+    let time = clock::utc(clock::wall_ms());
+    let line = format!("{time} {process}[{}] {}: {text}\n", std::process::id(), level.name());
     let to_stderr = match LOG.get().map_or(Stderr::Elsewhere, |log| log.stderr) {
         Stderr::SameFile => String::new(),
-        Stderr::Journal => {
-            // The syslog priorities, as sd-daemon(3) reads them from a line prefix.
-            let priority = match level {
-                "error" => 3,
-                "warning" => 4,
-                _ => 6,
-            };
-            format!("<{priority}>{text}\n")
-        }
+        Stderr::Journal => format!("<{}>{text}\n", level.priority()),
         Stderr::Elsewhere => line.clone(),
     };
     let line = Line { to_stderr, to_file: line };
-    let queue = writer().as_ref().map(|(lines, _)| lines.clone());
+    let queue = writer().as_ref().map(|writer| writer.queue.clone());
     match queue {
         Some(queue) => drop(queue.try_send(line)),
         None => append(line),

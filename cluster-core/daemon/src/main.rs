@@ -20,9 +20,10 @@ mod systemd;
 mod upgrade;
 mod witness;
 
-use rhapsody_client::Client;
-use rhapsody_host::Paths;
+use rhapsody_client::{Client, ClientError};
+use rhapsody_host::{Paths, Process};
 use rhapsody_protocol::Request;
+use rustix::event::{PollFd, PollFlags, poll};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
@@ -55,118 +56,142 @@ const EXIT_NOT_RUNNING: i32 = 3;
 const STOP_TIMEOUT: Duration = Duration::from_secs(20 * 60);
 const DETACH_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The subcommands that share the options in [`Arguments`].
+#[derive(Clone, Copy)]
+enum Subcommand {
+    /// The node process, which only the executor starts.
+    Node,
+    Stop,
+    Detach,
+    Status,
+    CheckUpgrade,
+    Version,
+    Help,
+}
+
+impl Subcommand {
+    fn parse(word: &str) -> Option<Subcommand> {
+        match word {
+            "node" => Some(Subcommand::Node),
+            "stop" => Some(Subcommand::Stop),
+            "detach" => Some(Subcommand::Detach),
+            "status" => Some(Subcommand::Status),
+            "check-upgrade" => Some(Subcommand::CheckUpgrade),
+            "--version" | "-V" => Some(Subcommand::Version),
+            "--help" | "-h" => Some(Subcommand::Help),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Default)]
 struct Arguments {
-    command: Option<String>,
+    /// Without one, the program runs as the executor.
+    subcommand: Option<Subcommand>,
     node_name: Option<String>,
-    timeout: Option<u64>,
+    timeout: Option<Duration>,
+    /// See [`executor::Options::successor`].
     successor: bool,
+    /// See [`executor::Options::follow`].
     follow: bool,
 }
 
 fn main() -> ExitCode {
-    if let [_, subcommand, action, unit, timeout_ms] = &std::env::args().collect::<Vec<_>>()[..]
-        && subcommand == "unit"
-    {
-        let unit_timeout = Duration::from_millis(timeout_ms.parse().unwrap_or(0));
-        return ExitCode::from(u8::try_from(systemd::unit::run(action, unit, unit_timeout)).unwrap_or(1));
-    }
-    let code = match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
-        [subcommand, rest @ ..] if subcommand == "witness" => {
-            witness::server::main(Paths::from_env(), rest).map(|()| 0)
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let code = dispatch(&args).unwrap_or_else(|error| {
+        let text = format!("{error:#}");
+        eprintln!("Error: {text}");
+        systemd::status(&text);
+        let is_node_process = args.first().is_some_and(|arg| arg == "node");
+        if is_node_process { node_process::EXIT_CANNOT_START } else { 1 }
+    });
+    u8::try_from(code).map_or(ExitCode::FAILURE, ExitCode::from)
+}
+
+/// Runs the subcommand, and returns the exit code. Those that are matched here have arguments of their own.
+fn dispatch(args: &[String]) -> anyhow::Result<i32> {
+    let words: Vec<&str> = args.iter().map(String::as_str).collect();
+    match words[..] {
+        ["unit", action, unit, timeout_ms] => {
+            let timeout = Duration::from_millis(timeout_ms.parse().unwrap_or(0));
+            Ok(systemd::unit::run(action, unit, timeout))
         }
-        [subcommand, node, id] if subcommand == "watchdog" => id
-            .parse()
-            .map_err(anyhow::Error::new)
-            .and_then(|id| feeder::run(&Paths::from_env(), node, id))
-            .map(|()| 0),
-        [subcommand, id, feeder] if subcommand == "watchdog-standby" => {
-            feeder::stand_by(&Paths::from_env(), id, feeder).map(|()| 0)
+        ["witness", ..] => witness::server::main(Paths::from_env(), &args[1..]).map(|()| 0),
+        ["watchdog", node, node_id] => {
+            let node_id = node_id.parse()?;
+            feeder::run(&Paths::from_env(), node, node_id).map(|()| 0)
         }
-        [subcommand] if subcommand == "stand-in" => stand_in::run(&Paths::from_env()).map(|()| 0),
-        arguments => parse(arguments.iter().cloned()).map_err(anyhow::Error::msg).and_then(run),
-    };
-    match code {
-        Ok(code) => ExitCode::from(u8::try_from(code).unwrap_or(1)),
-        Err(error) => {
-            let text = format!("{error:#}");
-            eprintln!("Error: {text}");
-            systemd::status(&text);
-            let is_node_process = std::env::args().nth(1).is_some_and(|arg| arg == "node");
-            ExitCode::from(if is_node_process { node_process::EXIT_CANNOT_START as u8 } else { 1 })
+        ["watchdog-standby", node_id, feeder_process] => {
+            feeder::stand_by(&Paths::from_env(), node_id, feeder_process).map(|()| 0)
         }
+        ["stand-in"] => stand_in::run(&Paths::from_env()).map(|()| 0),
+        _ => run(parse(&words).map_err(anyhow::Error::msg)?),
     }
 }
 
-fn parse(mut args: impl Iterator<Item = String>) -> Result<Arguments, String> {
-    let mut parsed =
-        Arguments { command: None, node_name: None, timeout: None, successor: false, follow: false };
-    while let Some(arg) = args.next() {
-        let mut value = || args.next().ok_or(format!("{arg} needs a value"));
-        match arg.as_str() {
-            "--node-name" => parsed.node_name = Some(value()?),
+fn parse(words: &[&str]) -> Result<Arguments, String> {
+    let mut parsed = Arguments::default();
+    let mut words = words.iter().copied();
+    while let Some(word) = words.next() {
+        let mut value = || words.next().ok_or_else(|| format!("{word} needs a value"));
+        match word {
+            "--node-name" => parsed.node_name = Some(value()?.to_owned()),
             "--timeout" => {
                 let text = value()?;
-                parsed.timeout =
-                    Some(text.parse().map_err(|_| format!("'{text}' is not a number of seconds"))?);
+                let seconds = text.parse().map_err(|_| format!("'{text}' is not a number of seconds"))?;
+                parsed.timeout = Some(Duration::from_secs(seconds));
             }
             "--successor" => parsed.successor = true,
             "--follow" => parsed.follow = true,
-            "--help" | "-h" | "--version" | "-V" | "node" | "stop" | "detach" | "status"
-            | "check-upgrade"
-                if parsed.command.is_none() =>
-            {
-                parsed.command = Some(arg);
-            }
-            _ => return Err(format!("unknown argument '{arg}' (see rhapsody-core --help)")),
+            _ => match Subcommand::parse(word) {
+                Some(subcommand) if parsed.subcommand.is_none() => parsed.subcommand = Some(subcommand),
+                _ => return Err(format!("unknown argument '{word}' (see rhapsody-core --help)")),
+            },
         }
     }
     Ok(parsed)
 }
 
 fn run(arguments: Arguments) -> anyhow::Result<i32> {
+    let Arguments { subcommand, node_name, timeout, successor, follow } = arguments;
     let paths = Paths::from_env();
-    let node_args =
-        arguments.node_name.iter().flat_map(|name| ["--node-name".to_owned(), name.clone()]).collect();
-    match arguments.command.as_deref() {
+    let node_args = node_name.iter().flat_map(|name| ["--node-name".to_owned(), name.clone()]).collect();
+    match subcommand {
         None => {
-            let Arguments { successor, follow, .. } = arguments;
             upgrade::check_stored(&paths)?;
             executor::run(executor::Options { paths, node_args, successor, follow })
         }
-        Some("node") => {
-            let options = node_process::Options { paths, node_name: arguments.node_name, args: node_args };
-            node_process::run(options)
+        Some(Subcommand::Node) => {
+            node_process::run(node_process::Options { paths, node_name, args: node_args })
         }
-        Some("stop") => {
-            let timeout = arguments.timeout.map_or(STOP_TIMEOUT, Duration::from_secs);
-            request_exit(&paths, Request::Stop, timeout)
-        }
-        Some("detach") => {
+        Some(Subcommand::Stop) => request_exit(&paths, Request::Stop, timeout.unwrap_or(STOP_TIMEOUT)),
+        Some(Subcommand::Detach) => {
             upgrade::check(&paths)?;
-            request_exit(
-                &paths,
-                Request::Detach,
-                arguments.timeout.map_or(DETACH_TIMEOUT, Duration::from_secs),
-            )
+            request_exit(&paths, Request::Detach, timeout.unwrap_or(DETACH_TIMEOUT))
         }
-        Some("check-upgrade") => upgrade::check(&paths).map(|()| 0),
-        Some("status") => Ok(match executor::lock::owner(&paths.core_lock()) {
-            Some(process) => {
-                println!("running, process {}", process.pid);
-                0
-            }
-            None => {
-                println!("not running");
-                EXIT_NOT_RUNNING
-            }
-        }),
-        Some("--version" | "-V") => {
+        Some(Subcommand::CheckUpgrade) => upgrade::check(&paths).map(|()| 0),
+        Some(Subcommand::Status) => Ok(print_status(&paths)),
+        Some(Subcommand::Version) => {
             println!("rhapsody-core {}", env!("CARGO_PKG_VERSION"));
             Ok(0)
         }
-        Some(_) => {
+        Some(Subcommand::Help) => {
             print!("{HELP}");
             Ok(0)
+        }
+    }
+}
+
+/// Prints whether the core runs, and returns the LSB status code.
+fn print_status(paths: &Paths) -> i32 {
+    match executor::lock::owner(&paths.core_lock()) {
+        Some(process) => {
+            println!("running, process {}", process.pid);
+            0
+        }
+        None => {
+            println!("not running");
+            EXIT_NOT_RUNNING
         }
     }
 }
@@ -180,15 +205,18 @@ fn request_exit(paths: &Paths, request: Request, timeout: Duration) -> anyhow::R
     let mut client = Client::connect_to(&paths.core_socket(), "rhapsody-core")?;
     client.set_timeout(timeout)?;
     // The core may exit before its response is read, so only a refusal is an error.
-    if let Err(error @ rhapsody_client::ClientError::Core(_)) = client.request(request) {
+    if let Err(error @ ClientError::Core(_)) = client.request(request) {
         return Err(error.into());
     }
-    let deadline = Instant::now() + timeout;
-    let Some(watch) = core.watch() else { return Ok(0) };
-    let mut wait = [rustix::event::PollFd::new(&watch, rustix::event::PollFlags::IN)];
-    let remaining = executor::timespec(deadline.saturating_duration_since(Instant::now()));
-    if rustix::event::poll(&mut wait, Some(&remaining)).is_ok_and(|n| n > 0) {
-        return Ok(0);
+    if !exits_by(core, Instant::now() + timeout) {
+        anyhow::bail!("the cluster core has not ended within {} s", timeout.as_secs());
     }
-    anyhow::bail!("the cluster core has not ended within {} s", timeout.as_secs())
+    Ok(0)
+}
+
+/// Waits for a process to exit. Returns false if it still runs at the deadline.
+fn exits_by(process: Process, deadline: Instant) -> bool {
+    let Some(pidfd) = process.watch() else { return true };
+    let remaining = executor::timespec(deadline.saturating_duration_since(Instant::now()));
+    poll(&mut [PollFd::new(&pidfd, PollFlags::IN)], Some(&remaining)).is_ok_and(|ready| ready > 0)
 }

@@ -1,8 +1,8 @@
 //! Reads the parts of a resource agent's metadata that the operation history needs: reloadable and secret parameters.
 
-use super::AgentLocations;
+use super::{AgentLocations, ocf_provider};
 use rhapsody_agents_run::exec::{Command, End, Finished};
-use rhapsody_cib::Document;
+use rhapsody_cib::{Document, Element};
 use rhapsody_node::{Agent, agent_name};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
@@ -12,6 +12,10 @@ const TIMEOUT_MS: u64 = 5_000;
 const METADATA_BYTES_MAX: usize = 1 << 20;
 /// Parameters that are secret even if the metadata does not mark them as private.
 const SECRET_PARAMETERS: [&str; 2] = ["passwd", "password"];
+/// The action that applies changed parameters without a restart.
+pub const RELOAD_AGENT: &str = "reload-agent";
+/// The name of [`RELOAD_AGENT`] before OCF 1.1.
+const LEGACY_RELOAD: &str = "reload";
 
 /// The `meta-data` call of an OCF agent. `None` if it is not installed, or for other classes, which have no
 /// parameters.
@@ -19,11 +23,8 @@ pub fn metadata_command(locations: &AgentLocations, resource: &ActionResource) -
     if resource.class != "ocf" {
         return None;
     }
-    let provider = resource.provider.as_deref().unwrap_or("heartbeat");
-    let (program, leading_args) = locations.ocf_agent(provider, &resource.agent)?;
-    let mut command = Command::new(program);
+    let mut command = locations.ocf_agent(ocf_provider(resource), &resource.agent)?.into_command();
     locations.surroundings.give(&mut command);
-    command.args = leading_args;
     command.args.push("meta-data".to_owned());
     command.env.insert("OCF_ROOT".to_owned(), locations.ocf_root.to_string_lossy().into_owned());
     command.timeout_ms = TIMEOUT_MS;
@@ -42,43 +43,48 @@ pub struct Described {
 /// Parses the output of `meta-data`. An agent with unreadable metadata counts as unable to reload.
 pub fn read(resource: &ActionResource, finished: &Finished) -> Described {
     let name = agent_name(resource);
-    let text = if finished.end == End::Exited(0) { finished.stdout.as_str() } else { "" };
-    // Skips the DOCTYPE declaration, which is not needed and which our parser rejects.
-    let root = text.find("<resource-agent").map_or("", |at| &text[at..]);
-    let Ok(doc) = Document::parse(root) else {
-        return Described { agent: Agent { name, ..Agent::default() }, reload: "reload-agent".to_owned() };
+    let Some(doc) = parse_metadata(finished) else {
+        return Described { agent: Agent { name, ..Agent::default() }, reload: RELOAD_AGENT.to_owned() };
     };
-    let named_elements = |kind: &str| {
-        let elements =
-            doc.descendants(doc.root()).filter(|element| doc.name(*element) == kind).collect::<Vec<_>>();
-        elements
-            .into_iter()
-            .filter_map(|element| Some((element, doc.attr(element, "name")?)))
-            .collect::<Vec<_>>()
-    };
-    let (actions, parameters) = (named_elements("action"), named_elements("parameter"));
-    let has_action = |action: &str| actions.iter().any(|(_, name)| *name == action);
-    // Before OCF 1.1, the action was `reload`, and `unique` marked the parameters that a reload cannot change.
-    let is_fixed: Option<fn(&Document, rhapsody_cib::Element) -> bool> = if has_action("reload-agent") {
-        Some(|doc, element| !matches!(doc.attr(element, "reloadable"), Some("1" | "true")))
-    } else if has_action("reload") {
-        Some(|doc, element| matches!(doc.attr(element, "unique"), Some("1" | "true")))
+    let has_action = |action: &str| named_elements(&doc, "action").any(|(_, name)| name == action);
+    let is_true =
+        |element: Element, attribute: &str| matches!(doc.attr(element, attribute), Some("1" | "true"));
+    let (reload, fixed) = if has_action(RELOAD_AGENT) {
+        (RELOAD_AGENT, Some(parameters_where(&doc, |parameter, _| !is_true(parameter, "reloadable"))))
+    } else if has_action(LEGACY_RELOAD) {
+        // Before OCF 1.1, `unique` marked the parameters that a reload cannot change.
+        (LEGACY_RELOAD, Some(parameters_where(&doc, |parameter, _| is_true(parameter, "unique"))))
     } else {
-        None
+        (RELOAD_AGENT, None)
     };
-    let names_where = |predicate: &dyn Fn(rhapsody_cib::Element, &str) -> bool| -> Vec<String> {
-        parameters
-            .iter()
-            .filter(|(element, name)| predicate(*element, name))
-            .map(|(_, name)| (*name).to_owned())
-            .collect()
-    };
-    let fixed = is_fixed.map(|is_fixed| names_where(&|element, _| is_fixed(&doc, element)));
-    let secret = names_where(&|element, name| {
-        SECRET_PARAMETERS.contains(&name) || doc.attr(element, "private") == Some("1")
+    let secret = parameters_where(&doc, |parameter, name| {
+        SECRET_PARAMETERS.contains(&name) || doc.attr(parameter, "private") == Some("1")
     });
-    let reload = if has_action("reload") && !has_action("reload-agent") { "reload" } else { "reload-agent" };
     Described { agent: Agent { name, fixed, secret }, reload: reload.to_owned() }
+}
+
+fn parse_metadata(finished: &Finished) -> Option<Document> {
+    if finished.end != End::Exited(0) {
+        return None;
+    }
+    // Skips the DOCTYPE declaration, which is not needed and which our parser rejects.
+    let root_at = finished.stdout.find("<resource-agent")?;
+    Document::parse(&finished.stdout[root_at..]).ok()
+}
+
+/// The elements with this tag, each with its `name` attribute.
+fn named_elements<'a>(doc: &'a Document, tag: &'a str) -> impl Iterator<Item = (Element, &'a str)> {
+    doc.descendants(doc.root())
+        .filter(move |element| doc.name(*element) == tag)
+        .filter_map(move |element| Some((element, doc.attr(element, "name")?)))
+}
+
+/// The names of the parameters that match. `predicate` gets the element and the name of each.
+fn parameters_where(doc: &Document, predicate: impl Fn(Element, &str) -> bool) -> Vec<String> {
+    named_elements(doc, "parameter")
+        .filter(|&(element, name)| predicate(element, name))
+        .map(|(_, name)| name.to_owned())
+        .collect()
 }
 
 #[cfg(test)]
@@ -86,7 +92,8 @@ mod tests {
     use super::*;
     use crate::agent::tests::finished;
 
-    fn check(actions: &str, end: End) -> (Option<String>, String) {
+    /// Reads the metadata of an agent that has these actions, and whose call has ended with `end`.
+    fn describe(actions: &[&str], end: End) -> Described {
         let resource = ActionResource {
             id: "d".into(),
             long_id: None,
@@ -94,24 +101,45 @@ mod tests {
             provider: Some("pacemaker".into()),
             agent: "Dummy".into(),
         };
-        let actions: String = actions.split(' ').map(|name| format!("<action name='{name}'/>")).collect();
-        let text = format!(
-            "<?xml version='1.0'?>\n<!DOCTYPE resource-agent SYSTEM 'ra-api-1.dtd'>\n<resource-agent name='Dummy'>\
-             <parameters><parameter name='state' unique='1'/><parameter name='fake' reloadable='1'/>\
-             <parameter name='passwd' reloadable='1'/></parameters><actions>{actions}</actions></resource-agent>\n"
+        let actions: String = actions.iter().map(|name| format!("<action name='{name}'/>")).collect();
+        let metadata = format!(
+            "<?xml version='1.0'?>
+            <!DOCTYPE resource-agent SYSTEM 'ra-api-1.dtd'>
+            <resource-agent name='Dummy'>
+              <parameters>
+                <parameter name='state' unique='1'/>
+                <parameter name='fake' reloadable='1'/>
+                <parameter name='passwd' reloadable='1'/>
+              </parameters>
+              <actions>{actions}</actions>
+            </resource-agent>"
         );
-        let Described { agent, reload } = read(&resource, &finished(end, &text, ""));
-        assert_eq!(reload == "reload", actions.contains("'reload'") && agent.fixed.is_some());
-        assert_eq!(agent.name, "ocf:pacemaker:Dummy");
-        (agent.fixed.map(|names| names.join(" ")), agent.secret.join(" "))
+        let described = read(&resource, &finished(end, &metadata, ""));
+        assert_eq!(described.agent.name, "ocf:pacemaker:Dummy");
+        described
     }
 
     #[test]
     fn metadata_determines_the_reloadable_and_secret_parameters() {
-        let passwd = || "passwd".to_owned();
-        assert_eq!(check("start reload-agent", End::Exited(0)), (Some("state".into()), passwd()));
-        assert_eq!(check("start reload", End::Exited(0)), (Some("state".into()), passwd()));
-        assert_eq!(check("start stop", End::Exited(0)), (None, passwd()));
-        assert_eq!(check("reload-agent", End::TimedOut), (None, String::new()));
+        for action in ["reload-agent", "reload"] {
+            let Described { agent, reload } = describe(&["start", action], End::Exited(0));
+            assert_eq!(reload, action);
+            assert_eq!(agent.fixed.unwrap(), ["state"]);
+            assert_eq!(agent.secret, ["passwd"]);
+        }
+    }
+
+    #[test]
+    fn an_agent_without_a_reload_action_cannot_reload() {
+        let Described { agent, reload } = describe(&["start", "stop"], End::Exited(0));
+        assert_eq!((agent.fixed, reload.as_str()), (None, RELOAD_AGENT));
+        assert_eq!(agent.secret, ["passwd"]);
+    }
+
+    #[test]
+    fn the_output_of_a_failed_call_is_ignored() {
+        let Described { agent, reload } = describe(&["reload-agent"], End::TimedOut);
+        assert_eq!((agent.fixed, reload.as_str()), (None, RELOAD_AGENT));
+        assert!(agent.secret.is_empty());
     }
 }

@@ -1,8 +1,8 @@
 //! Calls of fence agents. Parameters go to stdin as `name=value` lines, and the exit code is the result.
 
-use super::{AgentLocations, Plan, last_line};
+use super::{AgentLocations, Plan, last_line, rc, signal_reason};
 use rhapsody_agents_run::exec::{Command, End, Finished};
-use rhapsody_agents_run::installed::LIST_BYTES_MAX;
+use rhapsody_agents_run::installed::{LIST_BYTES_MAX, ask_fence_agent};
 use rhapsody_agents_run::local_secrets;
 use rhapsody_node::{FenceRequest, FenceResult, Operation};
 use std::collections::BTreeMap;
@@ -14,19 +14,17 @@ const GRACE_MS: u64 = 1_000;
 
 /// Plans an operation on a stonith resource. `start` and `monitor` check that the device responds, and `stop` does
 /// nothing. Probes never get here, because the driver handles them itself.
-pub fn resource(locations: &AgentLocations, operation: &Operation) -> Plan {
+pub fn plan(locations: &AgentLocations, operation: &Operation) -> Plan {
     let agent = &operation.resource.agent;
     match operation.task.as_str() {
-        "stop" => Plan::Immediate { status: rhapsody_node::OpStatus::Done, rc: 0, reason: String::new() },
+        "stop" => Plan::exited(rc::OK),
         "start" | "monitor" => {
             let mut params: BTreeMap<String, String> = operation.params.clone();
             let action = params.remove("pcmk_monitor_action").unwrap_or_else(|| "monitor".to_owned());
             params.retain(|name, _| !is_cluster_parameter(name));
             params.insert("action".to_owned(), action);
-            match command(locations, agent, &params, operation.timeout_ms) {
-                Ok(command) => Plan::Run(Box::new(command)),
-                Err(reason) => Plan::missing(reason),
-            }
+            action_command(locations, agent, &params, operation.timeout_ms)
+                .map_or_else(Plan::not_installed, Plan::run)
         }
         other => Plan::unimplemented(format!("a fence device has no action '{other}'")),
     }
@@ -38,9 +36,9 @@ fn is_cluster_parameter(name: &str) -> bool {
 }
 
 /// Builds the agent's command for a fence request.
-pub fn request(locations: &AgentLocations, request: &FenceRequest) -> Result<Command, String> {
+pub fn request_command(locations: &AgentLocations, request: &FenceRequest) -> Result<Command, String> {
     if request.action == "metadata" {
-        return metadata(locations, &request.agent, request.timeout_ms);
+        return metadata_command(locations, &request.agent, request.timeout_ms);
     }
     let mut params = request.params.clone();
     params.retain(|name, _| !is_cluster_parameter(name));
@@ -51,7 +49,7 @@ pub fn request(locations: &AgentLocations, request: &FenceRequest) -> Result<Com
     {
         params.insert("option".to_owned(), action);
     }
-    let mut command = command(locations, &request.agent, &params, request.timeout_ms)?;
+    let mut command = action_command(locations, &request.agent, &params, request.timeout_ms)?;
     if request.action == "list" {
         command.stdout_bytes_max = LIST_BYTES_MAX;
     }
@@ -59,35 +57,31 @@ pub fn request(locations: &AgentLocations, request: &FenceRequest) -> Result<Com
 }
 
 /// Builds the command that prints the agent's metadata.
-pub fn metadata(locations: &AgentLocations, agent: &str, timeout_ms: u64) -> Result<Command, String> {
-    let (program, leading_args) = program(locations, agent)?;
-    let mut command = Command::new(program);
+pub fn metadata_command(locations: &AgentLocations, agent: &str, timeout_ms: u64) -> Result<Command, String> {
+    let mut command = bare_command(locations, agent)?;
     locations.surroundings.give(&mut command);
-    command.args = leading_args;
     command.timeout_ms = timeout_ms;
-    rhapsody_agents_run::installed::ask_fence_agent(&mut command);
+    ask_fence_agent(&mut command);
     Ok(command)
 }
 
-/// Whether the output of [`metadata`] looks like that of a fence agent. It is not parsed, because a mistake in the
-/// metadata must not prevent fencing.
+/// Whether the output of [`metadata_command`] looks like that of a fence agent. It is not parsed, because a
+/// mistake in the metadata must not prevent fencing.
 pub fn is_metadata(finished: &Finished) -> bool {
     finished.stdout.contains("<resource-agent")
 }
 
 /// Translates the agent's exit into a result.
-pub fn read(finished: &Finished) -> FenceResult {
+pub fn to_result(finished: &Finished) -> FenceResult {
     match &finished.end {
         // A truncated list would omit machines that the device controls, and could end in a partial name.
         End::Exited(0) if finished.stdout.len() >= LIST_BYTES_MAX => FenceResult::Failed {
-            rc: 1,
+            rc: rc::GENERIC,
             reason: format!("its list is longer than {} MiB", LIST_BYTES_MAX >> 20),
         },
         End::Exited(0) => FenceResult::Ok { stdout: finished.stdout.clone() },
-        End::Exited(rc) => FenceResult::Failed { rc: *rc, reason: reason(finished) },
-        End::Signaled(signal) => {
-            FenceResult::Failed { rc: 1, reason: format!("agent was ended by signal {signal}") }
-        }
+        End::Exited(code) => FenceResult::Failed { rc: *code, reason: failure_reason(finished) },
+        End::Signaled(signal) => FenceResult::Failed { rc: rc::GENERIC, reason: signal_reason(*signal) },
         End::TimedOut => FenceResult::Timeout,
         End::Missing(text) | End::Denied(text) | End::NotStarted(text) => {
             FenceResult::NotRun { reason: text.clone() }
@@ -95,7 +89,8 @@ pub fn read(finished: &Finished) -> FenceResult {
     }
 }
 
-fn reason(finished: &Finished) -> String {
+/// The last lines of stderr, or else the last line of stdout.
+fn failure_reason(finished: &Finished) -> String {
     let lines: Vec<&str> = finished.stderr.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     if lines.is_empty() {
         return last_line(finished);
@@ -103,20 +98,23 @@ fn reason(finished: &Finished) -> String {
     lines[lines.len().saturating_sub(REASON_LINES)..].join("; ")
 }
 
-fn program(locations: &AgentLocations, agent: &str) -> Result<(std::path::PathBuf, Vec<String>), String> {
-    locations.fence_agent(agent).ok_or_else(|| format!("fence agent {agent} is not installed on this node"))
+/// The command of an agent, still without its environment and input.
+fn bare_command(locations: &AgentLocations, agent: &str) -> Result<Command, String> {
+    match locations.fence_agent(agent) {
+        Some(program) => Ok(program.into_command()),
+        None => Err(format!("fence agent {agent} is not installed on this node")),
+    }
 }
 
-fn command(
+/// Builds the command that performs the action in `params`.
+fn action_command(
     locations: &AgentLocations,
     agent: &str,
     params: &BTreeMap<String, String>,
     timeout_ms: u64,
 ) -> Result<Command, String> {
-    let (program, leading_args) = program(locations, agent)?;
-    let mut command = Command::new(program);
+    let mut command = bare_command(locations, agent)?;
     locations.surroundings.give_to_fence_agent(&mut command);
-    command.args = leading_args;
     command.timeout_ms = timeout_ms;
     command.grace_ms = GRACE_MS;
     // A line break in a value would inject another parameter.
@@ -130,24 +128,25 @@ mod tests {
     use super::super::tests::finished;
     use super::*;
     use rhapsody_host::Paths;
+    use std::path::Path;
 
-    #[test]
-    fn parameters_go_to_stdin_and_nowhere_else() {
-        let temp = tempfile::tempdir().unwrap();
-        let root = temp.path();
-        let locations = AgentLocations {
+    fn locations(root: &Path) -> AgentLocations {
+        AgentLocations {
             fence_directories: vec![],
             built_in_agents: Some("/x/rhapsody-agent".into()),
             ..AgentLocations::find(&Paths::below(root))
-        };
+        }
+    }
+
+    fn reboot_request() -> FenceRequest {
         let params = [
             ("passwd", "secret"),
             ("port", "n2"),
             ("pcmk_host_list", "n2"),
-            ("x", "a\naction=on"),
+            ("injected", "a\naction=on"),
             ("action", "off"),
         ];
-        let mut reboot = FenceRequest {
+        FenceRequest {
             id: 1,
             device: "f".into(),
             agent: "fence_rhapsody_lab".into(),
@@ -156,33 +155,55 @@ mod tests {
             params: params.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
             timeout_ms: 1000,
             exec_before_ms: 0,
-        };
-        let command = request(&locations, &reboot).unwrap();
+        }
+    }
+
+    #[test]
+    fn parameters_go_to_stdin_and_nowhere_else() {
+        let root = tempfile::tempdir().unwrap();
+        let command = request_command(&locations(root.path()), &reboot_request()).unwrap();
         assert_eq!(command.args, ["fence_rhapsody_lab"]);
         assert_eq!(command.stdin.as_deref(), Some("action=off\npasswd=secret\nport=n2\n"));
         assert!(!format!("{:?}", command.env).contains("secret"));
         assert_eq!(command.env["PCMK_service"], "pacemaker-fenced");
-        let list = FenceRequest { action: "list".into(), ..reboot.clone() };
-        assert_eq!(request(&locations, &list).unwrap().stdout_bytes_max, LIST_BYTES_MAX);
-        reboot.agent = "fence_nothing".into();
-        assert!(request(&locations, &reboot).unwrap_err().contains("fence_nothing"));
+    }
+
+    #[test]
+    fn a_missing_agent_is_named_in_the_error() {
+        let root = tempfile::tempdir().unwrap();
+        let request = FenceRequest { agent: "fence_nothing".into(), ..reboot_request() };
+        assert!(request_command(&locations(root.path()), &request).unwrap_err().contains("fence_nothing"));
+    }
+
+    #[test]
+    fn a_list_may_be_long_but_not_truncated() {
+        let root = tempfile::tempdir().unwrap();
+        let list = FenceRequest { action: "list".into(), ..reboot_request() };
+        assert_eq!(request_command(&locations(root.path()), &list).unwrap().stdout_bytes_max, LIST_BYTES_MAX);
+        let truncated = to_result(&finished(End::Exited(0), &"n".repeat(LIST_BYTES_MAX), ""));
+        assert!(matches!(truncated, FenceResult::Failed { reason, .. } if reason.contains("8 MiB")));
+    }
+
+    #[test]
+    fn the_reason_of_a_failure_is_the_end_of_stderr() {
+        for (stderr, reason) in [
+            ("Failed: Timed out\n", "Failed: Timed out"),
+            (
+                "Failed: no address\n\nPlease use '-h' for usage\n",
+                "Failed: no address; Please use '-h' for usage",
+            ),
+        ] {
+            let result = to_result(&finished(End::Exited(1), "", stderr));
+            assert_eq!(result, FenceResult::Failed { rc: 1, reason: reason.into() });
+        }
     }
 
     #[test]
     fn exits_are_translated_into_fence_results() {
-        let failed = read(&finished(End::Exited(1), "", "Failed: Timed out\n"));
-        assert_eq!(failed, FenceResult::Failed { rc: 1, reason: "Failed: Timed out".into() });
-        let failed = read(&finished(End::Exited(1), "", "Failed: no address\n\nPlease use '-h' for usage\n"));
-        assert_eq!(
-            failed,
-            FenceResult::Failed { rc: 1, reason: "Failed: no address; Please use '-h' for usage".into() }
-        );
-        let cut = read(&finished(End::Exited(0), &"n".repeat(LIST_BYTES_MAX), ""));
-        assert!(matches!(cut, FenceResult::Failed { reason, .. } if reason.contains("8 MiB")));
-        let list = read(&finished(End::Exited(0), "n1,\n", ""));
-        assert_eq!(list, FenceResult::Ok { stdout: "n1,\n".into() });
-        assert!(matches!(read(&finished(End::Exited(2), "", "")), FenceResult::Failed { rc: 2, .. }));
-        assert_eq!(read(&finished(End::TimedOut, "", "")), FenceResult::Timeout);
-        assert!(matches!(read(&finished(End::Missing("x".into()), "", "")), FenceResult::NotRun { .. }));
+        let result_of = |end: End| to_result(&finished(end, "n1,\n", ""));
+        assert_eq!(result_of(End::Exited(0)), FenceResult::Ok { stdout: "n1,\n".into() });
+        assert!(matches!(result_of(End::Exited(2)), FenceResult::Failed { rc: 2, .. }));
+        assert_eq!(result_of(End::TimedOut), FenceResult::Timeout);
+        assert!(matches!(result_of(End::Missing("x".into())), FenceResult::NotRun { .. }));
     }
 }

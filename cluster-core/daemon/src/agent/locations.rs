@@ -1,14 +1,17 @@
 //! Finds agents, tools and their directories on this machine.
 
+use rhapsody_agents_run::exec::Command;
 use rhapsody_agents_run::installed::{OWN_OCF_AGENTS, is_fence_agent, is_own, is_program};
 use rhapsody_agents_run::surroundings::{Surroundings, program};
 use rhapsody_host::{Paths, system};
 use std::path::{Path, PathBuf};
 
+/// Where the agents of each class are on this machine.
 #[derive(Debug, Clone)]
 pub struct AgentLocations {
     /// Contains `resource.d/PROVIDER/TYPE`.
     pub ocf_root: PathBuf,
+    /// The directory of the init scripts.
     pub init_d: PathBuf,
     /// These are searched for fence agents, in order.
     pub fence_directories: Vec<PathBuf>,
@@ -16,8 +19,27 @@ pub struct AgentLocations {
     pub built_in_agents: Option<PathBuf>,
     /// This program, which also serves as the agent of systemd units.
     pub core_program: PathBuf,
+    /// The machine was booted with systemd.
     pub systemd_runs: bool,
+    /// The environment and the directories that every agent gets.
     pub surroundings: Surroundings,
+}
+
+/// The program that implements an agent.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AgentProgram {
+    pub path: PathBuf,
+    /// The first argument of `rhapsody-agent`, which selects the agent. `None` for an installed agent.
+    built_in_name: Option<String>,
+}
+
+impl AgentProgram {
+    /// A command that runs the agent. The caller appends the action.
+    pub fn into_command(self) -> Command {
+        let mut command = Command::new(self.path);
+        command.args.extend(self.built_in_name);
+        command
+    }
 }
 
 impl AgentLocations {
@@ -25,7 +47,9 @@ impl AgentLocations {
     pub fn find(paths: &Paths) -> AgentLocations {
         let temporary = paths.at("/run/resource-agents");
         AgentLocations {
-            ocf_root: Some(paths.at("/usr/lib/ocf")).filter(|f| f.is_dir()).unwrap_or("/usr/lib/ocf".into()),
+            ocf_root: Some(paths.at("/usr/lib/ocf"))
+                .filter(|root| root.is_dir())
+                .unwrap_or("/usr/lib/ocf".into()),
             init_d: PathBuf::from(system::INIT_SCRIPTS),
             fence_directories: ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/sbin"]
                 .map(PathBuf::from)
@@ -37,36 +61,43 @@ impl AgentLocations {
         }
     }
 
-    /// Returns the program of an OCF agent, and the arguments that precede the action. A built-in agent is used if
-    /// the distribution has none of that name.
-    pub fn ocf_agent(&self, provider: &str, agent: &str) -> Option<(PathBuf, Vec<String>)> {
-        let is_plain_name = |name: &str| !name.is_empty() && !name.contains('/') && !name.starts_with('.');
+    /// Finds an OCF agent. A built-in agent is used if the distribution has none of that name.
+    pub fn ocf_agent(&self, provider: &str, agent: &str) -> Option<AgentProgram> {
         if !is_plain_name(provider) || !is_plain_name(agent) {
             return None;
         }
-        let installed = self.ocf_root.join("resource.d").join(provider).join(agent);
-        if is_program(&installed) {
-            return Some((installed, Vec::new()));
+        let path = self.ocf_root.join("resource.d").join(provider).join(agent);
+        if is_program(&path) {
+            return Some(AgentProgram { path, built_in_name: None });
         }
-        let built_in = match provider {
+        let is_built_in = match provider {
             "rhapsody" => OWN_OCF_AGENTS.contains(&agent),
-            _ => matches!(provider, "heartbeat" | "pacemaker") && matches!(agent, "IPaddr2" | "Dummy"),
+            // These two built-in agents can replace the distribution's.
+            "heartbeat" | "pacemaker" => matches!(agent, "IPaddr2" | "Dummy"),
+            _ => false,
         };
-        let program = self.built_in_agents.clone().filter(|_| built_in)?;
-        Some((program, vec![format!("ocf:rhapsody:{agent}")]))
+        if is_built_in { self.built_in_agent(format!("ocf:rhapsody:{agent}")) } else { None }
     }
 
-    /// Returns the program of a fence agent, and its leading arguments.
-    pub fn fence_agent(&self, agent: &str) -> Option<(PathBuf, Vec<String>)> {
-        let is_plain_name = !agent.is_empty() && !agent.contains('/') && !agent.starts_with('.');
-        let directories = self.fence_directories.iter().filter(|_| is_plain_name);
-        let installed = directories.map(|directory| directory.join(agent)).find(|path| is_fence_agent(path));
-        if let Some(program) = installed {
-            return Some((program, Vec::new()));
+    /// Finds a fence agent. A built-in agent is used if none of that name is installed.
+    pub fn fence_agent(&self, agent: &str) -> Option<AgentProgram> {
+        let mut candidates = self.fence_directories.iter().map(|directory| directory.join(agent));
+        if is_plain_name(agent)
+            && let Some(path) = candidates.find(|path| is_fence_agent(path))
+        {
+            return Some(AgentProgram { path, built_in_name: None });
         }
-        let program = self.built_in_agents.clone().filter(|_| is_own(agent))?;
-        Some((program, vec![agent.to_owned()]))
+        if is_own(agent) { self.built_in_agent(agent.to_owned()) } else { None }
     }
+
+    fn built_in_agent(&self, name: String) -> Option<AgentProgram> {
+        Some(AgentProgram { path: self.built_in_agents.clone()?, built_in_name: Some(name) })
+    }
+}
+
+/// Whether a name from the configuration stays inside the directory that it is joined to, and is not a hidden file.
+fn is_plain_name(name: &str) -> bool {
+    !name.is_empty() && !name.contains('/') && !name.starts_with('.')
 }
 
 #[cfg(test)]
@@ -89,8 +120,13 @@ mod tests {
             built_in_agents: Some("/x/rhapsody-agent".into()),
             ..AgentLocations::find(&Paths::below(directory))
         };
-        assert_eq!(locations.ocf_agent("heartbeat", "Dummy"), Some((provider.join("Dummy"), vec![])));
-        let built_in = Some(("/x/rhapsody-agent".into(), vec!["ocf:rhapsody:IPaddr2".to_owned()]));
+        let installed = Some(AgentProgram { path: provider.join("Dummy"), built_in_name: None });
+        assert_eq!(locations.ocf_agent("heartbeat", "Dummy"), installed);
+        // The installed IPaddr2 is not executable.
+        let built_in = Some(AgentProgram {
+            path: "/x/rhapsody-agent".into(),
+            built_in_name: Some("ocf:rhapsody:IPaddr2".to_owned()),
+        });
         assert_eq!(locations.ocf_agent("heartbeat", "IPaddr2"), built_in);
         assert_eq!(locations.ocf_agent("rhapsody", "IPaddr2"), built_in);
         assert_eq!(locations.ocf_agent("heartbeat", "apache"), None);

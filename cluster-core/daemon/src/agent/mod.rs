@@ -18,8 +18,11 @@ pub use locations::AgentLocations;
 use rhapsody_agents_run::exec::{Command, End, Finished};
 use rhapsody_agents_run::lsb;
 use rhapsody_node::{Executed, OpStatus, Operation};
+use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 
+/// An OCF agent marks the line of stderr that has its exit reason with this prefix.
+const EXIT_REASON_PREFIX: &str = "ocf-exit-reason:";
 const EXIT_REASON_CHARS_MAX: usize = 1000;
 
 /// The OCF exit codes that the daemon itself produces.
@@ -45,7 +48,16 @@ pub enum Plan {
 }
 
 impl Plan {
-    fn missing(reason: String) -> Plan {
+    fn run(command: Command) -> Plan {
+        Plan::Run(Box::new(command))
+    }
+
+    /// The agent is taken to have exited with `rc`.
+    fn exited(rc: i32) -> Plan {
+        Plan::Immediate { status: OpStatus::Done, rc, reason: String::new() }
+    }
+
+    fn not_installed(reason: String) -> Plan {
         Plan::Immediate { status: OpStatus::NotInstalled, rc: rc::INSTALLED, reason }
     }
 
@@ -71,7 +83,7 @@ pub enum ExitConvention {
 pub fn plan(locations: &AgentLocations, operation: &Operation) -> (Plan, ExitConvention) {
     match secrets::for_operation(locations, operation) {
         Ok(operation) => plan_by_class(locations, &operation),
-        Err(reason) => (Plan::missing(reason), ExitConvention::Ocf),
+        Err(reason) => (Plan::not_installed(reason), ExitConvention::Ocf),
     }
 }
 
@@ -85,10 +97,10 @@ fn plan_by_class(locations: &AgentLocations, operation: &Operation) -> (Plan, Ex
         "lsb" => init::lsb(locations, operation),
         "systemd" => init::systemd(locations, operation),
         "service" => init::service(locations, operation),
-        "stonith" => (fence::resource(locations, operation), ExitConvention::FenceMonitor),
+        "stonith" => (fence::plan(locations, operation), ExitConvention::FenceMonitor),
         class => {
             let reason = format!("resource agents of class '{class}' are not supported");
-            (Plan::missing(reason), ExitConvention::Ocf)
+            (Plan::not_installed(reason), ExitConvention::Ocf)
         }
     }
 }
@@ -96,34 +108,31 @@ fn plan_by_class(locations: &AgentLocations, operation: &Operation) -> (Plan, Ex
 /// The result for the connection resource of a remote or guest node, which is not supported and so never runs. The
 /// installed agent only provides metadata: all its actions fail, and a failed stop would be retried for ever.
 fn remote_connection(task: &str) -> Plan {
-    let rc = match task {
-        "monitor" => rc::NOT_RUNNING,
-        "stop" => rc::OK,
-        _ => return Plan::missing("Rhapsody cannot run remote and guest nodes yet".to_owned()),
-    };
-    Plan::Immediate { status: OpStatus::Done, rc, reason: String::new() }
+    match task {
+        "monitor" => Plan::exited(rc::NOT_RUNNING),
+        "stop" => Plan::exited(rc::OK),
+        _ => Plan::not_installed("Rhapsody cannot run remote and guest nodes yet".to_owned()),
+    }
 }
 
-/// Translates an agent's exit into the result of the operation.
-pub fn read(id: u64, convention: ExitConvention, finished: &Finished, queue_ms: u64) -> Executed {
+/// The provider of an OCF resource, which is `heartbeat` if the configuration names none.
+pub fn ocf_provider(resource: &ActionResource) -> &str {
+    resource.provider.as_deref().unwrap_or("heartbeat")
+}
+
+/// Translates an agent's exit into the result of the operation `id`, which had waited for `queue_ms` before it ran.
+pub fn to_result(id: u64, convention: ExitConvention, finished: &Finished, queue_ms: u64) -> Executed {
     let printed_reason = finished.exit_reason().map(str::to_owned);
     let (status, rc, reason) = match &finished.end {
         End::Exited(code) => {
             let rc = to_ocf_code(convention, *code);
-            let reason = match (printed_reason, convention) {
-                (Some(printed_reason), _) => printed_reason,
-                (None, ExitConvention::Ocf) => String::new(),
-                (None, _) if rc != rc::OK && rc != rc::NOT_RUNNING => last_line(finished),
-                (None, _) => String::new(),
-            };
-            (OpStatus::Done, rc, reason)
+            (OpStatus::Done, rc, printed_reason.unwrap_or_else(|| implied_reason(convention, rc, finished)))
         }
-        End::Signaled(signal) => (OpStatus::Done, rc::GENERIC, format!("agent was ended by signal {signal}")),
-        End::TimedOut => (
-            OpStatus::Timeout,
-            rc::GENERIC,
-            printed_reason.unwrap_or_else(|| "agent did not finish in time".to_owned()),
-        ),
+        End::Signaled(signal) => (OpStatus::Done, rc::GENERIC, signal_reason(*signal)),
+        End::TimedOut => {
+            let reason = printed_reason.unwrap_or_else(|| "agent did not finish in time".to_owned());
+            (OpStatus::Timeout, rc::GENERIC, reason)
+        }
         End::Missing(text) => (OpStatus::NotInstalled, rc::INSTALLED, text.clone()),
         End::Denied(text) => (OpStatus::Done, rc::PERM, text.clone()),
         // A full /run causes this, for example. It counts as a failure, because a node that cannot run agents must
@@ -131,9 +140,20 @@ pub fn read(id: u64, convention: ExitConvention, finished: &Finished, queue_ms: 
         End::NotStarted(text) => (OpStatus::Done, rc::GENERIC, text.clone()),
     };
     let exit_reason = one_line(&reason);
-    let lines = finished.stderr.lines().filter(|line| !line.starts_with("ocf-exit-reason:"));
+    let lines = finished.stderr.lines().filter(|line| !line.starts_with(EXIT_REASON_PREFIX));
     let stderr = lines.collect::<Vec<_>>().join("\n");
     Executed { id, status, rc, exit_reason, stderr, exec_ms: finished.elapsed_ms, queue_ms }
+}
+
+/// The exit reason of an agent that has printed none. Only OCF agents have a convention for it, so the failure of
+/// any other agent is explained by its last line of output.
+fn implied_reason(convention: ExitConvention, rc: i32, finished: &Finished) -> String {
+    let has_failed = rc != rc::OK && rc != rc::NOT_RUNNING;
+    if has_failed && convention != ExitConvention::Ocf { last_line(finished) } else { String::new() }
+}
+
+fn signal_reason(signal: i32) -> String {
+    format!("agent was ended by signal {signal}")
 }
 
 fn to_ocf_code(convention: ExitConvention, code: i32) -> i32 {
@@ -174,7 +194,7 @@ pub mod tests {
     }
 
     fn check(convention: ExitConvention, end: End, stdout: &str, stderr: &str) -> (OpStatus, i32, String) {
-        let executed = read(1, convention, &finished(end, stdout, stderr), 0);
+        let executed = to_result(1, convention, &finished(end, stdout, stderr), 0);
         (executed.status, executed.rc, executed.exit_reason)
     }
 
@@ -193,7 +213,7 @@ pub mod tests {
     #[test]
     fn stderr_is_passed_on_without_the_exit_reason() {
         let ended = finished(End::Exited(1), "out", "one\nocf-exit-reason:why\ntwo\n");
-        let executed = read(1, ExitConvention::Ocf, &ended, 0);
+        let executed = to_result(1, ExitConvention::Ocf, &ended, 0);
         assert_eq!((executed.exit_reason.as_str(), executed.stderr.as_str()), ("why", "one\ntwo"));
     }
 

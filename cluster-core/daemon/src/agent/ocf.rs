@@ -1,64 +1,81 @@
 //! Builds the command of an OCF agent, with the environment that Pacemaker gives it.
 
-use super::{AgentLocations, Plan};
+use super::{AgentLocations, EXIT_REASON_PREFIX, Plan, ocf_provider};
 use rhapsody_agents_run::exec::Command;
 use rhapsody_node::Operation;
+use std::collections::BTreeMap;
 
 /// The time between SIGTERM and SIGKILL for an agent that has timed out.
 const GRACE_MS: u64 = 5_000;
 
+type Environment = BTreeMap<String, String>;
+
+/// Plans an operation on an `ocf` resource.
 pub fn plan(locations: &AgentLocations, operation: &Operation) -> Plan {
-    let resource = &operation.resource;
-    let provider = resource.provider.as_deref().unwrap_or("heartbeat");
-    let Some((program, leading_args)) = locations.ocf_agent(provider, &resource.agent) else {
-        return Plan::missing(format!(
-            "resource agent ocf:{provider}:{} is not installed on this node",
-            resource.agent
-        ));
+    let (provider, agent) = (ocf_provider(&operation.resource), &operation.resource.agent);
+    let Some(program) = locations.ocf_agent(provider, agent) else {
+        let reason = format!("resource agent ocf:{provider}:{agent} is not installed on this node");
+        return Plan::not_installed(reason);
     };
-    let mut command = Command::new(program);
-    command.args = leading_args;
+    let mut command = program.into_command();
     command.args.push(operation.task.clone());
     command.timeout_ms = operation.timeout_ms;
     command.grace_ms = GRACE_MS;
     locations.surroundings.give(&mut command);
+    add_standard_variables(&mut command.env, locations, operation);
+    add_parameters(&mut command.env, operation);
+    add_meta_attributes(&mut command.env, operation);
+    Plan::run(command)
+}
+
+/// Adds the variables that identify the resource and the version of the OCF standard.
+fn add_standard_variables(env: &mut Environment, locations: &AgentLocations, operation: &Operation) {
+    let resource = &operation.resource;
     for (name, value) in [
         ("OCF_ROOT", locations.ocf_root.to_string_lossy().as_ref()),
         ("OCF_RA_VERSION_MAJOR", "1"),
         ("OCF_RA_VERSION_MINOR", "1"),
-        ("OCF_EXIT_REASON_PREFIX", "ocf-exit-reason:"),
+        ("OCF_EXIT_REASON_PREFIX", EXIT_REASON_PREFIX),
         ("OCF_RESOURCE_INSTANCE", &resource.id),
         ("OCF_RESOURCE_TYPE", &resource.agent),
-        ("OCF_RESOURCE_PROVIDER", provider),
+        ("OCF_RESOURCE_PROVIDER", ocf_provider(resource)),
     ] {
-        command.env.insert(name.to_owned(), value.to_owned());
+        env.insert(name.to_owned(), value.to_owned());
     }
+}
+
+fn add_parameters(env: &mut Environment, operation: &Operation) {
     for (name, value) in &operation.params {
         // An environment variable cannot have such a name or value.
         if name.is_empty() || name.contains(['=', '\0']) || value.contains('\0') {
             continue;
         }
-        command.env.insert(format!("OCF_RESKEY_{name}"), value.clone());
+        env.insert(format!("OCF_RESKEY_{name}"), value.clone());
+        // Agents read the depth of a monitor without the prefix.
         if name == "OCF_CHECK_LEVEL" {
-            command.env.insert(name.clone(), value.clone());
+            env.insert(name.clone(), value.clone());
         }
     }
+}
+
+/// Adds the variables that describe the operation. Except for the interval, a parameter of the same name wins.
+fn add_meta_attributes(env: &mut Environment, operation: &Operation) {
     let meta_variable = |name: &str| format!("OCF_RESKEY_CRM_meta_{name}");
     // `ocf_promotion_score` of resource-agents needs this variable.
     let feature_set = || rhapsody_cib::CRM_FEATURE_SET.to_owned();
-    command.env.entry("OCF_RESKEY_crm_feature_set".to_owned()).or_insert_with(feature_set);
-    command.env.entry(meta_variable("on_node")).or_insert_with(|| operation.node.clone());
-    command.env.entry(meta_variable("name")).or_insert_with(|| operation.task.clone());
-    command.env.entry(meta_variable("timeout")).or_insert_with(|| operation.timeout_ms.to_string());
+    env.entry("OCF_RESKEY_crm_feature_set".to_owned()).or_insert_with(feature_set);
+    env.entry(meta_variable("on_node")).or_insert_with(|| operation.node.clone());
+    env.entry(meta_variable("name")).or_insert_with(|| operation.task.clone());
+    env.entry(meta_variable("timeout")).or_insert_with(|| operation.timeout_ms.to_string());
     if operation.interval_ms > 0 {
-        command.env.insert(meta_variable("interval"), operation.interval_ms.to_string());
+        env.insert(meta_variable("interval"), operation.interval_ms.to_string());
     }
-    Plan::Run(Box::new(command))
 }
 
 #[cfg(test)]
 pub mod tests {
     use super::*;
+    use crate::agent::rc;
     use rhapsody_host::Paths;
     use rhapsody_transition::ActionResource;
 
@@ -122,9 +139,17 @@ pub mod tests {
         }
         assert!(command.env["PATH"].starts_with(locations.surroundings.tools.to_str().unwrap()));
         assert!(!command.env.keys().any(|name| name.contains('=')));
+    }
+
+    #[test]
+    fn a_missing_agent_is_reported_as_not_installed() {
+        let temp = tempfile::tempdir().unwrap();
+        let locations = AgentLocations {
+            ocf_root: "/nowhere".into(),
+            ..AgentLocations::find(&Paths::below(temp.path()))
+        };
         let missing = plan(&locations, &operation("ocf", Some("heartbeat"), "apache", "start"));
-        assert!(
-            matches!(missing, Plan::Immediate { rc: 5, reason, .. } if reason.contains("ocf:heartbeat:apache"))
-        );
+        let Plan::Immediate { rc: rc::INSTALLED, reason, .. } = &missing else { panic!("{missing:?}") };
+        assert!(reason.contains("ocf:heartbeat:apache"), "{reason}");
     }
 }

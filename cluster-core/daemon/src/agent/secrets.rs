@@ -2,7 +2,7 @@
 
 use super::AgentLocations;
 use crate::log;
-use rhapsody_agents_run::exec::Finished;
+use rhapsody_agents_run::exec::{End, Finished};
 use rhapsody_agents_run::local_secrets::{self, PLACEHOLDER};
 use rhapsody_node::Operation;
 use std::borrow::Cow;
@@ -25,7 +25,8 @@ pub(super) fn for_operation<'a>(
     let (id, task) = (&operation.resource.id, operation.task.as_str());
     if let Err(reason) = local_secrets::resolve(&locations.surroundings.secrets, id, &mut operation.params) {
         // A refused stop would get the node fenced, and a refused probe would hide a running service.
-        if task != "stop" && (task, operation.interval_ms) != ("monitor", 0) {
+        let is_probe = task == "monitor" && operation.interval_ms == 0;
+        if task != "stop" && !is_probe {
             return Err(reason);
         }
         log::warning(format!("{task} of {id}: {reason}; the agent runs without it"));
@@ -38,7 +39,7 @@ pub fn scrub(locations: &AgentLocations, resource: &str, finished: &mut Finished
     let secrets = local_secrets::values(&locations.surroundings.secrets, resource).collect();
     finished.stderr = rhapsody_cib::secrets::scrub(std::mem::take(&mut finished.stderr), &secrets);
     // The stdout of a successful run is never shown, and must stay intact because it is a fence agent's result.
-    if finished.end != rhapsody_agents_run::exec::End::Exited(0) {
+    if finished.end != End::Exited(0) {
         finished.stdout = rhapsody_cib::secrets::scrub(std::mem::take(&mut finished.stdout), &secrets);
     }
 }

@@ -38,7 +38,8 @@ fn variable<'a>(run: &'a Run, name: &str) -> &'a str {
     run.command.env.get(&format!("CRM_alert_{name}")).map_or("", String::as_str)
 }
 
-fn operation(rc: i64, target_rc: i64, interval_ms: u64) -> Value {
+/// The fields of the event for a finished monitor.
+fn monitor_result(rc: i64, target_rc: i64, interval_ms: u64) -> Value {
     json!({"node": "n1", "resource": "d", "operation": "monitor", "phase": "done", "interval_ms": interval_ms,
         "rc": rc, "target_rc": target_rc, "status": 0, "exec_ms": 63})
 }
@@ -47,9 +48,9 @@ fn operation(rc: i64, target_rc: i64, interval_ms: u64) -> Value {
 #[test]
 fn alert_agents_get_pacemakers_environment() {
     let (_root, mut alerts) = alerts();
-    publish(&mut alerts, "operation", operation(7, 7, 0));
+    publish(&mut alerts, "operation", monitor_result(7, 7, 0));
     assert!(alerts.next(0).is_empty(), "a probe that finds what was expected causes no alert");
-    publish(&mut alerts, "operation", operation(0, 0, 10_000));
+    publish(&mut alerts, "operation", monitor_result(0, 0, 10_000));
     let runs = alerts.next(0);
     assert_eq!(runs.len(), 2);
     let expected = [
@@ -80,60 +81,74 @@ fn alert_agents_get_pacemakers_environment() {
     assert!(command.args[0].starts_with("--reuid=") && command.args[0] != "--reuid=0");
 }
 
-#[test]
-fn membership_fencing_and_attributes_cause_alerts() {
-    let (_root, mut alerts) = alerts();
-    let mut alerts_of = |code: &str, fields: Value| -> Vec<[String; 4]> {
-        publish(&mut alerts, code, fields);
-        let mut runs = Vec::new();
-        while let next = alerts.next(0)
-            && !next.is_empty()
-        {
-            for run in &next {
-                assert!(alerts.finished(run.id, &ended(0)));
-            }
-            runs.extend(next);
+/// Publishes an event and lets all its agents succeed. Returns the runs for the first recipient.
+fn deliver(alerts: &mut Alerts, code: &str, fields: Value) -> Vec<Run> {
+    publish(alerts, code, fields);
+    let mut runs = Vec::new();
+    while let started = alerts.next(0)
+        && !started.is_empty()
+    {
+        for run in &started {
+            assert!(alerts.finished(run.id, &ended(0)));
         }
-        let to_first = runs.iter().filter(|run| variable(run, "recipient") == "one");
-        to_first
-            .map(|run| ["kind", "node", "nodeid", "desc"].map(|name| variable(run, name).to_owned()))
+        runs.extend(started);
+    }
+    runs.retain(|run| variable(run, "recipient") == "one");
+    runs
+}
+
+#[test]
+fn nodes_that_leave_join_or_restart_cause_alerts() {
+    let (_root, mut alerts) = alerts();
+    let mut install_view = |fields: Value| -> Vec<String> {
+        let runs = deliver(&mut alerts, "view_installed", fields);
+        runs.iter()
+            .map(|run| ["kind", "node", "nodeid", "desc"].map(|name| variable(run, name)).join(" "))
             .collect()
     };
-    assert!(alerts_of("view_installed", json!({"members": ["n1", "n2"]})).is_empty());
-    assert!(alerts_of("view_installed", json!({"members": ["n1", "n2"]})).is_empty());
-    assert_eq!(
-        alerts_of("view_installed", json!({"members": ["n1", "n3"]})),
-        [["node", "n2", "2", "lost"], ["node", "n3", "3", "member"]]
-    );
-    assert_eq!(
-        alerts_of("view_installed", json!({"members": ["n1", "n3"], "anew": ["n3"]})),
-        [["node", "n3", "3", "lost"], ["node", "n3", "3", "member"]]
-    );
-    assert!(alerts_of("fence", json!({"node": "n2", "action": "off", "phase": "start"})).is_empty());
+    assert!(install_view(json!({"members": ["n1", "n2"]})).is_empty(), "the first view");
+    assert!(install_view(json!({"members": ["n1", "n2"]})).is_empty(), "the same members");
+    assert_eq!(install_view(json!({"members": ["n1", "n3"]})), ["node n2 2 lost", "node n3 3 member"]);
+    let restart = json!({"members": ["n1", "n3"], "anew": ["n3"]});
+    assert_eq!(install_view(restart), ["node n3 3 lost", "node n3 3 member"]);
+}
+
+#[test]
+fn a_successful_fencing_causes_one_alert_with_its_action() {
+    let (_root, mut alerts) = alerts();
+    let start = json!({"node": "n2", "action": "off", "phase": "start"});
+    let done = json!({"node": "n2", "action": "off", "phase": "done", "result": "ok"});
+    assert!(deliver(&mut alerts, "fence", start).is_empty());
+    assert!(deliver(&mut alerts, "fence", done).is_empty());
+    let runs = deliver(&mut alerts, "fenced", json!({"node": "n2"}));
+    assert_eq!(runs.len(), 1);
+    let description = variable(&runs[0], "desc");
     assert!(
-        alerts_of("fence", json!({"node": "n2", "action": "off", "phase": "done", "result": "ok"}))
-            .is_empty()
+        description.starts_with("Operation off of n2 by") && description.ends_with(": OK"),
+        "{description}"
     );
-    let fenced = alerts_of("fenced", json!({"node": "n2"}));
-    assert!(
-        fenced.len() == 1
-            && fenced[0][3].starts_with("Operation off of n2 by")
-            && fenced[0][3].ends_with(": OK"),
-        "{fenced:?}"
-    );
-    assert_eq!(alerts_of("attribute", json!({"node": "n2", "name": "ping", "value": "100"})).len(), 1);
-    assert!(
-        alerts_of("attribute", json!({"node": "n2", "name": "ping", "value": "1", "elsewhere": true}))
-            .is_empty()
-    );
-    assert!(alerts_of("dc", json!({"node": "n1"})).is_empty());
+}
+
+#[test]
+fn only_one_member_reports_a_changed_attribute() {
+    let (_root, mut alerts) = alerts();
+    let here = json!({"node": "n2", "name": "ping", "value": "100"});
+    let elsewhere = json!({"node": "n2", "name": "ping", "value": "1", "elsewhere": true});
+    assert_eq!(deliver(&mut alerts, "attribute", here).len(), 1);
+    assert!(deliver(&mut alerts, "attribute", elsewhere).is_empty());
+}
+
+#[test]
+fn the_election_of_a_dc_causes_no_alert() {
+    let (_root, mut alerts) = alerts();
+    assert!(deliver(&mut alerts, "dc", json!({"node": "n1"})).is_empty());
 }
 
 #[test]
 fn alerts_are_ordered_per_recipient_and_a_hung_agent_blocks_no_other() {
     let (_root, mut alerts) = alerts();
     for rc in 1..=3 {
-        publish(&mut alerts, "operation", operation(rc, 0, 10_000));
+        publish(&mut alerts, "operation", monitor_result(rc, 0, 10_000));
     }
     let started = |runs: &[Run]| -> Vec<String> {
         runs.iter().map(|run| format!("{} {}", variable(run, "recipient"), variable(run, "rc"))).collect()
@@ -148,6 +163,7 @@ fn alerts_are_ordered_per_recipient_and_a_hung_agent_blocks_no_other() {
     assert!(alerts.next(5000).is_empty(), "a slow agent, such as one that sends mail, is awaited");
     assert_eq!(alerts.deadline(), Some(HEAD_OF_LINE_TIMEOUT_MS));
     assert_eq!(started(&alerts.next(HEAD_OF_LINE_TIMEOUT_MS)), ["one 2"]);
-    assert!(alerts.finished(second[0].id, &ended(0)) && !alerts.finished(7, &ended(0)));
+    assert!(alerts.finished(second[0].id, &ended(0)));
+    assert!(!alerts.finished(7, &ended(0)), "this run is not an alert");
     assert_eq!(started(&alerts.next(HEAD_OF_LINE_TIMEOUT_MS)), ["two 3"]);
 }

@@ -4,40 +4,40 @@
 
 use super::lock;
 use crate::sys;
-use rhapsody_host::Paths;
-use rhapsody_host::Process;
+use rhapsody_host::{Paths, Process};
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::process::{Pid, Signal, kill_process};
+use std::os::fd::OwnedFd;
 use std::time::{Duration, Instant};
 
 /// A successor appears within milliseconds, or not at all.
 const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Blocks until no core runs. Returns true if the last one has shut down cleanly.
 pub fn follow_until_exit(paths: &Paths) -> anyhow::Result<bool> {
-    let lock = paths.core_lock();
-    let Some(mut core) = lock::owner(&lock) else { return Ok(false) };
+    let pid_file = paths.core_lock();
+    let Some(mut core) = lock::owner(&pid_file) else { return Ok(false) };
     let signals = sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP])?;
     crate::systemd::ready();
     loop {
-        wait_for(core, &signals);
+        forward_signals_until_exit(core, &signals);
         let deadline = Instant::now() + SUCCESSOR_TIMEOUT;
         core = loop {
             // A clean shutdown empties the pid file.
-            if std::fs::read_to_string(&lock).is_ok_and(|text| text.is_empty()) {
+            if std::fs::read_to_string(&pid_file).is_ok_and(|text| text.is_empty()) {
                 return Ok(true);
             }
-            match lock::owner(&lock) {
-                Some(next) => break next,
+            match lock::owner(&pid_file) {
+                Some(successor) => break successor,
                 None if Instant::now() >= deadline => return Ok(false),
-                None => std::thread::sleep(Duration::from_millis(5)),
+                None => std::thread::sleep(POLL_INTERVAL),
             }
         };
     }
 }
 
-/// Forwards signals to the core until it exits.
-fn wait_for(core: Process, signals: &std::os::fd::OwnedFd) {
+fn forward_signals_until_exit(core: Process, signals: &OwnedFd) {
     let Some(watch) = core.watch() else { return };
     loop {
         let mut poll_fds = [PollFd::new(&watch, PollFlags::IN), PollFd::new(signals, PollFlags::IN)];

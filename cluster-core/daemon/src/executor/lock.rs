@@ -9,13 +9,17 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+const RETRY_INTERVAL: Duration = Duration::from_millis(2);
+
+/// A held lock. Dropping it unlocks too, but leaves the pid file as a crash would.
 pub struct Lock {
-    path: PathBuf,
+    pid_file: PathBuf,
+    /// Holds the flock.
     _file: File,
 }
 
 impl Lock {
-    /// Takes the lock. Waits at most `timeout` for an owner that is exiting.
+    /// Takes the lock that belongs to the pid file at `path`. Waits at most `timeout` for an owner that is exiting.
     pub fn take(path: &Path, timeout: Duration) -> anyhow::Result<Lock> {
         // The lock is a separate, private file: any user who can read a file can lock it, and the pid file is
         // world-readable.
@@ -26,28 +30,34 @@ impl Lock {
             || owner(path).is_some()
         {
             if Instant::now() >= deadline {
-                let owner =
-                    owner(path).map_or("another process".to_owned(), |p| format!("process {}", p.pid));
+                let owner = owner(path)
+                    .map_or("another process".to_owned(), |process| format!("process {}", process.pid));
                 bail!(
                     "the cluster core is already running on this node ({owner} holds {}); \
                      to end it: rhapsody-core stop",
                     path.display()
                 );
             }
-            std::thread::sleep(Duration::from_millis(2));
+            std::thread::sleep(RETRY_INTERVAL);
         }
-        // The file must never be empty here, because that would mean that the last owner has shut down cleanly.
-        let (mut file, identity) = (open(path, 0o644)?, format!("{}\n", Process::current()));
-        file.write_all(identity.as_bytes())
-            .and_then(|()| file.set_len(identity.len() as u64))
-            .with_context(|| format!("cannot write {}", path.display()))?;
-        Ok(Lock { path: path.to_owned(), _file: lock })
+        write_owner(path)?;
+        Ok(Lock { pid_file: path.to_owned(), _file: lock })
     }
 
     /// Empties the pid file, which marks a clean shutdown.
     pub fn release(self) {
-        let _ = fs::write(&self.path, "");
+        let _ = fs::write(&self.pid_file, "");
     }
+}
+
+/// Names this process in the pid file. The file is never empty in between, because that would mean that the last owner
+/// has shut down cleanly.
+fn write_owner(path: &Path) -> anyhow::Result<()> {
+    let mut file = open(path, 0o644)?;
+    let identity = format!("{}\n", Process::current());
+    file.write_all(identity.as_bytes())
+        .and_then(|()| file.set_len(identity.len() as u64))
+        .with_context(|| format!("cannot write {}", path.display()))
 }
 
 fn open(path: &Path, mode: u32) -> anyhow::Result<File> {
@@ -85,6 +95,7 @@ mod tests {
     fn a_successor_never_looks_like_an_orderly_end() {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("core.pid");
+        // Overwrites the owner, as if that process had crashed.
         let die = || open(&path, 0o644).unwrap().write_all(b"dead").unwrap();
         die();
         std::thread::scope(|scope| {

@@ -17,17 +17,16 @@ use crate::{log, sys};
 use anyhow::Context;
 use link::Link;
 use lock::Lock;
-use protocol::{KnownOperation, OperationResult, Run, ToExecutor, ToNode};
-use rhapsody_host::Paths;
-use rhapsody_host::Process;
-use rhapsody_host::files;
+use protocol::{KnownOperation, Run, ToExecutor, ToNode};
+use remembered::Remembered;
+use rhapsody_host::{Paths, Process, files};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Signal, WaitStatus};
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use supervised::Supervised;
 
@@ -35,8 +34,13 @@ use supervised::Supervised;
 const OPERATIONS_MAX: usize = 1024;
 /// A running node process that has no connection for this long is replaced.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-/// The time between SIGTERM and SIGKILL for a cancelled operation.
+/// The time between SIGTERM and SIGKILL for a cancelled operation. A node process that has announced its exit gets
+/// the same time.
 const GRACE: Duration = Duration::from_secs(5);
+/// How long a successor waits for the lock of the executor that has died.
+const SUCCESSOR_LOCK_TIMEOUT: Duration = Duration::from_millis(500);
+/// Makes the OOM killer choose this process last. Child processes reset the value.
+const OOM_SCORE_ADJ: &str = "-900";
 
 /// How the executor is started.
 pub struct Options {
@@ -52,13 +56,17 @@ pub struct Options {
 
 struct NodeProcess {
     process: Process,
+    /// Becomes readable when the process exits.
     watch: OwnedFd,
+    /// When it was started or adopted.
     since: Instant,
 }
 
 struct Executor {
     options: Options,
+    /// This program, which is also run as the node process.
     program: PathBuf,
+    /// The directory in /run with the files of the operations.
     directory: PathBuf,
     listener: UnixListener,
     signals: OwnedFd,
@@ -66,12 +74,15 @@ struct Executor {
     link: Option<Link>,
     /// The time at which a node process that has not connected is replaced.
     connect_by: Option<Instant>,
+    /// The time at which the next node process is started. `None` while there is one.
     restart_at: Option<Instant>,
+    /// The delay before the next restart. It grows while the node process keeps crashing.
     restart_delay: Duration,
     /// A node process has started successfully, so a later failure to start is retried instead of being fatal.
     has_started_once: bool,
+    /// The operations that are running or not yet acknowledged, by id.
     operations: BTreeMap<u64, Supervised>,
-    remembered: remembered::Remembered,
+    remembered: Remembered,
     /// SIGTERM or SIGINT has arrived.
     terminate: bool,
     leaving: Option<Leaving>,
@@ -81,6 +92,7 @@ struct Executor {
 
 /// The node process has announced its exit. It is killed if it is still alive at `deadline`.
 struct Leaving {
+    /// Resources keep running; see [`ToExecutor::Leave`].
     detach: bool,
     deadline: Instant,
 }
@@ -91,47 +103,18 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
     // lost.
     rustix::process::pidfd_open(rustix::process::getpid(), rustix::process::PidfdFlags::empty())
         .context("the system call pidfd_open does not work here; Rhapsody needs Linux 5.3 or later")?;
-    let run = options.paths.run();
-    let directory = run.join("executor");
-    // This directory is not private, because other users must reach pcsd's socket in it.
-    std::fs::create_dir_all(&run).with_context(|| format!("cannot make {}", run.display()))?;
-    files::private_folder(&directory).with_context(|| format!("cannot make {}", directory.display()))?;
-    let _ = files::private_folder(&options.paths.log());
+    let directory = create_directories(&options.paths)?;
     if options.follow && follow::follow_until_exit(&options.paths)? {
         return Ok(0);
     }
-    let lock_timeout = if options.successor { Duration::from_millis(500) } else { Duration::ZERO };
+    let lock_timeout = if options.successor { SUCCESSOR_LOCK_TIMEOUT } else { Duration::ZERO };
     let lock = Lock::take(&options.paths.core_lock(), lock_timeout)?;
     log::open(&options.paths.log(), "executor");
     // This comes before signals are blocked, so that a stop interrupts the delay.
     crate::feeder::start_delay::wait(&options.paths);
     let signals = sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGCHLD, libc::SIGPIPE])?;
-    // Makes the OOM killer choose this process last. Child processes reset the value.
-    let _ = fs::write("/proc/self/oom_score_adj", "-900");
-    let path = options.paths.executor_socket();
-    let _ = fs::remove_file(&path);
-    let listener =
-        UnixListener::bind(&path).with_context(|| format!("cannot listen at {}", path.display()))?;
-    listener.set_nonblocking(true)?;
-    let mut executor = Executor {
-        program: std::env::current_exe().context("cannot find my own program")?,
-        remembered: remembered::Remembered::load(directory.join("remember")),
-        directory,
-        listener,
-        signals,
-        node: None,
-        link: None,
-        connect_by: None,
-        restart_at: Some(Instant::now()),
-        restart_delay: Duration::ZERO,
-        // A successor retries a failed start: the port of a node process that was just killed will soon be free.
-        has_started_once: options.successor,
-        operations: BTreeMap::new(),
-        terminate: false,
-        leaving: None,
-        reaped: HashMap::new(),
-        options,
-    };
+    let _ = fs::write("/proc/self/oom_score_adj", OOM_SCORE_ADJ);
+    let mut executor = Executor::new(options, directory, signals)?;
     executor.adopt();
     let code = executor.serve()?;
     let _ = fs::remove_file(executor.options.paths.executor_socket());
@@ -139,21 +122,63 @@ pub fn run(options: Options) -> anyhow::Result<i32> {
     Ok(code)
 }
 
+/// Creates the directories in /run and that of the log. Returns the one for the files of the operations.
+fn create_directories(paths: &Paths) -> anyhow::Result<PathBuf> {
+    let run = paths.run();
+    // This directory is not private, because other users must reach pcsd's socket in it.
+    fs::create_dir_all(&run).with_context(|| format!("cannot make {}", run.display()))?;
+    let directory = run.join("executor");
+    files::private_folder(&directory).with_context(|| format!("cannot make {}", directory.display()))?;
+    let _ = files::private_folder(&paths.log());
+    Ok(directory)
+}
+
+/// Listens for the node process, in place of any earlier executor.
+fn listen(socket: &Path) -> anyhow::Result<UnixListener> {
+    let _ = fs::remove_file(socket);
+    let listener =
+        UnixListener::bind(socket).with_context(|| format!("cannot listen at {}", socket.display()))?;
+    listener.set_nonblocking(true)?;
+    Ok(listener)
+}
+
 impl Executor {
+    fn new(options: Options, directory: PathBuf, signals: OwnedFd) -> anyhow::Result<Executor> {
+        let listener = listen(&options.paths.executor_socket())?;
+        Ok(Executor {
+            program: std::env::current_exe().context("cannot find my own program")?,
+            remembered: Remembered::load(directory.join("remember")),
+            directory,
+            listener,
+            signals,
+            node: None,
+            link: None,
+            connect_by: None,
+            restart_at: Some(Instant::now()),
+            restart_delay: Duration::ZERO,
+            // A successor retries a failed start: the port of a node process that was just killed will soon be free.
+            has_started_once: options.successor,
+            operations: BTreeMap::new(),
+            terminate: false,
+            leaving: None,
+            reaped: HashMap::new(),
+            options,
+        })
+    }
+
     /// Takes over the operations and the node process of an earlier executor of this boot.
     fn adopt(&mut self) {
         for operation in Supervised::adopt_all(&self.directory) {
-            log::info(format!(
-                "adopted {}{}",
-                operation.label,
-                if operation.result.is_some() { " (finished)" } else { "" }
-            ));
+            let state = if operation.result.is_some() { " (finished)" } else { "" };
+            log::info(format!("adopted {}{state}", operation.label));
             self.operations.insert(operation.id, operation);
         }
         let node = fs::read_to_string(self.options.paths.run().join("node.pid"))
             .ok()
             .and_then(|text| text.parse::<Process>().ok());
-        if let Some((process, watch)) = node.and_then(|p| Some((p, p.watch()?))) {
+        if let Some(process) = node
+            && let Some(watch) = process.watch()
+        {
             log::info(format!("adopted the node process {}", process.pid));
             self.node = Some(NodeProcess { process, watch, since: Instant::now() });
             self.connect_by = Some(Instant::now() + CONNECT_TIMEOUT);
@@ -175,25 +200,13 @@ impl Executor {
     /// Does all work that is due. Returns the exit code if the executor is to end.
     fn step(&mut self) -> anyhow::Result<Option<i32>> {
         let now = Instant::now();
-        while let Some(signal) = sys::next_signal(&self.signals) {
-            if signal == libc::SIGHUP {
-                // The node process reads the configuration.
-                if let Some(node) = &self.node {
-                    node.process.signal_group(Signal::HUP);
-                }
-            }
-            if matches!(signal, libc::SIGTERM | libc::SIGINT) && !self.terminate {
-                log::info("asked to end: leaving in order");
-                self.terminate = true;
-                self.send(&ToNode::Terminate);
-            }
-        }
+        self.handle_signals();
         while let Ok((stream, _)) = self.listener.accept() {
             self.accept(stream);
         }
         self.receive_messages();
         for id in self.ended_operations() {
-            self.finish(id);
+            self.report_result(id);
         }
         for operation in self.operations.values_mut() {
             if operation.kill_at.is_some_and(|at| now >= at) {
@@ -213,6 +226,26 @@ impl Executor {
         Ok(None)
     }
 
+    fn handle_signals(&mut self) {
+        while let Some(signal) = sys::next_signal(&self.signals) {
+            match signal {
+                // Only the node process reads the configuration.
+                libc::SIGHUP => {
+                    if let Some(node) = &self.node {
+                        node.process.signal_group(Signal::HUP);
+                    }
+                }
+                libc::SIGTERM | libc::SIGINT if !self.terminate => {
+                    log::info("asked to end: leaving in order");
+                    self.terminate = true;
+                    self.send(&ToNode::Terminate);
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Replaces the connection to the node process. Connections of other users are ignored.
     fn accept(&mut self, stream: UnixStream) {
         let peer = rustix::net::sockopt::socket_peercred(&stream);
         let our_uid = rustix::process::geteuid();
@@ -245,37 +278,25 @@ impl Executor {
     fn receive_messages(&mut self) {
         let Some(link) = &mut self.link else { return };
         let flushed = link.flush();
-        let (messages, end) = link.receive();
+        let (messages, received) = link.receive();
         for message in messages {
             self.handle_message(message);
         }
-        if flushed.and(end).is_err() && self.link.is_some() {
+        if flushed.and(received).is_err() && self.link.is_some() {
             self.disconnect();
         }
     }
 
     fn handle_message(&mut self, message: ToExecutor) {
         match message {
-            ToExecutor::Hello { pid } => {
-                self.connect_by = None;
-                self.has_started_once = true;
-                if self.node.as_ref().is_none_or(|node| node.process.pid != pid) {
-                    log::warning(format!("process {pid} speaks as node process"));
-                }
-                let operations = self.operations.values().map(to_known_operation).collect();
-                let remembered = self.remembered.values.clone();
-                self.send(&ToNode::Hello { remembered, operations });
-                if self.terminate {
-                    self.send(&ToNode::Terminate);
-                }
-            }
-            ToExecutor::Run(run) => self.start(*run),
+            ToExecutor::Hello { pid } => self.handle_hello(pid),
+            ToExecutor::Run(run) => self.start_operation(*run),
             ToExecutor::Acknowledge { id } => {
                 // The acknowledgement of a running operation is ignored, because it would lose the result.
                 if self.operations.get(&id).is_some_and(|operation| operation.result.is_some())
                     && let Some(operation) = self.operations.remove(&id)
                 {
-                    operation.forget();
+                    operation.remove_files();
                 }
             }
             ToExecutor::Cancel { id } => {
@@ -291,29 +312,40 @@ impl Executor {
         }
     }
 
-    fn start(&mut self, run: Run) {
+    /// Gives a node process that has connected the stored values and the unacknowledged operations.
+    fn handle_hello(&mut self, pid: u32) {
+        self.connect_by = None;
+        self.has_started_once = true;
+        if self.node.as_ref().is_none_or(|node| node.process.pid != pid) {
+            log::warning(format!("process {pid} speaks as node process"));
+        }
+        let operations = self.operations.values().map(to_known_operation).collect();
+        let remembered = self.remembered.values.clone();
+        self.send(&ToNode::Hello { remembered, operations });
+        if self.terminate {
+            self.send(&ToNode::Terminate);
+        }
+    }
+
+    fn start_operation(&mut self, run: Run) {
         let id = run.id;
         if self.operations.contains_key(&id) {
             // The node process repeats a request if it cannot tell whether it arrived. The operation must not run
             // twice.
             if self.operations[&id].result.is_some() {
-                self.finish(id);
+                self.report_result(id);
             }
             return;
         }
         let operation = if self.operations.len() >= OPERATIONS_MAX {
-            // A start deadline in the past creates the record without forking.
-            let mut refused =
-                Supervised::start(&self.directory, Run { start_before_mono_ms: Some(0), ..run });
-            refused.result = Some(OperationResult::refused("too many operations at once"));
-            refused
+            Supervised::refused(&self.directory, run, "too many operations at once")
         } else {
             Supervised::start(&self.directory, run)
         };
         let is_finished = operation.result.is_some();
         self.operations.insert(id, operation);
         if is_finished {
-            self.finish(id);
+            self.report_result(id);
         }
     }
 
@@ -323,7 +355,8 @@ impl Executor {
         self.operations.values().filter(ended).map(|operation| operation.id).collect()
     }
 
-    fn finish(&mut self, id: u64) {
+    /// Sends the result of an operation that has ended to the node process.
+    fn report_result(&mut self, id: u64) {
         let Some(operation) = self.operations.get_mut(&id) else { return };
         if operation.result.is_none() {
             operation.collect();
@@ -333,21 +366,18 @@ impl Executor {
         }
     }
 
-    /// After a shutdown, kills the operations and keeps only the values about resources that may still be running.
-    /// After a detach, everything is kept for the next core.
-    fn clean(&mut self, detach: bool) {
-        if detach {
-            return;
-        }
+    /// Kills the operations, and keeps only the values about resources that may still be running.
+    fn clean_up_after_shutdown(&mut self) {
         for operation in self.operations.values_mut() {
             // The first call sends SIGTERM, and the second SIGKILL.
             operation.cancel(Duration::ZERO);
             operation.cancel(Duration::ZERO);
-            operation.forget();
+            operation.remove_files();
         }
         self.remembered.retain_files(rhapsody_node::KEPT);
     }
 
+    /// Sleeps until there is a signal, a connection, a message, an exit or a deadline to handle.
     fn wait(&mut self) -> anyhow::Result<()> {
         let mut poll_fds =
             vec![PollFd::new(&self.signals, PollFlags::IN), PollFd::new(&self.listener, PollFlags::IN)];
@@ -356,19 +386,21 @@ impl Executor {
             poll_fds.push(PollFd::new(&link.stream, PollFlags::IN | out));
         }
         poll_fds.extend(self.node.iter().map(|node| PollFd::new(&node.watch, PollFlags::IN)));
-        poll_fds.extend(
-            self.operations.values().filter_map(|o| Some(PollFd::new(o.watch.as_ref()?, PollFlags::IN))),
-        );
-        let deadline = [self.connect_by, self.restart_at, self.leaving.as_ref().map(|l| l.deadline)]
-            .into_iter()
-            .chain(self.operations.values().map(|operation| operation.kill_at))
-            .flatten()
-            .min();
-        let timeout = deadline.map(|at| timespec(at.saturating_duration_since(Instant::now())));
+        let supervisors = self.operations.values().filter_map(|operation| operation.watch.as_ref());
+        poll_fds.extend(supervisors.map(|watch| PollFd::new(watch, PollFlags::IN)));
+        let timeout = self.deadline().map(|at| timespec(at.saturating_duration_since(Instant::now())));
         match poll(&mut poll_fds, timeout.as_ref()) {
             Ok(_) | Err(rustix::io::Errno::INTR) => Ok(()),
             Err(error) => Err(error).context("poll"),
         }
+    }
+
+    fn deadline(&self) -> Option<Instant> {
+        [self.connect_by, self.restart_at, self.leaving.as_ref().map(|leaving| leaving.deadline)]
+            .into_iter()
+            .chain(self.operations.values().map(|operation| operation.kill_at))
+            .flatten()
+            .min()
     }
 }
 
@@ -377,11 +409,11 @@ fn to_known_operation(operation: &Supervised) -> KnownOperation {
 }
 
 fn is_readable(fd: BorrowedFd<'_>) -> bool {
-    let mut wait = [PollFd::from_borrowed_fd(fd, PollFlags::IN)];
-    let now = timespec(Duration::ZERO);
-    poll(&mut wait, Some(&now)).is_ok_and(|n| n > 0)
+    let mut poll_fds = [PollFd::from_borrowed_fd(fd, PollFlags::IN)];
+    poll(&mut poll_fds, Some(&timespec(Duration::ZERO))).is_ok_and(|ready| ready > 0)
 }
 
+/// Converts a duration into a timeout for `poll`.
 pub fn timespec(duration: Duration) -> Timespec {
     Timespec { tv_sec: duration.as_secs() as i64, tv_nsec: i64::from(duration.subsec_nanos()) }
 }

@@ -22,6 +22,7 @@ const STABLE_UPTIME: Duration = Duration::from_secs(1);
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Executor {
+    /// Starts a node process. A failure is fatal only if none has ever started; otherwise it is retried.
     pub(super) fn start_node(&mut self) -> anyhow::Result<()> {
         self.restart_at = None;
         let child = Command::new(&self.program)
@@ -57,20 +58,28 @@ impl Executor {
     /// Kills a node process that does not respond, and handles its exit. Returns the executor's exit code after a
     /// shutdown or a refused configuration. After a crash it schedules a restart.
     pub(super) fn watch_node(&mut self, now: Instant) -> Option<i32> {
-        let node = self.node.as_ref()?;
-        if !is_readable(node.watch.as_fd()) {
-            let is_overdue = self.connect_by.is_some_and(|at| now >= at)
-                || self.leaving.as_ref().is_some_and(|leaving| now >= leaving.deadline);
-            if is_overdue {
-                log::error(format!("the node process {} does not answer; it is killed", node.process.pid));
-                node.process.signal_group(Signal::KILL);
-                self.connect_by = None;
-                if let Some(leaving) = &mut self.leaving {
-                    leaving.deadline = now + GRACE;
-                }
-            }
-            return None;
+        if is_readable(self.node.as_ref()?.watch.as_fd()) {
+            return self.handle_node_exit();
         }
+        self.kill_node_if_overdue(now);
+        None
+    }
+
+    /// Kills a node process that has not connected, or has not exited, in time.
+    fn kill_node_if_overdue(&mut self, now: Instant) {
+        let is_overdue = self.connect_by.is_some_and(|at| now >= at)
+            || self.leaving.as_ref().is_some_and(|leaving| now >= leaving.deadline);
+        if is_overdue && let Some(node) = &self.node {
+            log::error(format!("the node process {} does not answer; it is killed", node.process.pid));
+            node.process.signal_group(Signal::KILL);
+            self.connect_by = None;
+            if let Some(leaving) = &mut self.leaving {
+                leaving.deadline = now + GRACE;
+            }
+        }
+    }
+
+    fn handle_node_exit(&mut self) -> Option<i32> {
         self.reap();
         // Its last messages may still be in the socket.
         self.receive_messages();
@@ -79,9 +88,13 @@ impl Executor {
         self.connect_by = None;
         let status = self.reaped.remove(&node.process.pid);
         if let Some(leaving) = &self.leaving {
-            let detach = leaving.detach;
-            self.clean(detach);
-            log::info(if detach { "detached: resources keep running" } else { "left the cluster" });
+            if leaving.detach {
+                // Everything is kept for the next core.
+                log::info("detached: resources keep running");
+            } else {
+                self.clean_up_after_shutdown();
+                log::info("left the cluster");
+            }
             return Some(0);
         }
         let code = status.and_then(WaitStatus::exit_status);
@@ -100,6 +113,7 @@ impl Executor {
         None
     }
 
+    /// Reaps all children that have exited, and records the exit status of the node process.
     pub(super) fn reap(&mut self) {
         while let Ok(Some((pid, status))) = rustix::process::wait(WaitOptions::NOHANG) {
             let pid = pid.as_raw_nonzero().get() as u32;
@@ -110,6 +124,7 @@ impl Executor {
     }
 }
 
+/// There is no status for a node process that was adopted from an earlier executor.
 fn describe_exit(status: Option<WaitStatus>) -> String {
     match status {
         Some(status) if status.signaled() => format!("signal {}", status.terminating_signal().unwrap_or(0)),

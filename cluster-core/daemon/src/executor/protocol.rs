@@ -16,23 +16,15 @@ pub const FRAME_BYTES_MAX: usize = 64 << 20;
 #[serde(tag = "do", rename_all = "snake_case")]
 pub enum ToExecutor {
     /// The first message of a connection.
-    Hello {
-        pid: u32,
-    },
+    Hello { pid: u32 },
+    /// Starts an operation, unless the executor already has one with this id.
     Run(Box<Run>),
     /// The result of this operation has arrived, so the executor can drop it.
-    Acknowledge {
-        id: u64,
-    },
+    Acknowledge { id: u64 },
     /// Ends this operation with SIGTERM, and then SIGKILL, to its process group.
-    Cancel {
-        id: u64,
-    },
+    Cancel { id: u64 },
     /// Stores a value, usually in Base64, for the next node process. `None` deletes it.
-    Remember {
-        key: String,
-        value: Option<String>,
-    },
+    Remember { key: String, value: Option<String> },
     /// The node process is about to exit, and must not be restarted.
     Leave {
         /// Resources keep running, and stored values and results are kept for the next core.
@@ -59,14 +51,14 @@ pub struct Run {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "is", rename_all = "snake_case")]
 pub enum ToNode {
+    /// The reply to [`ToExecutor::Hello`].
     Hello {
+        /// The values that were stored with [`ToExecutor::Remember`].
         remembered: BTreeMap<String, String>,
         operations: Vec<KnownOperation>,
     },
-    Finished {
-        id: u64,
-        result: Box<OperationResult>,
-    },
+    /// An operation has ended. The executor keeps the result until it is acknowledged.
+    Finished { id: u64, result: Box<OperationResult> },
     /// The executor has received SIGTERM, so the node must shut down cleanly.
     Terminate,
 }
@@ -75,6 +67,7 @@ pub enum ToNode {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct KnownOperation {
     pub id: u64,
+    /// The [`Run::tag`] with which it was started.
     pub tag: String,
     /// `None` while it is running.
     pub result: Option<OperationResult>,
@@ -112,6 +105,7 @@ impl OperationResult {
         }
     }
 
+    /// The result of a command that the executor has declined to start.
     pub fn refused(reason: &str) -> OperationResult {
         OperationResult { refused: true, ..OperationResult::not_started(reason) }
     }

@@ -14,6 +14,7 @@ const NAME_MAX: usize = 220;
 /// The suffix of a file whose key is too long for its name, and is in its first line instead.
 const LONG_KEY_SUFFIX: &str = ".long";
 
+/// A key-value store with one file for each key.
 pub struct Remembered {
     directory: PathBuf,
     pub values: BTreeMap<String, String>,
@@ -21,12 +22,19 @@ pub struct Remembered {
     unwritten: BTreeSet<String>,
 }
 
+/// Where the value of a key is stored.
+struct Location {
+    path: PathBuf,
+    /// The text that precedes the value in the file. It is empty if the file's name has the key.
+    key_line: String,
+}
+
 impl Remembered {
     /// Loads the values that an earlier executor of this boot has stored.
     pub fn load(directory: PathBuf) -> Remembered {
         let entries = fs::read_dir(&directory).into_iter().flatten().flatten();
         Remembered {
-            values: entries.filter_map(|entry| read(&entry.path())).collect(),
+            values: entries.filter_map(|entry| read_entry(&entry.path())).collect(),
             directory,
             unwritten: BTreeSet::new(),
         }
@@ -34,16 +42,16 @@ impl Remembered {
 
     /// Sets or deletes a value. If /run is full, the value is still kept in memory.
     pub fn set(&mut self, key: String, value: Option<String>) {
-        let (path, key_line) = self.location(&key);
+        let Location { path, key_line } = self.location(&key);
         let Some(value) = value else {
             let _ = fs::remove_file(&path);
             self.values.remove(&key);
             return;
         };
         // Each operation sets several values, so the usual case makes no needless system calls.
-        let directory = if self.directory.is_dir() { Ok(()) } else { files::private_folder(&self.directory) };
+        let created = if self.directory.is_dir() { Ok(()) } else { files::private_folder(&self.directory) };
         let written =
-            directory.and_then(|()| files::write_volatile(&path, (key_line + &value).as_bytes(), 0o600));
+            created.and_then(|()| files::write_volatile(&path, (key_line + &value).as_bytes(), 0o600));
         if let Err(error) = written {
             log::warning(format!("cannot write {}: {error}", path.display()));
             self.unwritten.insert(key.clone());
@@ -61,29 +69,28 @@ impl Remembered {
     /// Deletes the files of all keys without this prefix, so that the next executor does not find them.
     pub fn retain_files(&self, prefix: &str) {
         for key in self.values.keys().filter(|key| !key.starts_with(prefix)) {
-            let _ = fs::remove_file(self.location(key).0);
+            let _ = fs::remove_file(self.location(key).path);
         }
     }
 
-    /// Returns the file of a key, and the text that precedes the value in it.
-    fn location(&self, key: &str) -> (PathBuf, String) {
+    fn location(&self, key: &str) -> Location {
         // URL-safe Base64 makes any key a valid file name.
-        let name = BASE64_URL_SAFE_NO_PAD.encode(key);
-        if name.len() <= NAME_MAX {
-            return (self.directory.join(name), String::new());
+        let encoded_key = BASE64_URL_SAFE_NO_PAD.encode(key);
+        if encoded_key.len() <= NAME_MAX {
+            return Location { path: self.directory.join(encoded_key), key_line: String::new() };
         }
-        (
-            self.directory.join(BASE64_URL_SAFE_NO_PAD.encode(Sha256::digest(key)) + LONG_KEY_SUFFIX),
-            name + "\n",
-        )
+        let name = BASE64_URL_SAFE_NO_PAD.encode(Sha256::digest(key)) + LONG_KEY_SUFFIX;
+        Location { path: self.directory.join(name), key_line: encoded_key + "\n" }
     }
 }
 
-fn read(path: &Path) -> Option<(String, String)> {
+/// Reads the key and the value from a file.
+fn read_entry(path: &Path) -> Option<(String, String)> {
     let (name, text) = (path.file_name()?.to_str()?, fs::read_to_string(path).ok()?);
-    let (key, value) =
+    let (encoded_key, value) =
         if name.ends_with(LONG_KEY_SUFFIX) { text.split_once('\n')? } else { (name, text.as_str()) };
-    Some((String::from_utf8(BASE64_URL_SAFE_NO_PAD.decode(key).ok()?).ok()?, value.to_owned()))
+    let key = String::from_utf8(BASE64_URL_SAFE_NO_PAD.decode(encoded_key).ok()?).ok()?;
+    Some((key, value.to_owned()))
 }
 
 #[cfg(test)]
@@ -95,6 +102,7 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let directory = temp.path().join("remember");
         let mut first = Remembered::load(directory.clone());
+        // 165 bytes are the longest key that fits into a file name.
         for length in [1, 165, 166, 1000] {
             first.set("k".repeat(length), Some(format!("two\nlines of {length}")));
         }

@@ -18,8 +18,7 @@ use super::protocol::{OperationResult, Run};
 use crate::{clock, log, sys};
 use anyhow::Context;
 use rhapsody_agents_run::exec;
-use rhapsody_host::Process;
-use rhapsody_host::files;
+use rhapsody_host::{Process, files};
 use rustix::fs::{FlockOperation, MemfdFlags, memfd_create};
 use rustix::process::Signal;
 use serde::{Deserialize, Serialize};
@@ -31,10 +30,11 @@ use std::time::{Duration, Instant};
 
 /// The time that a supervisor may take from the fork until it has written its pid.
 const PID_FILE_TIMEOUT: Duration = Duration::from_secs(2);
-
+const PID_FILE_POLL: Duration = Duration::from_millis(1);
 /// How often a cancelled operation is checked for the process of its agent.
 const START_POLL: Duration = Duration::from_millis(5);
 
+/// The content of `ID.run`.
 #[derive(Serialize, Deserialize)]
 struct RunFile {
     id: u64,
@@ -57,24 +57,37 @@ pub struct Supervised {
     result_memfd: Option<File>,
 }
 
-fn file(directory: &Path, id: u64, suffix: &str) -> PathBuf {
+fn file_path(directory: &Path, id: u64, suffix: &str) -> PathBuf {
     directory.join(format!("{id}.{suffix}"))
 }
 
 impl Supervised {
     fn new(directory: &Path, id: u64, tag: String, label: String) -> Supervised {
-        let (watch, result, kill_at, result_memfd) = (None, None, None, None);
-        Supervised { id, tag, label, watch, result, kill_at, directory: directory.to_owned(), result_memfd }
+        Supervised {
+            id,
+            tag,
+            label,
+            watch: None,
+            result: None,
+            kill_at: None,
+            directory: directory.to_owned(),
+            result_memfd: None,
+        }
+    }
+
+    /// An operation that is never started, and has its result at once.
+    pub fn refused(directory: &Path, run: Run, reason: &str) -> Supervised {
+        let operation = Supervised::new(directory, run.id, run.tag, run.label);
+        Supervised { result: Some(OperationResult::refused(reason)), ..operation }
     }
 
     /// Starts the operation. If that is not possible, the result is set at once.
     pub fn start(directory: &Path, run: Run) -> Supervised {
-        let Run { id, tag, label, command, start_before_mono_ms } = run;
-        let mut operation = Supervised::new(directory, id, tag, label);
-        if start_before_mono_ms.is_some_and(|limit| clock::mono_ms() > limit) {
-            operation.result = Some(OperationResult::refused("came too late: this node had stalled"));
-            return operation;
+        if run.start_before_mono_ms.is_some_and(|limit| clock::mono_ms() > limit) {
+            return Supervised::refused(directory, run, "came too late: this node had stalled");
         }
+        let Run { id, tag, label, command, .. } = run;
+        let mut operation = Supervised::new(directory, id, tag, label);
         match operation.fork(&command) {
             Ok(watch) => operation.watch = Some(watch),
             Err(error) => operation.result = Some(OperationResult::not_started(&format!("{error:#}"))),
@@ -82,8 +95,9 @@ impl Supervised {
         operation
     }
 
+    /// Writes and locks the `run` file, and forks the supervisor. Returns its pidfd.
     fn fork(&mut self, command: &exec::Command) -> anyhow::Result<OwnedFd> {
-        let path = file(&self.directory, self.id, "run");
+        let path = file_path(&self.directory, self.id, "run");
         let run_file = RunFile { id: self.id, tag: self.tag.clone(), label: self.label.clone() };
         if let Err(error) = files::write_volatile(&path, &serde_json::to_vec(&run_file)?, 0o600) {
             // The operation still runs, but a successor of this executor would not find it.
@@ -126,6 +140,7 @@ impl Supervised {
         operations
     }
 
+    /// Watches the supervisor of an operation, or collects the result if it has exited.
     fn adopt(directory: &Path, run_file: RunFile) -> Supervised {
         let RunFile { id, tag, label } = run_file;
         let mut operation = Supervised::new(directory, id, tag, label);
@@ -139,7 +154,7 @@ impl Supervised {
                 break;
             }
             // The supervisor was just forked, and has not written its pid yet.
-            std::thread::sleep(Duration::from_millis(1));
+            std::thread::sleep(PID_FILE_POLL);
         }
         operation.collect();
         operation
@@ -147,23 +162,22 @@ impl Supervised {
 
     /// Whether a supervisor holds the lock.
     fn is_supervised(&self) -> bool {
-        let Ok(file) = File::open(file(&self.directory, self.id, "run")) else { return false };
+        let Ok(file) = File::open(file_path(&self.directory, self.id, "run")) else { return false };
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive).is_err()
     }
 
-    /// The supervisor and the agent, as far as the `pid` file names them.
-    fn processes(&self) -> (Option<Process>, Option<Process>) {
-        let text = fs::read_to_string(file(&self.directory, self.id, "pid")).unwrap_or_default();
-        let mut lines = text.lines().map(|line| line.parse().ok());
-        (lines.next().flatten(), lines.next().flatten())
-    }
-
     fn supervisor(&self) -> Option<Process> {
-        self.processes().0
+        self.process_in_pid_file(0)
     }
 
     fn agent(&self) -> Option<Process> {
-        self.processes().1
+        self.process_in_pid_file(1)
+    }
+
+    /// The process in this line of the `pid` file. `None` until the supervisor has written that line.
+    fn process_in_pid_file(&self, line: usize) -> Option<Process> {
+        let text = fs::read_to_string(file_path(&self.directory, self.id, "pid")).ok()?;
+        text.lines().nth(line)?.parse().ok()
     }
 
     /// Sends SIGTERM to the agent's process group, or SIGKILL on the second call.
@@ -190,26 +204,34 @@ impl Supervised {
     pub fn collect(&mut self) {
         self.watch = None;
         self.kill_at = None;
-        let done = fs::read(file(&self.directory, self.id, "done"));
-        let read = |bytes: Vec<u8>| serde_json::from_slice(&bytes).ok();
-        let result_memfd = self.result_memfd.take();
-        let result = done.ok().and_then(read).or_else(|| read(read_from_start(result_memfd?).ok()?));
-        self.result = Some(result.unwrap_or_else(|| {
-            if let Some(agent) = self.agent() {
-                // The group may outlive its leader. The leader's pid is not reused while the group exists.
-                if agent.is_alive() || Process::of(agent.pid).is_none() {
-                    agent.signal_group(Signal::KILL);
-                }
-            }
+        let result = self.take_recorded_result().unwrap_or_else(|| {
+            self.kill_orphaned_agent();
             let reason = "its supervisor was killed, so it was killed as well";
             OperationResult { lost: true, ..OperationResult::not_started(reason) }
-        }));
+        });
+        self.result = Some(result);
+    }
+
+    /// The result from the `done` file, or else from the copy in memory.
+    fn take_recorded_result(&mut self) -> Option<OperationResult> {
+        let parse = |bytes: Vec<u8>| serde_json::from_slice::<OperationResult>(&bytes).ok();
+        let done_file = fs::read(file_path(&self.directory, self.id, "done"));
+        let result_memfd = self.result_memfd.take();
+        done_file.ok().and_then(parse).or_else(|| parse(read_from_start(result_memfd?).ok()?))
+    }
+
+    fn kill_orphaned_agent(&self) {
+        let Some(agent) = self.agent() else { return };
+        // The group may outlive its leader. The leader's pid is not reused while the group exists.
+        if agent.is_alive() || Process::of(agent.pid).is_none() {
+            agent.signal_group(Signal::KILL);
+        }
     }
 
     /// Removes the files of an operation whose result was delivered.
-    pub fn forget(&self) {
+    pub fn remove_files(&self) {
         for suffix in ["done", "pid", "run"] {
-            let _ = fs::remove_file(file(&self.directory, self.id, suffix));
+            let _ = fs::remove_file(file_path(&self.directory, self.id, suffix));
         }
     }
 }
@@ -224,7 +246,7 @@ fn read_from_start(mut file: File) -> std::io::Result<Vec<u8>> {
 /// The body of a supervisor process.
 fn supervise(directory: &Path, id: u64, command: &exec::Command, mut result_memfd: &File) {
     let supervisor = Process::current();
-    let pid_file = file(directory, id, "pid");
+    let pid_file = file_path(directory, id, "pid");
     let _ = files::write_volatile(&pid_file, format!("{supervisor}\n").as_bytes(), 0o600);
     let started_mono_ms = clock::mono_ms();
     let started_wall_ms = clock::wall_ms();
@@ -236,6 +258,6 @@ fn supervise(directory: &Path, id: u64, command: &exec::Command, mut result_memf
     let result = OperationResult { finished, started_mono_ms, started_wall_ms, lost: false, refused: false };
     if let Ok(bytes) = serde_json::to_vec(&result) {
         let _ = result_memfd.write_all(&bytes);
-        let _ = files::write_volatile(&file(directory, id, "done"), &bytes, 0o600);
+        let _ = files::write_volatile(&file_path(directory, id, "done"), &bytes, 0o600);
     }
 }

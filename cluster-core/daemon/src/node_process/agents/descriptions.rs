@@ -3,8 +3,8 @@
 //! A `meta-data` call costs as much as an operation, and is needed just when a starting node probes all resources. If
 //! the cache cannot be read or written, the calls are simply repeated.
 
-use crate::agent::AgentLocations;
 use crate::agent::described::Described;
+use crate::agent::{AgentLocations, ocf_provider};
 use rhapsody_node::agent_name;
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
@@ -12,15 +12,19 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
+/// The parsed metadata of the resource agents that have been called.
 #[derive(Default)]
 pub struct Descriptions {
     by_name: BTreeMap<String, Entry>,
+    /// An entry was added since the cache was last serialized.
     changed: bool,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Entry {
+    /// A resource of this agent, by which its file is found again.
     resource: ActionResource,
+    /// The state of that file when the metadata was read.
     program: Option<Program>,
     described: Described,
 }
@@ -35,9 +39,9 @@ pub struct Program {
 }
 
 impl Program {
+    /// `None` if the resource's agent is not installed.
     pub fn stat(locations: &AgentLocations, resource: &ActionResource) -> Option<Program> {
-        let (path, _) =
-            locations.ocf_agent(resource.provider.as_deref().unwrap_or("heartbeat"), &resource.agent)?;
+        let path = locations.ocf_agent(ocf_provider(resource), &resource.agent)?.path;
         let file = std::fs::metadata(&path).ok()?;
         Some(Program { path, size: file.size(), modified: (file.mtime(), file.mtime_nsec()) })
     }
@@ -61,7 +65,7 @@ impl Descriptions {
         self.by_name.values().map(|entry| &entry.described)
     }
 
-    /// `program` is the state of the agent's file before the `meta-data` call.
+    /// Caches an agent's metadata. `program` is the state of the agent's file before the `meta-data` call.
     pub fn add(&mut self, resource: ActionResource, program: Option<Program>, described: Described) {
         self.by_name.insert(agent_name(&resource), Entry { resource, program, described });
         self.changed = true;
@@ -69,7 +73,7 @@ impl Descriptions {
 
     /// Serializes the cache for [`read`](Self::read), if it has changed since the last call.
     pub fn take_if_changed(&mut self) -> Option<Vec<u8>> {
-        std::mem::take(&mut self.changed).then(|| serde_json::to_vec(&self.by_name).ok())?
+        if std::mem::take(&mut self.changed) { serde_json::to_vec(&self.by_name).ok() } else { None }
     }
 }
 
@@ -79,7 +83,7 @@ mod tests {
     use rhapsody_host::{Paths, files};
 
     #[test]
-    fn an_agent_is_asked_again_only_when_it_was_changed() {
+    fn an_entry_is_valid_until_the_agents_file_changes() {
         let temp = tempfile::tempdir().unwrap();
         let root = temp.path();
         let locations =
@@ -98,7 +102,7 @@ mod tests {
         first.add(resource.clone(), Program::stat(&locations, &resource), described.clone());
         let cached = first.take_if_changed().unwrap();
         assert_eq!(Descriptions::read(&cached, &locations).get(&resource), Some(&described));
-        assert_eq!(Descriptions::read(&cached[..20], &locations).get(&resource), None, "torn");
+        assert_eq!(Descriptions::read(&cached[..20], &locations).get(&resource), None, "a truncated cache");
         install(b"another");
         assert_eq!(Descriptions::read(&cached, &locations).get(&resource), None);
     }

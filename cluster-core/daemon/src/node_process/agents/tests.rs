@@ -1,9 +1,14 @@
 //! Tests the translation between the driver's calls of agents and the executor's runs.
 
 use super::*;
+use crate::agent::rc;
 use rhapsody_host::Paths;
 use rhapsody_transition::ActionResource;
 use tempfile::TempDir;
+
+const REQUEST_ID: u64 = 5;
+const REQUEST_DEADLINE_MS: u64 = 77;
+const OPERATION_DEADLINE_MS: u64 = 99;
 
 fn agents() -> (TempDir, Agents) {
     let temp = tempfile::tempdir().unwrap();
@@ -16,7 +21,8 @@ fn agents() -> (TempDir, Agents) {
     (temp, Agents::new(locations, 7))
 }
 
-fn operation(id: u64, class: &str, task: &str, interval_ms: u64) -> Operation {
+/// An operation of a built-in agent: `Dummy` for the class `ocf`, and otherwise a fence agent.
+fn operation(id: u64, class: &str, task: &str) -> Operation {
     let resource = ActionResource {
         id: "f".into(),
         long_id: None,
@@ -28,13 +34,13 @@ fn operation(id: u64, class: &str, task: &str, interval_ms: u64) -> Operation {
         id,
         resource,
         task: task.into(),
-        interval_ms,
+        interval_ms: 0,
         timeout_ms: 1000,
         params: BTreeMap::new(),
         node: "n1".into(),
         incarnation: 7,
         view: 1,
-        exec_before_ms: 99,
+        exec_before_ms: OPERATION_DEADLINE_MS,
     }
 }
 
@@ -45,17 +51,18 @@ fn result(end: End, stdout: &str) -> OperationResult {
 
 fn request(action: &str) -> FenceRequest {
     FenceRequest {
-        id: 5,
+        id: REQUEST_ID,
         device: "f".into(),
         agent: "fence_rhapsody_lab".into(),
         action: action.into(),
         target: Some("n2".into()),
         params: BTreeMap::new(),
         timeout_ms: 10_000,
-        exec_before_ms: 77,
+        exec_before_ms: REQUEST_DEADLINE_MS,
     }
 }
 
+/// Unwraps a step that must be a run.
 fn run(step: Step) -> Run {
     match step {
         Step::Run(run) => *run,
@@ -67,6 +74,7 @@ fn execute(agents: &mut Agents, operation: &Operation) -> Step {
     agents.execute(operation, Purpose::default(), Some(operation.exec_before_ms))
 }
 
+/// Unwraps the result of an operation into its status, its exit code and `never_started`.
 fn executed(step: Option<Step>) -> (OpStatus, i32, bool) {
     match step {
         Some(Step::Executed { executed, never_started }) => (executed.status, executed.rc, never_started),
@@ -77,23 +85,26 @@ fn executed(step: Option<Step>) -> (OpStatus, i32, bool) {
 #[test]
 fn a_device_is_checked_at_its_start_and_not_at_its_stop() {
     let (_root, mut agents) = agents();
-    let start = run(execute(&mut agents, &operation(2, "stonith", "start", 0)));
-    assert_eq!(start.start_before_mono_ms, Some(99));
+    let start = run(execute(&mut agents, &operation(2, "stonith", "start")));
+    assert_eq!(start.start_before_mono_ms, Some(OPERATION_DEADLINE_MS));
     assert!(start.command.stdin.unwrap().contains("action=monitor"));
-    assert_eq!(executed(agents.finished(2, &result(End::Exited(0), ""))), (OpStatus::Done, 0, false));
-    let stop = execute(&mut agents, &operation(4, "stonith", "stop", 0));
-    assert_eq!(executed(Some(stop)), (OpStatus::Done, 0, false));
+    assert_eq!(executed(agents.finished(2, &result(End::Exited(0), ""))), (OpStatus::Done, rc::OK, false));
+    let stop = execute(&mut agents, &operation(4, "stonith", "stop"));
+    assert_eq!(executed(Some(stop)), (OpStatus::Done, rc::OK, false));
 }
 
 #[test]
 fn lost_refused_and_unstarted_runs_have_different_results() {
     let (_root, mut agents) = agents();
     for (end, expected) in [
-        (OperationResult { lost: true, ..OperationResult::not_started("x") }, (OpStatus::Lost, 1, false)),
-        (OperationResult::refused("too late"), (OpStatus::NotExecuted, 1, false)),
-        (OperationResult::not_started("too many open files"), (OpStatus::Done, 1, true)),
+        (
+            OperationResult { lost: true, ..OperationResult::not_started("x") },
+            (OpStatus::Lost, rc::GENERIC, false),
+        ),
+        (OperationResult::refused("too late"), (OpStatus::NotExecuted, rc::GENERIC, false)),
+        (OperationResult::not_started("too many open files"), (OpStatus::Done, rc::GENERIC, true)),
     ] {
-        run(execute(&mut agents, &operation(1, "ocf", "start", 0)));
+        run(execute(&mut agents, &operation(1, "ocf", "start")));
         assert_eq!(executed(agents.finished(1, &end)), expected);
         assert!(agents.finished(1, &end).is_none(), "reported twice");
     }
@@ -102,7 +113,10 @@ fn lost_refused_and_unstarted_runs_have_different_results() {
 #[test]
 fn the_operations_of_an_earlier_incarnation_are_read() {
     // The tag as version 0.2.0 writes it.
-    let tag = r#"{"reading":"lsb_status","asked_mono_ms":5,"device":["f","start"],"described":null,"secrets_of":null}"#;
+    let tag = concat!(
+        r#"{"reading":"lsb_status","asked_mono_ms":5,"device":["f","start"],"#,
+        r#""described":null,"secrets_of":null}"#
+    );
     assert_eq!(serde_json::to_string(&serde_json::from_str::<Tag>(tag).unwrap()).unwrap(), tag);
     let (_root, mut agents) = agents();
     let known = [
@@ -111,7 +125,10 @@ fn the_operations_of_an_earlier_incarnation_are_read() {
     ];
     assert!(matches!(&agents.adopt(&known)[..], [(1, purpose)] if purpose.ordered_ms() == 5));
     assert!(Agents::orphans(&known).eq([FIRST_FENCE_RUN + 1]));
-    assert_eq!(executed(agents.finished(1, &result(End::Exited(3), ""))), (OpStatus::Done, 7, false));
+    assert_eq!(
+        executed(agents.finished(1, &result(End::Exited(3), ""))),
+        (OpStatus::Done, rc::NOT_RUNNING, false)
+    );
     assert!(agents.finished(FIRST_FENCE_RUN + 1, &result(End::Exited(0), "")).is_none());
 }
 
@@ -119,19 +136,32 @@ fn the_operations_of_an_earlier_incarnation_are_read() {
 fn a_fence_request_is_one_call() {
     let (_root, mut agents) = agents();
     let off = run(agents.fence(&request("off")));
-    assert_eq!((off.start_before_mono_ms, agents.run_of(5)), (Some(77), off.id));
+    assert_eq!((off.start_before_mono_ms, agents.run_of(REQUEST_ID)), (Some(REQUEST_DEADLINE_MS), off.id));
     let end = agents.finished(off.id, &result(End::Exited(0), ""));
-    assert!(matches!(end, Some(Step::Fenced { id: 5, result: FenceResult::Ok { .. } })));
+    assert!(matches!(end, Some(Step::Fenced { id: REQUEST_ID, result: FenceResult::Ok { .. } })));
+}
+
+#[test]
+fn a_request_for_metadata_passes_the_action_as_an_argument() {
+    let (_root, mut agents) = agents();
     let metadata = run(agents.fence(&request("metadata")));
     assert!(metadata.command.args.contains(&"metadata".to_owned()));
+}
+
+#[test]
+fn a_request_for_a_missing_fence_agent_fails_without_a_run() {
+    let (_root, mut agents) = agents();
     let missing = FenceRequest { agent: "fence_gone".into(), ..request("off") };
-    assert!(matches!(agents.fence(&missing), Step::Fenced { id: 5, result: FenceResult::NotRun { .. } }));
+    assert!(matches!(
+        agents.fence(&missing),
+        Step::Fenced { id: REQUEST_ID, result: FenceResult::NotRun { .. } }
+    ));
 }
 
 #[test]
 fn an_agent_reloads_by_the_action_in_its_metadata() {
     let (_root, mut agents) = agents();
-    let reload = operation(3, "ocf", "reload-agent", 0);
+    let reload = operation(3, "ocf", "reload-agent");
     let metadata = run(agents.describe(reload.resource.clone()));
     let text = "<resource-agent><actions><action name='reload'/></actions></resource-agent>";
     let end = agents.finished(metadata.id, &result(End::Exited(0), text));
@@ -149,17 +179,19 @@ fn a_program_without_metadata_is_no_fence_agent() {
     let (_root, mut agents) = agents();
     agents.locations.fence_directories.push(directory.to_owned());
     let off = FenceRequest { agent: "fence_x".into(), ..request("off") };
-    let mut start = operation(1, "stonith", "start", 0);
+    let mut start = operation(1, "stonith", "start");
     start.resource.agent = "fence_x".into();
 
+    // Both a fencing and the start of the device fail while the program prints no metadata.
     let vetting = run(agents.fence(&off));
     assert_eq!(vetting.command.stdin.as_deref(), Some("action=metadata\n"));
     let end = agents.finished(vetting.id, &result(End::Exited(0), "usage"));
-    assert!(matches!(end, Some(Step::Fenced { id: 5, result: FenceResult::NotRun { .. } })));
+    assert!(matches!(end, Some(Step::Fenced { id: REQUEST_ID, result: FenceResult::NotRun { .. } })));
     let vetting = run(execute(&mut agents, &start));
     let end = agents.finished(vetting.id, &result(End::Exited(0), "usage"));
-    assert_eq!(executed(end), (OpStatus::NotInstalled, 5, false));
+    assert_eq!(executed(end), (OpStatus::NotInstalled, rc::INSTALLED, false));
 
+    // Once it has printed some, the pending run starts, and later ones need no check.
     let vetting = run(execute(&mut agents, &start));
     let next = run(agents.finished(vetting.id, &result(End::Exited(0), "<resource-agent/>")).unwrap());
     assert_eq!((next.id, next.start_before_mono_ms), (1, None));
@@ -173,9 +205,10 @@ fn a_local_secret_reaches_the_agent_and_nothing_else() {
     let (_root, mut agents) = agents();
     agents.locations.surroundings.secrets = root.to_path_buf();
     let params = BTreeMap::from([("key".to_owned(), "lrm://".to_owned())]);
-    let with_secret = |id, task| Operation { params: params.clone(), ..operation(id, "ocf", task, 0) };
+    let with_secret = |id, task| Operation { params: params.clone(), ..operation(id, "ocf", task) };
     let off = FenceRequest { params: params.clone(), ..request("off") };
 
+    // While the secret is missing, only a stop runs.
     for refused in [execute(&mut agents, &with_secret(1, "start")), agents.fence(&off)] {
         assert!(format!("{refused:?}").contains("parameter 'key'"));
     }

@@ -13,16 +13,20 @@ impl Agents {
         if is_own(agent) || self.fence_agents.contains(agent) {
             return run;
         }
-        let Ok(command) = fence::metadata(&self.locations, agent, run.command.timeout_ms) else { return run };
+        let Ok(command) = fence::metadata_command(&self.locations, agent, run.command.timeout_ms) else {
+            return run;
+        };
         // The check delays the run. An operation on a device is harmless when late, so only fencing keeps its
         // deadline.
-        run.start_before_mono_ms.take_if(|_| run.id < FIRST_FENCE_RUN);
+        if run.id < FIRST_FENCE_RUN {
+            run.start_before_mono_ms = None;
+        }
         let vetting = Running::Vetting { agent: agent.to_owned(), pending: Box::new(run) };
         self.register_run(vetting, format!("metadata of {agent}"), command)
     }
 
     /// Handles the end of the metadata call: starts the pending run, or fails it.
-    pub(super) fn vetted(
+    pub(super) fn handle_vetting_result(
         &mut self,
         agent: String,
         pending: Box<Run>,
