@@ -2,6 +2,7 @@
 //!
 //! Opening the device arms it, so all that can be checked without it is checked first.
 
+use super::TICK;
 use super::readers::Readers;
 use anyhow::{Context, bail};
 use rhapsody_host::Paths;
@@ -21,10 +22,13 @@ use std::time::{Duration, Instant};
 const ALL_DISKS_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Storage may appear some time after the boot. `cluster start` must still be waiting, to show the error.
 const MAJORITY_TIMEOUT: Duration = Duration::from_secs(8);
-/// The last feeder may still be closing the device.
+/// How often a busy device is opened, because the last feeder may still be closing it.
 const BUSY_TRIES: u32 = 5;
-const TICK: Duration = Duration::from_millis(timing::TICK_MS);
 
+/// The timeouts in the header of each disk that could be read, by its index.
+type Headers = BTreeMap<usize, Timeouts>;
+
+/// A watchdog that has just been armed.
 pub struct Armed {
     pub device: Device,
     /// The timeout that the device reports.
@@ -37,16 +41,18 @@ pub struct Armed {
 pub struct Refused {
     path: String,
     device: Device,
+    /// Dropping this ends the thread that feeds the device.
     _feeding: Sender<()>,
 }
 
 impl Refused {
-    fn feed(path: String, device: Device) -> io::Result<Refused> {
-        let (copy, (feeding, dropped)) = (Device::from(device.as_fd().try_clone_to_owned()?), channel());
+    fn keep_feeding(path: String, device: Device) -> io::Result<Refused> {
+        let duplicate = Device::from(device.as_fd().try_clone_to_owned()?);
+        let (feeding, dropped) = channel();
         super::spawn("refused", move || {
             super::raise_priority();
             while dropped.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
-                let _ = copy.feed();
+                let _ = duplicate.feed();
             }
         })?;
         Ok(Refused { path, device, _feeding: feeding })
@@ -66,19 +72,15 @@ pub fn arm(
     }
     let headers = await_disks(settings, readers)?;
     readers.is_armed.store(true, Ordering::SeqCst);
-    let check_timeout = |timeout_s| {
-        let checked =
-            headers.values().try_for_each(|header| timing::check_msgwait(header.msgwait_s, timeout_s));
-        checked.map(|()| timeout_s).map_err(io::Error::other)
-    };
-    let requested_s = check_timeout(
-        headers.values().map(|header| header.watchdog_s.max(1)).min().unwrap_or(settings.timeout_s),
-    )?;
+    // The disks override `SBD_WATCHDOG_TIMEOUT`.
+    let shortest_on_disk_s = headers.values().map(|header| header.watchdog_s.max(1)).min();
+    let requested_s = check_msgwaits(&headers, shortest_on_disk_s.unwrap_or(settings.timeout_s))?;
     let device = match refused.take() {
         Some(refused) => refused.device,
-        None => open(&paths.at(&settings.watchdog)).with_context(|| settings.watchdog.clone())?,
+        None => open_device(&paths.at(&settings.watchdog)).with_context(|| settings.watchdog.clone())?,
     };
-    match device.set_timeout(requested_s).and_then(check_timeout) {
+    // The driver may round the timeout, so the one in force is checked too.
+    match device.set_timeout(requested_s).and_then(|timeout_s| check_msgwaits(&headers, timeout_s)) {
         Ok(timeout_s) => {
             let late_disks = (0..settings.disks.len()).filter(|disk| !headers.contains_key(disk)).collect();
             Ok(Armed { device, timeout_s, late_disks })
@@ -87,14 +89,22 @@ pub fn arm(
             if device.can_be_disarmed() {
                 device.disarm()?;
             } else {
-                *refused = Some(Refused::feed(settings.watchdog.clone(), device)?);
+                *refused = Some(Refused::keep_feeding(settings.watchdog.clone(), device)?);
             }
             bail!("{}: {error}", settings.watchdog)
         }
     }
 }
 
-fn open(path: &Path) -> io::Result<Device> {
+/// Returns the watchdog's timeout, if the `msgwait` of every disk is long enough for it.
+fn check_msgwaits(headers: &Headers, timeout_s: u32) -> io::Result<u32> {
+    for header in headers.values() {
+        timing::check_msgwait(header.msgwait_s, timeout_s).map_err(io::Error::other)?;
+    }
+    Ok(timeout_s)
+}
+
+fn open_device(path: &Path) -> io::Result<Device> {
     for _ in 1..BUSY_TRIES {
         match Device::open(path) {
             Err(error) if error.kind() == io::ErrorKind::ResourceBusy => std::thread::sleep(TICK),
@@ -104,31 +114,31 @@ fn open(path: &Path) -> io::Result<Device> {
     Device::open(path)
 }
 
-/// Waits until all disks, or at least a majority, have been read. Returns the timeouts in their headers, by disk.
-fn await_disks(settings: &Settings, readers: &Readers) -> anyhow::Result<BTreeMap<usize, Timeouts>> {
-    let (begun, count) = (Instant::now(), settings.disks.len());
+/// Waits until all disks, or at least a majority, have been read. Fails if one of them has a poison pill.
+fn await_disks(settings: &Settings, readers: &Readers) -> anyhow::Result<Headers> {
+    let begun = Instant::now();
+    let disk_count = settings.disks.len();
+    // The latest result of each disk.
     let mut results: BTreeMap<usize, Result<Timeouts, String>> =
         settings.disks.iter().map(|path| Err(format!("{path} does not answer"))).enumerate().collect();
     loop {
-        let headers: BTreeMap<_, _> =
+        let headers: Headers =
             results.iter().filter_map(|(disk, result)| Some((*disk, *result.as_ref().ok()?))).collect();
-        if headers.len() == count
-            || (headers.len() >= majority(count) && begun.elapsed() >= ALL_DISKS_TIMEOUT)
-        {
+        let has_majority = headers.len() >= majority(disk_count);
+        if headers.len() == disk_count || (has_majority && begun.elapsed() >= ALL_DISKS_TIMEOUT) {
             return Ok(headers);
         }
         if begun.elapsed() >= MAJORITY_TIMEOUT {
             bail!(results.into_values().filter_map(Result::err).collect::<Vec<_>>().join("; "));
         }
-        let Ok(reading) = readers.readings.recv_timeout(TICK) else {
-            continue;
-        };
-        if reading.result.as_ref().is_ok_and(|(_, command)| command.is_pill()) {
+        let Ok(reading) = readers.readings.recv_timeout(TICK) else { continue };
+        if reading.result.as_ref().is_ok_and(|content| content.message.is_pill()) {
             let path = &settings.disks[reading.disk];
             bail!(
-                "this node was fenced, and SBD_STARTMODE is clean; run 'rhapsody stonith sbd device message {path} NODE clear'"
+                "this node was fenced, and SBD_STARTMODE is clean; \
+                 run 'rhapsody stonith sbd device message {path} NODE clear'"
             );
         }
-        results.insert(reading.disk, reading.result.map(|(timeouts, _)| timeouts));
+        results.insert(reading.disk, reading.result.map(|content| content.timeouts));
     }
 }

@@ -1,9 +1,9 @@
 //! The feeder's loop: it feeds the armed watchdog, and takes the machine down when that should fire.
 
-use super::FeederContext;
 use super::readers::Readers;
-use super::shared::{self, State};
+use super::shared::{self, Grant, State};
 use super::standby::{self, DeviceLock};
+use super::{FeederContext, TICK};
 use crate::{clock, sys};
 use rhapsody_watchdog::device::Device;
 use rhapsody_watchdog::feeder::{Action, Feeder, Lease, Memory, Reset};
@@ -12,7 +12,7 @@ use rhapsody_watchdog::kernel::Kernel;
 use rhapsody_watchdog::sysconfig::Settings;
 use rhapsody_watchdog::{Announcement, timing};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// A shorter pause in feeding is not logged, because every join has one.
@@ -21,95 +21,31 @@ const PAUSE_LOG_THRESHOLD_MS: u64 = 500;
 const LEAD_MS: u64 = 500;
 /// The time allowed for a last line to reach the log, and again for a flush.
 const WRITE_GRACE: Duration = Duration::from_millis(50);
+/// The timeout that the watchdog of a fenced node gets.
+const SHORTEST_TIMEOUT_S: u32 = 1;
 
+/// An armed watchdog, which this process has armed or taken over.
 pub(super) struct Watchdog {
     pub settings: Settings,
+    /// The timeout, the number of disks and the slot, as the other nodes know them.
     pub armed: Announcement,
     /// `None` after both a feeder and its standby have died, until the watchdog may be fed again.
     pub device: Option<Device>,
     pub readers: Readers,
-    /// The state that a successor of this feeder continues from.
+    /// The state that this feeder begins with.
     pub memory: Memory,
-    /// A poison pill has been read.
+    /// An earlier feeder has read a poison pill.
     pub fenced: bool,
 }
 
 impl Watchdog {
-    /// Returns when the watchdog is disarmed.
-    pub fn serve(mut self, context: &FeederContext, device_lock: &DeviceLock) -> io::Result<()> {
+    /// Feeds the watchdog for as long as that is allowed. Returns when it is disarmed.
+    pub fn serve(self, context: &FeederContext, device_lock: &DeviceLock) -> io::Result<()> {
         lock_memory(context);
-        let path = context.paths.at(&self.settings.watchdog);
-        let kernel = Kernel::behind(&context.paths, &path);
-        let lead_ms = if context.policy.timeout_action == Command::Reset { 0 } else { LEAD_MS };
-        let mut feeder = Feeder::resume(&self.armed, self.memory.clone());
-        let armed = Some((self.settings.clone(), self.armed.clone()));
-        let mut state = State { armed, fenced: self.fenced, version: shared::VERSION, ..State::default() };
-        let (mut grant, mut written, mut has_standby) = (None, State::default(), false);
-        let mut pauses = PauseLog { fed_at: clock::mono_ms(), logged: None };
-        // No disk is reported as lost before every reader has had time for its first read.
-        let all_read_by = clock::mono_ms() + timing::disk_lease_ms(self.armed.timeout_s);
-        loop {
-            self.handle_readings(&mut feeder);
-            // The process is checked before the grant is read, so that the last grant of an ended process is not
-            // missed.
-            let dead_process = state.serves.filter(|process| !process.is_alive());
-            grant = context.grants.read().or(grant);
-            state.serves = grant.map(|grant| grant.by);
-            let mut lease = grant.map_or(Lease::default(), |grant| grant.lease);
-            lease.reset |= state.fenced;
-            if !self.settings.trusts_quorum && !self.armed.is_diskless() {
-                lease.quorate_until = 0;
-            }
-            let now = clock::mono_ms();
-            let action = feeder.decide(now, &lease, state.serves != dead_process);
-            let problem = match action {
-                Action::Starve(cause) => Some(cause.to_string()),
-                // A shorter timeout would cut off a power-off or a crash dump.
-                Action::Hasten(pill) if state.fenced || (kernel.is_some() && pill != Command::Reset) => None,
-                _ => self
-                    .apply_to_device(action, &path)
-                    .err()
-                    .map(|error| format!("{}: {error}", path.display())),
-            };
-            if action == Action::Disarm && problem.is_none() && self.device.is_none() {
-                context.states.write(&State::default())?;
-                // The device is closed when this process ends, which must not wait for the log's disk.
-                context.log.warn("the watchdog is disarmed".to_owned());
-                std::thread::sleep(WRITE_GRACE);
-                return Ok(());
-            }
-            pauses.log(context, now, problem);
-            let reset = feeder.reset_due(now + lead_ms);
-            state.fenced |= matches!(reset, Some(Reset::Pill(_)));
-            state.memory.clone_from(feeder.memory());
-            let disks = self.settings.disks.iter().enumerate();
-            let lost = disks.filter(|(disk, _)| now >= all_read_by && feeder.is_disk_lost(*disk, now));
-            state.lost_disks = lost.map(|(_, path)| path.clone()).collect();
-            if state != written && context.states.write(&state).is_ok() {
-                written = state.clone();
-            }
-            if let Some((kernel, reset)) = kernel.as_ref().zip(reset) {
-                self.go_down(context, kernel, reset);
-            }
-            if let Some(device) = self.device.as_ref().filter(|_| !has_standby) {
-                has_standby =
-                    standby::start(device, device_lock, context.node_id, context.log.clone()).is_ok();
-            }
-            std::thread::sleep(Duration::from_millis(timing::TICK_MS));
-        }
+        FeedLoop::new(self, context).run(device_lock)
     }
 
-    fn handle_readings(&self, feeder: &mut Feeder) {
-        for reading in self.readers.readings.try_iter() {
-            if reading.cleared {
-                feeder.handle_cleared(reading.disk, clock::mono_ms());
-            }
-            if let Ok((_, command)) = reading.result {
-                feeder.handle_read(reading.disk, reading.started, command);
-            }
-        }
-    }
-
+    /// Disarms, hastens or feeds the device, and opens it first if necessary.
     fn apply_to_device(&mut self, action: Action, path: &Path) -> io::Result<()> {
         let device = match self.device.take() {
             Some(device) => device,
@@ -121,13 +57,156 @@ impl Watchdog {
         };
         match action {
             Action::Disarm if device.can_be_disarmed() => device.disarm(),
-            Action::Hasten(_) => self.device.insert(device).set_timeout(1).map(drop),
+            Action::Hasten(_) => self.device.insert(device).set_timeout(SHORTEST_TIMEOUT_S).map(drop),
             _ => self.device.insert(device).feed(),
+        }
+    }
+}
+
+/// The state of the feeder between two ticks.
+struct FeedLoop<'a> {
+    context: &'a FeederContext,
+    device_path: PathBuf,
+    /// `None` if this process must not take the machine down itself.
+    kernel: Option<Kernel>,
+    feeder: Feeder,
+    /// The latest grant that could be read.
+    grant: Option<Grant>,
+    /// The state to publish for the node process and a successor.
+    state: State,
+    /// The state that was last written to the shared file.
+    published_state: State,
+    pauses: PauseLog,
+    /// No disk is reported as lost before this time, by which every reader has had time for its first read.
+    all_read_by: u64,
+    has_standby: bool,
+    watchdog: Watchdog,
+}
+
+impl<'a> FeedLoop<'a> {
+    fn new(watchdog: Watchdog, context: &'a FeederContext) -> FeedLoop<'a> {
+        let device_path = context.paths.at(&watchdog.settings.watchdog);
+        FeedLoop {
+            context,
+            kernel: Kernel::behind(&context.paths, &device_path),
+            device_path,
+            feeder: Feeder::resume(&watchdog.armed, watchdog.memory.clone()),
+            grant: None,
+            state: State {
+                armed: Some((watchdog.settings.clone(), watchdog.armed.clone())),
+                fenced: watchdog.fenced,
+                version: shared::VERSION,
+                ..State::default()
+            },
+            published_state: State::default(),
+            pauses: PauseLog { fed_at: clock::mono_ms(), logged: None },
+            all_read_by: clock::mono_ms() + timing::disk_lease_ms(watchdog.armed.timeout_s),
+            has_standby: false,
+            watchdog,
+        }
+    }
+
+    fn run(mut self, device_lock: &DeviceLock) -> io::Result<()> {
+        let lead_ms = if self.context.policy.timeout_action == Command::Reset { 0 } else { LEAD_MS };
+        loop {
+            self.handle_readings();
+            let node_process_exists = self.refresh_grant();
+            let lease = self.lease();
+            let now = clock::mono_ms();
+            let action = self.feeder.decide(now, &lease, node_process_exists);
+            let problem = self.carry_out(action);
+            if action == Action::Disarm && problem.is_none() && self.watchdog.device.is_none() {
+                return self.report_disarmed();
+            }
+            self.pauses.log(self.context, now, problem);
+            let reset = self.feeder.reset_due(now + lead_ms);
+            self.state.fenced |= matches!(reset, Some(Reset::Pill(_)));
+            self.publish_state(now);
+            if let Some((kernel, reset)) = self.kernel.as_ref().zip(reset) {
+                self.go_down(kernel, reset);
+            }
+            self.ensure_standby(device_lock);
+            std::thread::sleep(TICK);
+        }
+    }
+
+    fn handle_readings(&mut self) {
+        for reading in self.watchdog.readers.readings.try_iter() {
+            if reading.cleared {
+                self.feeder.handle_cleared(reading.disk, clock::mono_ms());
+            }
+            if let Ok(content) = reading.result {
+                self.feeder.handle_read(reading.disk, reading.started, content.message);
+            }
+        }
+    }
+
+    /// Reads the latest grant. Returns whether the node process that has written it counts as existing.
+    fn refresh_grant(&mut self) -> bool {
+        // The process is checked before the grant is read, so that the last grant of an ended process is not missed.
+        let dead_process = self.state.serves.filter(|process| !process.is_alive());
+        self.grant = self.context.grants.read().or(self.grant);
+        self.state.serves = self.grant.map(|grant| grant.by);
+        self.state.serves != dead_process
+    }
+
+    /// The granted lease, restricted by a pill that has been read and by `SBD_PACEMAKER=no`.
+    fn lease(&self) -> Lease {
+        let mut lease = self.grant.map_or(Lease::default(), |grant| grant.lease);
+        lease.reset |= self.state.fenced;
+        if !self.watchdog.settings.trusts_quorum && !self.watchdog.armed.is_diskless() {
+            lease.quorate_until = 0;
+        }
+        lease
+    }
+
+    /// Returns the reason if the watchdog is starved, or if the device has failed.
+    fn carry_out(&mut self, action: Action) -> Option<String> {
+        match action {
+            Action::Starve(cause) => Some(cause.to_string()),
+            // Setting the timeout also feeds the device, which must not happen once the node is known to be fenced.
+            Action::Hasten(_) if self.state.fenced => None,
+            // A shorter timeout would cut off a power-off or a crash dump.
+            Action::Hasten(pill) if self.kernel.is_some() && pill != Command::Reset => None,
+            _ => {
+                let error = self.watchdog.apply_to_device(action, &self.device_path).err()?;
+                Some(format!("{}: {error}", self.device_path.display()))
+            }
+        }
+    }
+
+    fn report_disarmed(&self) -> io::Result<()> {
+        self.context.states.write(&State::default())?;
+        // The device is closed when this process ends, which must not wait for the log's disk.
+        self.context.log.warn("the watchdog is disarmed".to_owned());
+        std::thread::sleep(WRITE_GRACE);
+        Ok(())
+    }
+
+    /// Writes the state if it has changed. A failed write is repeated at the next tick.
+    fn publish_state(&mut self, now: u64) {
+        self.state.memory.clone_from(self.feeder.memory());
+        let disks = self.watchdog.settings.disks.iter().enumerate();
+        let lost = disks.filter(|(disk, _)| now >= self.all_read_by && self.feeder.is_disk_lost(*disk, now));
+        self.state.lost_disks = lost.map(|(_, path)| path.clone()).collect();
+        if self.state != self.published_state && self.context.states.write(&self.state).is_ok() {
+            self.published_state = self.state.clone();
+        }
+    }
+
+    /// Starts the standby as soon as the device is open.
+    fn ensure_standby(&mut self, device_lock: &DeviceLock) {
+        if !self.has_standby
+            && let Some(device) = &self.watchdog.device
+        {
+            let log = self.context.log.clone();
+            self.has_standby = standby::start(device, device_lock, self.context.node_id, log).is_ok();
         }
     }
 
     /// Resets, powers off or crashes the machine through the kernel, without waiting for the watchdog.
-    fn go_down(&self, context: &FeederContext, kernel: &Kernel, reset: Reset) {
+    fn go_down(&self, kernel: &Kernel, reset: Reset) {
+        let context = self.context;
         let (action, reason) = match reset {
             Reset::Pill(pill) => (pill, "this node is fenced"),
             Reset::Timeout => (context.policy.timeout_action, "the watchdog's timeout is over"),
@@ -138,7 +217,7 @@ impl Watchdog {
             kernel.flush();
             std::thread::sleep(WRITE_GRACE);
         }
-        kernel.go_down(action, self.device.as_ref(), context.policy.dump_timeout_s);
+        kernel.go_down(action, self.watchdog.device.as_ref(), context.policy.dump_timeout_s);
     }
 }
 
@@ -154,6 +233,7 @@ fn lock_memory(context: &FeederContext) {
 /// Logs why the watchdog is not fed, and when it is fed again.
 struct PauseLog {
     fed_at: u64,
+    /// The problem that the log shows as current.
     logged: Option<String>,
 }
 

@@ -28,10 +28,17 @@ use std::io;
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::Duration;
 
+/// A feeder that is not scheduled resets the machine, so it runs far above the thread of the links.
 const REAL_TIME_PRIORITY: i32 = 50;
+/// Exempts the process from the OOM killer.
+const OOM_SCORE_ADJ: &str = "-1000";
+/// The limit of lines that wait for the log's disk. Further ones are dropped.
+const LOG_LINES_MAX: usize = 32;
 const STACK_BYTES: usize = 128 << 10;
 /// The time for the last threads of a dead feeder to release its lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(2);
+/// The interval of the feeder's decisions.
+const TICK: Duration = Duration::from_millis(timing::TICK_MS);
 
 /// Logs from another thread, because the log's disk may hang.
 #[derive(Clone)]
@@ -64,12 +71,12 @@ struct FeederContext {
 
 /// Arms or takes over the watchdog, and feeds it until it is disarmed.
 pub fn run(paths: &Paths, node: &str, node_id: u32) -> anyhow::Result<()> {
-    let context = FeederContext::new(paths, node_id)?;
+    let context = FeederContext::set_up_process(paths, node_id)?;
     let device_lock = DeviceLock::lock(paths)?;
     let lock = Lock::take(&paths.watchdog("pid"), Duration::ZERO)?;
     let watchdog = match context.inherit(None)? {
+        Some(inherited) => Some(inherited),
         None => context.arm_or_report(node)?,
-        inherited => inherited,
     };
     if let Some(watchdog) = watchdog {
         watchdog.serve(&context, &device_lock)?;
@@ -78,10 +85,11 @@ pub fn run(paths: &Paths, node: &str, node_id: u32) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// `rhapsody-core watchdog-standby`; see [`standby`].
+/// `rhapsody-core watchdog-standby`: waits for the process `feeder` to end, and takes over if the watchdog is still
+/// armed. See [`standby`].
 pub fn stand_by(paths: &Paths, node_id: &str, feeder: &str) -> anyhow::Result<()> {
     let feeder = feeder.parse().ok().context("only the feeder starts its standby")?;
-    let context = FeederContext::new(paths, node_id.parse()?)?;
+    let context = FeederContext::set_up_process(paths, node_id.parse()?)?;
     sys::lock_memory();
     let (device, device_lock) = standby::await_end(feeder)?;
     if let Some(watchdog) = context.inherit(Some(device))? {
@@ -94,12 +102,13 @@ pub fn stand_by(paths: &Paths, node_id: &str, feeder: &str) -> anyhow::Result<()
 }
 
 impl FeederContext {
-    fn new(paths: &Paths, node_id: u32) -> anyhow::Result<FeederContext> {
+    /// Prepares this process to run undisturbed by signals and load, and opens the shared files and the log.
+    fn set_up_process(paths: &Paths, node_id: u32) -> anyhow::Result<FeederContext> {
         sys::lean_malloc();
         sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
-        let _ = std::fs::write("/proc/self/oom_score_adj", "-1000");
+        let _ = std::fs::write("/proc/self/oom_score_adj", OOM_SCORE_ADJ);
         let (grants, states) = shared::open(paths)?;
-        let (to_log, lines) = sync_channel::<String>(32);
+        let (to_log, lines) = sync_channel::<String>(LOG_LINES_MAX);
         log::open(&paths.log(), "watchdog");
         spawn("log", move || lines.into_iter().for_each(log::warning)).context("cannot start a thread")?;
         if !raise_priority() {
@@ -115,7 +124,7 @@ impl FeederContext {
         })
     }
 
-    /// Takes over the watchdog if an earlier feeder has left it armed.
+    /// Takes over the watchdog if an earlier feeder has left it armed. Only a standby has the `device` open already.
     fn inherit(&self, device: Option<Device>) -> io::Result<Option<Watchdog>> {
         let Some(State { armed: Some((settings, armed)), memory, fenced, .. }) = self.states.read() else {
             return Ok(None);
@@ -135,17 +144,19 @@ impl FeederContext {
                 Ok(watchdog) => return Ok(Some(watchdog)),
                 Err(error) => Some(format!("{error:#}")),
             };
-            let serves = self.grants.read().map(|grant| grant.by);
-            let reported = self.states.write(&State { error, serves, ..State::default() });
+            let node_process = self.grants.read().map(|grant| grant.by);
+            let reported = self.states.write(&State { error, serves: node_process, ..State::default() });
             if refused.is_none() {
                 return reported.map(|()| None);
             }
-            while self.grants.read().is_none_or(|grant| Some(grant.by) == serves) {
-                std::thread::sleep(Duration::from_millis(timing::TICK_MS));
+            // Waits for the grant of another node process.
+            while self.grants.read().is_none_or(|grant| Some(grant.by) == node_process) {
+                std::thread::sleep(TICK);
             }
         }
     }
 
+    /// Reads the settings of sbd, and arms the watchdog. For `refused`, see [`arming::arm`].
     fn arm(&self, node: &str, refused: &mut Option<Refused>) -> anyhow::Result<Watchdog> {
         let settings = Settings::read(&self.paths).map_err(anyhow::Error::msg)?;
         let slot = settings.slot.as_deref().unwrap_or(node).to_owned();

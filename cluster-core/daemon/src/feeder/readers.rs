@@ -16,23 +16,35 @@ use std::time::Duration;
 /// The pause after a failed read.
 const RETRY_MS: u64 = 500;
 const SLOTS_PER_DISK: u32 = 255;
+/// A reader waits while this many readings are queued for the feeder.
+const QUEUED_READINGS_MAX: usize = 16;
 
 /// The result of one read of this node's slot.
 pub struct Reading {
+    /// The index of the disk in [`Settings::disks`].
     pub disk: usize,
     /// When the read began, in milliseconds on the monotonic clock.
     pub started: u64,
     /// A pill may have been cleared since the last read that succeeded.
     pub cleared: bool,
-    pub result: Result<(Timeouts, Command), String>,
+    pub result: Result<DiskContent, String>,
 }
 
+pub struct DiskContent {
+    /// The timeouts in the disk's header.
+    pub timeouts: Timeouts,
+    /// The message in this node's slot.
+    pub message: Command,
+}
+
+/// The feeder's end of the reading threads.
 pub struct Readers {
     pub readings: Receiver<Reading>,
-    /// A pill that is found before the watchdog is armed was meant for an earlier boot.
+    /// Set when the watchdog is armed. A pill that is found before that was meant for an earlier boot.
     pub is_armed: Arc<AtomicBool>,
 }
 
+/// The thread of one disk.
 struct Reader {
     path: String,
     slot_name: String,
@@ -41,6 +53,7 @@ struct Reader {
     open: Option<(Disk, u8)>,
     /// The disk has not been read in this boot, so a pill on it is cleared.
     is_new: bool,
+    /// The next [`Reading::cleared`].
     cleared: bool,
     is_armed: Arc<AtomicBool>,
     /// `SBD_STARTMODE=clean`: a pill that is found at the start is not cleared, and prevents the start.
@@ -56,18 +69,19 @@ pub fn start(
     inherited: Option<&Memory>,
     log: &Log,
 ) -> io::Result<Readers> {
-    let (to_feeder, readings) = sync_channel(16);
+    let (to_feeder, readings) = sync_channel(QUEUED_READINGS_MAX);
     let is_armed = Arc::new(AtomicBool::new(inherited.is_some()));
     for (disk, path) in settings.disks.iter().enumerate() {
-        let was_late = inherited.map(|memory| memory.late_disks.contains(&disk));
+        // The crashed feeder may have cleared a pill from a disk that did not count yet.
+        let is_late = inherited.is_some_and(|memory| memory.late_disks.contains(&disk));
         let reader = Reader {
             path: path.clone(),
             slot_name: slot_name.to_owned(),
             // Nodes that start together should not compete for one slot.
             preferred_slot: (node_id.wrapping_sub(1) % SLOTS_PER_DISK) as u8,
             open: None,
-            is_new: was_late != Some(false),
-            cleared: was_late == Some(true),
+            is_new: inherited.is_none() || is_late,
+            cleared: is_late,
             is_armed: is_armed.clone(),
             needs_clear_slot: settings.needs_clear_slot,
             log: log.clone(),
@@ -85,14 +99,15 @@ impl Reader {
         loop {
             let started = clock::mono_ms();
             let result = self.read().map_err(|error| format!("{}: {error}", self.path));
-            let error = result.clone().err();
+            let error = result.as_ref().err().cloned();
             if error != last_error {
                 self.log.warn(error.clone().unwrap_or_else(|| format!("{} can be read again", self.path)));
                 last_error = error;
             }
-            let pause_ms = result
-                .as_ref()
-                .map_or(RETRY_MS, |(timeouts, _)| timing::disk_interval_ms(timeouts.watchdog_s.max(1)));
+            let pause_ms = match &result {
+                Ok(content) => timing::disk_interval_ms(content.timeouts.watchdog_s.max(1)),
+                Err(_) => RETRY_MS,
+            };
             let cleared = result.is_ok() && std::mem::take(&mut self.cleared);
             if to_feeder.send(Reading { disk, started, cleared, result }).is_err() {
                 return;
@@ -101,8 +116,9 @@ impl Reader {
         }
     }
 
-    /// After an error the disk is opened again, because its path may lead to a new device.
-    fn read(&mut self) -> io::Result<(Timeouts, Command)> {
+    /// Reads the slot, and clears any message in it that must not be obeyed. After an error the disk is opened again,
+    /// because its path may lead to a new device.
+    fn read(&mut self) -> io::Result<DiskContent> {
         let (disk, index) = match self.open.take() {
             Some(open) => open,
             None => {
@@ -114,20 +130,24 @@ impl Reader {
         let timeouts = disk.header()?.timeouts;
         let slot = disk.slot(index)?.filter(|slot| slot.belongs_to(&self.slot_name));
         let slot = slot.ok_or_else(|| io::Error::other("this node's slot was overwritten"))?;
-        let mut command =
+        let mut message =
             slot.command.ok_or_else(|| io::Error::other("this node's slot has an unknown message"))?;
-        if command != Command::Clear {
-            self.log.warn(format!("{} has the message '{}' from {}", self.path, command.name(), slot.sender));
-            let is_stale_pill =
-                if self.is_armed.load(Ordering::SeqCst) { self.is_new } else { !self.needs_clear_slot };
-            // `exit` is not obeyed: the other nodes would still rely on this watchdog.
-            if !command.is_pill() || is_stale_pill {
-                self.cleared |= command.is_pill();
+        if message != Command::Clear {
+            self.log.warn(format!("{} has the message '{}' from {}", self.path, message.name(), slot.sender));
+            // Only pills are obeyed. After an `exit`, the other nodes would still rely on this watchdog.
+            if !message.is_pill() || self.clears_pills() {
+                self.cleared |= message.is_pill();
                 disk.clear(index)?;
-                command = Command::Clear;
+                message = Command::Clear;
             }
         }
-        (self.open, self.is_new) = (Some((disk, index)), false);
-        Ok((timeouts, command))
+        self.open = Some((disk, index));
+        self.is_new = false;
+        Ok(DiskContent { timeouts, message })
+    }
+
+    /// Whether a pill that is found now is taken to be from an earlier boot, and is cleared.
+    fn clears_pills(&self) -> bool {
+        if self.is_armed.load(Ordering::SeqCst) { self.is_new } else { !self.needs_clear_slot }
     }
 }

@@ -18,6 +18,7 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 
 /// A node process replaces a feeder with a lower [`State::version`].
 pub const VERSION: u32 = 1;
+/// Every record is padded to this size, so that a later write needs no more space.
 const RECORD_BYTES: usize = 4096;
 
 /// Written by the node process.
@@ -32,24 +33,30 @@ pub struct Grant {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct State {
-    /// Stays set if the feeder crashes, so that its successor continues with the announced settings.
+    /// The settings of an armed watchdog, and what the other nodes learn of them. This stays set if the feeder crashes,
+    /// so that its successor continues with the same settings.
     pub armed: Option<(Settings, Announcement)>,
     /// The node process whose grant the feeder has read.
     pub serves: Option<Process>,
     /// The reason why the feeder could not arm the watchdog.
     pub error: Option<String>,
+    /// The paths of the disks that cannot be read.
     pub lost_disks: Vec<String>,
     /// A poison pill has been read.
     pub fenced: bool,
     /// The state that a successor of this feeder continues from.
     pub memory: Memory,
-    /// 0 from a feeder that closes the device and never asks the kernel for a reset.
+    /// The feeder's [`VERSION`]. It is 0 for a feeder that closes the device and never asks the kernel for a reset.
     pub version: u32,
 }
 
 /// A file that holds one value as JSON, with a checksum that reveals a torn write.
-pub struct Record<T>(File, PhantomData<T>);
+pub struct Record<T> {
+    file: File,
+    value_type: PhantomData<T>,
+}
 
+/// Opens both records, and creates them if necessary.
 pub fn open(paths: &Paths) -> io::Result<(Record<Grant>, Record<State>)> {
     files::private_folder(&paths.watchdog(""))?;
     let open = |name| {
@@ -61,10 +68,14 @@ pub fn open(paths: &Paths) -> io::Result<(Record<Grant>, Record<State>)> {
             .mode(0o600)
             .open(paths.watchdog(name))
     };
-    Ok((Record(open("lease")?, PhantomData), Record(open("state")?, PhantomData)))
+    Ok((Record::new(open("lease")?), Record::new(open("state")?)))
 }
 
 impl<T: Serialize + DeserializeOwned> Record<T> {
+    fn new(file: File) -> Record<T> {
+        Record { file, value_type: PhantomData }
+    }
+
     pub fn write(&self, value: &T) -> io::Result<()> {
         let json = serde_json::to_string(value)?;
         let mut bytes = format!("{} {json}\n", md5_hex(json.as_bytes())).into_bytes();
@@ -72,40 +83,47 @@ impl<T: Serialize + DeserializeOwned> Record<T> {
             return Err(io::Error::other("the paths of the watchdog and its disks are too long"));
         }
         bytes.resize(RECORD_BYTES, b' ');
-        self.0.write_all_at(&bytes, 0)
+        self.file.write_all_at(&bytes, 0)
     }
 
     /// `None` if it was never written, or is being written.
     pub fn read(&self) -> Option<T> {
         let mut bytes = [0; RECORD_BYTES];
-        self.0.read_exact_at(&mut bytes, 0).ok()?;
+        self.file.read_exact_at(&mut bytes, 0).ok()?;
         let (digest, json) = str::from_utf8(&bytes).ok()?.lines().next()?.split_once(' ')?;
         serde_json::from_str(json).ok().filter(|_| md5_hex(json.as_bytes()) == digest)
     }
 }
 
-#[test]
-fn a_partly_written_record_is_not_read() {
-    let temp = tempfile::tempdir().unwrap();
-    let root = temp.path();
-    let paths = Paths::below(root);
-    let (record, _) = open(&paths).unwrap();
-    assert_eq!(record.read(), None);
-    let grant = Grant { by: Process::current(), lease: Lease { quorate_until: 1999, ..Lease::default() } };
-    record.write(&grant).unwrap();
-    assert_eq!(record.read(), Some(grant));
-    let torn = std::fs::read_to_string(paths.watchdog("lease")).unwrap().replace(":1999", ":2999");
-    std::fs::write(paths.watchdog("lease"), torn).unwrap();
-    assert_eq!(record.read(), None);
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-#[test]
-fn the_records_of_c8ab2d3_are_read() {
-    let paths = Paths::below(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/c8ab2d3"));
-    let file = |name| File::open(paths.watchdog(name)).unwrap();
-    let grant = Record::<Grant>(file("lease"), PhantomData).read().unwrap();
-    let state = Record::<State>(file("state"), PhantomData).read().unwrap();
-    assert!(grant.lease.quorate_until > 0 && !grant.lease.idle);
-    assert_eq!((state.serves, state.version), (Some(grant.by), 0));
-    assert_eq!(state.armed.unwrap().1, Announcement { timeout_s: 20, disks: 0, slot: "n1".to_owned() });
+    #[test]
+    fn a_partly_written_record_is_not_read() {
+        let temp = tempfile::tempdir().unwrap();
+        let root = temp.path();
+        let paths = Paths::below(root);
+        let (record, _) = open(&paths).unwrap();
+        assert_eq!(record.read(), None);
+        let grant =
+            Grant { by: Process::current(), lease: Lease { quorate_until: 1999, ..Lease::default() } };
+        record.write(&grant).unwrap();
+        assert_eq!(record.read(), Some(grant));
+        let torn = std::fs::read_to_string(paths.watchdog("lease")).unwrap().replace(":1999", ":2999");
+        std::fs::write(paths.watchdog("lease"), torn).unwrap();
+        assert_eq!(record.read(), None);
+    }
+
+    /// The fixture was recorded from the build c8ab2d3, from which docs/upgrading-older.md supports a rolling upgrade.
+    #[test]
+    fn the_records_of_an_older_feeder_are_read() {
+        let paths = Paths::below(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/c8ab2d3"));
+        let file = |name| File::open(paths.watchdog(name)).unwrap();
+        let grant = Record::<Grant>::new(file("lease")).read().unwrap();
+        let state = Record::<State>::new(file("state")).read().unwrap();
+        assert!(grant.lease.quorate_until > 0 && !grant.lease.idle);
+        assert_eq!((state.serves, state.version), (Some(grant.by), 0));
+        assert_eq!(state.armed.unwrap().1, Announcement { timeout_s: 20, disks: 0, slot: "n1".to_owned() });
+    }
 }

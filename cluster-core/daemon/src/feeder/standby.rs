@@ -34,6 +34,7 @@ pub(super) fn start(device: &Device, device_lock: &DeviceLock, node_id: u32, log
     let mut command = Command::new("/proc/self/exe");
     command.arg0("rhapsody-core").process_group(0);
     command.args(["watchdog-standby", &node_id.to_string(), &Process::current().to_string()]);
+    // The standby inherits the device as its stdin, and the lock as its stdout.
     command.stdin(device.as_fd().try_clone_to_owned()?).stdout(device_lock.0.try_clone()?);
     spawn("standby", move || {
         let mut last_exit = String::new();
@@ -52,8 +53,8 @@ pub(super) fn start(device: &Device, device_lock: &DeviceLock, node_id: u32, log
 pub fn await_end(feeder: Process) -> io::Result<(Device, DeviceLock)> {
     // With a name of its own, it survives a `killall rhapsody-core`.
     let _ = rustix::thread::set_name(c"sbd-standby");
-    let (device, lock) =
-        (io::stdin().as_fd().try_clone_to_owned()?, io::stdout().as_fd().try_clone_to_owned()?);
+    let device = io::stdin().as_fd().try_clone_to_owned()?;
+    let lock = io::stdout().as_fd().try_clone_to_owned()?;
     while let Some(pidfd) = feeder.watch() {
         let _ = poll(&mut [PollFd::new(&pidfd, PollFlags::IN)], None);
     }
