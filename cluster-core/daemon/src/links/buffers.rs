@@ -3,7 +3,8 @@
 use rustix::net::sockopt;
 use std::net::UdpSocket;
 
-pub const BYTES: usize = 2 << 20;
+/// The size of each socket's receive buffer, and of its send buffer.
+const BYTES: usize = 2 << 20;
 
 /// Requests buffers of [`BYTES`], and returns whether the socket has got them. The plain options are silently capped
 /// by `net.core.rmem_max` and `wmem_max`; the forcing ones are not, but need CAP_NET_ADMIN.

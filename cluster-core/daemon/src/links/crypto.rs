@@ -1,14 +1,18 @@
 //! The keys of the links: derivation with HKDF-SHA256, and sealing with AES-256-GCM, both from `ring`.
 
 use super::packet::{HEADER_BYTES, TAG_BYTES};
-use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
+use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hkdf;
 use sha2::{Digest, Sha256};
+
+/// The key length of AES-256-GCM.
+const KEY_BYTES: usize = 32;
 
 /// The settings that all nodes share: the authkey, and whether bodies are encrypted.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret {
     authkey: Vec<u8>,
+    /// Without encryption, packets are only authenticated.
     pub encrypted: bool,
 }
 
@@ -33,20 +37,22 @@ impl Secret {
         let mut purpose = info.concat();
         // Encrypted and merely authenticated packets never share a key.
         purpose.push(u8::from(self.encrypted));
-        let pseudo_random = hkdf::Salt::new(hkdf::HKDF_SHA256, &salt).extract(&self.authkey);
-        let parts = [purpose.as_slice()];
-        let mut bytes = [0; 32];
+        let pseudorandom_key = hkdf::Salt::new(hkdf::HKDF_SHA256, &salt).extract(&self.authkey);
+        let info_parts = [purpose.as_slice()];
+        let mut bytes = [0; KEY_BYTES];
         // Both fail only for lengths other than these constants.
-        let expanded = pseudo_random.expand(&parts, &AES_256_GCM).and_then(|okm| okm.fill(&mut bytes));
+        let expanded =
+            pseudorandom_key.expand(&info_parts, &AES_256_GCM).and_then(|okm| okm.fill(&mut bytes));
         let aead = expanded.and_then(|()| UnboundKey::new(&AES_256_GCM, &bytes));
         let aead = aead.expect("32 bytes is the key length of AES-256-GCM");
         Key { aead: LessSafeKey::new(aead), encrypted: self.encrypted }
     }
 }
 
+/// The nonce of a packet is its counter, padded with leading zeros.
 fn nonce(counter: u64) -> Nonce {
-    let mut bytes = [0; 12];
-    bytes[4..].copy_from_slice(&counter.to_be_bytes());
+    let mut bytes = [0; NONCE_LEN];
+    bytes[NONCE_LEN - size_of::<u64>()..].copy_from_slice(&counter.to_be_bytes());
     Nonce::assume_unique_for_key(bytes)
 }
 
@@ -87,10 +93,10 @@ impl Key {
     }
 }
 
-/// The hash of the cluster's name, as it appears in a header.
+/// The hash of the cluster's name, as it appears in a header: the first 8 bytes of its SHA-256.
 pub fn cluster_hash(name: &str) -> u64 {
     let digest = Sha256::digest(name.as_bytes());
-    digest.iter().take(8).fold(0, |hash, byte| hash << 8 | u64::from(*byte))
+    digest.iter().take(8).fold(0, |hash, byte| (hash << 8) | u64::from(*byte))
 }
 
 #[cfg(test)]
@@ -105,7 +111,7 @@ mod tests {
             let other = Secret::new(b"kez", encrypted).key(&[b"salt"], &[b"info"]);
             let header = [5; HEADER_BYTES];
             let packet = key.seal(&header, 7, b"the body");
-            assert_eq!(packet.windows(8).any(|w| w == b"the body"), !encrypted);
+            assert_eq!(packet.windows(8).any(|window| window == b"the body"), !encrypted);
             assert_eq!(same.open(&packet, 7).as_deref(), Some(&b"the body"[..]));
             assert_eq!(same.open(&packet, 8), None);
             assert_eq!(other.open(&packet, 7), None);
@@ -116,8 +122,12 @@ mod tests {
             }
             assert_eq!(same.open(&packet[..HEADER_BYTES + 3], 7), None);
         }
-        let (clear, hidden) = (Secret::new(b"key", false), Secret::new(b"key", true));
+    }
+
+    #[test]
+    fn an_unencrypted_packet_does_not_open_where_encryption_is_configured() {
+        let (clear, encrypted) = (Secret::new(b"key", false), Secret::new(b"key", true));
         let packet = clear.key(&[b"s"], &[b"i"]).seal(&[5; HEADER_BYTES], 7, b"");
-        assert_eq!(hidden.key(&[b"s"], &[b"i"]).open(&packet, 7), None);
+        assert_eq!(encrypted.key(&[b"s"], &[b"i"]).open(&packet, 7), None);
     }
 }

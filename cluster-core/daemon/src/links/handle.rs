@@ -3,10 +3,11 @@
 
 use super::crypto::Secret;
 use super::outlet::{Outlet, Route};
+use super::packet::Dropped;
 use super::session::Sessions;
-use super::thread::Runner;
+use super::thread::LinksThread;
 use rhapsody_node::config::CorosyncConf;
-use rhapsody_node::links::{Latency, PeerLinks, Routing};
+use rhapsody_node::links::{Latency, Link, PeerLinks, Routing};
 use rhapsody_node::{Beacon, Connectivity, NodeId};
 use rustix::event::{EventfdFlags, eventfd};
 use serde_json::{Value, json};
@@ -16,6 +17,8 @@ use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::OwnedFd;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
+
+const STACK_BYTES: usize = 256 << 10;
 
 /// Addresses of the nodes, by nodeid and link.
 pub type Addresses = BTreeMap<NodeId, Vec<Option<SocketAddr>>>;
@@ -39,11 +42,10 @@ impl Setup {
 
 /// An event from the links' thread to the event loop.
 pub enum LinkEvent {
+    /// The connectivity between the nodes has changed.
     Connectivity(Connectivity),
-    Datagram {
-        from: NodeId,
-        bytes: Vec<u8>,
-    },
+    /// Authenticated data from a peer.
+    Datagram { from: NodeId, bytes: Vec<u8> },
     /// A peer uses an authkey that the links do not have; it may be on the disk by now.
     UnknownKey,
     /// Two running machines have this node's identity.
@@ -52,6 +54,7 @@ pub enum LinkEvent {
     NewKey(Vec<u8>),
 }
 
+/// A command from the event loop to the links' thread. Each has a method of [`Links`].
 pub(super) enum LinkCommand {
     Advertise(Beacon),
     Addresses(Addresses),
@@ -61,7 +64,8 @@ pub(super) enum LinkCommand {
     Stop,
 }
 
-/// The links' thread uses only `try_lock` on these, so that a preempted holder cannot delay a heartbeat.
+/// The data that the links' thread shares with the event loop. The thread uses only `try_lock`, so that a preempted
+/// holder cannot delay a heartbeat.
 pub(super) struct Shared {
     pub commands: Mutex<Vec<LinkCommand>>,
     /// An eventfd that is written after a command was added.
@@ -78,6 +82,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub struct Links {
     shared: Arc<Shared>,
     outlet: Outlet,
+    /// The thread returns its sockets. `None` once it has been stopped.
     thread: Option<JoinHandle<Vec<Arc<UdpSocket>>>>,
 }
 
@@ -87,13 +92,16 @@ pub struct State {
     /// For each peer, whether each of its links is up.
     pub up: BTreeMap<NodeId, Vec<bool>>,
     /// The latency by peer and link.
-    pub latency: BTreeMap<(NodeId, usize), Latency>,
-    pub longest_silence_ms: BTreeMap<(NodeId, usize), u64>,
+    pub latency: BTreeMap<Link, Latency>,
+    /// The longest silence by peer and link.
+    pub longest_silence_ms: BTreeMap<Link, u64>,
     /// These links are down because they lose long datagrams.
-    pub drop_long: Vec<(NodeId, usize)>,
+    pub dropping_long: Vec<Link>,
+    /// The incarnation of each peer that has completed a handshake.
     pub incarnations: BTreeMap<NodeId, u64>,
     /// The number of dropped packets, by reason.
     pub dropped: BTreeMap<&'static str, u64>,
+    /// The numbers of packets, over all links.
     pub received: u64,
     pub sent: u64,
     pub send_errors: u64,
@@ -101,6 +109,7 @@ pub struct State {
     pub lost_in_queue: u64,
     /// For each link, whether its local address is bound.
     pub bound: Vec<bool>,
+    /// The thread has got real-time priority.
     pub real_time: bool,
     /// Peers that have not changed to the authkey of this node.
     pub on_former_key: Vec<NodeId>,
@@ -109,31 +118,28 @@ pub struct State {
 }
 
 impl State {
+    /// The statistics of the links, with the peers under their names.
     pub fn to_json(&self, name_of: impl Fn(NodeId) -> String) -> Value {
-        let peers: BTreeMap<String, Value> = self
-            .up
-            .iter()
-            .map(|(id, up)| {
-                let latency = |link| self.latency.get(&(*id, link)).copied().map(Latency::to_json);
-                let latency: Vec<_> = (0..up.len()).map(latency).collect();
-                let silences: Vec<_> =
-                    (0..up.len()).map(|link| self.longest_silence_ms.get(&(*id, link))).collect();
-                (
-                    name_of(*id),
-                    json!({
-                        "up": up, "incarnation": self.incarnations.get(id), "latency": latency,
-                        "longest_silence_ms": silences,
-                    }),
-                )
-            })
-            .collect();
-        let mut dropped: BTreeMap<&str, u64> =
-            super::packet::Dropped::ALL.iter().map(|reason| (reason.name(), 0)).collect();
+        let peers: BTreeMap<String, Value> =
+            self.up.iter().map(|(peer, up)| (name_of(*peer), self.peer_to_json(*peer, up))).collect();
+        // Every reason is listed, also if it has never occurred.
+        let mut dropped: BTreeMap<&str, u64> = Dropped::ALL.iter().map(|reason| (reason.name(), 0)).collect();
         dropped.extend(self.dropped.iter());
         json!({
             "peers": peers, "dropped": dropped, "received": self.received, "sent": self.sent,
             "send_errors": self.send_errors, "lost_in_queue": self.lost_in_queue,
             "bound": self.bound, "real_time": self.real_time, "small_buffers": self.small_buffers,
+        })
+    }
+
+    fn peer_to_json(&self, peer: NodeId, up: &[bool]) -> Value {
+        let links = || (0..up.len()).map(move |link| (peer, link));
+        let latency: Vec<_> =
+            links().map(|link| self.latency.get(&link).copied().map(Latency::to_json)).collect();
+        let silences: Vec<_> = links().map(|link| self.longest_silence_ms.get(&link)).collect();
+        json!({
+            "up": up, "incarnation": self.incarnations.get(&peer), "latency": latency,
+            "longest_silence_ms": silences,
         })
     }
 }
@@ -151,14 +157,15 @@ impl Links {
             routes: Mutex::default(),
             state: Mutex::default(),
         });
-        let runner = Runner::new(setup, shared.clone(), Box::new(to_node))?;
+        let links_thread = LinksThread::new(setup, shared.clone(), Box::new(to_node))?;
         let thread = std::thread::Builder::new()
             .name("links".to_owned())
-            .stack_size(256 << 10)
-            .spawn(move || runner.run())?;
+            .stack_size(STACK_BYTES)
+            .spawn(move || links_thread.run())?;
         Ok(Links { shared, outlet: Outlet::default(), thread: Some(thread) })
     }
 
+    /// Sends a datagram from the calling thread. It is dropped if the peer has no session yet.
     pub fn send(&mut self, to: NodeId, bytes: Vec<u8>) {
         let route = lock(&self.shared.routes).get(&to).cloned();
         if let Some(route) = route {
@@ -166,6 +173,7 @@ impl Links {
         }
     }
 
+    /// Sets the beacon that the heartbeats carry.
     pub fn advertise(&self, beacon: Beacon) {
         self.send_command(LinkCommand::Advertise(beacon));
     }
@@ -200,6 +208,7 @@ impl Links {
         self.send_command(LinkCommand::OfferSecret(secret));
     }
 
+    /// The state that the thread has last published, plus the packets that [`send`](Self::send) has sent.
     pub fn state(&self) -> State {
         let mut state = lock(&self.shared.state).clone();
         state.sent += self.outlet.sent;

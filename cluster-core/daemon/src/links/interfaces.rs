@@ -16,11 +16,15 @@ const RTMGRP_IPV6_IFADDR: u32 = 0x100;
 const PARTS_MAX: usize = 10_000;
 /// The limit of notifications that one call discards, so that a flood cannot block the caller.
 const DRAIN_MAX: usize = 1000;
+const NOTIFICATION_BYTES_MAX: usize = 8192;
+/// `NLMSG_ALIGNTO`: each message in a datagram begins at a multiple of this.
+const MESSAGE_ALIGNMENT: usize = 4;
 
 /// An address of this machine, and the network it is in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LocalAddress {
     pub address: IpAddr,
+    /// The prefix length of the network.
     pub prefix: u8,
     /// The interface already had an address in this network, as is usual for a virtual address.
     pub secondary: bool,
@@ -42,17 +46,7 @@ pub fn local_addresses() -> io::Result<BTreeSet<IpAddr>> {
 
 /// All addresses with their networks, in the kernel's order.
 pub fn locals() -> io::Result<Vec<LocalAddress>> {
-    let mut socket = Socket::new(NETLINK_ROUTE)?;
-    socket.bind_auto()?;
-    socket.connect(&SocketAddr::new(0, 0))?;
-    let mut header = NetlinkHeader::default();
-    header.flags = NLM_F_DUMP | NLM_F_REQUEST;
-    let request = RouteNetlinkMessage::GetAddress(AddressMessage::default());
-    let mut packet = NetlinkMessage::new(header, NetlinkPayload::from(request));
-    packet.finalize();
-    let mut bytes = vec![0; packet.header.length as usize];
-    packet.serialize(&mut bytes);
-    socket.send(&bytes, 0)?;
+    let socket = request_address_dump()?;
     let mut addresses = Vec::new();
     for _ in 0..PARTS_MAX {
         let (bytes, _) = socket.recv_from_full()?;
@@ -68,25 +62,40 @@ pub fn locals() -> io::Result<Vec<LocalAddress>> {
                 NetlinkPayload::Error(error) => return Err(error.to_io()),
                 _ => {}
             }
-            let length = (message.header.length as usize).next_multiple_of(4);
+            let length = (message.header.length as usize).next_multiple_of(MESSAGE_ALIGNMENT);
             rest = rest.get(length..).unwrap_or_default();
         }
     }
     Err(io::Error::other("the list of addresses does not end"))
 }
 
-/// On a point-to-point link, `Local` is this machine's address and `Address` is the peer's.
+/// Asks the kernel for all addresses. Returns the socket on which they arrive.
+fn request_address_dump() -> io::Result<Socket> {
+    let mut socket = Socket::new(NETLINK_ROUTE)?;
+    socket.bind_auto()?;
+    socket.connect(&SocketAddr::new(0, 0))?;
+    let mut header = NetlinkHeader::default();
+    header.flags = NLM_F_DUMP | NLM_F_REQUEST;
+    let request = RouteNetlinkMessage::GetAddress(AddressMessage::default());
+    let mut packet = NetlinkMessage::new(header, NetlinkPayload::from(request));
+    packet.finalize();
+    let mut bytes = vec![0; packet.header.length as usize];
+    packet.serialize(&mut bytes);
+    socket.send(&bytes, 0)?;
+    Ok(socket)
+}
+
 fn parse_address(message: &AddressMessage) -> Option<LocalAddress> {
-    let local_attribute = message.attributes.iter().find_map(|a| match a {
+    let local = message.attributes.iter().find_map(|attribute| match attribute {
         AddressAttribute::Local(address) => Some(*address),
         _ => None,
     });
-    let address = local_attribute.or_else(|| {
-        message.attributes.iter().find_map(|a| match a {
-            AddressAttribute::Address(address) => Some(*address),
-            _ => None,
-        })
-    })?;
+    let local_or_peer = message.attributes.iter().find_map(|attribute| match attribute {
+        AddressAttribute::Address(address) => Some(*address),
+        _ => None,
+    });
+    // On a point-to-point link, `Local` is this machine's address and `Address` is the peer's.
+    let address = local.or(local_or_peer)?;
     let secondary = message.header.flags.contains(AddressHeaderFlags::Secondary);
     Some(LocalAddress {
         address,
@@ -106,7 +115,7 @@ pub fn watch() -> io::Result<Socket> {
 
 /// Discards the pending notifications. Callers only need to know that something has changed.
 pub fn drain(socket: &Socket) {
-    let mut bytes = Vec::with_capacity(8192);
+    let mut bytes = Vec::with_capacity(NOTIFICATION_BYTES_MAX);
     for _ in 0..DRAIN_MAX {
         bytes.clear();
         if socket.recv(&mut bytes, 0).is_err() {

@@ -2,7 +2,7 @@
 //! it.
 
 use super::interfaces::LocalAddress;
-use anyhow::Context;
+use anyhow::bail;
 use rhapsody_conf::{Callers, Node, Search};
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
@@ -17,7 +17,8 @@ pub struct DiscoveryNetwork {
 }
 
 impl DiscoveryNetwork {
-    /// `previous` is this machine's last address in the network. It is used if the interface is not up yet.
+    /// Chooses this machine's address in the network of `search`. `previous` is the address that was chosen last time.
+    /// It is used if the interface is not up yet.
     pub fn find(
         search: Search,
         locals: &[LocalAddress],
@@ -28,21 +29,26 @@ impl DiscoveryNetwork {
             IpAddr::V4(address) if in_same_network(address, network, local.prefix) => Some((address, local)),
             _ => None,
         });
-        // Secondary addresses come last, because a virtual address may move to another node.
+        // An address that `bindnetaddr` names exactly is preferred, and then the previous one. Secondary addresses come
+        // last, because a virtual address may move to another node.
         let best = candidates.min_by_key(|(address, local)| {
             (*address != network, Some(*address) != previous, local.secondary)
         });
-        let best = best.map(|(address, local)| (address, Some(local.prefix)));
-        let (local_address, prefix) = best.or(previous.map(|address| (address, None))).with_context(|| {
-            let usable = locals.iter().filter(|local| local.address.is_ipv4() && !local.address.is_loopback());
-            let available: Vec<String> = usable.map(|local| format!("{}/{}", local.address, local.prefix)).collect();
-            format!(
-                "no address of this machine is in the network {network}, which `bindnetaddr` names; it has {}: \
-                 write the network of the cluster there",
-                if available.is_empty() { "none".to_owned() } else { available.join(", ") }
-            )
-        })?;
+        let (local_address, prefix) = match (best, previous) {
+            (Some((address, local)), _) => (address, Some(local.prefix)),
+            (None, Some(address)) => (address, None),
+            (None, None) => bail!(
+                "no address of this machine is in the network {network}, which `bindnetaddr` names; \
+                 it has {}: write the network of the cluster there",
+                list_usable_addresses(locals)
+            ),
+        };
         Ok(DiscoveryNetwork { local_address, prefix, search })
+    }
+
+    /// The port from which announcements are sent, and at which unicast ones arrive: the one below `mcastport`.
+    pub fn unicast_port(&self) -> u16 {
+        self.search.port - 1
     }
 
     /// Whether the node's address fits this network. A node that was discovered before `bindnetaddr` changed may not.
@@ -54,6 +60,12 @@ impl DiscoveryNetwork {
             (_, None) => true,
         })
     }
+}
+
+fn list_usable_addresses(locals: &[LocalAddress]) -> String {
+    let usable = locals.iter().filter(|local| local.address.is_ipv4() && !local.address.is_loopback());
+    let addresses: Vec<String> = usable.map(|local| format!("{}/{}", local.address, local.prefix)).collect();
+    if addresses.is_empty() { "none".to_owned() } else { addresses.join(", ") }
 }
 
 fn in_same_network(a: Ipv4Addr, b: Ipv4Addr, prefix: u8) -> bool {
@@ -70,7 +82,7 @@ impl fmt::Display for DiscoveryNetwork {
             }
             Callers::Broadcast => write!(f, "by broadcast from {}, port {port}/udp", self.local_address),
             Callers::Members(_) => {
-                write!(f, "among the members of {}, port {}/udp", self.local_address, port - 1)
+                write!(f, "among the members of {}, port {}/udp", self.local_address, self.unicast_port())
             }
         }
     }
@@ -86,24 +98,27 @@ mod tests {
         Conf::parse(&text).unwrap().searches().remove(0)
     }
 
-    #[test]
-    fn the_own_address_is_chosen_from_the_network() {
+    fn locals() -> [LocalAddress; 5] {
         let local = |address: &str, prefix, secondary| LocalAddress {
             address: address.parse().unwrap(),
             prefix,
             secondary,
             interface: 1,
         };
-        let locals = [
+        [
             local("127.0.0.1", 8, false),
             local("10.0.0.100", 24, true),
             local("10.0.0.7", 24, false),
             local("10.0.1.7", 24, false),
             local("fd00::1", 64, false),
-        ];
+        ]
+    }
+
+    #[test]
+    fn the_local_address_is_chosen_from_the_network() {
         let local_address = |network: &str, previous: Option<&str>| {
             let previous = previous.map(|text| text.parse().unwrap());
-            DiscoveryNetwork::find(search(network), &locals, previous)
+            DiscoveryNetwork::find(search(network), &locals(), previous)
                 .map(|found| found.local_address.to_string())
         };
         assert_eq!(local_address("10.0.0.0", None).unwrap(), "10.0.0.7");
@@ -116,8 +131,11 @@ mod tests {
         );
         let error = local_address("192.0.2.0", None).unwrap_err().to_string();
         assert!(error.contains("192.0.2.0") && error.contains("10.0.0.7/24"), "{error}");
+    }
 
-        let network = DiscoveryNetwork::find(search("10.0.1.0"), &locals, None).unwrap();
+    #[test]
+    fn a_network_holds_only_nodes_with_an_address_in_it() {
+        let network = DiscoveryNetwork::find(search("10.0.1.0"), &locals(), None).unwrap();
         let node =
             |address: &str| Node { id: 1, name: "a".into(), addresses: vec![(0, address.into())], votes: 1 };
         assert!(network.can_hold(&node("10.0.1.9")) && !network.can_hold(&node("10.0.0.9")));

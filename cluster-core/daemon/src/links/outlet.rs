@@ -16,9 +16,17 @@ pub(super) struct Route {
     pub routing: Routing,
     /// The links that are known to reach the peer, a bit for each.
     pub working: u8,
-    pub links: Vec<(usize, Arc<UdpSocket>, SocketAddr)>,
+    /// The links that have both a socket and an address of the peer.
+    pub links: Vec<RouteLink>,
 }
 
+pub(super) struct RouteLink {
+    pub number: usize,
+    pub socket: Arc<UdpSocket>,
+    pub peer_address: SocketAddr,
+}
+
+/// Sends datagrams along their routes, and counts them.
 #[derive(Default)]
 pub(super) struct Outlet {
     /// The number of datagrams sent to each peer, for `link_mode: rr`.
@@ -28,13 +36,14 @@ pub(super) struct Outlet {
 }
 
 impl Outlet {
-    /// A datagram that the socket does not accept counts as lost in the network.
+    /// Sends on the links that `link_mode` selects. A datagram that the socket does not accept counts as lost in the
+    /// network.
     pub fn send(&mut self, to: NodeId, route: &Route, bytes: &[u8]) {
         let count = self.sent_to.entry(to).or_default();
         *count = count.wrapping_add(1);
         let chosen = route.routing.choose(route.working, *count);
-        for (_, socket, address) in route.links.iter().filter(|(link, ..)| chosen & (1 << link) != 0) {
-            match socket.send_to(&route.key.seal(bytes), address) {
+        for link in route.links.iter().filter(|link| chosen & (1 << link.number) != 0) {
+            match link.socket.send_to(&route.key.seal(bytes), link.peer_address) {
                 Ok(_) => self.sent += 1,
                 Err(_) => self.errors += 1,
             }

@@ -1,18 +1,19 @@
 //! The header of every packet between nodes. It is sent in the clear and authenticated with the
 //! body; a receiver looks at nothing else before the authentication is done.
 //!
-//! | bytes | field |
-//! |---|---|
-//! | 4 | `RHAP` |
-//! | 1 | version |
-//! | 1 | kind |
-//! | 1 | 1: the body is encrypted, 0: only authenticated |
-//! | 1 | 0 |
-//! | 8 | hash of the cluster's name |
-//! | 4 + 4 | nodeid of the sender, of the receiver |
-//! | 8 | incarnation of the sender |
-//! | 16 | salt of the sender's incarnation |
-//! | 8 | counter: never used twice in an incarnation of the sender |
+//! | offset | bytes | field |
+//! |---|---|---|
+//! | 0 | 4 | `RHAP` |
+//! | 4 | 1 | version |
+//! | 5 | 1 | kind |
+//! | 6 | 1 | 1: the body is encrypted, 0: only authenticated |
+//! | 7 | 1 | 0 |
+//! | 8 | 8 | hash of the cluster's name |
+//! | 16 | 4 | nodeid of the sender |
+//! | 20 | 4 | nodeid of the receiver |
+//! | 24 | 8 | incarnation of the sender |
+//! | 32 | 16 | salt of the sender's incarnation |
+//! | 48 | 8 | counter: never used twice in an incarnation of the sender |
 //!
 //! All numbers are big-endian. The body follows, and then an authentication tag of 16 bytes.
 
@@ -21,11 +22,13 @@ pub const TAG_BYTES: usize = 16;
 pub const VERSION: u8 = 1;
 const MAGIC: [u8; 4] = *b"RHAP";
 
+/// What the body of a packet is. The discriminant is the byte in the header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {
     /// The handshake. No other packets are accepted from an incarnation that has no session yet.
     Hello = 0,
+    /// A heartbeat. One with an empty body is a probe for a new authkey.
     Heartbeat = 1,
     /// A datagram of the node's state machine.
     Data = 2,
@@ -34,6 +37,7 @@ pub enum Kind {
     Call = 3,
 }
 
+/// The variable fields of the table above.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Header {
     pub kind: Kind,
@@ -51,9 +55,11 @@ pub struct Header {
 pub enum Dropped {
     /// It is not a packet of this protocol.
     BadMagic,
+    /// It is too short for a header and a tag.
     Truncated,
-    /// This program does not support its version.
+    /// This program does not support its version or its kind.
     OtherVersion,
+    /// It has the hash of another cluster name.
     OtherCluster,
     /// The sender's nodeid is not in the nodelist, or is this node's own.
     UnknownSender,

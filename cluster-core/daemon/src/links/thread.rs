@@ -5,19 +5,23 @@
 //! loop acknowledges it, and the loop [sends](super::outlet) its own data.
 
 use super::handle::{Addresses, LinkCommand, LinkEvent, Setup, Shared, State};
-use super::outlet::Route;
+use super::outlet::{Route, RouteLink};
 use super::packet::{Dropped, Header, Kind};
-use super::{Secret, buffers, interfaces};
+use super::session::Opened;
+use super::sockets::open_missing;
+use super::{LINKS_MAX, Secret, interfaces};
+use crate::executor::timespec;
 use crate::{clock, sys};
 use rhapsody_node::heartbeat::Beat;
-use rhapsody_node::links::Echo;
+use rhapsody_node::links::{Echo, Link};
 use rhapsody_node::{Connectivity, NodeId};
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::event::{PollFd, PollFlags, poll};
 use std::collections::BTreeMap;
 use std::io;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::UdpSocket;
 use std::os::fd::AsFd;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The limit of packets read from one socket before the other sockets and the heartbeat are served.
 const ROUND_MAX: usize = 512;
@@ -28,63 +32,43 @@ const BACKOFF_MIN_MS: u64 = 20;
 const BACKOFF_MAX_MS: u64 = 200;
 /// Above all ordinary threads, and far below the feeder of the watchdog.
 const REAL_TIME_PRIORITY: i32 = 2;
-/// A set of links is a `u8` with one bit for each.
-const LINKS_MAX: usize = 8;
 /// The state and the routes are published no more often than this, unless a session or an address changes.
-const REPORT_MS: u64 = 20;
+const PUBLISH_INTERVAL_MS: u64 = 20;
 const PACKET_BYTES_MAX: usize = 2048;
 /// The shortest interval between reads of the authkey that packets with an unknown key can cause.
 const KEY_LOOKUP_MS: u64 = 100;
+/// The shortest interval between reports that two machines have the identity of one peer.
 const DUPLICATE_REPORT_MS: u64 = 60_000;
+/// How soon a connectivity report is offered again to a full queue.
+const UNSENT_RETRY_MS: u64 = 1;
 
-/// Fails if another program has bound one of this node's addresses.
-pub fn check_free(id: NodeId, addresses: &Addresses) -> io::Result<()> {
-    let local = addresses.get(&id).cloned().unwrap_or_default();
-    let mut sockets: Vec<Option<Arc<UdpSocket>>> = local.iter().map(|_| None).collect();
-    open_sockets(&local, &mut sockets, &mut State::default())
-}
-
-/// Opens the missing sockets. An address that is in use is an error. An absent address is not, because it may appear
-/// later.
-fn open_sockets(
-    local: &[Option<SocketAddr>],
-    sockets: &mut [Option<Arc<UdpSocket>>],
-    state: &mut State,
-) -> io::Result<()> {
-    let mut result = Ok(());
-    for (link, address) in local.iter().enumerate() {
-        let (Some(slot @ None), Some(address)) = (sockets.get_mut(link), address) else { continue };
-        match UdpSocket::bind(address) {
-            Ok(socket) => {
-                socket.set_nonblocking(true)?;
-                state.small_buffers |= !buffers::enlarge(&socket);
-                *slot = Some(Arc::new(socket));
-            }
-            Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
-                let text = format!("{address} (udp) is in use by another program; is Corosync running?");
-                result = Err(io::Error::new(error.kind(), text));
-            }
-            Err(_) => {}
-        }
-    }
-    result
-}
-
+/// Passes an event to the event loop, or gives it back if the queue is full.
 type ToNode = Box<dyn Fn(LinkEvent) -> Result<(), LinkEvent> + Send>;
 
-pub(super) struct Runner {
+/// The pause of a link after a send error.
+struct Backoff {
+    until: u64,
+    length_ms: u64,
+}
+
+/// The state of the thread. Times are milliseconds on the monotonic clock, and 0 makes a deadline due at once.
+pub(super) struct LinksThread {
     setup: Setup,
+    /// The socket of each link, while its local address is bound.
     sockets: Vec<Option<Arc<UdpSocket>>>,
-    /// For each link with a send error: the end of its pause, and the length of that pause.
-    backoff: BTreeMap<(NodeId, usize), (u64, u64)>,
+    backoff: BTreeMap<Link, Backoff>,
+    /// When the missing sockets are bound next.
     bind_at: u64,
-    report_at: u64,
+    /// When the routes and the state are published next.
+    publish_at: u64,
     interface_changes: Option<netlink_sys::Socket>,
     shared: Arc<Shared>,
     state: State,
     /// The authkey that the loop believes to be in use.
     reported_secret: Secret,
+    /// The earliest time for the next [`LinkEvent::UnknownKey`].
     key_lookup_at: u64,
+    /// The earliest time for the next [`LinkEvent::Duplicate`].
     duplicate_report_at: u64,
     /// A connectivity report that did not fit into the event loop's queue.
     unsent: Option<Connectivity>,
@@ -92,22 +76,22 @@ pub(super) struct Runner {
     to_node: ToNode,
 }
 
-impl Runner {
-    pub fn new(mut setup: Setup, shared: Arc<Shared>, to_node: ToNode) -> io::Result<Runner> {
-        let links = setup.addresses.values().map(Vec::len).max().unwrap_or(0);
+impl LinksThread {
+    pub fn new(mut setup: Setup, shared: Arc<Shared>, to_node: ToNode) -> io::Result<LinksThread> {
+        let link_count = count_links(&setup.addresses);
         let inherited = std::mem::take(&mut setup.inherited);
-        let bound = |link: usize| {
+        let inherited_socket = |link: usize| {
             let address = (*setup.local_addresses().get(link)?)?;
             inherited.iter().find(|socket| socket.local_addr().is_ok_and(|local| local == address)).cloned()
         };
-        let mut sockets: Vec<_> = (0..links).map(bound).collect();
+        let mut sockets: Vec<_> = (0..link_count).map(inherited_socket).collect();
         let mut state = State::default();
-        open_sockets(setup.local_addresses(), &mut sockets, &mut state)?;
-        Ok(Runner {
+        open_missing(setup.local_addresses(), &mut sockets, &mut state)?;
+        Ok(LinksThread {
             sockets,
             backoff: BTreeMap::new(),
             bind_at: 0,
-            report_at: 0,
+            publish_at: 0,
             interface_changes: interfaces::watch().ok(),
             shared,
             state,
@@ -121,18 +105,19 @@ impl Runner {
         })
     }
 
+    /// Runs until [`LinkCommand::Stop`]. Returns the sockets.
     pub fn run(mut self) -> Vec<Arc<UdpSocket>> {
         self.state.real_time = sys::real_time(REAL_TIME_PRIORITY).is_ok();
         while !self.stop {
             let now = clock::mono_ms();
             self.bind(now);
-            self.read(now);
+            self.receive(now);
             self.run_commands();
             let now = clock::mono_ms();
             self.send_heartbeats(now);
-            if now >= self.report_at {
+            if now >= self.publish_at {
                 self.ping();
-                self.report();
+                self.publish();
             }
             self.report_connectivity(now);
             if !self.stop {
@@ -150,11 +135,11 @@ impl Runner {
         }
         self.bind_at = now + BIND_RETRY_MS;
         // An address that another program has taken meanwhile is retried like a missing one.
-        let _ = open_sockets(self.setup.local_addresses(), &mut self.sockets, &mut self.state);
+        let _ = open_missing(self.setup.local_addresses(), &mut self.sockets, &mut self.state);
         self.state.bound = self.sockets.iter().map(Option::is_some).collect();
     }
 
-    fn read(&mut self, now: u64) {
+    fn receive(&mut self, now: u64) {
         let mut buffer = [0; PACKET_BYTES_MAX];
         for link in 0..self.sockets.len() {
             for _ in 0..ROUND_MAX {
@@ -173,25 +158,29 @@ impl Runner {
     }
 
     fn handle_packet(&mut self, now: u64, link: usize, packet: &[u8]) {
-        let opened = match self.setup.sessions.open(now, packet) {
-            Ok(opened) => opened,
+        match self.setup.sessions.open(now, packet) {
+            Ok(opened) => self.handle_opened(now, link, opened),
             Err(Dropped::WrongKey | Dropped::NewerKey) if now >= self.key_lookup_at => {
                 self.key_lookup_at = now + KEY_LOOKUP_MS;
                 let _ = (self.to_node)(LinkEvent::UnknownKey);
-                return;
             }
             Err(Dropped::Duplicate) if now >= self.duplicate_report_at => {
                 self.duplicate_report_at = now + DUPLICATE_REPORT_MS;
-                let _ = Header::read(packet)
-                    .map(|header| (self.to_node)(LinkEvent::Duplicate(header.sender)).is_ok());
-                return;
+                if let Ok(header) = Header::read(packet) {
+                    let _ = (self.to_node)(LinkEvent::Duplicate(header.sender));
+                }
             }
-            Err(_) => return,
-        };
+            // The sessions count all dropped packets.
+            Err(_) => {}
+        }
+    }
+
+    /// Handles an authentic packet. A heartbeat or data also ends the pause of the link on which it has arrived.
+    fn handle_opened(&mut self, now: u64, link: usize, opened: Opened) {
         let from = opened.from;
         if let Some(reply) = opened.reply {
             self.send_over(from, link, &reply);
-            self.report_at = 0;
+            self.publish_at = 0;
         }
         let peers = &mut self.setup.peers;
         match opened.kind {
@@ -199,9 +188,8 @@ impl Runner {
                 if opened.new_session {
                     self.state.incarnations.insert(from, opened.incarnation);
                     peers.on_session(from);
-                    self.report_at = 0;
+                    self.publish_at = 0;
                 }
-                return;
             }
             Kind::Call => {
                 let echo = Echo::decode(&opened.body);
@@ -209,23 +197,23 @@ impl Runner {
                 {
                     self.send_echo(from, link, reply);
                 }
-                return;
             }
             Kind::Heartbeat => {
                 let Some((heard_on, heartbeat)) = opened.body.split_first() else { return };
                 if peers.on_heartbeat(now, (from, link), *heard_on, Beat::read(heartbeat).as_ref()) {
                     // This heartbeat can make the peer a member, which must not show with its links down.
-                    self.report_at = 0;
+                    self.publish_at = 0;
                 }
+                self.backoff.remove(&(from, link));
             }
             Kind::Data => {
                 peers.on_data(now, (from, link));
                 if (self.to_node)(LinkEvent::Datagram { from, bytes: opened.body }).is_err() {
                     self.state.lost_in_queue += 1;
                 }
+                self.backoff.remove(&(from, link));
             }
         }
-        self.backoff.remove(&(from, link));
     }
 
     fn ping(&mut self) {
@@ -241,8 +229,9 @@ impl Runner {
     }
 
     fn run_commands(&mut self) {
-        let mut count = [0; 8];
-        let _ = rustix::io::read(&self.shared.wake, &mut count);
+        // Reading the eventfd resets it.
+        let mut wake_count = [0; size_of::<u64>()];
+        let _ = rustix::io::read(&self.shared.wake, &mut wake_count);
         let Ok(commands) = self.shared.commands.try_lock().map(|mut commands| std::mem::take(&mut *commands))
         else {
             return;
@@ -272,10 +261,10 @@ impl Runner {
 
     /// Applies new addresses. A link whose local address has changed gets a new socket.
     fn set_addresses(&mut self, addresses: Addresses) {
-        let links = addresses.values().map(Vec::len).max().unwrap_or(0);
-        self.sockets.resize_with(links, || None);
+        let link_count = count_links(&addresses);
+        self.sockets.resize_with(link_count, || None);
         let local = |addresses: &Addresses, link: usize| addresses.get(&self.setup.id)?.get(link).copied()?;
-        for link in 0..links {
+        for link in 0..link_count {
             if local(&addresses, link) != local(&self.setup.addresses, link) {
                 self.sockets[link] = None;
             }
@@ -287,12 +276,13 @@ impl Runner {
         self.backoff.clear();
         self.setup.addresses = addresses;
         // Publishes the routes again, because the old ones keep the former sockets open.
-        self.report();
-        (self.bind_at, self.report_at) = (0, 0);
+        self.publish();
+        (self.bind_at, self.publish_at) = (0, 0);
         self.bind(clock::mono_ms());
         self.setup.sessions.resend_hellos();
     }
 
+    /// Sends the hellos, the probes and the heartbeat that are due, each on every link.
     fn send_heartbeats(&mut self, now: u64) {
         let probes = self.setup.sessions.probes(now);
         for (to, packet) in self.setup.sessions.hellos(now).into_iter().chain(probes) {
@@ -328,21 +318,26 @@ impl Runner {
         }
     }
 
+    /// `None` for a peer without a session.
     fn route(&self, now: u64, to: NodeId) -> Option<Route> {
         let ends = self.sockets.iter().zip(self.setup.addresses.get(&to)?).take(LINKS_MAX).enumerate();
-        let links: Vec<_> =
-            ends.filter_map(|(link, (socket, address))| Some((link, socket.clone()?, (*address)?))).collect();
-        let usable = links.iter().fold(0, |mask, (link, ..)| mask | (1 << link));
+        let links: Vec<RouteLink> = ends
+            .filter_map(|(number, (socket, address))| {
+                Some(RouteLink { number, socket: socket.clone()?, peer_address: (*address)? })
+            })
+            .collect();
+        let usable = links.iter().fold(0_u8, |mask, link| mask | (1 << link.number));
         let working = usable & self.setup.peers.working(now, to);
         Some(Route { key: self.setup.sessions.data_key(to)?, routing: self.setup.routing, working, links })
     }
 
+    /// Sends a packet on one link, unless that link lacks an address or is paused.
     fn send_over(&mut self, to: NodeId, link: usize, packet: &[u8]) {
         let Some(Some(socket)) = self.sockets.get(link) else { return };
         let address = self.setup.addresses.get(&to).and_then(|links| links.get(link).copied().flatten());
         let Some(address) = address else { return };
         let now = clock::mono_ms();
-        if self.backoff.get(&(to, link)).is_some_and(|(until, _)| now < *until) {
+        if self.backoff.get(&(to, link)).is_some_and(|backoff| now < backoff.until) {
             return;
         }
         match socket.send_to(packet, address) {
@@ -357,29 +352,29 @@ impl Runner {
             // The interface is down, or the route or address is gone. The link pauses, for longer each time.
             Err(_) => {
                 self.state.send_errors += 1;
-                let backoff = self
-                    .backoff
-                    .get(&(to, link))
-                    .map_or(BACKOFF_MIN_MS, |(_, ms)| (ms * 2).min(BACKOFF_MAX_MS));
-                self.backoff.insert((to, link), (now + backoff, backoff));
+                let length_ms = match self.backoff.get(&(to, link)) {
+                    Some(last) => (last.length_ms * 2).min(BACKOFF_MAX_MS),
+                    None => BACKOFF_MIN_MS,
+                };
+                self.backoff.insert((to, link), Backoff { until: now + length_ms, length_ms });
             }
         }
     }
 
     /// Publishes the routes and the state. If their lock is held, that waits for the next round.
-    fn report(&mut self) {
+    fn publish(&mut self) {
         let now = clock::mono_ms();
         let peers = self.setup.addresses.keys().copied().filter(|id| *id != self.setup.id);
         if let Ok(mut routes) = self.shared.routes.try_lock() {
             *routes = peers.clone().filter_map(|id| Some((id, Arc::new(self.route(now, id)?)))).collect();
-            self.report_at = now + REPORT_MS;
+            self.publish_at = now + PUBLISH_INTERVAL_MS;
         }
         let (count, links) = (self.sockets.len().min(LINKS_MAX), &self.setup.peers);
         let to_flags = |up: u8| (0..count).map(|link| up & (1 << link) != 0).collect();
         self.state.up = peers.map(|id| (id, to_flags(links.up(now, id)))).collect();
         self.state.latency.clone_from(links.latencies());
         self.state.longest_silence_ms = links.longest_silences_ms(now).collect();
-        self.state.drop_long = links.dropping_long().collect();
+        self.state.dropping_long = links.dropping_long().collect();
         self.state.on_former_key = self.setup.sessions.on_former_key().collect();
         let secret = self.setup.sessions.secret();
         if *secret != self.reported_secret
@@ -394,32 +389,38 @@ impl Runner {
         }
     }
 
+    /// Sleeps until there is a command, a packet, a change of the interfaces or a deadline to handle.
     fn wait(&mut self) {
         let mut poll_fds = vec![PollFd::new(&self.shared.wake, PollFlags::IN)];
         if let Some(interface_changes) = &self.interface_changes {
             poll_fds.push(PollFd::from_borrowed_fd(interface_changes.as_fd(), PollFlags::IN));
         }
         poll_fds.extend(self.sockets.iter().flatten().map(|socket| PollFd::new(socket, PollFlags::IN)));
-        let bind = self.sockets.iter().any(Option::is_none).then_some(self.bind_at);
-        let retry = self.unsent.is_some().then(|| clock::mono_ms() + 1);
-        let deadline = [Some(self.setup.peers.deadline()), self.setup.sessions.hello_deadline(), bind, retry]
-            .into_iter()
-            .flatten()
-            .min();
-        let now = clock::mono_us();
-        let timeout = deadline.map(|at| {
-            let us = (at * 1000).saturating_sub(now);
-            Timespec { tv_sec: (us / 1_000_000) as i64, tv_nsec: (us % 1_000_000 * 1000) as i64 }
-        });
-        let _ = poll(&mut poll_fds, timeout.as_ref());
-        let changed = self.interface_changes.is_some()
-            && poll_fds.get(1).is_some_and(|wait| !wait.revents().is_empty());
-        if changed {
-            if let Some(interface_changes) = &self.interface_changes {
-                interfaces::drain(interface_changes);
-            }
+        let deadline_us = self.deadline() * 1000;
+        let timeout = timespec(Duration::from_micros(deadline_us.saturating_sub(clock::mono_us())));
+        let _ = poll(&mut poll_fds, Some(&timeout));
+        // If there is a netlink socket, it is the second descriptor.
+        if let Some(interface_changes) = &self.interface_changes
+            && !poll_fds[1].revents().is_empty()
+        {
+            interfaces::drain(interface_changes);
             self.bind_at = 0;
             self.backoff.clear();
         }
     }
+
+    fn deadline(&self) -> u64 {
+        let bind_at = self.sockets.iter().any(Option::is_none).then_some(self.bind_at);
+        let retry_at = self.unsent.is_some().then(|| clock::mono_ms() + UNSENT_RETRY_MS);
+        let heartbeat_at = self.setup.peers.deadline();
+        [self.setup.sessions.hello_deadline(), bind_at, retry_at]
+            .into_iter()
+            .flatten()
+            .fold(heartbeat_at, u64::min)
+    }
+}
+
+/// The number of links of the node that has the most.
+fn count_links(addresses: &Addresses) -> usize {
+    addresses.values().map(Vec::len).max().unwrap_or(0)
 }

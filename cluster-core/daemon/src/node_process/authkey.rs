@@ -37,16 +37,19 @@ pub fn read_as_0_1_0(paths: &Paths, conf: &Conf) -> anyhow::Result<Vec<u8>> {
     read_file(paths, defaults::KEYFILE, conf.settings().crypto.cipher != "none")
 }
 
+/// Reads a key file. A missing one yields [`NO_KEY`] unless it `is_required`.
 fn read_file(paths: &Paths, name: &str, is_required: bool) -> anyhow::Result<Vec<u8>> {
     let path = paths.at(name);
     let mut key = Vec::new();
-    match File::open(&path).and_then(|file| file.take(*KEY_BYTES.end() as u64 + 1).read_to_end(&mut key)) {
+    // One byte more than the limit reveals a file that is too long.
+    let read_limit = *KEY_BYTES.end() as u64 + 1;
+    match File::open(&path).and_then(|file| file.take(read_limit).read_to_end(&mut key)) {
         Ok(_) => check_length(key).with_context(|| path.display().to_string()),
         Err(error) if error.kind() == ErrorKind::NotFound && !is_required => Ok(NO_KEY.to_vec()),
         Err(error) => Err(error).with_context(|| {
             format!(
-                "cannot read the authkey {}, which `crypto_cipher` and `crypto_hash` need (copy it from another \
-                 node, or make one with corosync-keygen)",
+                "cannot read the authkey {}, which `crypto_cipher` and `crypto_hash` need \
+                 (copy it from another node, or make one with corosync-keygen)",
                 path.display()
             )
         }),
@@ -63,34 +66,38 @@ fn check_length(key: Vec<u8>) -> anyhow::Result<Vec<u8>> {
     Ok(key)
 }
 
+/// The key that the corosync.conf on this disk names. [`NO_KEY`] does not count, because a deleted key file must not
+/// admit nodes that have no key.
+fn key_on_disk(paths: &Paths) -> Option<Vec<u8>> {
+    let text = rhapsody_host::text_file::read_settings(paths.corosync_conf()).ok()?;
+    read(paths, &Conf::parse(&text).ok()?).ok().filter(|key| key != NO_KEY)
+}
+
 /// Reads the key on a thread, because the loop must not wait for a disk.
 pub struct KeyReader {
     requests: SyncSender<()>,
 }
 
 impl KeyReader {
+    /// Starts the thread. It sends [`LoopEvent::KeyChecked`] periodically.
     pub fn start(paths: Paths, to_loop: SyncSender<LoopEvent>) -> std::io::Result<KeyReader> {
         let (requests, waiting) = sync_channel(1);
         workers::spawn("authkey", STACK_BYTES, move || {
             loop {
-                let report = match waiting.recv_timeout(CHECK_INTERVAL) {
+                let to_event = match waiting.recv_timeout(CHECK_INTERVAL) {
                     Ok(()) => LoopEvent::KeyOnDisk,
                     Err(RecvTimeoutError::Timeout) => LoopEvent::KeyChecked,
                     Err(RecvTimeoutError::Disconnected) => return,
                 };
-                let conf = rhapsody_host::text_file::read_settings(paths.corosync_conf())
-                    .ok()
-                    .and_then(|text| Conf::parse(&text).ok());
-                let key = conf.and_then(|conf| read(&paths, &conf).ok());
-                // A deleted key file must not admit nodes that have no key.
-                if let Some(key) = key.filter(|key| key != NO_KEY) {
-                    let _ = to_loop.send(report(key));
+                if let Some(key) = key_on_disk(&paths) {
+                    let _ = to_loop.send(to_event(key));
                 }
             }
         })?;
         Ok(KeyReader { requests })
     }
 
+    /// Requests a [`LoopEvent::KeyOnDisk`]. Does not block.
     pub fn read_again(&self) {
         let _ = self.requests.try_send(());
     }
@@ -99,9 +106,9 @@ impl KeyReader {
 impl Shell {
     /// Whether a successor of this process would start with another key.
     pub fn has_other_key_on_disk(&self) -> bool {
-        let read = if self.setup.has_former_key { read_as_0_1_0 } else { read };
+        let read_key = if self.setup.has_former_key { read_as_0_1_0 } else { read };
         Conf::parse(&self.setup.text)
-            .is_ok_and(|conf| read(&self.paths, &conf).ok().as_ref() != Some(&self.setup.authkey))
+            .is_ok_and(|conf| read_key(&self.paths, &conf).ok().as_ref() != Some(&self.setup.authkey))
     }
 
     /// Records the key that the links have changed to.
@@ -121,29 +128,49 @@ impl Shell {
 mod tests {
     use super::*;
     use std::fs;
+    use tempfile::TempDir;
+
+    /// A directory that serves as the root, with an empty /etc/corosync.
+    fn root() -> (TempDir, Paths) {
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
+        fs::create_dir_all(paths.at("/etc/corosync")).unwrap();
+        (temp, paths)
+    }
+
+    fn conf(totem: &str) -> Conf {
+        Conf::parse(&format!("totem {{\n{totem}\n}}\n")).unwrap()
+    }
+
+    fn key(paths: &Paths, totem: &str) -> Result<Vec<u8>, String> {
+        read(paths, &conf(totem)).map_err(|error| format!("{error:#}"))
+    }
+
+    #[test]
+    fn a_key_is_required_only_with_a_cipher_or_a_hash() {
+        let (_root, paths) = root();
+        assert_eq!(key(&paths, "version: 2").unwrap(), NO_KEY);
+        for totem in ["crypto_hash: sha256", "secauth: on", "crypto_hash: sha256\nkeyfile: /missing"] {
+            assert!(key(&paths, totem).unwrap_err().contains("cannot read the authkey"), "{totem}");
+        }
+        assert_eq!(read_as_0_1_0(&paths, &conf("crypto_hash: sha256")).unwrap(), NO_KEY);
+    }
 
     #[test]
     fn corosync_conf_selects_the_source_of_the_key() {
-        let temp = tempfile::tempdir().unwrap();
-        let root = temp.path();
-        let paths = Paths::below(root);
-        fs::create_dir_all(paths.at("/etc/corosync")).unwrap();
-        fs::write(paths.at("/etc/corosync/other"), [2; 128]).unwrap();
-        let conf = |totem: &str| Conf::parse(&format!("totem {{\n{totem}\n}}\n")).unwrap();
-        let key = |totem: &str| read(&paths, &conf(totem)).map_err(|error| format!("{error:#}"));
-
-        assert_eq!(key("version: 2").unwrap(), NO_KEY);
-        for totem in ["crypto_hash: sha256", "secauth: on", "crypto_hash: sha256\nkeyfile: /missing"] {
-            assert!(key(totem).unwrap_err().contains("cannot read the authkey"), "{totem}");
-        }
-        assert_eq!(read_as_0_1_0(&paths, &conf("crypto_hash: sha256")).unwrap(), NO_KEY);
-
+        let (_root, paths) = root();
         fs::write(paths.corosync_authkey(), [1; 128]).unwrap();
-        assert_eq!(key("crypto_hash: sha256").unwrap(), [1; 128]);
-        assert_eq!(key("key: sixteen-characters").unwrap(), b"sixteen-characters");
-        assert_eq!(key("key: sixteen-characters\nkeyfile: /etc/corosync/other").unwrap(), [2; 128]);
-        assert!(key("key: short").unwrap_err().contains("too short"));
+        fs::write(paths.at("/etc/corosync/other"), [2; 128]).unwrap();
+        assert_eq!(key(&paths, "crypto_hash: sha256").unwrap(), [1; 128]);
+        assert_eq!(key(&paths, "key: sixteen-characters").unwrap(), b"sixteen-characters");
+        assert_eq!(key(&paths, "key: sixteen-characters\nkeyfile: /etc/corosync/other").unwrap(), [2; 128]);
+    }
+
+    #[test]
+    fn a_key_that_is_too_short_or_too_long_is_refused() {
+        let (_root, paths) = root();
+        assert!(key(&paths, "key: short").unwrap_err().contains("too short"));
         fs::write(paths.corosync_authkey(), [1; 4097]).unwrap();
-        assert!(key("version: 2").unwrap_err().contains("longer than"));
+        assert!(key(&paths, "version: 2").unwrap_err().contains("longer than"));
     }
 }

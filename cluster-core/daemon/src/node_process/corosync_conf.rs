@@ -2,7 +2,7 @@
 
 use super::setup::{self, Setup};
 use super::{Shell, authkey, discovery, now};
-use crate::links::{Addresses, Secret};
+use crate::links::{Addresses, LINKS_MAX, Secret};
 use crate::log;
 use crate::node_process::socket::ClientId;
 use anyhow::{Context, bail};
@@ -10,41 +10,37 @@ use rhapsody_conf::Conf;
 use rhapsody_host::{Paths, files};
 use rhapsody_node::NodeId;
 use rhapsody_node::config::CorosyncConf;
+use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 
 impl Shell {
     /// Handles a client's request to put this node's corosync.conf into force.
     pub fn reload(&mut self, client: ClientId, id: u64) -> Option<i32> {
-        match self.read_again() {
-            Ok(next) => {
-                // If the file has changed, the key is applied only after the members have accepted the file.
-                if next.text == self.setup.text {
-                    self.use_key(&next.authkey);
-                }
-                let (id, up) = (self.requests.open(client, id), self.links.state().up);
-                // For a peer: the set of links that are up, and the set of links that the new file leaves unchanged.
-                let links = |peer: NodeId| {
-                    let is_up =
-                        |link: usize| up.get(&peer).is_some_and(|links| links.get(link) == Some(&true));
-                    (
-                        link_mask(is_up),
-                        link_mask(|link| {
-                            link_endpoints(&next, peer, link) == link_endpoints(&self.setup, peer, link)
-                        }),
-                    )
-                };
-                self.driver.on_reload(now(), id, next.corosync(), links);
-                self.carry_out_effects()
-            }
+        let next = match self.read_for_reload() {
+            Ok(next) => next,
             Err(error) => {
                 self.refuse(client, id, format!("{error:#}"));
-                None
+                return None;
             }
+        };
+        // If the file has changed, the key is applied only after the members have accepted the file.
+        if next.text == self.setup.text {
+            self.use_key(&next.authkey);
         }
+        let request = self.requests.open(client, id);
+        let up = self.links.state().up;
+        let in_force = &self.setup;
+        let up_and_unchanged_links = |peer: NodeId| {
+            let is_up = |link: usize| up.get(&peer).is_some_and(|links| links.get(link) == Some(&true));
+            let is_unchanged = |link: usize| has_same_endpoints(in_force, &next, peer, link);
+            (link_mask(is_up), link_mask(is_unchanged))
+        };
+        self.driver.on_reload(now(), request, next.corosync(), up_and_unchanged_links);
+        self.carry_out_effects()
     }
 
     /// Reads the file from the disk. Fails if it has a change that a running cluster cannot apply.
-    fn read_again(&self) -> anyhow::Result<Setup> {
+    fn read_for_reload(&self) -> anyhow::Result<Setup> {
         let mut next = Setup::read(&self.paths, Some(&self.setup.name), &self.setup.text)?;
         // The version of a file without a nodelist also counts the nodes that were found.
         if next.networks.is_empty() {
@@ -69,10 +65,12 @@ impl Shell {
         }
     }
 
-    /// Applies the key that was read when this version of corosync.conf was written.
+    /// Applies the key that was read when this version of corosync.conf was written, if it is still in force.
     pub fn use_key_of(&mut self, version: u64, key: anyhow::Result<Vec<u8>>) {
+        if version != self.setup.version {
+            return;
+        }
         match key {
-            _ if version != self.setup.version => {}
             Ok(key) => self.use_key(&key),
             Err(error) => {
                 log::error(format!("{error:#}; the former key stays in use"));
@@ -104,31 +102,43 @@ impl Shell {
     fn addresses_of(&self, next: &Setup) -> Addresses {
         let mut addresses = next.addresses(false);
         for (id, links) in &mut addresses {
-            let known = self.addresses.get(id);
             for (link, address) in links.iter_mut().enumerate() {
-                let written = |setup: &Setup| setup.written.get(id)?.get(link)?.clone();
-                let port = next.ports.get(link).copied();
-                if address.is_none()
-                    && written(next) == written(&self.setup)
-                    && let Some(mut old) = known.and_then(|links| links.get(link).copied().flatten())
-                {
-                    old.set_port(port.unwrap_or(old.port()));
-                    *address = Some(old);
+                if address.is_none() {
+                    *address = self.address_in_use(next, *id, link);
                 }
             }
         }
         addresses
     }
+
+    /// The address that a node's link has now, with the port of `next`. `None` if `next` names another host.
+    fn address_in_use(&self, next: &Setup, node: NodeId, link: usize) -> Option<SocketAddr> {
+        if written_address(next, node, link) != written_address(&self.setup, node, link) {
+            return None;
+        }
+        let mut address = self.addresses.get(&node)?.get(link).copied().flatten()?;
+        if let Some(port) = next.ports.get(link) {
+            address.set_port(*port);
+        }
+        Some(address)
+    }
 }
 
 /// The links for which `contains` is true, with one bit for each.
 fn link_mask(contains: impl Fn(usize) -> bool) -> u8 {
-    (0..8).filter(|link| contains(*link)).fold(0, |mask, link| mask | 1 << link)
+    (0..LINKS_MAX).filter(|link| contains(*link)).fold(0, |mask, link| mask | (1 << link))
 }
 
-/// The addresses of a link as they are written, and its port.
-fn link_endpoints(setup: &Setup, peer: NodeId, link: usize) -> ([Option<&String>; 2], Option<&u16>) {
-    ([setup.id, peer].map(|id| setup.written.get(&id)?.get(link)?.as_ref()), setup.ports.get(link))
+/// The address or host name of a node's link, as the file has it.
+fn written_address(setup: &Setup, node: NodeId, link: usize) -> Option<&str> {
+    setup.written.get(&node)?.get(link)?.as_deref()
+}
+
+/// Whether two files give the link to a peer the same port, and the same addresses at both ends.
+fn has_same_endpoints(old: &Setup, new: &Setup, peer: NodeId, link: usize) -> bool {
+    written_address(old, old.id, link) == written_address(new, new.id, link)
+        && written_address(old, peer, link) == written_address(new, peer, link)
+        && old.ports.get(link) == new.ports.get(link)
 }
 
 /// Writes the file, unless the one on disk is at least as new. This waits for the disk, so the loop never calls it.
@@ -150,7 +160,7 @@ pub(super) fn store(paths: &Paths, corosync: &CorosyncConf) -> anyhow::Result<()
 }
 
 /// Returns the text with the version that `decide` chooses from the written version and whether a setting has
-/// changed.
+/// changed. If it chooses the version in force, the result is the text in force.
 fn with_version(text: &str, in_force: &str, decide: impl Fn(u64, bool) -> u64) -> anyhow::Result<String> {
     let (mut new, old) = (Conf::parse(text)?, Conf::parse(in_force)?);
     let settings = |conf: &Conf| {
@@ -162,6 +172,7 @@ fn with_version(text: &str, in_force: &str, decide: impl Fn(u64, bool) -> u64) -
         version if version == old.config_version() => in_force.to_owned(),
         version if version == new.config_version() => text.to_owned(),
         version => {
+            // This sets the version that follows the given one.
             new.succeed(version - 1);
             new.to_text()
         }

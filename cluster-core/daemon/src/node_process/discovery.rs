@@ -26,6 +26,7 @@ pub fn discovered_nodes(text: &str) -> Option<Found> {
     Found::of(&Conf::parse(text).ok()?)
 }
 
+/// Writes the list of discovered nodes to the disk.
 pub fn store(paths: &Paths, found: &Found) -> anyhow::Result<()> {
     let path = paths.found_nodes();
     files::write_whole(&path, found.to_text().as_bytes(), 0o644)
@@ -35,19 +36,27 @@ pub fn store(paths: &Paths, found: &Found) -> anyhow::Result<()> {
 /// Whether the nodes or their names have to be found. A cluster that release 0.1.0 has run with a nodelist without
 /// names has stored the addresses as names, and keeps them.
 pub fn is_needed(paths: &Paths, conf: &Conf) -> bool {
-    let has_configuration = || {
-        let mut files = std::fs::read_dir(paths.cib()).into_iter().flatten().flatten();
-        files.any(|file| file.path().extension().is_some_and(|extension| extension == "xml"))
-    };
     let is_named_by_address = || {
         !conf.values("nodelist.node.nodeid").is_empty()
             && !paths.found_nodes().exists()
-            && has_configuration()
+            && has_stored_cib(paths)
     };
     !conf.searches().is_empty() && !is_named_by_address()
 }
 
-/// Builds the initial setup from this machine and the nodes that were discovered earlier.
+fn has_stored_cib(paths: &Paths) -> bool {
+    let mut entries = std::fs::read_dir(paths.cib()).into_iter().flatten().flatten();
+    entries.any(|entry| entry.path().extension().is_some_and(|extension| extension == "xml"))
+}
+
+/// This machine as a node, and the networks in which it looks for the others.
+struct LocalNode {
+    node: Node,
+    networks: Vec<DiscoveryNetwork>,
+}
+
+/// Builds the initial setup from this machine and the nodes that were discovered earlier. The node's `name` defaults
+/// to the host name.
 pub fn initial_setup(paths: &Paths, conf: &Conf, name: Option<&str>) -> anyhow::Result<Setup> {
     setup::refuse_errors(conf)?;
     let stored =
@@ -56,64 +65,81 @@ pub fn initial_setup(paths: &Paths, conf: &Conf, name: Option<&str>) -> anyhow::
         stored.and_then(|text| discovered_nodes(&String::from_utf8_lossy(&text))).unwrap_or_default();
     let name = name.map_or_else(setup::host_name, str::to_owned);
     let locals = interfaces::locals().context("cannot read the addresses of this machine")?;
-    let (local_node, networks) = match conf.settings().nodes {
-        listed if listed.is_empty() => in_network(conf, name, &locals, &mut found)?,
-        listed => in_nodelist(conf, &listed, name, &locals, &mut found)?,
+    let nodelist = conf.settings().nodes;
+    let LocalNode { node, networks } = if nodelist.is_empty() {
+        identify_by_network(conf, name, &locals, &mut found)?
+    } else {
+        identify_by_nodelist(conf, &nodelist, name, &locals, &mut found)?
     };
-    let (id, name) = (local_node.id, local_node.name.clone());
-    found.stand(local_node);
-    let setup = setup::parse(&conf.with_found(&found).canonical())?;
+    let (id, name) = (node.id, node.name.clone());
+    found.stand(node);
+    let setup = setup_with(conf, &found)?;
     Ok(Setup { id, name, networks, ..setup })
+}
+
+/// The settings of a corosync.conf, completed with the discovered nodes.
+fn setup_with(conf: &Conf, found: &Found) -> anyhow::Result<Setup> {
+    setup::parse(&conf.with_found(found).canonical())
 }
 
 /// Identifies this node by its addresses in the networks of `bindnetaddr`. Drops the nodes of other networks from
 /// `found`.
-fn in_network(
+fn identify_by_network(
     conf: &Conf,
     name: String,
     locals: &[LocalAddress],
     found: &mut Found,
-) -> anyhow::Result<(Node, Vec<DiscoveryNetwork>)> {
-    let previous = found.nodes.iter().find(|node| node.name == name);
+) -> anyhow::Result<LocalNode> {
+    let previous_entry = found.nodes.iter().find(|node| node.name == name);
     let networks = conf.searches().into_iter().map(|search| {
-        let previous = previous.and_then(|node| node.address(search.link)?.parse().ok());
-        DiscoveryNetwork::find(search, locals, previous)
+        let previous_address = previous_entry.and_then(|node| node.address(search.link)?.parse().ok());
+        DiscoveryNetwork::find(search, locals, previous_address)
     });
     let networks = networks.collect::<anyhow::Result<Vec<DiscoveryNetwork>>>()?;
     found.nodes.retain(|node| networks.iter().all(|network| network.can_hold(node)));
     let id = networks.first().map_or(0, |network| conf.derived_id(network.local_address));
     let addresses =
         networks.iter().map(|network| (network.search.link, network.local_address.to_string())).collect();
-    Ok((Node { id, name, addresses, votes: 1 }, networks))
+    Ok(LocalNode { node: Node { id, name, addresses, votes: 1 }, networks })
 }
 
 /// Finds this node's entry in a nodelist that lacks names. Drops the nodes whose entries have changed from `found`.
-fn in_nodelist(
+fn identify_by_nodelist(
     conf: &Conf,
-    listed: &[Node],
+    nodelist: &[Node],
     name: String,
     locals: &[LocalAddress],
     found: &mut Found,
-) -> anyhow::Result<(Node, Vec<DiscoveryNetwork>)> {
-    let is_entry_of = |entry: &Node, node: &Node| Node { name: node.name.clone(), ..entry.clone() } == *node;
-    found.nodes.retain(|node| listed.iter().any(|entry| is_entry_of(entry, node)));
-    let address = |entry: &Node| entry.address(0)?.parse::<Ipv4Addr>().ok();
+) -> anyhow::Result<LocalNode> {
+    found.nodes.retain(|node| nodelist.iter().any(|entry| differs_only_in_name(entry, node)));
     let is_local = |entry: &&Node| {
-        address(entry).is_some_and(|local_address| locals.iter().any(|local| local.address == local_address))
+        first_address(entry).is_some_and(|address| locals.iter().any(|local| local.address == address))
     };
     // The entry of the last start comes first, because its interface may not be up yet.
     let was_local = |entry: &&Node| found.nodes.iter().any(|node| node.id == entry.id && node.name == name);
-    let entry = listed.iter().find(was_local).or_else(|| listed.iter().find(is_local));
+    let entry = nodelist.iter().find(was_local).or_else(|| nodelist.iter().find(is_local));
     let (entry, local_address) = entry
-        .and_then(|entry| Some((entry, address(entry)?)))
+        .and_then(|entry| Some((entry, first_address(entry)?)))
         .context("this machine is in no nodelist entry: none of the addresses is here")?;
-    let name = if entry.address(0) == Some(&entry.name) { name } else { entry.name.clone() };
+    // An entry without a `name` is named by its address.
+    let is_unnamed = entry.address(0) == Some(&entry.name);
+    let name = if is_unnamed { name } else { entry.name.clone() };
     let networks =
         conf.searches().into_iter().map(|search| DiscoveryNetwork { local_address, prefix: None, search });
-    Ok((Node { name, ..entry.clone() }, networks.collect()))
+    Ok(LocalNode { node: Node { name, ..entry.clone() }, networks: networks.collect() })
 }
 
-/// Starts the discovery of other nodes, if corosync.conf needs it.
+fn differs_only_in_name(entry: &Node, node: &Node) -> bool {
+    Node { name: node.name.clone(), ..entry.clone() } == *node
+}
+
+/// The `ring0_addr` of an entry, if it is an IPv4 address.
+fn first_address(entry: &Node) -> Option<Ipv4Addr> {
+    entry.address(0)?.parse().ok()
+}
+
+/// Starts the discovery of other nodes, if corosync.conf needs it. A node that would have quorum alone first waits
+/// for others, and adds them to `setup`.
 pub fn search(
     paths: &Paths,
     setup: &mut Setup,
@@ -123,7 +149,7 @@ pub fn search(
         return Ok(None);
     };
     let to_loop = to_loop.clone();
-    let searching = Discovery::start(
+    let discovery = Discovery::start(
         setup.id,
         &setup.cluster_name,
         Secret::new(&setup.authkey, setup.encrypted),
@@ -133,12 +159,13 @@ pub fn search(
     )?;
     let conf = Conf::parse(&rhapsody_host::text_file::read_settings(paths.corosync_conf())?)?;
     let has_nodelist = !conf.settings().nodes.is_empty();
-    if found.nodes.len() < 2 && setup.quorum.expected_votes < 2 && !has_nodelist {
+    let has_quorum_alone = found.nodes.len() < 2 && setup.quorum.expected_votes < 2;
+    if has_quorum_alone && !has_nodelist {
         log::info("corosync.conf lists no nodes, and one vote is enough: looking for others first");
-        found = searching.wait_for_other_node(FIRST_START_WAIT);
-        let next = setup::parse(&conf.with_found(&found).canonical())?;
+        found = discovery.wait_for_other_node(FIRST_START_WAIT);
+        let next = setup_with(&conf, &found)?;
         *setup = next.with_identity_of(setup);
-        searching.set_in_force(Some(found.clone()));
+        discovery.set_in_force(Some(found.clone()));
     }
     // The list is stored even without a new node, because this machine's address may have changed. With a nodelist,
     // `is_needed` depends on the file.
@@ -147,14 +174,15 @@ pub fn search(
     {
         log::error(format!("{error:#}"));
     }
-    Ok(Some(searching))
+    Ok(Some(discovery))
 }
 
 impl Shell {
     /// Handles a new list of discovered nodes.
     pub fn handle_found(&mut self, found: Found) -> Option<i32> {
-        match self.with_found(found) {
-            Ok(corosync) => self.handle(Input::Found(Box::new(corosync?))),
+        match self.corosync_conf_with(found) {
+            Ok(Some(corosync)) => self.handle(Input::Found(Box::new(corosync))),
+            Ok(None) => None,
             Err(error) => {
                 log::error(format!("cannot use the discovered nodes: {error:#}"));
                 None
@@ -162,17 +190,19 @@ impl Shell {
         }
     }
 
-    /// This node's corosync.conf with the discovered nodes, and with a higher version than the one in force.
-    fn with_found(&self, mut found: Found) -> anyhow::Result<Option<CorosyncConf>> {
+    /// This node's corosync.conf with the discovered nodes, and with a higher version than the one in force. `None` if
+    /// the file no longer uses discovery.
+    fn corosync_conf_with(&self, mut found: Found) -> anyhow::Result<Option<CorosyncConf>> {
         let text = rhapsody_host::text_file::read_settings(self.paths.corosync_conf())?;
         let conf = Conf::parse(&text)?;
         if conf.searches().is_empty() {
             return Ok(None);
         }
+        // The version of the completed file is the sum of both.
         found.version = found.version.max((self.setup.version + 1).saturating_sub(conf.config_version()));
         let names: Vec<&str> = found.nodes.iter().map(|node| node.name.as_str()).collect();
         log::info(format!("nodes that found each other: {}", names.join(", ")));
-        Ok(Some(setup::parse(&conf.with_found(&found).canonical())?.corosync()))
+        Ok(Some(setup_with(&conf, &found)?.corosync()))
     }
 }
 

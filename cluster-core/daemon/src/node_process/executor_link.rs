@@ -3,7 +3,7 @@
 //! If the executor dies, this starts a successor, which adopts the node process and all running operations. A stalled
 //! executor is killed first.
 
-use super::LoopEvent;
+use super::{LoopEvent, workers};
 use crate::executor::protocol::{FRAME_BYTES_MAX, KnownOperation, Run, ToExecutor, ToNode};
 use crate::log;
 use anyhow::{Context, bail};
@@ -16,19 +16,22 @@ use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::mpsc::{Sender, SyncSender, channel};
+use std::sync::mpsc::{Receiver, Sender, SyncSender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
 /// How long a connection to an executor is retried before another one is started.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const CONNECT_RETRY_INTERVAL: Duration = Duration::from_millis(2);
+/// The pause before another successor is started, if the last one could not be reached.
+const SUCCESSOR_RETRY_INTERVAL: Duration = Duration::from_millis(100);
+/// The time that the writing thread gets to send `Leave` before this process exits.
+const LEAVE_GRACE: Duration = Duration::from_millis(20);
 const STACK_BYTES: usize = 256 << 10;
 
+/// Sends requests to the executor. Its messages arrive as [`LoopEvent::Executor`].
 pub struct ExecutorLink {
-    socket: PathBuf,
-    program: PathBuf,
-    args: Vec<String>,
+    launcher: Launcher,
     to_loop: SyncSender<LoopEvent>,
     /// The executor at the other end of the connection.
     process: Option<Process>,
@@ -49,6 +52,7 @@ pub struct Greeting {
 }
 
 impl ExecutorLink {
+    /// Connects to the running executor. `args` are the arguments for its successors.
     pub fn connect(
         socket: &Path,
         args: &[String],
@@ -56,9 +60,7 @@ impl ExecutorLink {
     ) -> anyhow::Result<(ExecutorLink, Greeting)> {
         let program = std::env::current_exe().context("cannot find my own program")?;
         let mut link = ExecutorLink {
-            socket: socket.to_owned(),
-            program,
-            args: args.to_vec(),
+            launcher: Launcher { program, args: args.to_vec(), socket: socket.to_owned() },
             to_loop,
             process: None,
             writer: None,
@@ -88,6 +90,7 @@ impl ExecutorLink {
         self.send(ToExecutor::Cancel { id });
     }
 
+    /// Stores a value for the next node process. `None` deletes it.
     pub fn remember(&mut self, key: String, value: Option<String>) {
         match &value {
             Some(value) => self.values.insert(key.clone(), value.clone()),
@@ -100,7 +103,7 @@ impl ExecutorLink {
     pub fn leave(&mut self, detach: bool) {
         self.send(ToExecutor::Leave { detach });
         self.writer = None;
-        thread::sleep(Duration::from_millis(20));
+        thread::sleep(LEAVE_GRACE);
     }
 
     fn send(&self, message: ToExecutor) {
@@ -109,33 +112,17 @@ impl ExecutorLink {
         }
     }
 
+    /// Starts the threads that write to and read from a new connection.
     fn attach(&mut self, stream: UnixStream) -> anyhow::Result<()> {
         self.connection += 1;
         let peer = rustix::net::sockopt::socket_peercred(&stream)?;
         self.process = Process::of(peer.pid.as_raw_nonzero().get().unsigned_abs());
         let connection = self.connection;
-        let (writer, waiting) = channel::<ToExecutor>();
-        let out = stream.try_clone()?;
-        thread::Builder::new().name("executor-out".to_owned()).stack_size(STACK_BYTES).spawn(move || {
-            // An operation takes about eight messages, and each write wakes the executor.
-            let mut out = BufWriter::new(out);
-            for first in &waiting {
-                let mut queued = std::iter::once(first).chain(waiting.try_iter());
-                if queued.any(|message| frame::write(&mut out, &message).is_err()) || out.flush().is_err() {
-                    break;
-                }
-            }
-        })?;
+        let (writer, queue) = channel();
+        let outgoing = stream.try_clone()?;
+        workers::spawn("executor-out", STACK_BYTES, move || write_messages(outgoing, &queue))?;
         let to_loop = self.to_loop.clone();
-        thread::Builder::new().name("executor".to_owned()).stack_size(STACK_BYTES).spawn(move || {
-            let mut stream = BufReader::new(stream);
-            while let Ok(message) = frame::read_bounded::<ToNode>(&mut stream, FRAME_BYTES_MAX) {
-                if to_loop.send(LoopEvent::Executor(message)).is_err() {
-                    return;
-                }
-            }
-            let _ = to_loop.send(LoopEvent::ExecutorGone { connection });
-        })?;
+        workers::spawn("executor", STACK_BYTES, move || read_messages(stream, connection, &to_loop))?;
         self.writer = Some(writer);
         Ok(())
     }
@@ -154,35 +141,8 @@ impl ExecutorLink {
         }
         self.writer = None;
         log::error("the executor is gone; starting its successor");
-        let (program, args, socket) = (self.program.clone(), self.args.clone(), self.socket.clone());
-        let to_loop = self.to_loop.clone();
-        let builder = thread::Builder::new().name("successor".to_owned()).stack_size(STACK_BYTES);
-        let started = builder.spawn(move || {
-            loop {
-                let successor = Command::new(&program)
-                    .arg("--successor")
-                    .args(&args)
-                    .process_group(0)
-                    .stdin(Stdio::null())
-                    .stdout(Stdio::null())
-                    .spawn();
-                if let Err(error) = &successor {
-                    log::error(format!("cannot start {}: {error}", program.display()));
-                }
-                match connect_within(&socket, CONNECT_TIMEOUT) {
-                    Ok((stream, greeting)) => {
-                        let _ = to_loop.send(LoopEvent::ExecutorBack { stream, greeting });
-                        // The successor is a child of this process, and must be reaped if it exits.
-                        if let Ok(mut child) = successor {
-                            let _ = child.wait();
-                        }
-                        return;
-                    }
-                    Err(error) => log::error(format!("no executor: {error:#}")),
-                }
-                thread::sleep(Duration::from_millis(100));
-            }
-        });
+        let (launcher, to_loop) = (self.launcher.clone(), self.to_loop.clone());
+        let started = workers::spawn("successor", STACK_BYTES, move || launcher.run_successor(&to_loop));
         if let Err(error) = started {
             // Without the thread, only a restart of the core can recover from this.
             log::error(format!("cannot start a thread: {error}"));
@@ -203,12 +163,77 @@ impl ExecutorLink {
         for key in greeting.remembered.keys().filter(|key| !self.values.contains_key(*key)) {
             self.send(ToExecutor::Remember { key: key.clone(), value: None });
         }
-        let known: Vec<u64> = greeting.operations.iter().map(|known| known.id).collect();
-        for run in self.pending.values().filter(|run| !known.contains(&run.id)) {
+        let adopted_ids: Vec<u64> = greeting.operations.iter().map(|operation| operation.id).collect();
+        for run in self.pending.values().filter(|run| !adopted_ids.contains(&run.id)) {
             self.send(ToExecutor::Run(Box::new(run.clone())));
         }
         greeting.operations
     }
+}
+
+/// How a successor of the executor is started and reached.
+#[derive(Clone)]
+struct Launcher {
+    program: PathBuf,
+    args: Vec<String>,
+    socket: PathBuf,
+}
+
+impl Launcher {
+    /// Starts successors until one can be reached, and passes the connection to the loop. Returns when that successor
+    /// has exited.
+    fn run_successor(&self, to_loop: &SyncSender<LoopEvent>) {
+        loop {
+            let successor = Command::new(&self.program)
+                .arg("--successor")
+                .args(&self.args)
+                .process_group(0)
+                .stdin(Stdio::null())
+                .stdout(Stdio::null())
+                .spawn();
+            if let Err(error) = &successor {
+                log::error(format!("cannot start {}: {error}", self.program.display()));
+            }
+            match connect_within(&self.socket, CONNECT_TIMEOUT) {
+                Ok((stream, greeting)) => {
+                    let _ = to_loop.send(LoopEvent::ExecutorBack { stream, greeting });
+                    // The successor is a child of this process, and must be reaped if it exits.
+                    if let Ok(mut child) = successor {
+                        let _ = child.wait();
+                    }
+                    return;
+                }
+                Err(error) => log::error(format!("no executor: {error:#}")),
+            }
+            thread::sleep(SUCCESSOR_RETRY_INTERVAL);
+        }
+    }
+}
+
+/// Writes the queued messages in batches, because an operation takes about eight and each write wakes the executor.
+fn write_messages(stream: UnixStream, queue: &Receiver<ToExecutor>) {
+    let mut out = BufWriter::new(stream);
+    for first in queue {
+        for message in std::iter::once(first).chain(queue.try_iter()) {
+            if frame::write(&mut out, &message).is_err() {
+                return;
+            }
+        }
+        if out.flush().is_err() {
+            return;
+        }
+    }
+}
+
+/// Passes the executor's messages to the loop, and finally the end of the connection with this number.
+fn read_messages(stream: UnixStream, connection: u64, to_loop: &SyncSender<LoopEvent>) {
+    let mut stream = BufReader::new(stream);
+    while let Ok(message) = frame::read_bounded::<ToNode>(&mut stream, FRAME_BYTES_MAX) {
+        if to_loop.send(LoopEvent::Executor(message)).is_err() {
+            return;
+        }
+    }
+    let _ = to_loop.send(LoopEvent::ExecutorGone { connection });
 }
 
 fn connect_within(socket: &Path, timeout: Duration) -> anyhow::Result<(UnixStream, Greeting)> {

@@ -17,14 +17,20 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 const ARMING_TIMEOUT: Duration = Duration::from_secs(30);
+const ARMING_POLL: Duration = Duration::from_millis(5);
 
+/// The connection to the feeder, through the [shared] files.
 pub struct FeederLink {
     grants: Record<Grant>,
     states: Record<State>,
+    /// The feeder's state when it first served this process. Only `lost_disks` and `version` are updated.
     state: State,
     this_process: Process,
+    /// Names the running feeder.
     pid_file: PathBuf,
+    /// Starts a feeder.
     command: Command,
+    /// The feeder, if this process has started it.
     child: Option<Child>,
     /// The settings of sbd that have no effect.
     ignored: Vec<String>,
@@ -40,22 +46,20 @@ impl FeederLink {
         }
         let (grants, states) = shared::open(paths)?;
         let pid_file = paths.watchdog("pid");
-        // A feeder with an error only keeps a refused device from firing.
         let state = states.read().unwrap_or_default();
+        // A feeder with an error only keeps a refused device from firing.
         let is_armed = state.armed.is_some() || (state.error.is_none() && lock::owner(&pid_file).is_some());
         // The sbd daemon cannot be stopped, and has the device until the next boot.
         if !is_armed && (!is_enabled || sbd::is_running()) {
             return Ok(None);
         }
-        let mut command = Command::new(std::env::current_exe()?);
-        command.args(["watchdog", node, &node_id.to_string()]).process_group(0).current_dir("/");
-        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        let command = feeder_command(node, node_id)?;
         // The lease of the last process ends here, because it may be the long one of a detached node.
-        let last = grants.read().filter(|_| is_armed).map_or(Lease::RELEASED, |grant| grant.lease);
+        let last_lease = grants.read().filter(|_| is_armed).map_or(Lease::RELEASED, |grant| grant.lease);
         let this_process = Process::current();
         grants.write(&Grant {
             by: this_process,
-            lease: Lease { idle: last.idle, reset: last.reset, ..Lease::RELEASED },
+            lease: Lease { idle: last_lease.idle, reset: last_lease.reset, ..Lease::RELEASED },
         })?;
         let mut link = FeederLink {
             grants,
@@ -72,6 +76,7 @@ impl FeederLink {
         Ok(Some(link))
     }
 
+    /// Waits until a feeder has read the grant of this process. Fails if it could not arm the watchdog.
     fn await_feeder(&mut self) -> anyhow::Result<()> {
         let begun = Instant::now();
         while begun.elapsed() < ARMING_TIMEOUT {
@@ -80,13 +85,14 @@ impl FeederLink {
                 return self.state.error.take().map_or(Ok(()), |error| Err(anyhow::Error::msg(error)));
             }
             self.ensure_feeder().context("cannot start the feeder")?;
-            std::thread::sleep(Duration::from_millis(5));
+            std::thread::sleep(ARMING_POLL);
         }
         bail!("the feeder does not answer")
     }
 
-    /// Returns true if it had to start a feeder.
+    /// Starts a feeder if none runs. Returns true if it had to.
     fn ensure_feeder(&mut self) -> std::io::Result<bool> {
+        // Reaps a child that has exited.
         self.child.take_if(|child| !matches!(child.try_wait(), Ok(None)));
         let is_missing = self.child.is_none() && lock::owner(&self.pid_file).is_none();
         if is_missing {
@@ -95,14 +101,13 @@ impl FeederLink {
         Ok(is_missing)
     }
 
-    /// Ending a feeder feeds the watchdog, so this waits for a time at which feeding is allowed.
+    /// Kills a feeder of an earlier version. That feeds the watchdog, so it is done only while feeding is allowed.
     fn end_outdated_feeder(&mut self, lease: &Lease) {
-        let reads_disks = || {
-            let state = self.states.read().filter(|state| state.lost_disks.is_empty() && !state.fenced);
-            state.and_then(|state| state.armed).is_some_and(|(_, armed)| !armed.is_diskless())
-        };
-        if self.state.version >= shared::VERSION || !(clock::mono_ms() < lease.quorate_until || reads_disks())
-        {
+        if self.state.version >= shared::VERSION {
+            return;
+        }
+        let may_feed = clock::mono_ms() < lease.quorate_until || self.has_only_clear_disks();
+        if !may_feed {
             return;
         }
         self.state.version = shared::VERSION;
@@ -110,6 +115,13 @@ impl FeederLink {
             log::info("replacing the watchdog's feeder of an earlier version");
             feeder.signal(Signal::KILL);
         }
+    }
+
+    /// Whether the feeder uses disks, can read all of them, and has found no poison pill.
+    fn has_only_clear_disks(&self) -> bool {
+        let Some(state) = self.states.read() else { return false };
+        let has_disks = state.armed.is_some_and(|(_, armed)| !armed.is_diskless());
+        has_disks && state.lost_disks.is_empty() && !state.fenced
     }
 
     /// Passes a lease to the feeder, and restarts the feeder if it has ended.
@@ -127,6 +139,7 @@ impl FeederLink {
         }
     }
 
+    /// What the other nodes must know about this node's watchdog.
     pub fn announcement(&self) -> Option<Announcement> {
         self.state.armed.as_ref().map(|(_, armed)| armed.clone())
     }
@@ -150,6 +163,7 @@ impl FeederLink {
         join_or_none(&self.ignored)
     }
 
+    /// The paths of the disks that the feeder cannot read, as the value of a node attribute.
     pub fn lost_disks(&mut self) -> Option<String> {
         if let Some(state) = self.states.read() {
             self.state.lost_disks = state.lost_disks;
@@ -158,6 +172,13 @@ impl FeederLink {
     }
 }
 
-fn join_or_none(paths: &[String]) -> Option<String> {
-    (!paths.is_empty()).then(|| paths.join(";"))
+fn feeder_command(node: &str, node_id: u32) -> std::io::Result<Command> {
+    let mut command = Command::new(std::env::current_exe()?);
+    command.args(["watchdog", node, &node_id.to_string()]).process_group(0).current_dir("/");
+    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    Ok(command)
+}
+
+fn join_or_none(items: &[String]) -> Option<String> {
+    (!items.is_empty()).then(|| items.join(";"))
 }

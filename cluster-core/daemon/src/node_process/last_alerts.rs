@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Shell {
+    /// Runs the queued alerts in place of the loop, until none is left or [`TIMEOUT`] has passed.
     pub(super) fn deliver_last_alerts(&mut self) {
         let deadline = Instant::now() + TIMEOUT;
         while self.alerts.pending() > 0 {

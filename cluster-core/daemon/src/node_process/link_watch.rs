@@ -5,6 +5,7 @@ use super::Shell;
 use crate::links::interfaces::interface_of;
 use crate::links::packet::Dropped;
 use rhapsody_node::NodeId;
+use rhapsody_node::links::Link;
 use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -14,22 +15,29 @@ const LINKS_DOWN_ATTRIBUTE: &str = "#links-down";
 /// The node attribute with the state of each link to each peer: `n2/eth1/up n2/eth2/dead`.
 const LINKS_ATTRIBUTE: &str = "#links";
 const CHECK_INTERVAL_MS: u64 = 1000;
+/// The shortest interval between warnings of another authkey.
 const WARNING_INTERVAL_MS: u64 = 600_000;
 /// A shorter silence of a link is not reported.
 const SILENCE_MIN_MS: u64 = 5000;
 /// Fewer packets with another authkey between two checks cause no warning.
 const WRONG_KEY_PACKETS_MIN: u64 = 3;
 
+/// For each peer, whether each of its links is up. `None` stands for a link that is not configured.
+type PeerLinkStates = BTreeMap<NodeId, Vec<Option<bool>>>;
+
+/// What has been reported about the links so far.
 #[derive(Default)]
 pub struct LinkWatch {
+    /// The time of the next check.
     check_at: u64,
     /// The number of packets with another authkey at the last check.
     wrong_key_packets: u64,
     /// Packets with another authkey are not reported again before this time.
     next_warning_at: u64,
-    silent: BTreeMap<(NodeId, usize), Silent>,
+    /// The links that are down while their peer is reachable.
+    silent: BTreeMap<Link, Silent>,
     /// Links that are known to lose long datagrams.
-    drop_long: Vec<(NodeId, usize)>,
+    dropping_long: Vec<Link>,
     /// The interface of each local address. It is looked up only once, because the loop must not wait for the kernel.
     interfaces: BTreeMap<IpAddr, Option<String>>,
 }
@@ -39,11 +47,19 @@ struct Silent {
     is_reported: bool,
 }
 
+/// A link that has to be reported as down, or as up again.
 #[derive(Debug, PartialEq)]
-pub struct Change {
-    pub peer: NodeId,
-    pub link: usize,
-    pub up: bool,
+struct Change {
+    peer: NodeId,
+    link: usize,
+    up: bool,
+}
+
+/// A link of this node.
+struct LocalLink {
+    number: usize,
+    /// `None` until its address has been bound.
+    interface: Option<String>,
 }
 
 impl LinkWatch {
@@ -51,9 +67,8 @@ impl LinkWatch {
         self.check_at
     }
 
-    /// Returns the links whose reported state changes. `peers` has the state of each link, or `None` if it is not
-    /// configured.
-    pub fn check(&mut self, now: u64, peers: &BTreeMap<NodeId, Vec<Option<bool>>>) -> Vec<Change> {
+    /// Returns the links whose reported state changes.
+    fn check(&mut self, now: u64, peers: &PeerLinkStates) -> Vec<Change> {
         self.check_at = now + CHECK_INTERVAL_MS;
         let mut changes = Vec::new();
         // A peer with no working link is lost, and membership reports that.
@@ -78,26 +93,28 @@ impl LinkWatch {
 
     /// Whether to warn of packets with another authkey. `count` is their total so far. A few are normal during a
     /// change of the key.
-    pub fn should_warn_of_wrong_key(&mut self, now: u64, count: u64) -> bool {
-        let exceeds_threshold =
-            count >= std::mem::replace(&mut self.wrong_key_packets, count) + WRONG_KEY_PACKETS_MIN;
-        let is_due = exceeds_threshold && now >= self.next_warning_at;
+    fn should_warn_of_wrong_key(&mut self, now: u64, count: u64) -> bool {
+        let last_count = std::mem::replace(&mut self.wrong_key_packets, count);
+        let is_due = count >= last_count + WRONG_KEY_PACKETS_MIN && now >= self.next_warning_at;
         if is_due {
             self.next_warning_at = now + WARNING_INTERVAL_MS;
         }
         is_due
     }
 
-    /// The value of [`LINKS_ATTRIBUTE`], from this node's `links` and their interfaces. There is none for a single
+    /// The value of [`LINKS_ATTRIBUTE`], from the ids and names of the `peers`. There is none for a single
     /// link, which is up whenever its peer is online. The loss of a node must not change the value, or its transition
     /// would be computed twice.
-    fn links_attribute(&self, peers: &[(NodeId, &str)], links: &[(usize, Option<String>)]) -> Option<String> {
+    fn links_attribute(&self, peers: &[(NodeId, &str)], links: &[LocalLink]) -> Option<String> {
         let mut words = Vec::new();
-        for (link, interface) in links {
-            let is_alone = links.iter().filter(|(_, other)| other == interface).count() == 1;
-            let name = interface.clone().filter(|_| is_alone).unwrap_or_else(|| format!("link{link}"));
+        for link in links {
+            let is_shared = links.iter().filter(|other| other.interface == link.interface).count() > 1;
+            let name = match &link.interface {
+                Some(interface) if !is_shared => interface.clone(),
+                _ => format!("link{}", link.number),
+            };
             for (peer, node) in peers {
-                let is_dead = self.silent.get(&(*peer, *link)).is_some_and(|silent| silent.is_reported);
+                let is_dead = self.silent.get(&(*peer, link.number)).is_some_and(|silent| silent.is_reported);
                 words.push(format!("{node}/{name}/{}", if is_dead { "dead" } else { "up" }));
             }
         }
@@ -105,7 +122,7 @@ impl LinkWatch {
     }
 
     /// The numbers of the links that were reported as down, without duplicates.
-    pub fn down(&self) -> Vec<usize> {
+    fn links_down(&self) -> Vec<usize> {
         let mut links: Vec<usize> =
             self.silent.iter().filter(|(_, silent)| silent.is_reported).map(|((_, link), _)| *link).collect();
         links.sort_unstable();
@@ -119,48 +136,76 @@ impl Shell {
     pub fn check_links(&mut self, now_ms: u64) {
         let state = self.links.state();
         let wrong_key_packets = state.dropped.get(Dropped::WrongKey.name()).copied().unwrap_or(0);
+        self.report_wrong_key(now_ms, wrong_key_packets);
+        self.report_links_dropping_long(&state.dropping_long);
+        let peers = self.configured_link_states(state.up);
+        for change in self.link_watch.check(now_ms, &peers) {
+            self.report_link_change(&change);
+        }
+        self.publish_link_attributes(&state.bound);
+    }
+
+    fn report_wrong_key(&mut self, now_ms: u64, wrong_key_packets: u64) {
         if self.link_watch.should_warn_of_wrong_key(now_ms, wrong_key_packets) {
             let text = "another node does not have the authkey of this one, and they cannot connect: copy \
                         /etc/corosync/authkey from a node that works, and start the cluster there again";
             self.event(text.to_owned(), EventData::WrongAuthkey {});
         }
-        let already_reported = std::mem::replace(&mut self.link_watch.drop_long, state.drop_long.clone());
-        for (peer, link) in state.drop_long.iter().filter(|link| !already_reported.contains(link)) {
-            let node = self.setup.nodes.iter().find(|node| node.id == *peer).map_or("", |node| &node.name);
+    }
+
+    /// Reports the links that have begun to lose long datagrams since the last check.
+    fn report_links_dropping_long(&mut self, links: &[Link]) {
+        let already_reported = std::mem::replace(&mut self.link_watch.dropping_long, links.to_vec());
+        for &(peer, link) in links.iter().filter(|link| !already_reported.contains(link)) {
+            let node = self.link_peer_name(peer);
             let text = format!(
                 "link {link} to {node} loses long datagrams and counts as down; check the MTU along its path"
             );
-            self.event(text, EventData::Link { node: node.to_owned(), link: *link, up: false });
+            self.event(text, EventData::Link { node, link, up: false });
         }
-        let mut up = state.up;
-        let own_addresses = self.setup.written.get(&self.setup.id);
-        let peers = self.setup.written.iter().filter_map(|(id, peer_addresses)| {
-            let up = up.remove(id)?;
-            let is_configured = |link| {
-                [own_addresses, Some(peer_addresses)]
-                    .iter()
-                    .flatten()
-                    .all(|links| links.get(link).is_some_and(Option::is_some))
+    }
+
+    fn report_link_change(&mut self, change: &Change) {
+        let Change { peer, link, up } = *change;
+        let node = self.link_peer_name(peer);
+        let text = if up {
+            format!("link {link} to {node} is up again")
+        } else {
+            let port = self.setup.ports.get(link).copied().unwrap_or_default();
+            format!("link {link} to {node} is down (udp port {port})")
+        };
+        self.event(text, EventData::Link { node, link, up });
+    }
+
+    /// Empty for a node that is no longer in the nodelist.
+    fn link_peer_name(&self, peer: NodeId) -> String {
+        self.setup.nodes.iter().find(|node| node.id == peer).map(|node| node.name.clone()).unwrap_or_default()
+    }
+
+    /// Restricts `up` to the configured peers, and to the links that have an address at both ends.
+    fn configured_link_states(&self, up: BTreeMap<NodeId, Vec<bool>>) -> PeerLinkStates {
+        let local_addresses = self.setup.written.get(&self.setup.id);
+        let has_address =
+            |addresses: &[Option<String>], link: usize| matches!(addresses.get(link), Some(Some(_)));
+        let mut peers = PeerLinkStates::new();
+        for (peer, links) in up {
+            let Some(peer_addresses) = self.setup.written.get(&peer) else { continue };
+            let is_configured = |link: usize| {
+                has_address(peer_addresses, link)
+                    && local_addresses.is_none_or(|local| has_address(local, link))
             };
-            Some((
-                *id,
-                up.into_iter().enumerate().map(|(link, up)| is_configured(link).then_some(up)).collect(),
-            ))
-        });
-        for change in self.link_watch.check(now_ms, &peers.collect()) {
-            let node =
-                self.setup.nodes.iter().find(|node| node.id == change.peer).map_or("", |node| &node.name);
-            let (link, port) = (change.link, self.setup.ports.get(change.link).copied().unwrap_or_default());
-            let text = if change.up {
-                format!("link {link} to {node} is up again")
-            } else {
-                format!("link {link} to {node} is down (udp port {port})")
-            };
-            self.event(text, EventData::Link { node: node.to_owned(), link, up: change.up });
+            let states =
+                links.into_iter().enumerate().map(|(link, is_up)| is_configured(link).then_some(is_up));
+            peers.insert(peer, states.collect());
         }
-        let down: Vec<String> = self.link_watch.down().iter().map(usize::to_string).collect();
+        peers
+    }
+
+    /// Sets [`LINKS_DOWN_ATTRIBUTE`] and [`LINKS_ATTRIBUTE`]. `bound` has, for each link, whether its address is bound.
+    fn publish_link_attributes(&mut self, bound: &[bool]) {
+        let down: Vec<String> = self.link_watch.links_down().iter().map(usize::to_string).collect();
         let down = (!down.is_empty()).then(|| down.join(" "));
-        let links = self.own_links(&state.bound);
+        let links = self.local_links(bound);
         let others = self.setup.nodes.iter().filter(|node| node.id != self.setup.id);
         let others: Vec<_> = others.map(|node| (node.id, node.name.as_str())).collect();
         for (name, value) in [
@@ -175,8 +220,8 @@ impl Shell {
         }
     }
 
-    /// The numbers of this node's links, with the interface of each address that could be bound.
-    fn own_links(&mut self, bound: &[bool]) -> Vec<(usize, Option<String>)> {
+    /// The links that have an address on this node. Looks up the interfaces of the addresses that are newly bound.
+    fn local_links(&mut self, bound: &[bool]) -> Vec<LocalLink> {
         let interfaces = &mut self.link_watch.interfaces;
         let mut links = Vec::new();
         for (link, address) in self.addresses.get(&self.setup.id).into_iter().flatten().enumerate() {
@@ -184,7 +229,7 @@ impl Shell {
             if bound.get(link) == Some(&true) {
                 interfaces.entry(address).or_insert_with(|| interface_of(address));
             }
-            links.push((link, interfaces.get(&address).cloned().flatten()));
+            links.push(LocalLink { number: link, interface: interfaces.get(&address).cloned().flatten() });
         }
         links
     }
@@ -194,22 +239,42 @@ impl Shell {
 mod tests {
     use super::*;
 
+    const UP: Option<bool> = Some(true);
+    const DOWN: Option<bool> = Some(false);
+    const NOT_CONFIGURED: Option<bool> = None;
+
+    fn links_to_n2(states: [Option<bool>; 2]) -> PeerLinkStates {
+        BTreeMap::from([(2, states.to_vec())])
+    }
+
     #[test]
     fn a_silent_link_is_reported_once_while_another_one_works() {
         let mut watch = LinkWatch::default();
-        let peers = |up: [Option<bool>; 2]| BTreeMap::from([(2, up.to_vec())]);
-        let change = |up| vec![Change { peer: 2, link: 1, up }];
-        let broken = peers([Some(true), Some(false)]);
-        assert_eq!(watch.check(0, &broken), []);
-        assert_eq!(watch.check(5000, &broken), change(false));
-        assert_eq!((watch.check(9000, &broken), watch.down()), (vec![], vec![1]));
-        assert_eq!((watch.check(10_000, &peers([Some(true); 2])), watch.down()), (change(true), vec![]));
-        assert!(!watch.should_warn_of_wrong_key(0, 2) && watch.should_warn_of_wrong_key(1000, 9));
-        assert!(!watch.should_warn_of_wrong_key(2000, 19) && watch.should_warn_of_wrong_key(700_000, 29));
-        // The peer is lost, or does not have the link.
-        for peers in [peers([Some(false); 2]), peers([Some(true), None])] {
-            assert_eq!((watch.check(20_000, &peers), watch.check(30_000, &peers)), (vec![], vec![]));
+        let degraded = links_to_n2([UP, DOWN]);
+        assert_eq!(watch.check(0, &degraded), []);
+        assert_eq!(watch.check(SILENCE_MIN_MS, &degraded), [Change { peer: 2, link: 1, up: false }]);
+        assert_eq!(watch.check(9000, &degraded), []);
+        assert_eq!(watch.links_down(), [1]);
+        assert_eq!(watch.check(10_000, &links_to_n2([UP, UP])), [Change { peer: 2, link: 1, up: true }]);
+        assert!(watch.links_down().is_empty());
+    }
+
+    #[test]
+    fn a_lost_peer_and_an_unconfigured_link_are_not_reported() {
+        let mut watch = LinkWatch::default();
+        for peers in [links_to_n2([DOWN, DOWN]), links_to_n2([UP, NOT_CONFIGURED])] {
+            assert_eq!(watch.check(20_000, &peers), []);
+            assert_eq!(watch.check(30_000, &peers), []);
         }
+    }
+
+    #[test]
+    fn warnings_of_another_authkey_need_several_packets_and_are_rare() {
+        let mut watch = LinkWatch::default();
+        assert!(!watch.should_warn_of_wrong_key(0, 2), "too few packets");
+        assert!(watch.should_warn_of_wrong_key(1000, 9));
+        assert!(!watch.should_warn_of_wrong_key(2000, 19), "too soon after the last warning");
+        assert!(watch.should_warn_of_wrong_key(700_000, 29));
     }
 
     #[test]
@@ -217,7 +282,11 @@ mod tests {
         let mut watch = LinkWatch::default();
         watch.silent.insert((2, 1), Silent { since: 0, is_reported: true });
         let links_attribute = |names: &[&str]| {
-            let links: Vec<_> = names.iter().map(|name| Some((*name).to_owned())).enumerate().collect();
+            let links: Vec<_> = names
+                .iter()
+                .enumerate()
+                .map(|(number, name)| LocalLink { number, interface: Some((*name).to_owned()) })
+                .collect();
             watch.links_attribute(&[(2, "n2")], &links)
         };
         assert_eq!(links_attribute(&["eth1", "eth2"]).unwrap(), "n2/eth1/up n2/eth2/dead");

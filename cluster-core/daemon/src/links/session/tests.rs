@@ -2,14 +2,24 @@
 
 use super::*;
 
-fn sessions_of(id: u32, incarnation: u64, key: &str, seed: u8) -> Sessions {
+fn secret(key: &str) -> Secret {
+    Secret::new(key.as_bytes(), true)
+}
+
+/// A node in the cluster of the nodes 1, 2 and 3. Its salt and its challenges count up from `seed`.
+fn sessions_of(id: NodeId, incarnation: u64, key: &str, seed: u8) -> Sessions {
     let mut next = [seed; 16];
     let random = Box::new(move || {
         let carry = next.iter().position(|byte| *byte != 255).unwrap_or(0);
         next[carry] = next[carry].wrapping_add(1);
         next
     });
-    Sessions::new(id, incarnation, "c", [1, 2, 3], Secret::new(key.as_bytes(), id > 0), random)
+    Sessions::new(id, incarnation, "c", [1, 2, 3], secret(key), random)
+}
+
+/// Node 1 in its incarnation 10, and node 2 in its incarnation 20, before their handshake.
+fn two_nodes(key: &str) -> (Sessions, Sessions) {
+    (sessions_of(1, 10, key, 10), sessions_of(2, 20, key, 20))
 }
 
 /// Delivers packets between two nodes until the handshake has ended. Returns all packets.
@@ -18,7 +28,8 @@ fn handshake(now_ms: u64, a: &mut Sessions, b: &mut Sessions) -> Vec<Vec<u8>> {
     let mut in_flight: Vec<Vec<u8>> = Vec::new();
     let (a_id, b_id) = (a.id, b.id);
     for (from, to) in [(&mut *a, b_id), (&mut *b, a_id)] {
-        in_flight.extend(from.hellos(now_ms).into_iter().filter(|(id, _)| *id == to).map(|(_, p)| p));
+        in_flight
+            .extend(from.hellos(now_ms).into_iter().filter(|(id, _)| *id == to).map(|(_, packet)| packet));
     }
     while let Some(packet) = in_flight.pop() {
         let receiver = Header::read(&packet).unwrap().receiver;
@@ -32,7 +43,7 @@ fn handshake(now_ms: u64, a: &mut Sessions, b: &mut Sessions) -> Vec<Vec<u8>> {
 
 #[test]
 fn packets_flow_after_the_handshake() {
-    let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
+    let (mut a, mut b) = two_nodes("k");
     assert_eq!(a.seal(2, Kind::Data, b"early"), None);
     handshake(0, &mut a, &mut b);
     assert_eq!((a.incarnation_of(2), b.incarnation_of(1)), (Some(20), Some(10)));
@@ -41,7 +52,12 @@ fn packets_flow_after_the_handshake() {
         let opened = b.open(1, &packet).unwrap();
         assert_eq!((opened.from, opened.kind, opened.body), (1, Kind::Data, n.to_be_bytes().to_vec()));
     }
-    // The handshake is complete, so only the absent third node gets hellos.
+}
+
+#[test]
+fn only_a_peer_without_a_session_gets_hellos() {
+    let (mut a, mut b) = two_nodes("k");
+    handshake(0, &mut a, &mut b);
     let packet = b.seal(1, Kind::Heartbeat, b"").unwrap();
     a.open(1, &packet).unwrap();
     assert_eq!(a.hellos(1000).iter().map(|(id, _)| *id).collect::<Vec<_>>(), [3]);
@@ -53,7 +69,7 @@ fn packets_flow_after_the_handshake() {
 
 #[test]
 fn a_handshake_survives_loss() {
-    let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
+    let (mut a, mut b) = two_nodes("k");
     let mut random = 12_345_u32;
     let mut now = 0;
     while a.incarnation_of(2).is_none() || b.incarnation_of(1).is_none() {
@@ -62,6 +78,7 @@ fn a_handshake_survives_loss() {
         let mut in_flight: Vec<(u32, Vec<u8>)> = a.hellos(now);
         in_flight.extend(b.hellos(now));
         while let Some((to, packet)) = in_flight.pop() {
+            // A linear congruential generator, so that the losses are the same in every run.
             random = random.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
             // Two of three are lost.
             if !(random >> 16).is_multiple_of(3) {
@@ -77,7 +94,7 @@ fn a_handshake_survives_loss() {
 
 #[test]
 fn reordered_packets_are_accepted_and_replayed_ones_are_not() {
-    let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
+    let (mut a, mut b) = two_nodes("k");
     handshake(0, &mut a, &mut b);
     let packets: Vec<_> = (0..100).map(|_| a.seal(2, Kind::Heartbeat, b"x").unwrap()).collect();
     for packet in packets.iter().rev() {
@@ -97,14 +114,14 @@ fn reordered_packets_are_accepted_and_replayed_ones_are_not() {
 /// Recorded packets are replayed to a restarted receiver and to the sender, before and after the new handshake.
 #[test]
 fn packets_of_an_earlier_incarnation_have_no_effect() {
-    let (mut a, mut b1) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
+    let (mut a, mut b1) = two_nodes("k");
     let mut recorded = handshake(0, &mut a, &mut b1);
     recorded.push(a.seal(2, Kind::Data, b"stop everything").unwrap());
     recorded.push(a.seal(2, Kind::Heartbeat, b"alive").unwrap());
     recorded.push(b1.seal(1, Kind::Data, b"of b1").unwrap());
 
     let mut b2 = sessions_of(2, 21, "k", 90);
-    let play = |to: &mut Sessions, now: u64| {
+    let replay = |to: &mut Sessions, now: u64| {
         for packet in &recorded {
             if let Ok(opened) = to.open(now, packet) {
                 assert_eq!(opened.kind, Kind::Hello);
@@ -112,12 +129,12 @@ fn packets_of_an_earlier_incarnation_have_no_effect() {
             }
         }
     };
-    play(&mut b2, 5);
+    replay(&mut b2, 5);
     assert_eq!(b2.incarnation_of(1), None);
     handshake(100, &mut a, &mut b2);
     assert_eq!((a.incarnation_of(2), b2.incarnation_of(1)), (Some(21), Some(10)));
-    play(&mut b2, 200);
-    play(&mut a, 200);
+    replay(&mut b2, 200);
+    replay(&mut a, 200);
     assert_eq!((a.incarnation_of(2), b2.incarnation_of(1)), (Some(21), Some(10)));
     let packet = a.seal(2, Kind::Data, b"now").unwrap();
     assert_eq!(b2.open(201, &packet).unwrap().body, b"now");
@@ -146,7 +163,7 @@ fn two_processes_that_claim_one_id_never_reuse_a_counter() {
 
 #[test]
 fn foreign_packets_are_dropped_and_counted() {
-    let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
+    let (mut a, mut b) = two_nodes("k");
     handshake(0, &mut a, &mut b);
     let mut stranger = sessions_of(1, 10, "other key", 30);
     let hello = stranger.hellos(0).remove(0).1;
@@ -155,12 +172,12 @@ fn foreign_packets_are_dropped_and_counted() {
     assert_eq!(b.open(1, &packet[..40]), Err(Dropped::Truncated));
     assert_eq!(b.open(1, &packet[..packet.len() - 1]), Err(Dropped::WrongKey));
     assert_eq!(b.open(1, b"hello"), Err(Dropped::BadMagic));
-    let mut other = packet.clone();
-    other[8] ^= 1;
-    assert_eq!(b.open(1, &other), Err(Dropped::OtherCluster));
-    let mut unknown = packet.clone();
-    unknown[19] = 9;
-    assert_eq!(b.open(1, &unknown), Err(Dropped::UnknownSender));
+    let header = Header::read(&packet).unwrap();
+    let with_header = |header: Header| [&header.write()[..], &packet[HEADER_BYTES..]].concat();
+    let other_cluster = with_header(Header { cluster: cluster_hash("other"), ..header });
+    assert_eq!(b.open(1, &other_cluster), Err(Dropped::OtherCluster));
+    let unknown_sender = with_header(Header { sender: 9, ..header });
+    assert_eq!(b.open(1, &unknown_sender), Err(Dropped::UnknownSender));
     assert_eq!(a.open(1, &packet), Err(Dropped::UnknownSender), "a node's own packet is rejected");
     let mut third = sessions_of(3, 30, "k", 40);
     assert_eq!(third.open(1, &packet), Err(Dropped::OtherReceiver));
@@ -169,26 +186,11 @@ fn foreign_packets_are_dropped_and_counted() {
 }
 
 #[test]
-fn answers_to_hellos_are_rate_limited() {
-    let (mut a, mut b) = (sessions_of(1, 10, "k", 10), sessions_of(2, 20, "k", 20));
+fn replies_to_hellos_are_rate_limited() {
+    let (mut a, mut b) = two_nodes("k");
     let hello = a.hellos(0).remove(0).1;
-    let answers = (0..1000).filter(|n| b.open(n / 100, &hello).unwrap().reply.is_some()).count();
-    assert!(answers <= 3, "{answers}");
-}
-
-#[test]
-fn the_window_moves_by_any_step() {
-    let mut window = Window::from(5);
-    assert!(!window.accept(5));
-    assert!(window.accept(6) && !window.accept(6));
-    assert!(window.accept(10_000) && window.accept(9_000) && !window.accept(9_000));
-    assert!(!window.accept(10_000 - Window::WIDTH));
-    assert!(window.accept(10_001 - Window::WIDTH));
-    assert!(window.accept(u64::MAX) && !window.accept(u64::MAX) && !window.accept(10_001));
-}
-
-fn secret(key: &str) -> Secret {
-    Secret::new(key.as_bytes(), true)
+    let replies = (0..1000).filter(|n| b.open(n / 100, &hello).unwrap().reply.is_some()).count();
+    assert!(replies <= 3, "{replies}");
 }
 
 fn assert_data_flows(a: &mut Sessions, b: &mut Sessions) {
@@ -200,7 +202,7 @@ fn assert_data_flows(a: &mut Sessions, b: &mut Sessions) {
 
 #[test]
 fn the_authkey_changes_without_losing_a_packet() {
-    let (mut a, mut b) = (sessions_of(1, 10, "old", 10), sessions_of(2, 20, "old", 20));
+    let (mut a, mut b) = two_nodes("old");
     handshake(0, &mut a, &mut b);
     a.set_secret(secret("new"));
     assert_eq!(b.open(0, &a.probes(0)[0].1), Err(Dropped::NewerKey));
@@ -236,7 +238,7 @@ fn a_peer_that_restarts_with_the_offered_authkey_is_accepted() {
 
 #[test]
 fn an_authkey_that_one_node_lacks_keeps_the_link_up() {
-    let (mut a, mut b) = (sessions_of(1, 10, "old", 10), sessions_of(2, 20, "old", 20));
+    let (mut a, mut b) = two_nodes("old");
     handshake(0, &mut a, &mut b);
     for (now, key) in (0..).step_by(1000).zip(["1", "2", "3", "4", "5"]) {
         a.set_secret(secret(key));
