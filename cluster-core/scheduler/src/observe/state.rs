@@ -10,10 +10,12 @@ use std::ops::{Index, Range};
 /// The `<status>` section of a CIB, interpreted. It can be indexed by node and by resource.
 #[derive(Debug, Clone, Default)]
 pub struct Observed {
+    /// The CIB's `have-quorum`.
     pub quorate: bool,
     pub dc: Option<NodeIdx>,
+    /// One for each node.
     pub nodes: Vec<NodeState>,
-    /// One for each resource. That of a collection sums up its primitives.
+    /// One for each resource. The state of a collection sums up the states of its primitives.
     pub resources: Vec<ResourceState>,
     pub tickets: IndexMap<SmolStr, Ticket>,
     /// The bans that result from failures, except those of the migration threshold.
@@ -39,6 +41,7 @@ pub struct NodeState {
     /// In standby because of a failure with `on-fail=standby`.
     pub standby_on_fail: bool,
     pub maintenance: bool,
+    /// The node has asked to shut down.
     pub shutdown: bool,
     /// Its `expected` state is `member`, and it is not shutting down.
     pub expected_up: bool,
@@ -46,8 +49,8 @@ pub struct NodeState {
     pub unclean: Option<String>,
     /// It is fenced because it dropped out, so `priority-fencing-delay` applies.
     pub is_lost: bool,
-    /// Nothing is known of it yet. A remote node that is also unclean need not be fenced if its connection
-    /// can be recovered.
+    /// The status has no information on the node yet. A remote node that is unseen and unclean need not be fenced
+    /// if its connection can be recovered.
     pub unseen: bool,
     /// For a remote or guest node: its connection is to be stopped and started (a guest's container too).
     pub needs_reconnect: bool,
@@ -79,34 +82,36 @@ pub struct ResourceState {
     pub maintenance: bool,
     /// Left as it is because of `on-fail=block`, `multiple-active=block` or a frozen ticket.
     pub blocked: bool,
-    /// It is blocked only because of a ticket.
+    /// It is blocked only because of a ticket with `loss-policy=freeze`.
     pub frozen: bool,
     /// It is shown as FAILED.
     pub failed: bool,
+    /// An operation has failed, but has `on-fail=ignore`.
     pub failure_ignored: bool,
-    /// The most severe response that a failure asks for. `Demote`: demote it (and promote it again if it
-    /// is chosen) without a stop.
+    /// The most severe `on-fail` among its failed operations. With `Demote`, the instance is demoted without a
+    /// stop, and may be promoted again.
     pub on_fail: Option<OnFail>,
     /// It must be stopped where it is active, even if it is placed there again.
     pub must_stop: bool,
-    /// The highest role that a failure leaves it: `Stopped` or `Unpromoted`.
+    /// The highest role that it may have after a failure: `Stopped` or `Unpromoted`.
     pub role_limit: Option<Role>,
     /// An operation that is in flight.
     pub pending: Option<Pending>,
-    /// A migration of it went wrong: it must not be migrated again before it is recovered.
+    /// A live migration has failed. The resource must not be migrated again before it is recovered.
     pub migration_failed: bool,
     /// A live migration whose `migrate_to` has succeeded and whose `migrate_from` has not run. The primitive
     /// is active on both nodes.
     pub migration: Option<Migration>,
-    /// Nodes that need a stop because of a migration, although it does not count as active there: the source
-    /// of one that is complete, or the target of one whose source was lost.
+    /// Nodes on which the primitive needs a stop although it does not count as active there: the source of a
+    /// completed migration, or the target of a migration whose source was lost.
     pub dangling: Vec<NodeIdx>,
     pub lock: Option<Lock>,
     /// The name under which an anonymous instance is recorded, where that is not its id.
     pub history_id: Option<SmolStr>,
-    /// One for each node that has a history of it, by node.
+    /// Its history on each node that has one, sorted by node.
     pub histories: Vec<History>,
-    /// One for each node where it has failed, by node. Anonymous instances all have those of their primitive.
+    /// Its fail count on each node where it has failed, sorted by node. The instances of an anonymous clone share
+    /// their fail counts.
     pub fail_counts: Vec<FailCount>,
 }
 
@@ -118,6 +123,7 @@ pub struct History {
     pub element: Element,
     /// The role on this node; `Unknown` if it has to be probed (again).
     pub role: Role,
+    /// The positions of its entries in `Observed::records`.
     pub(super) records: Range<u32>,
 }
 
@@ -146,7 +152,7 @@ pub enum Verdict {
     /// The result was the expected one, or a probe determined the state.
     Done,
     Failed,
-    /// A probe that shows that the resource cannot run on the node, and so does not.
+    /// A probe has found that the agent is not installed or has invalid parameters, so the resource is not running.
     Unavailable,
     /// A failure that no longer counts.
     Expired,
@@ -171,6 +177,7 @@ pub struct Migration {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lock {
     pub node: NodeIdx,
+    /// When the node began to shut down, in seconds since 1970.
     pub since: i64,
 }
 
@@ -182,13 +189,14 @@ pub struct FailCount {
     pub effective: i32,
     /// The count in the node attributes.
     pub recorded: i32,
+    /// In seconds since 1970.
     pub last_failure: Option<i64>,
 }
 
 /// A score of minus infinity that comes from a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ban {
-    /// A primitive, or a whole anonymous clone: then it holds for everything below.
+    /// A primitive, or an anonymous clone. The ban of a clone applies to all its instances.
     pub resource: ResourceIdx,
     /// `None`: everywhere.
     pub node: Option<NodeIdx>,
@@ -203,6 +211,7 @@ pub enum BanCause {
     /// The agent rejects the configuration.
     FatalError,
     FailedStop,
+    /// The `on-fail` of the failed operation bans the resource.
     OnFail(OnFail),
 }
 
@@ -220,7 +229,7 @@ pub struct Chore {
 pub enum ChoreKind {
     /// `clear_failcount`, because the failures have expired.
     ClearFailures,
-    /// The same for a remote connection, once its node has been fenced in this transition.
+    /// `clear_failcount` for a remote connection, once its node has been fenced in this transition.
     ClearFailuresAfterFencing,
     /// `lrm_delete`, because a shutdown lock has expired.
     ClearHistory,
@@ -233,7 +242,9 @@ pub enum ChoreKind {
 pub struct Ticket {
     pub granted: bool,
     pub standby: bool,
+    /// In seconds since 1970.
     pub last_granted: Option<i64>,
+    /// All attributes of the element.
     pub attributes: Values,
 }
 
@@ -245,6 +256,7 @@ impl Observed {
 }
 
 impl NodeState {
+    /// The value of a node attribute.
     pub fn attr(&self, name: &str) -> Option<&str> {
         self.attributes.get(name).map(SmolStr::as_str)
     }
@@ -255,9 +267,10 @@ impl NodeState {
 }
 
 impl ResourceState {
+    /// The primitive's operation history on the node.
     pub fn history(&self, node: NodeIdx) -> Option<&History> {
-        let at = self.histories.binary_search_by_key(&node, |history| history.node).ok()?;
-        Some(&self.histories[at])
+        let position = self.histories.binary_search_by_key(&node, |history| history.node).ok()?;
+        Some(&self.histories[position])
     }
 
     /// Whether this primitive's own state on the node is known. For an anonymous clone, check all instances.
@@ -269,6 +282,7 @@ impl ResourceState {
         self.fail_counts.iter().find(|count| count.node == node)
     }
 
+    /// Whether a start is in flight.
     pub fn is_starting(&self) -> bool {
         self.pending.is_some_and(|pending| pending.task == Task::Start)
     }

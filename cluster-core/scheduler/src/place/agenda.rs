@@ -2,7 +2,7 @@
 //! Relative to other Resources"). In a cycle, the resource that is reached last ignores its primary.
 
 use crate::config::{Config, ResourceIdx};
-use crate::lower::{AffinityIdx, Facts, Shape};
+use crate::lower::{AffinityIdx, Copies, Facts, Shape};
 
 /// One step of placement.
 #[derive(Debug, Clone, Copy)]
@@ -13,22 +13,25 @@ pub enum Task {
     Score(ResourceIdx, Term),
     /// Choose the primitive's node.
     Choose(ResourceIdx),
-    /// Place all instances.
+    /// Place all instances of a clone or bundle.
     Spread(ResourceIdx),
-    /// Choose the instances to promote.
+    /// Choose the instances of a clone or bundle to promote.
     Promote(ResourceIdx),
 }
 
 /// A contribution to a primitive's scores.
 #[derive(Debug, Clone, Copy)]
 pub enum Term {
+    /// The location of the primary of this colocation.
     Primary(AffinityIdx),
+    /// The preferences of either the mandatory or the optional dependents.
     Dependents { mandatory: bool },
 }
 
+/// An item of the agenda while it is being built.
 enum Entry {
     Task(Task),
-    /// The resource has to be placed before the agenda goes on.
+    /// Stands for all tasks of a resource, unless they are listed already.
     Place(ResourceIdx),
 }
 
@@ -48,6 +51,7 @@ pub fn for_cluster(config: &Config, facts: &Facts, queue: &[ResourceIdx]) -> Vec
                 if std::mem::replace(&mut begun[rsc.index()], true) {
                     continue;
                 }
+                // Instances get no tasks here, because `Task::Spread` places them.
                 for instance in facts.copies(rsc).into_iter().flat_map(|copies| &copies.instances) {
                     config.subtree(instance.seat).for_each(|descendant| begun[descendant.index()] = true);
                 }
@@ -64,41 +68,54 @@ pub fn for_instance(config: &Config, facts: &Facts, seat: ResourceIdx) -> Vec<Ta
     entries.filter_map(|entry| if let Entry::Task(task) = entry { Some(task) } else { None }).collect()
 }
 
+/// The entries that [`Entry::Place`] stands for.
 fn entries(config: &Config, facts: &Facts, rsc: ResourceIdx) -> Vec<Entry> {
-    let item = facts.item(rsc);
-    let mut entries = Vec::new();
-    match &item.shape {
-        // Mandatory colocations come first, so that optional ones cannot make them unsatisfiable.
-        Shape::Unit => {
-            for mandatory in [true, false] {
-                for &index in
-                    item.primaries.iter().filter(|&&i| facts.affinity(i).is_mandatory() == mandatory)
-                {
-                    entries.push(Entry::Place(facts.affinity(index).primary));
-                    entries.push(Entry::Task(Task::Score(rsc, Term::Primary(index))));
-                }
-                if !item.dependents.is_empty() {
-                    entries.push(Entry::Task(Task::Score(rsc, Term::Dependents { mandatory })));
-                }
-            }
-            entries.push(Entry::Task(Task::Choose(rsc)));
-        }
+    match &facts.item(rsc).shape {
+        Shape::Unit => primitive_entries(facts, rsc),
         Shape::Members(group) => {
-            entries.push(Entry::Task(Task::Report(rsc)));
-            entries.extend(group.members.iter().map(|&member| Entry::Place(member)));
+            let members = group.members.iter().map(|&member| Entry::Place(member));
+            std::iter::once(Entry::Task(Task::Report(rsc))).chain(members).collect()
         }
-        Shape::Copies(copies) => {
-            let descendants = copies.instances.iter().flat_map(|instance| config.subtree(instance.seat));
-            let affinities = item
-                .primaries
-                .iter()
-                .chain(descendants.flat_map(|descendant| &facts.item(descendant).primaries));
-            let primaries = affinities.map(|&index| facts.affinity(index).primary);
-            entries.extend(primaries.filter(|&primary| config.outermost(primary) != rsc).map(Entry::Place));
-            entries.push(Entry::Task(Task::Spread(rsc)));
-            entries.extend(copies.attendants.iter().map(|&attendant| Entry::Place(attendant)));
-            entries.extend(copies.promotion.as_ref().map(|_| Entry::Task(Task::Promote(rsc))));
+        Shape::Copies(copies) => clone_entries(config, facts, rsc, copies),
+    }
+}
+
+fn primitive_entries(facts: &Facts, primitive: ResourceIdx) -> Vec<Entry> {
+    let item = facts.item(primitive);
+    let mut entries = Vec::new();
+    // Mandatory colocations come first, so that optional ones cannot make them unsatisfiable.
+    for mandatory in [true, false] {
+        for &index in &item.primaries {
+            let affinity = facts.affinity(index);
+            if affinity.is_mandatory() == mandatory {
+                entries.push(Entry::Place(affinity.primary));
+                entries.push(Entry::Task(Task::Score(primitive, Term::Primary(index))));
+            }
         }
+        if !item.dependents.is_empty() {
+            entries.push(Entry::Task(Task::Score(primitive, Term::Dependents { mandatory })));
+        }
+    }
+    entries.push(Entry::Task(Task::Choose(primitive)));
+    entries
+}
+
+/// A clone or bundle is placed after its own primaries and those of everything in its instances.
+fn clone_entries(config: &Config, facts: &Facts, collection: ResourceIdx, copies: &Copies) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    let descendants = copies.instances.iter().flat_map(|instance| config.subtree(instance.seat));
+    for rsc in std::iter::once(collection).chain(descendants) {
+        for &index in &facts.item(rsc).primaries {
+            let primary = facts.affinity(index).primary;
+            if config.outermost(primary) != collection {
+                entries.push(Entry::Place(primary));
+            }
+        }
+    }
+    entries.push(Entry::Task(Task::Spread(collection)));
+    entries.extend(copies.attendants.iter().map(|&attendant| Entry::Place(attendant)));
+    if copies.promotion.is_some() {
+        entries.push(Entry::Task(Task::Promote(collection)));
     }
     entries
 }

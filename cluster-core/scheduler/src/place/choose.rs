@@ -24,7 +24,9 @@ struct NodeKey<'a> {
 /// A reason to choose a node over others with the same score, the strongest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Claim {
+    /// The node is [`Bias::preferred`].
     Preferred,
+    /// The node is [`Bias::sticky`].
     Sticky,
     None,
 }
@@ -38,7 +40,7 @@ struct Criteria {
 }
 
 impl Criteria {
-    fn of(strategy: PlacementStrategy) -> Criteria {
+    fn for_strategy(strategy: PlacementStrategy) -> Criteria {
         use PlacementStrategy::{Balanced, Default, Minimal, Utilization};
         match strategy {
             Default | Utilization => Criteria { free_capacity: false, spreading: true },
@@ -51,10 +53,24 @@ impl Criteria {
 /// The nodes that win ties for a particular primitive.
 #[derive(Clone, Copy, Default)]
 struct Bias {
+    /// The node that an instance keeps, the target of an unfinished migration, or the node with the most room.
     preferred: Option<NodeIdx>,
     /// The current node, if staying there matters more than the placement strategy.
     sticky: Option<NodeIdx>,
+    /// The node on which the primitive is active.
     current: Option<NodeIdx>,
+}
+
+impl Bias {
+    fn claim(self, node: NodeIdx) -> Claim {
+        if self.preferred == Some(node) {
+            Claim::Preferred
+        } else if self.sticky == Some(node) {
+            Claim::Sticky
+        } else {
+            Claim::None
+        }
+    }
 }
 
 impl Placer<'_> {
@@ -67,14 +83,14 @@ impl Placer<'_> {
         if !self.config[primitive].is_removed() {
             self.report_primitive(primitive);
         }
-        let node = match (state.managed, stopped_by) {
-            (false, _) => self.current_node(primitive),
-            (true, Some(_)) => None,
-            (true, None) => {
-                let preferred = preferred.or(state.migration.map(|migration| migration.target));
-                let preferred = self.ban_nodes_without_capacity(primitive, preferred);
-                self.best_candidate(primitive, preferred)
-            }
+        let node = if !state.managed {
+            self.current_node(primitive)
+        } else if stopped_by.is_some() {
+            None
+        } else {
+            let migration_target = state.migration.map(|migration| migration.target);
+            let roomiest = self.ban_nodes_without_capacity(primitive);
+            self.best_candidate(primitive, preferred.or(migration_target).or(roomiest))
         };
         self.assign(primitive, node);
     }
@@ -110,39 +126,31 @@ impl Placer<'_> {
     }
 
     fn lowest_key(&self, row: &[i32], bias: Bias, filter: impl Fn(NodeIdx) -> bool) -> Option<NodeIdx> {
-        let criteria = Criteria::of(self.config.settings.placement);
+        let criteria = Criteria::for_strategy(self.config.settings.placement);
         let key = |node: NodeIdx| NodeKey {
             score: Reverse(if self.usable[node.index()] { row[node.index()] } else { -INFINITY }),
-            claim: match Some(node) {
-                this if this == bias.preferred => Claim::Preferred,
-                this if this == bias.sticky => Claim::Sticky,
-                _ => Claim::None,
-            },
+            claim: bias.claim(node),
             node,
             load: self.load[node.index()],
             requires_move: Some(node) != bias.current,
             name: &self.config[node].name,
         };
         let keys = self.config.node_indices().filter(|&node| filter(node)).map(key);
-        keys.min_by(|a, b| self.compare(criteria, a, b)).map(|key| key.node)
+        keys.min_by(|a, b| self.compare_keys(criteria, a, b)).map(|key| key.node)
     }
 
-    fn compare(&self, criteria: Criteria, a: &NodeKey, b: &NodeKey) -> Ordering {
-        let by_capacity = || match criteria.free_capacity {
-            true => self.capacities.compare(b.node, a.node),
-            false => Ordering::Equal,
-        };
-        let by_spreading = || match criteria.spreading {
-            true => (a.load, a.requires_move).cmp(&(b.load, b.requires_move)),
-            false => Ordering::Equal,
-        };
+    fn compare_keys(&self, criteria: Criteria, a: &NodeKey, b: &NodeKey) -> Ordering {
+        let by_capacity =
+            || if criteria.free_capacity { self.capacities.compare(b.node, a.node) } else { Ordering::Equal };
+        let spreading = |key: &NodeKey| criteria.spreading.then_some((key.load, key.requires_move));
         (a.score, a.claim)
             .cmp(&(b.score, b.claim))
             .then_with(by_capacity)
-            .then_with(by_spreading)
+            .then_with(|| spreading(a).cmp(&spreading(b)))
             .then_with(|| a.name.cmp(b.name))
     }
 
+    /// Records the decision. For a remote connection, this also decides whether its node can run resources.
     fn assign(&mut self, primitive: ResourceIdx, node: Option<NodeIdx>) {
         let state = &self.cluster.observed[primitive];
         let role = match node {

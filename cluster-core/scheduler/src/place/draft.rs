@@ -1,6 +1,6 @@
 //! A working copy of one primitive's scores. Other primitives see the changes only after a commit.
 
-use super::rows::{ABSENT, ban};
+use super::rows::{self, ABSENT};
 use super::{Adjustment, Placer};
 use crate::config::{INFINITY, NodeIdx, ResourceIdx};
 use crate::lower::Source;
@@ -18,33 +18,33 @@ impl Draft {
         &self.row
     }
 
-    /// The only way in which a primitive's scores change, so that every change can be explained.
+    /// Edits the scores. Every change goes through here, so that `explain` can name its source.
     pub fn change(&mut self, source: &Source, edit: impl FnOnce(&mut [i32])) {
         let Some(adjustments) = &mut self.adjustments else { return edit(&mut self.row) };
         let before = self.row.clone();
         edit(&mut self.row);
         for (node, (&old, &new)) in (0..).map(NodeIdx).zip(before.iter().zip(&self.row)) {
             if old != new {
+                // A difference would be meaningless for an infinite score, or for a node that had no score.
                 let score = if new.abs() >= INFINITY || old == ABSENT { new } else { new - old };
                 adjustments.push(Adjustment { unit: self.primitive, node, score, source: source.clone() });
             }
         }
     }
 
-    /// Unlike other bans, this one shows on nodes that never were candidates.
+    /// Sets every score to minus infinity. Unlike [`Draft::ban_where`], this also fills [`ABSENT`] cells, so the
+    /// score report lists all nodes.
     pub fn ban_everywhere(&mut self, source: &Source) {
         self.change(source, |row| row.fill(-INFINITY));
     }
 
     pub fn ban_where(&mut self, source: &Source, is_banned: impl Fn(NodeIdx) -> bool) {
-        self.change(source, |row| {
-            let cells = (0..).map(NodeIdx).zip(row);
-            cells.filter(|(node, _)| is_banned(*node)).for_each(|(_, cell)| *cell = ban(*cell));
-        });
+        self.change(source, |row| rows::ban_where(row, is_banned));
     }
 }
 
 impl Placer<'_> {
+    /// Copies the primitive's scores into a new draft.
     pub(super) fn draft(&self, primitive: ResourceIdx) -> Draft {
         Draft {
             primitive,
@@ -53,6 +53,7 @@ impl Placer<'_> {
         }
     }
 
+    /// Writes the draft back to the score table.
     pub(super) fn commit(&mut self, draft: Draft) {
         self.rows[draft.primitive].copy_from_slice(&draft.row);
         self.report.adjustments.extend(draft.adjustments.into_iter().flatten());
@@ -65,6 +66,7 @@ impl Placer<'_> {
         self.commit(draft);
     }
 
+    /// Bans the resource from the nodes that match, and commits that at once.
     pub(super) fn ban_where(
         &mut self,
         rsc: ResourceIdx,

@@ -9,12 +9,12 @@ use super::draft::Draft;
 use super::relatives::{Relative, Relatives, Side};
 use super::rows::add;
 use crate::config::{INFINITY, ResourceIdx};
-use crate::lower::{Affinity, Source};
+use crate::lower::{Affinity, Sites, Source};
 
 /// How the votes of relatives are added to the scores of a resource.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum VoteMode {
-    /// Each node by itself: a vote that would take it below zero is void there.
+    /// A vote is ignored on each node whose score it would take below zero.
     PerNode,
     /// Votes may rule out all nodes but one.
     Narrow,
@@ -23,9 +23,10 @@ pub enum VoteMode {
 }
 
 /// The score that [`VoteMode::Rank`] gives a node whose positive score was voted below zero.
-const OUTVOTED: i32 = 1;
+pub const OUTVOTED: i32 = 1;
 
 impl VoteMode {
+    /// The score of one node after a vote.
     fn add(self, score: i32, vote: i32) -> i32 {
         match (self, add(score, vote)) {
             (VoteMode::PerNode, ..0) => score,
@@ -36,99 +37,139 @@ impl VoteMode {
 }
 
 impl<'a> Relatives<'a> {
-    /// Adds the votes of all relatives beyond one link.
-    pub fn add_votes(&mut self, link: &'a Affinity, mode: VoteMode, row: &mut [i32]) {
+    /// Adds to `row` the votes of all relatives that one colocation leads to. A vote that would leave no node is
+    /// void, and so are the votes of the relatives behind it.
+    pub fn add_votes(&mut self, affinity: &'a Affinity, mode: VoteMode, row: &mut [i32]) {
         let placer = self.placer;
-        let before = if mode == VoteMode::Rank { row.to_vec() } else { Vec::new() };
+        let initial_row = if mode == VoteMode::Rank { row.to_vec() } else { Vec::new() };
+        // Holds the vote of a relative, and then the scores that result from it.
         let mut revised = Vec::new();
-        self.walk(link, |relative| {
-            placer.vote(relative, &mut revised);
-            revised.iter_mut().zip(&*row).for_each(|(vote, &score)| *vote = mode.add(score, *vote));
+        self.walk(affinity, |relative| {
+            placer.write_vote(relative, &mut revised);
+            for (cell, &score) in revised.iter_mut().zip(&*row) {
+                *cell = mode.add(score, *cell);
+            }
             let is_valid = mode == VoteMode::PerNode || placer.has_candidate(&revised);
             if is_valid {
                 row.copy_from_slice(&revised);
             }
             is_valid
         });
-        // This is done last, so that the stickiness of a later relative cannot make up for the ban of an earlier one.
-        for (score, _) in row.iter_mut().zip(before).filter(|(score, before)| **score < 0 && *before >= 0) {
-            *score = OUTVOTED;
+        // `Rank` rules out no node. Scores are raised only at the end, so that the stickiness of a later relative
+        // cannot make up for the ban of an earlier one.
+        for (score, initial) in row.iter_mut().zip(initial_row) {
+            if *score < 0 && initial >= 0 {
+                *score = OUTVOTED;
+            }
         }
     }
 
+    /// Adds to `row` the votes of all relatives of the resource.
     pub fn add_all_votes(mut self, rsc: ResourceIdx, mode: VoteMode, row: &mut [i32]) {
-        self.links(rsc).for_each(|link| self.add_votes(link, mode, row));
+        for affinity in self.affinities(rsc) {
+            self.add_votes(affinity, mode, row);
+        }
     }
 }
 
 impl Placer<'_> {
     /// Adds the preferences of either the mandatory or the optional dependents to the draft.
     pub(super) fn weigh_dependents(&self, draft: &mut Draft, mandatory: bool) {
-        // No vote can move a primitive that has one node left.
-        let mut allowed = draft.row().iter().filter(|&&score| score > -INFINITY);
-        let is_settled = allowed.next().is_none_or(|&only| only >= 0) && allowed.next().is_none();
-        let search = if is_settled { Relatives::near } else { Relatives::all };
+        // No vote can move a settled primitive, so a short search is enough.
+        let search = if is_settled(draft.row()) { Relatives::nearby } else { Relatives::exhaustive };
         let mut dependents = search(self, Side::Dependents);
-        for link in dependents.links(draft.primitive).filter(|link| link.is_mandatory() == mandatory) {
-            draft.change(&link.source, |row| dependents.add_votes(link, VoteMode::Narrow, row));
+        for affinity in dependents.affinities(draft.primitive) {
+            if affinity.is_mandatory() == mandatory {
+                draft.change(&affinity.source, |row| dependents.add_votes(affinity, VoteMode::Narrow, row));
+            }
         }
     }
 
-    /// Pacemaker Explained, "Colocation Influence".
-    pub(super) fn has_influence(&self, link: &Affinity) -> bool {
-        let (dependent, observed) = (&self.config[link.dependent], &self.cluster.observed);
-        let is_idle = observed[link.primary].active.is_empty();
-        match (dependent.connects, &link.source) {
-            // The connection to a replica works from anywhere.
-            (Some(_), Source::Bundle(_)) => false,
-            // A connection that can migrate follows without an interruption.
-            (Some(_), _) if dependent.allow_migrate && !observed[link.dependent].failed => is_idle,
-            _ => is_idle || link.influence,
+    /// Whether the dependent's preferences count for the primary (Pacemaker Explained, "Colocation Influence").
+    pub(super) fn has_influence(&self, affinity: &Affinity) -> bool {
+        let (dependent, observed) = (&self.config[affinity.dependent], &self.cluster.observed);
+        let primary_is_inactive = observed[affinity.primary].active.is_empty();
+        if dependent.connects.is_some() {
+            // The connection to a bundle's replica works from any node.
+            if matches!(affinity.source, Source::Bundle(_)) {
+                return false;
+            }
+            // A connection that can migrate follows its primary without an interruption.
+            if dependent.allow_migrate && !observed[affinity.dependent].failed {
+                return primary_is_inactive;
+            }
         }
+        primary_is_inactive || affinity.influence
     }
 
-    /// Writes the relative's score for each node into `vote`, scaled by the weight of its path.
-    fn vote(&self, relative: Relative, vote: &mut Vec<i32>) {
-        let Relative { affinity, weight, .. } = relative;
-        self.own_scores(relative, vote);
-        // The negative score of an anti-colocated resource attracts only if that resource has a single node left.
-        let has_one_node =
-            weight < 0.0 && self.rows[affinity.dependent].iter().filter(|&&score| score >= 0).count() == 1;
+    /// Replaces the contents of `vote` by the relative's score for each node, scaled by the weight of its path.
+    fn write_vote(&self, relative: Relative, vote: &mut Vec<i32>) {
+        self.write_location_scores(relative, vote);
         for (score, &usable) in vote.iter_mut().zip(&self.usable) {
             *score = if usable { (*score).max(-INFINITY) } else { -INFINITY };
         }
-        if let Some(sites) = &affinity.sites {
-            let members = || sites.of_node.iter().map(|site| site.index()).enumerate();
-            members().for_each(|(node, site)| vote[site] = vote[site].max(vote[node]));
-            members().for_each(|(node, site)| vote[node] = vote[site]);
+        if let Some(sites) = &relative.affinity.sites {
+            raise_to_best_of_site(sites, vote);
         }
-        // Nearly all colocations are mandatory.
-        if weight == 1.0 {
-            return;
-        }
-        let stickiness = self.config[affinity.primary].stickiness;
-        for score in vote.iter_mut().filter(|score| **score != 0) {
-            let abstains = weight < 0.0 && *score < 0 && !(has_one_node && -*score > stickiness);
-            *score = match (*score as f32 * weight).round() as i32 {
-                _ if abstains => 0,
-                0 => weight.signum() as i32,
-                scaled => scaled,
-            };
+        // A weight of 1 changes nothing. It is the usual case, because nearly all colocations are mandatory.
+        if relative.weight != 1.0 {
+            self.scale_vote(relative, vote);
         }
     }
 
-    /// The first member holds a group's location scores. They also apply to a later member that a constraint names.
-    fn own_scores(&self, Relative { resource, affinity, .. }: Relative, scores: &mut Vec<i32>) {
+    /// Replaces the contents of `scores` by the relative's row. A group's location scores are held by its first
+    /// member, so they are added for a later member that a constraint names.
+    fn write_location_scores(&self, relative: Relative, scores: &mut Vec<i32>) {
+        let Relative { resource, affinity, .. } = relative;
         scores.clear();
         scores.extend(&self.rows[resource]);
         if let (Source::Colocation(_), Some(parent)) = (&affinity.source, self.config[resource].parent)
             && self.facts.members(parent).is_some_and(|group| group.chained)
             && self.first_member(parent) != resource
         {
-            scores
-                .iter_mut()
-                .zip(&self.rows[parent])
-                .for_each(|(score, &shared)| *score = add(*score, shared));
+            for (score, &group_score) in scores.iter_mut().zip(&self.rows[parent]) {
+                *score = add(*score, group_score);
+            }
         }
+    }
+
+    /// Multiplies the vote by the weight of the relative's path.
+    ///
+    /// A negative weight turns a node that the relative dislikes into one that attracts the primary. That counts
+    /// only if the relative has a single node left, and its dislike exceeds the primary's stickiness.
+    fn scale_vote(&self, relative: Relative, vote: &mut [i32]) {
+        let Relative { affinity, weight, .. } = relative;
+        let is_opposed = weight < 0.0;
+        let has_one_node =
+            is_opposed && self.rows[affinity.dependent].iter().filter(|&&score| score >= 0).count() == 1;
+        let stickiness = self.config[affinity.primary].stickiness;
+        for score in vote.iter_mut().filter(|score| **score != 0) {
+            let abstains = is_opposed && *score < 0 && !(has_one_node && -*score > stickiness);
+            *score = if abstains { 0 } else { scale(*score, weight) };
+        }
+    }
+}
+
+/// Whether every node is banned, or all but one whose score is not negative.
+fn is_settled(row: &[i32]) -> bool {
+    let mut allowed = row.iter().filter(|&&score| score > -INFINITY);
+    allowed.next().is_none_or(|&score| score >= 0) && allowed.next().is_none()
+}
+
+/// Gives each node the best score among the nodes with the same value of `node-attribute`.
+fn raise_to_best_of_site(sites: &Sites, vote: &mut [i32]) {
+    for (node, site) in sites.of_node.iter().enumerate() {
+        vote[site.index()] = vote[site.index()].max(vote[node]);
+    }
+    for (node, site) in sites.of_node.iter().enumerate() {
+        vote[node] = vote[site.index()];
+    }
+}
+
+/// Multiplies a score by a weight. A product that would round to 0 counts as 1, with the sign of the weight.
+fn scale(score: i32, weight: f32) -> i32 {
+    match (score as f32 * weight).round() as i32 {
+        0 => weight.signum() as i32,
+        scaled => scaled,
     }
 }

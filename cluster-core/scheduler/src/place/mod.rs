@@ -2,7 +2,8 @@
 //!
 //! [`agenda`] puts the work into an order in which primaries come before their dependents. Each primitive then
 //! follows its primaries ([`follow`]), adds the preferences of its dependents ([`influence`]) and takes the best node
-//! that is left ([`choose`]). A decision is final.
+//! that is left ([`choose`]). [`spread`] does this for the instances of a clone or bundle, and [`promote`] chooses
+//! their roles. A decision is final.
 
 mod agenda;
 mod capacity;
@@ -16,6 +17,7 @@ mod queue;
 mod relatives;
 mod report;
 mod rows;
+mod shortlist;
 mod spread;
 
 pub use placement::{Adjustment, Placed, Placement};
@@ -81,6 +83,7 @@ struct Placer<'a> {
     rows: Rows,
     /// `None` until the primitive is decided.
     placed: Vec<Option<Placed>>,
+    /// The primitives that have got a node, in that order.
     order: Vec<ResourceIdx>,
     /// The instances of each clone or bundle that is placed, the best first.
     rankings: FxHashMap<ResourceIdx, Vec<Instance>>,
@@ -93,36 +96,37 @@ struct Placer<'a> {
 }
 
 impl Placer<'_> {
-    /// `preferred` wins against nodes with the same score.
+    /// Carries out one task. If the task chooses a node, `preferred` wins against nodes with the same score.
     fn perform(&mut self, task: Task, preferred: Option<NodeIdx>) {
         match task {
             Task::Report(collection) => self.report_collection(collection),
             Task::Score(primitive, term) => {
-                self.edit_scores(primitive, |placer, draft| placer.score(draft, term))
+                self.edit_scores(primitive, |placer, draft| placer.add_term(draft, term))
             }
             Task::Choose(primitive) => self.choose(primitive, preferred),
-            Task::Spread(owner) => self.spread(owner),
-            Task::Promote(owner) => self.promote(owner),
+            Task::Spread(collection) => self.spread(collection),
+            Task::Promote(collection) => self.promote(collection),
         }
     }
 
-    fn score(&self, draft: &mut Draft, term: Term) {
+    fn add_term(&self, draft: &mut Draft, term: Term) {
         match term {
             Term::Primary(affinity) => self.follow(draft, self.facts.affinity(affinity)),
             Term::Dependents { mandatory } => self.weigh_dependents(draft, mandatory),
         }
     }
 
+    /// The node on which the primitive has been placed.
     fn node_of(&self, primitive: ResourceIdx) -> Option<NodeIdx> {
         self.placed[primitive.index()]?.node
     }
 
-    /// For a group, the node of the first member that has one.
+    /// Like `node_of`, but for a group it is the node of the first member that has one.
     fn node_of_any(&self, rsc: ResourceIdx) -> Option<NodeIdx> {
         self.config.primitives_of(rsc).find_map(|primitive| self.node_of(primitive))
     }
 
-    /// The primitive that stands for a group: the others follow it.
+    /// The first member of a group, which the other members follow. For any other resource, the resource itself.
     fn first_member(&self, rsc: ResourceIdx) -> ResourceIdx {
         self.facts.members(rsc).and_then(|group| group.members.first().copied()).unwrap_or(rsc)
     }
@@ -131,6 +135,7 @@ impl Placer<'_> {
         self.cluster.observed[rsc].active.first().copied()
     }
 
+    /// Whether these scores leave a usable node on which the resource may run.
     fn has_candidate(&self, row: &[i32]) -> bool {
         row.iter().zip(&self.usable).any(|(&score, &usable)| usable && score >= 0)
     }

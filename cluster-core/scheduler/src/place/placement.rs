@@ -9,13 +9,15 @@ use std::ops::Index;
 /// The node and role of every primitive.
 #[derive(Debug, Clone)]
 pub struct Placement {
-    /// One for each resource; collections are nowhere.
+    /// One for each resource. A collection has [`Placed::NOWHERE`].
     pub(super) placed: Vec<Placed>,
+    /// The final scores.
     pub(super) rows: Rows,
+    /// For each node, whether it can run resources after the transition.
     pub(super) usable: Vec<bool>,
-    /// The primitives that got a node, in that order.
+    /// The primitives that got a node, in the order in which they were placed.
     pub order: Vec<ResourceIdx>,
-    /// Empty unless the options ask for them.
+    /// The lines that [`crate::Options::show_scores`] and [`crate::Options::show_utilization`] ask for.
     pub scores: Vec<ScoreLine>,
     /// The changes that placement made to the scores of the watched primitives, beyond their preferences.
     pub adjustments: Vec<Adjustment>,
@@ -28,7 +30,7 @@ pub struct Placed {
     pub node: Option<NodeIdx>,
     /// `Stopped` exactly when there is no node. `Unpromoted` and `Promoted` only in a promotable clone.
     pub role: Role,
-    /// Only in a promotable clone.
+    /// The final promotion score. It is set only in a promotable clone.
     pub promotion_score: Option<i32>,
 }
 
@@ -38,11 +40,13 @@ pub struct Adjustment {
     /// The primitive whose score was changed.
     pub unit: ResourceIdx,
     pub node: NodeIdx,
+    /// The amount added. If the result is infinite, or the node had no score before, it is the new score.
     pub score: i32,
     pub source: Source,
 }
 
 impl Placed {
+    /// The placement of a primitive that is to be stopped.
     pub const NOWHERE: Placed = Placed { node: None, role: Role::Stopped, promotion_score: None };
 }
 

@@ -13,13 +13,15 @@ use std::cmp::Ordering;
 struct QueueKey {
     resource: ResourceIdx,
     priority: i32,
+    /// The score for the node on which the resource is active; minus infinity if it is inactive.
     on_current_node: i32,
     /// The scores for all nodes, the best node first.
     on_nodes: Vec<i32>,
 }
 
 impl Placer<'_> {
-    /// Connections come first: they decide which remote nodes the others can use.
+    /// The top-level resources in the order of placement. Remote connections come first, because they decide which
+    /// remote nodes the other resources can use.
     pub(super) fn queue(&self) -> Vec<ResourceIdx> {
         let mut queue = self.config.top.clone();
         if self.config.settings.placement != PlacementStrategy::Default {
@@ -33,20 +35,27 @@ impl Placer<'_> {
         queue
     }
 
-    /// Selects the best node repeatedly, because capacities with several attributes have no total order to sort by.
+    /// All nodes, the best first. The best remaining node is selected repeatedly, because capacities with several
+    /// attributes have no total order to sort by.
     fn nodes_by_preference(&self) -> Vec<NodeIdx> {
         let mut row = vec![0; self.config.nodes.len()];
-        let next = || self.best_node(&row, |_| true).inspect(|node| row[node.index()] = ABSENT);
-        std::iter::from_fn(next).collect()
+        let mut nodes = Vec::new();
+        while let Some(node) = self.best_node(&row, |_| true) {
+            row[node.index()] = ABSENT;
+            nodes.push(node);
+        }
+        nodes
     }
 
     fn queue_key(&self, resource: ResourceIdx, nodes: &[NodeIdx]) -> QueueKey {
         let first_member = self.first_member(resource);
         let mut row = self.rows[first_member].to_vec();
-        Relatives::near(self, Side::Primaries).add_all_votes(first_member, VoteMode::Narrow, &mut row);
-        let mut members = Relatives::near(self, Side::Dependents);
-        for link in members.links(first_member).filter(|link| matches!(link.source, Source::Group(_))) {
-            members.add_votes(link, VoteMode::Narrow, &mut row);
+        Relatives::nearby(self, Side::Primaries).add_all_votes(first_member, VoteMode::Narrow, &mut row);
+        let mut dependents = Relatives::nearby(self, Side::Dependents);
+        for affinity in dependents.affinities(first_member) {
+            if matches!(affinity.source, Source::Group(_)) {
+                dependents.add_votes(affinity, VoteMode::Narrow, &mut row);
+            }
         }
         let score = |node: NodeIdx| row[node.index()].max(-INFINITY);
         QueueKey {

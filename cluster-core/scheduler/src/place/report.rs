@@ -11,6 +11,7 @@ use smol_str::SmolStr;
 /// read.
 pub const UTILIZATION_FUNCTION: &str = "pcmk__assign_resource";
 
+/// The label that `crm_simulate` prints before the scores of this kind of resource.
 fn label(kind: &Kind) -> &'static str {
     match kind {
         Kind::Primitive(_) => "pcmk__primitive_assign",
@@ -36,9 +37,11 @@ pub enum ScoreLine {
     Utilization { resource: SmolStr, node: SmolStr, amounts: Amounts },
 }
 
+/// Collects the output that the options ask for.
 pub struct Report<'a> {
     show_scores: bool,
     show_utilization: bool,
+    /// The primitives whose adjustments are recorded.
     watched: &'a [ResourceIdx],
     pub lines: Vec<ScoreLine>,
     pub adjustments: Vec<Adjustment>,
@@ -62,6 +65,7 @@ impl Placer<'_> {
         }
     }
 
+    /// Reports the scores of the collection and of everything in it, all under the collection's label.
     pub(super) fn report_collection(&mut self, collection: ResourceIdx) {
         if self.report.show_scores {
             for rsc in self.config.subtree(collection).filter(|&rsc| !self.config[rsc].is_removed()) {
@@ -82,8 +86,8 @@ impl Placer<'_> {
 
     pub(super) fn report_promotion(&mut self, instance: ResourceIdx, node: Option<NodeIdx>, score: i32) {
         if self.report.show_scores {
-            let (resource, node) =
-                (self.config[instance].id.clone(), node.map(|node| self.config[node].name.clone()));
+            let resource = self.config[instance].id.clone();
+            let node = node.map(|node| self.config[node].name.clone());
             self.report.lines.push(ScoreLine::Promotion { resource, node, score });
         }
     }

@@ -7,7 +7,7 @@ use super::agenda::{self, Task};
 use super::draft::Draft;
 use super::influence::VoteMode;
 use super::relatives::{Relatives, Side};
-use super::rows::ban;
+use super::rows;
 use super::{Placed, Placer};
 use crate::config::{NodeIdx, ResourceIdx};
 use crate::lower::{Copies, Instance, Source};
@@ -25,6 +25,7 @@ struct InstanceKey {
     votes: Reverse<i32>,
 }
 
+/// The state of an instance, the best first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Health {
     Healthy,
@@ -62,37 +63,37 @@ struct Proposal {
     instance: ResourceIdx,
     /// The slots that the instance may choose from.
     slots: Slots,
-    /// For a group, the scores of its first member.
+    /// The scores of the instance; for a group, those of its first member.
     scores: Draft,
     /// The tasks that complete the placement.
     tasks: Vec<Task>,
+    /// The current node, if the instance is to keep it.
     kept_node: Option<NodeIdx>,
 }
 
 impl Placer<'_> {
-    pub(super) fn spread(&mut self, owner: ResourceIdx) {
-        let Some(copies) = self.facts.copies(owner) else { return };
-        let mut row = self.rows[owner].to_vec();
-        Relatives::all(self, Side::Dependents).add_all_votes(owner, VoteMode::Rank, &mut row);
-        self.rows[owner].copy_from_slice(&row);
-        self.report_collection(owner);
+    /// Places all instances of a clone or bundle.
+    pub(super) fn spread(&mut self, collection: ResourceIdx) {
+        let Some(copies) = self.facts.copies(collection) else { return };
+        let mut row = self.rows[collection].to_vec();
+        Relatives::exhaustive(self, Side::Dependents).add_all_votes(collection, VoteMode::Rank, &mut row);
+        self.rows[collection].copy_from_slice(&row);
+        self.report_collection(collection);
 
-        let mut quotas = self.quotas(owner, copies);
-        let ranking = self.rank_instances(owner, copies);
+        let mut quotas = self.initial_quotas(collection, copies);
+        let ranking = self.rank_instances(collection, copies);
         let mut unplaced: Vec<ResourceIdx> = ranking.iter().map(|instance| instance.seat).collect();
         for round in ROUNDS {
-            unplaced.retain(|&instance| {
-                let Some(proposal) = self.propose(round, instance, &quotas) else { return true };
-                self.accept(proposal, &mut quotas);
-                false
-            });
+            unplaced.retain(|&instance| !self.try_to_place(round, instance, &mut quotas));
         }
-        unplaced.into_iter().for_each(|instance| self.leave_out(instance));
-        self.rankings.insert(owner, ranking);
+        for instance in unplaced {
+            self.stop_surplus_instance(instance);
+        }
+        self.rankings.insert(collection, ranking);
     }
 
-    fn quotas(&self, owner: ResourceIdx, copies: &Copies) -> Quotas {
-        let score = |node: NodeIdx| self.rows.get(owner, node).filter(|_| self.usable[node.index()]);
+    fn initial_quotas(&self, collection: ResourceIdx, copies: &Copies) -> Quotas {
+        let score = |node: NodeIdx| self.rows.get(collection, node).filter(|_| self.usable[node.index()]);
         let scores = self.config.node_indices().map(score);
         let usable_nodes = scores.clone().flatten().count() as u32;
         let even_share = (copies.max / usable_nodes.max(1)).max(1);
@@ -103,10 +104,10 @@ impl Placer<'_> {
         }
     }
 
-    fn rank_instances(&self, owner: ResourceIdx, copies: &Copies) -> Vec<Instance> {
+    fn rank_instances(&self, collection: ResourceIdx, copies: &Copies) -> Vec<Instance> {
         let mut votes = vec![0; self.config.nodes.len()];
         for side in [Side::Primaries, Side::Dependents] {
-            Relatives::all(self, side).add_all_votes(owner, VoteMode::PerNode, &mut votes);
+            Relatives::exhaustive(self, side).add_all_votes(collection, VoteMode::PerNode, &mut votes);
         }
         let mut instances = copies.instances.clone();
         instances.sort_by_cached_key(|instance| self.instance_key(instance.seat, &votes));
@@ -132,24 +133,35 @@ impl Placer<'_> {
         }
     }
 
-    /// Returns `None` if the instance gets no slot in this round.
-    fn propose(&self, round: Round, instance: ResourceIdx, quotas: &Quotas) -> Option<Proposal> {
-        match round {
-            _ if quotas.slots.total == 0 => None,
-            Round::KeepCurrentNode => {
-                let node = self.current_node(instance)?;
-                // A failed primitive restarts anyway, so it gains nothing by keeping its node.
-                let may_keep = self.usable[node.index()]
-                    && quotas.keepable[node.index()] > 0
-                    && !self.cluster.observed[instance].failed;
-                may_keep.then(|| self.propose_to_keep(instance, node, quotas.slots.clone()))?
-            }
-            Round::TakeBestFreeSlot => Some(self.score_slots(instance, quotas.slots.clone())),
+    /// Returns false if the instance remains for the next round.
+    fn try_to_place(&mut self, round: Round, instance: ResourceIdx, quotas: &mut Quotas) -> bool {
+        if quotas.slots.total == 0 {
+            return false;
         }
+        let proposal = match round {
+            Round::KeepCurrentNode => self
+                .keepable_node(instance, quotas)
+                .and_then(|node| self.propose_to_keep(instance, node, quotas.slots.clone())),
+            Round::TakeBestFreeSlot => Some(self.score_slots(instance, quotas.slots.clone())),
+        };
+        let Some(proposal) = proposal else { return false };
+        self.accept(proposal, quotas);
+        true
     }
 
-    /// Instances are interchangeable, so one that stays leaves the better nodes to later instances. Returns `None`
-    /// if too few instances remain to fill those nodes, or if this one cannot stay.
+    /// The instance's current node, if that is usable and has not yet kept its even share of instances.
+    fn keepable_node(&self, instance: ResourceIdx, quotas: &Quotas) -> Option<NodeIdx> {
+        let node = self.current_node(instance)?;
+        // A failed primitive restarts anyway, so it gains nothing by keeping its node.
+        let may_keep = self.usable[node.index()]
+            && quotas.keepable[node.index()] > 0
+            && !self.cluster.observed[instance].failed;
+        may_keep.then_some(node)
+    }
+
+    /// Proposes that the instance keeps its current node. Instances are interchangeable, so the slots of better
+    /// nodes are reserved for later instances. Returns `None` if too few instances remain to fill those slots, or
+    /// if this one cannot stay.
     fn propose_to_keep(&self, instance: ResourceIdx, current: NodeIdx, mut slots: Slots) -> Option<Proposal> {
         // Reserving a node can change which votes are void, so the scores are computed again each time.
         while slots.total > 0 {
@@ -158,16 +170,20 @@ impl Placer<'_> {
             if !self.cluster.observed[primitive].managed {
                 return Some(proposal);
             }
-            let mut better = self.shortlist(primitive, row).nodes;
-            let can_stay = better.contains(&current);
-            better.retain(|node| !can_stay || row[node.index()] > row[current.index()]);
-            if better.is_empty() {
+            let mut better_nodes = self.shortlist(primitive, row).with_room;
+            let can_stay = better_nodes.contains(&current);
+            if can_stay {
+                better_nodes.retain(|node| row[node.index()] > row[current.index()]);
+            }
+            if better_nodes.is_empty() {
                 // A group that cannot stay is stopped, and an idle instance starts in its place.
                 let is_group = primitive != instance;
                 return (can_stay || is_group).then_some(proposal);
             }
             slots = proposal.slots;
-            better.into_iter().for_each(|node| slots.take(node, slots.on_node[node.index()]));
+            for node in better_nodes {
+                slots.take(node, slots.on_node[node.index()]);
+            }
         }
         None
     }
@@ -177,9 +193,10 @@ impl Placer<'_> {
         let mut scores = self.draft(self.first_member(instance));
         scores.ban_where(&Source::InstanceLimit, |node| slots.is_full(node));
         let mut tasks = agenda::for_instance(self.config, self.facts, instance);
+        // The tasks that score the first primitive are done now, on the draft. The others wait for `accept`.
         tasks.retain(|&task| match task {
             Task::Score(primitive, term) if primitive == scores.primitive => {
-                self.score(&mut scores, term);
+                self.add_term(&mut scores, term);
                 false
             }
             _ => true,
@@ -187,20 +204,23 @@ impl Placer<'_> {
         Proposal { instance, slots, scores, tasks, kept_node: None }
     }
 
+    /// Places the instance as proposed, and counts it against the quotas.
     fn accept(&mut self, proposal: Proposal, quotas: &mut Quotas) {
         let Proposal { instance, slots, scores, tasks, kept_node } = proposal;
-        if scores.primitive != instance {
+        let is_group = scores.primitive != instance;
+        if is_group {
             // The score report shows a group with its bans, but before its members' colocations apply. The first
             // member is banned directly, because its draft has already recorded these bans for `explain`.
-            let cells = self.config.node_indices().zip(&mut self.rows[scores.primitive]);
-            cells.filter(|(node, _)| slots.is_full(*node)).for_each(|(_, cell)| *cell = ban(*cell));
+            rows::ban_where(&mut self.rows[scores.primitive], |node| slots.is_full(node));
             for member in self.config.subtree(instance) {
                 self.ban_where(member, &Source::InstanceLimit, |node| slots.is_full(node));
             }
             self.report_collection(instance);
         }
         self.commit(scores);
-        tasks.into_iter().for_each(|task| self.perform(task, kept_node));
+        for task in tasks {
+            self.perform(task, kept_node);
+        }
         if let Some(node) = kept_node {
             quotas.keepable[node.index()] -= 1;
         }
@@ -210,7 +230,7 @@ impl Placer<'_> {
     }
 
     /// Stops an instance that got no slot. Its unmanaged primitives stay where they are.
-    fn leave_out(&mut self, instance: ResourceIdx) {
+    fn stop_surplus_instance(&mut self, instance: ResourceIdx) {
         for primitive in self.config.primitives_of(instance) {
             self.ban_where(primitive, &Source::InstanceLimit, |_| true);
             if self.cluster.observed[primitive].managed {
