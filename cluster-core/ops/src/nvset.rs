@@ -1,9 +1,16 @@
 //! Blocks of name-value pairs: `meta_attributes`, `instance_attributes`, `cluster_property_set`, ...
+//!
+//! The `kind` of a block is the name of its element, and its `owner` is the parent element.
 
 use crate::ids;
 pub use rhapsody_cib::nvpair::value;
 use rhapsody_cib::nvpair::{self, get, set_or_remove};
 use rhapsody_xml::{Document, Element};
+
+/// The only instance attribute that commands set on an operation.
+pub(crate) const CHECK_LEVEL: &str = "OCF_CHECK_LEVEL";
+/// The number of characters of a name that [`add_short`] puts into an id.
+const NAME_IN_ID_MAX: usize = 20;
 
 /// The names and values of a block, in document order.
 pub fn pairs(doc: &Document, block: Element) -> Vec<(String, String)> {
@@ -25,8 +32,7 @@ pub fn set_short(doc: &mut Document, block: Element, name: &str, value: &str) {
 
 /// Adds a pair whose id contains only the start of its name, as is usual in cluster properties and defaults.
 pub fn add_short(doc: &mut Document, block: Element, name: &str, value: &str) {
-    const NAME_MAX: usize = 20;
-    let short: String = name.chars().take(NAME_MAX).collect();
+    let short: String = name.chars().take(NAME_IN_ID_MAX).collect();
     nvpair::add(doc, block, &short, name, value);
 }
 
@@ -66,8 +72,7 @@ pub fn create_with_empty(
 
 /// Sets or removes pairs in the owner's first block of this kind. The block is created if there is a value to set.
 pub fn update(doc: &mut Document, owner: Element, kind: &str, pairs: &[(String, String)]) {
-    let block = doc.child(owner, kind);
-    match block {
+    match doc.child(owner, kind) {
         Some(block) => {
             let mut pairs: Vec<_> = pairs.iter().collect();
             pairs.sort();

@@ -7,7 +7,13 @@ use rhapsody_api::messages::Allowed;
 use rhapsody_api::{Message, messages};
 use rhapsody_conf::Section;
 
+/// Names with their values, in the order in which they were given.
 pub type Options = IndexMap<String, String>;
+
+/// Collects the options that have a value.
+pub(crate) fn present_options<const N: usize>(options: [(&str, Option<String>); N]) -> Options {
+    options.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
+}
 
 /// The values that an option accepts.
 #[derive(Debug, Clone, Copy)]
@@ -21,8 +27,9 @@ pub enum Kind {
     Positive,
     /// An integer within these inclusive bounds.
     Range(u64, u64),
-    /// A number (`5`) or a span (`1-3`) within these bounds.
+    /// A number (`5`) or a span (`1-3`) within these inclusive bounds. An upper bound of `u32::MAX` means none.
     Span(u32, u32),
+    /// A port number in corosync.conf. See also [`CIB_PORT`].
     Port,
     IpAddress,
     /// The score of a constraint or a set. An invalid one cannot be forced.
@@ -62,6 +69,7 @@ pub struct Check<'a> {
 
 /// A boolean of corosync.conf, in the spelling that pcs accepts.
 pub const FLAG: Kind = Kind::OneOf(&["0", "1"]);
+/// An option whose values are `on` and `off`.
 pub const ON_OFF: Kind = Kind::OneOf(&["off", "on"]);
 /// A port in the CIB: unlike in corosync.conf, a number may have a `+` in front.
 pub const CIB_PORT: Kind = Kind::Fits(values::is_port, PORT_HINT);
@@ -79,20 +87,20 @@ impl<'a> Check<'a> {
         self.run_with_pattern(options, None, reports);
     }
 
-    /// As [`Check::run`], and lists the pattern beside the allowed names.
+    /// As [`Check::run`], but the report of an unknown name also lists `pattern` as an allowed form of names.
     pub fn run_with_pattern(&self, options: &Options, pattern: Option<&str>, reports: &mut Reports) {
-        let (writable, malformed): (Vec<&String>, Vec<&String>) =
-            self.unknown(options.keys()).partition(|name| is_valid_name(name));
+        let (well_formed, malformed): (Vec<&String>, Vec<&String>) =
+            self.unknown_names(options.keys()).partition(|name| is_valid_name(name));
         self.report_malformed_names(&malformed, reports);
-        self.report_unknown_names(&writable, pattern, reports);
-        self.values(options, reports);
+        self.report_unknown_names(&well_formed, pattern, reports);
+        self.check_values(options, reports);
         check_single_line_values(options, reports);
     }
 
     /// As [`Check::run`], for the attributes of a CIB element, which may contain any character.
     pub fn attributes(&self, options: &Options, reports: &mut Reports) {
         self.names(options.keys(), reports);
-        self.values(options, reports);
+        self.check_values(options, reports);
     }
 
     /// Checks options whose names the user chooses. All values must be of one kind.
@@ -107,10 +115,10 @@ impl<'a> Check<'a> {
 
     /// Reports the names that are not in the table.
     pub fn names<'n>(&self, given: impl Iterator<Item = &'n String>, reports: &mut Reports) {
-        self.report_unknown_names(&self.unknown(given).collect::<Vec<_>>(), None, reports);
+        self.report_unknown_names(&self.unknown_names(given).collect::<Vec<_>>(), None, reports);
     }
 
-    fn unknown<'n>(&self, given: impl Iterator<Item = &'n String>) -> impl Iterator<Item = &'n String> {
+    fn unknown_names<'n>(&self, given: impl Iterator<Item = &'n String>) -> impl Iterator<Item = &'n String> {
         given.filter(|name| self.kind_of(name).is_none())
     }
 
@@ -118,10 +126,10 @@ impl<'a> Check<'a> {
         if unknown.is_empty() {
             return;
         }
-        let known: Vec<&str> = self.table.iter().map(|(name, _)| *name).collect();
+        let allowed: Vec<&str> = self.table.iter().map(|(name, _)| *name).collect();
         let message = match pattern {
-            None => messages::invalid_options(self.kind, unknown, &known),
-            Some(pattern) => messages::invalid_options_or_patterns(self.kind, unknown, &known, pattern),
+            None => messages::invalid_options(self.kind, unknown, &allowed),
+            Some(pattern) => messages::invalid_options_or_patterns(self.kind, unknown, &allowed, pattern),
         };
         self.tell(message, reports);
     }
@@ -133,10 +141,10 @@ impl<'a> Check<'a> {
     }
 
     fn kind_of(&self, name: &str) -> Option<Kind> {
-        self.table.iter().find(|(known, _)| *known == name).map(|(_, kind)| *kind)
+        self.table.iter().find(|(option, _)| *option == name).map(|(_, kind)| *kind)
     }
 
-    fn values(&self, options: &Options, reports: &mut Reports) {
+    fn check_values(&self, options: &Options, reports: &mut Reports) {
         for (name, kind) in self.table {
             if let Some(value) = options.get(*name) {
                 self.value(name, *kind, value, reports);
@@ -151,7 +159,9 @@ impl<'a> Check<'a> {
 
     /// Checks one value against `kind`. The name need not be in the table.
     pub fn value(&self, name: &str, kind: Kind, value: &str, reports: &mut Reports) {
-        if let (true, Kind::Text(hint) | Kind::Required(hint)) = (value.is_empty(), kind) {
+        if let Kind::Text(hint) | Kind::Required(hint) = kind
+            && value.is_empty()
+        {
             if !self.update || matches!(kind, Kind::Required(_)) {
                 reports.error(messages::option_cannot_be_empty_use(name, hint));
             }
@@ -160,7 +170,7 @@ impl<'a> Check<'a> {
         if self.update && value.is_empty() {
             return;
         }
-        if let (Kind::Score, false) = (kind, values::is_score(value)) {
+        if matches!(kind, Kind::Score) && !values::is_score(value) {
             reports.error(messages::invalid_score(value));
         } else if let Some(allowed) = allowed_if_invalid(kind, value) {
             self.tell(messages::invalid_option_value(name, value, allowed), reports);
@@ -176,6 +186,7 @@ impl<'a> Check<'a> {
     }
 }
 
+/// Whether the name can be written to corosync.conf.
 fn is_valid_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b"/_-".contains(&b))
 }
@@ -208,13 +219,14 @@ fn allowed_if_invalid(kind: Kind, value: &str) -> Option<Allowed<'static>> {
             let hint = format!("{low}..{high} or {low}..{}-{}..{high}", high - 1, low + 1);
             (is_span(value, low, high), hint.into())
         }
-        Kind::Port => (within(1, 65535), PORT_HINT.into()),
+        Kind::Port => (within(1, u64::from(u16::MAX)), PORT_HINT.into()),
         Kind::IpAddress => (value.parse::<std::net::IpAddr>().is_ok(), "an IP address".into()),
         Kind::Text(hint) | Kind::Required(hint) => (!value.is_empty(), hint.into()),
     };
     (!is_valid).then_some(description)
 }
 
+/// Whether the text is a number, or an ascending range such as `1-3`, between `low` and `high`.
 fn is_span(text: &str, low: u32, high: u32) -> bool {
     let number = |text: &str| text.parse::<u32>().ok().filter(|number| (low..=high).contains(number));
     match text.split_once('-') {
@@ -234,25 +246,43 @@ mod tests {
         ("port", Kind::Port),
     ];
 
-    fn reported(update: bool, pairs: &[(&str, &str)]) -> Vec<String> {
-        let options = pairs.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
+    fn options(pairs: &[(&str, &str)]) -> Options {
+        pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+    }
+
+    fn errors(check: Check<'_>, pairs: &[(&str, &str)]) -> Vec<String> {
         let mut reports = Reports::default();
-        Check { update, ..Check::new("test", TABLE) }.run(&options, &mut reports);
+        check.run(&options(pairs), &mut reports);
         reports.into_list().into_iter().map(|report| report.message.message).collect()
     }
 
+    fn errors_on_create(pairs: &[(&str, &str)]) -> Vec<String> {
+        errors(Check::new("test", TABLE), pairs)
+    }
+
     #[test]
-    fn names_and_values_are_checked() {
-        let none: Vec<String> = Vec::new();
+    fn valid_values_are_accepted() {
+        let messages = errors_on_create(&[("hold", "0"), ("mode", "on"), ("port", "65535"), ("model", "x")]);
+        assert!(messages.is_empty(), "{messages:?}");
+    }
+
+    #[test]
+    fn an_update_accepts_empty_values() {
+        let update = Check { update: true, ..Check::new("test", TABLE) };
+        let messages = errors(update, &[("hold", ""), ("mode", ""), ("port", ""), ("model", "")]);
+        assert!(messages.is_empty(), "{messages:?}");
+    }
+
+    #[test]
+    fn unknown_names_are_listed_with_the_allowed_ones() {
         assert_eq!(
-            reported(false, &[("hold", "0"), ("mode", "on"), ("port", "65535"), ("model", "x")]),
-            none
-        );
-        assert_eq!(reported(true, &[("hold", ""), ("mode", ""), ("port", ""), ("model", "")]), none);
-        assert_eq!(
-            reported(false, &[("b", "1"), ("a", "1")]),
+            errors_on_create(&[("b", "1"), ("a", "1")]),
             ["invalid test options: 'a', 'b', allowed options are: 'hold', 'mode', 'model', 'port'"]
         );
+    }
+
+    #[test]
+    fn an_invalid_value_gets_one_error_that_explains_it() {
         for (name, value, word) in [
             ("hold", "-1", "non-negative"),
             ("hold", "0x10", "non-negative"),
@@ -265,7 +295,7 @@ mod tests {
             ("model", "a}b", "cannot contain"),
             ("model", "a\nb", "cannot contain"),
         ] {
-            let reported = reported(false, &[(name, value)]);
+            let reported = errors_on_create(&[(name, value)]);
             assert!(reported.len() == 1 && reported[0].contains(word), "{name}={value}: {reported:?}");
         }
     }
@@ -273,8 +303,7 @@ mod tests {
     #[test]
     fn attributes_take_any_character_and_scores_cannot_be_forced() {
         let table = &[("description", Kind::Any), ("score", Kind::Score), ("hours", Kind::Span(0, 23))];
-        let options = [("description", "a}b"), ("odd name", ""), ("hours", "9-8"), ("score", "x")];
-        let options = options.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect();
+        let options = options(&[("description", "a}b"), ("odd name", ""), ("hours", "9-8"), ("score", "x")]);
         let mut reports = Reports::default();
         Check { force: Some(true), ..Check::new("", table) }.attributes(&options, &mut reports);
         let reported = reports.list().iter().map(|report| (report.is_error(), report.message.code.as_str()));

@@ -3,34 +3,38 @@
 use crate::dto::nvset::{self as dto, Nvset};
 use crate::resource::{create::Attributes, tree};
 use crate::work::{Nothing, Stop, Work};
-use crate::{nvset, sections, values};
+use crate::{ids, nvset, sections, values};
 use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A node of the CIB as data.
+/// A `node` element of the CIB.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(rename = "CibNode")]
 pub struct Node {
     pub id: String,
+    /// The name of the node.
     pub uname: String,
     pub description: Option<String>,
     pub score: Option<String>,
+    /// Such as `member` or `remote`.
     #[serde(rename = "type")]
     pub kind: Option<String>,
     pub instance_attributes: Vec<Nvset>,
     pub utilization: Vec<Nvset>,
 }
 
+/// The `nodes` section of the CIB.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Nodes {
     pub nodes: Vec<Node>,
 }
 
+/// Reads all nodes, with their attributes and utilization.
 pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Nodes, Stop> {
     let doc = &work.cib;
     let Some(section) = sections::get(doc, "nodes") else { return Ok(Nodes::default()) };
@@ -50,6 +54,7 @@ pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Nodes, Stop> {
     Ok(Nodes { nodes })
 }
 
+/// Sets attributes or utilization values of one node or resource.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
@@ -57,16 +62,18 @@ pub struct Request {
     pub name: String,
     /// An empty value removes the attribute.
     pub attributes: Attributes,
+    /// Allows removing a node attribute that is not set.
     pub force: bool,
 }
 
 /// `node attribute NODE name=value`. Unless forced, an attribute to remove must exist.
 pub fn set(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let sets_a_value = request.attributes.values().any(|value| !value.is_empty());
-    let add_remote_element = |work: &mut Work<'_>| {
-        if sets_a_value { super::standby::add_remote_node_element(work, &request.name) } else { None }
-    };
-    let Some(node) = super::find(work, &request.name).or_else(|| add_remote_element(work)) else {
+    let mut node = super::find(work, &request.name);
+    if node.is_none() && sets_a_value {
+        node = super::add_remote_node_element(&mut work.cib, &request.name);
+    }
+    let Some(node) = node else {
         let attribute = request.attributes.keys().next().map(String::as_str).unwrap_or_default();
         return work.stop(messages::node_not_found_for_attribute(&request.name, attribute));
     };
@@ -81,6 +88,7 @@ pub fn set(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
+/// Refuses the first utilization value that is not an integer.
 fn check_numbers(work: &mut Work<'_>, attributes: &Attributes) -> Result<(), Stop> {
     for (name, value) in attributes {
         if !value.is_empty() && !values::is_integer(value) {
@@ -102,8 +110,8 @@ pub fn utilization(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 
 /// `resource utilization RESOURCE name=number`.
 pub fn resource(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let found = tree::find(&work.cib, &request.name).filter(|found| work.cib.name(*found) == "primitive");
-    let Some(primitive) = found else {
+    let resource = tree::find(&work.cib, &request.name);
+    let Some(primitive) = resource.filter(|resource| work.cib.name(*resource) == "primitive") else {
         return work.stop(messages::id_not_found_for_utilization(&request.name));
     };
     check_numbers(work, &request.attributes)?;
@@ -111,16 +119,16 @@ pub fn resource(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Updates the owner's first `utilization` block. The id of a new block begins with `prefix`.
-fn update_utilization(work: &mut Work<'_>, owner: Element, attributes: &Attributes, prefix: &str) {
+/// Updates the owner's first `utilization` block. The id of a new block begins with `id_prefix`.
+fn update_utilization(work: &mut Work<'_>, owner: Element, attributes: &Attributes, id_prefix: &str) {
     work.touch();
     let doc = &mut work.cib;
     let block = match doc.child(owner, "utilization") {
         Some(block) => block,
         None if attributes.values().all(String::is_empty) => return,
         None => {
-            let id = format!("{prefix}{}-utilization", doc.attr(owner, "id").unwrap_or_default());
-            let id = crate::ids::free(doc, &id);
+            let id = format!("{id_prefix}{}-utilization", doc.attr(owner, "id").unwrap_or_default());
+            let id = ids::free(doc, &id);
             let block = doc.append(owner, "utilization");
             doc.set_attr(block, "id", &id);
             block

@@ -1,12 +1,13 @@
-//! Operations on nodes.
+//! Operations on nodes, and lookups of cluster nodes, remote nodes and guest nodes.
 
 pub mod attribute;
 pub mod standby;
 
-use crate::sections;
+use crate::resource::tree;
 use crate::work::Work;
+use crate::{nvset, sections};
 use rhapsody_api::messages;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 
 /// Addresses and names already in use by nodes, remote nodes and guest nodes.
 pub fn addresses(work: &Work<'_>) -> Vec<String> {
@@ -16,13 +17,14 @@ pub fn addresses(work: &Work<'_>) -> Vec<String> {
         used.push(node.name.clone());
         used.extend(node.addresses.iter().cloned());
     }
-    for primitive in crate::resource::tree::primitives(doc) {
-        if crate::resource::tree::agent_of(doc, primitive) == "ocf:pacemaker:remote" {
-            let server = crate::nvset::value(doc, primitive, "instance_attributes", "server");
+    // Without an address, a remote or guest node is reached by its name.
+    for primitive in tree::primitives(doc) {
+        if is_remote_connection(doc, primitive) {
+            let server = nvset::value(doc, primitive, "instance_attributes", "server");
             used.extend(server.or(doc.attr(primitive, "id")).map(str::to_owned));
         }
-        if let Some(guest) = crate::nvset::value(doc, primitive, "meta_attributes", "remote-node") {
-            let address = crate::nvset::value(doc, primitive, "meta_attributes", "remote-addr");
+        if let Some(guest) = guest_name(doc, primitive) {
+            let address = nvset::value(doc, primitive, "meta_attributes", "remote-addr");
             used.push(address.unwrap_or(guest).to_owned());
         }
     }
@@ -36,21 +38,55 @@ pub fn check_new_address(work: &mut Work<'_>, address: &str) {
     }
 }
 
-/// Whether there is a node of this name: a member, a remote node or a guest.
+/// Whether a cluster node, a remote node or a guest node has this name or address.
 pub fn is_known(work: &Work<'_>, name: &str) -> bool {
-    use crate::resource::tree;
+    let doc = &work.cib;
     let defines_node = |primitive| {
-        (tree::id(&work.cib, primitive) == name
-            && tree::agent_of(&work.cib, primitive) == "ocf:pacemaker:remote")
-            || crate::nvset::value(&work.cib, primitive, "meta_attributes", "remote-node") == Some(name)
+        (tree::id(doc, primitive) == name && is_remote_connection(doc, primitive))
+            || guest_name(doc, primitive) == Some(name)
     };
     find(work, name).is_some()
-        || tree::primitives(&work.cib).into_iter().any(defines_node)
+        || tree::primitives(doc).into_iter().any(defines_node)
         || addresses(work).iter().any(|used| used == name)
 }
 
-/// The node element with this name.
+/// The `node` element with this name.
 pub fn find(work: &Work<'_>, name: &str) -> Option<Element> {
     let section = sections::get(&work.cib, "nodes")?;
     work.cib.children_named(section, "node").find(|node| work.cib.attr(*node, "uname") == Some(name))
+}
+
+/// Whether the primitive defines a remote node, which is named after the primitive's id.
+fn is_remote_connection(doc: &Document, primitive: Element) -> bool {
+    tree::agent_of(doc, primitive) == "ocf:pacemaker:remote"
+}
+
+/// The name of the guest node that the primitive runs, if any.
+fn guest_name(doc: &Document, primitive: Element) -> Option<&str> {
+    nvset::value(doc, primitive, "meta_attributes", "remote-node")
+}
+
+/// The names of the remote and guest nodes, which resources define.
+fn remote_node_names(doc: &Document) -> Vec<String> {
+    let node_name = |primitive| {
+        if is_remote_connection(doc, primitive) {
+            doc.attr(primitive, "id")
+        } else {
+            guest_name(doc, primitive)
+        }
+    };
+    tree::primitives(doc).into_iter().filter_map(node_name).map(str::to_owned).collect()
+}
+
+/// Creates the `node` element of a remote or guest node. Returns `None` for any other name.
+fn add_remote_node_element(doc: &mut Document, name: &str) -> Option<Element> {
+    if !remote_node_names(doc).iter().any(|remote| remote == name) {
+        return None;
+    }
+    let section = sections::make(doc, "nodes");
+    let node = doc.append(section, "node");
+    doc.set_attr(node, "id", name);
+    doc.set_attr(node, "type", "remote");
+    doc.set_attr(node, "uname", name);
+    Some(node)
 }

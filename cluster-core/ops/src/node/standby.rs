@@ -1,14 +1,15 @@
 //! `node standby`, `unstandby`, `maintenance` and `unmaintenance`: set one attribute on some or all nodes.
 
-use crate::resource::tree;
+use super::{add_remote_node_element, remote_node_names};
 use crate::work::{Stop, Work};
-use crate::{ids, nvset, sections};
+use crate::{ids, sections};
 use rhapsody_api::messages;
 use rhapsody_cib::nvpair;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// Puts the named nodes into standby, or takes them out of it.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StandbyList {
@@ -16,12 +17,14 @@ pub struct StandbyList {
     pub node_names: Vec<String>,
 }
 
+/// Puts all nodes into standby, or takes them out of it.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StandbyAll {
     pub standby: bool,
 }
 
+/// Puts the named nodes into maintenance, or takes them out of it.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MaintenanceList {
@@ -29,68 +32,57 @@ pub struct MaintenanceList {
     pub node_names: Vec<String>,
 }
 
+/// Puts all nodes into maintenance, or takes them out of it.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MaintenanceAll {
     pub maintenance: bool,
 }
 
+/// `node standby NODE...` and `node unstandby NODE...`.
 pub fn standby_list(work: &mut Work<'_>, request: StandbyList) -> Result<(), Stop> {
     set_flag(work, &request.node_names, "standby", request.standby)
 }
 
+/// `node standby --all` and `node unstandby --all`.
 pub fn standby_all(work: &mut Work<'_>, request: StandbyAll) -> Result<(), Stop> {
     let names = all_node_names(work);
     set_flag(work, &names, "standby", request.standby)
 }
 
+/// `node maintenance NODE...` and `node unmaintenance NODE...`.
 pub fn maintenance_list(work: &mut Work<'_>, request: MaintenanceList) -> Result<(), Stop> {
     set_flag(work, &request.node_names, "maintenance", request.maintenance)
 }
 
+/// `node maintenance --all` and `node unmaintenance --all`.
 pub fn maintenance_all(work: &mut Work<'_>, request: MaintenanceAll) -> Result<(), Stop> {
     let names = all_node_names(work);
     set_flag(work, &names, "maintenance", request.maintenance)
 }
 
-/// Every node of the CIB, and remote and guest nodes.
+/// The names of the CIB's `node` elements, and of the remote and guest nodes. A name may occur twice.
 fn all_node_names(work: &Work<'_>) -> Vec<String> {
     let doc = &work.cib;
-    let section = sections::get(doc, "nodes");
     let nodes =
-        section.map(|section| doc.children_named(section, "node").collect::<Vec<_>>()).unwrap_or_default();
-    let mut names: Vec<String> =
-        nodes.into_iter().filter_map(|node| doc.attr(node, "uname")).map(str::to_owned).collect();
-    names.extend(remote_node_names(work));
-    names
+        sections::get(doc, "nodes").into_iter().flat_map(|section| doc.children_named(section, "node"));
+    let names = nodes.filter_map(|node| doc.attr(node, "uname")).map(str::to_owned);
+    names.chain(remote_node_names(doc)).collect()
 }
 
-/// The names of remote and guest nodes, which resources define.
-fn remote_node_names(work: &Work<'_>) -> Vec<String> {
-    let doc = &work.cib;
-    tree::primitives(doc)
-        .into_iter()
-        .filter_map(|primitive| match tree::agent_of(doc, primitive).as_str() {
-            "ocf:pacemaker:remote" => doc.attr(primitive, "id"),
-            _ => nvset::value(doc, primitive, "meta_attributes", "remote-node"),
-        })
-        .map(str::to_owned)
-        .collect()
-}
-
-/// Sets `attribute` to `on` on the named nodes, or removes it.
+/// Sets `attribute=on` on the named nodes if `on` is true, and removes the attribute otherwise.
 fn set_flag(work: &mut Work<'_>, names: &[String], attribute: &str, on: bool) -> Result<(), Stop> {
     let mut names: Vec<&String> = names.iter().collect();
     names.sort();
     names.dedup();
     let mut nodes: Vec<Element> = Vec::new();
     for name in names {
-        let is_remote = remote_node_names(work).contains(name);
+        let is_remote = remote_node_names(&work.cib).contains(name);
         match super::find(work, name) {
             Some(node) => nodes.push(node),
             // A remote node without a `node` element has no attribute to clear.
             None if is_remote && !on => {}
-            None if is_remote => nodes.extend(add_remote_node_element(work, name)),
+            None if is_remote => nodes.extend(add_remote_node_element(&mut work.cib, name)),
             None => work.error(messages::node_not_found(name)),
         }
     }
@@ -104,20 +96,8 @@ fn set_flag(work: &mut Work<'_>, names: &[String], attribute: &str, on: bool) ->
     Ok(())
 }
 
-/// Creates the `node` element of a remote or guest node. Returns `None` for any other name.
-pub(super) fn add_remote_node_element(work: &mut Work<'_>, name: &str) -> Option<Element> {
-    if !remote_node_names(work).iter().any(|remote| remote == name) {
-        return None;
-    }
-    let section = sections::make(&mut work.cib, "nodes");
-    let node = work.cib.append(section, "node");
-    work.cib.set_attr(node, "id", name);
-    work.cib.set_attr(node, "type", "remote");
-    work.cib.set_attr(node, "uname", name);
-    Some(node)
-}
-
-/// Sets one attribute of a node, in the block that Pacemaker's own tools use.
+/// Sets one attribute of a node, or removes it if `value` is empty. It edits the block that has the attribute, or
+/// else the first one. A new block gets the id that Pacemaker's tools use.
 pub fn set(work: &mut Work<'_>, node: Element, name: &str, value: &str) {
     let doc = &mut work.cib;
     let block_with_name = doc

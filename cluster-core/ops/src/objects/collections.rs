@@ -11,6 +11,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
 
+/// A group of resources, which run on one node.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GroupSpec {
@@ -21,6 +22,7 @@ pub struct GroupSpec {
     pub meta: Attributes,
 }
 
+/// A clone, which runs a resource or group on several nodes.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CloneSpec {
@@ -41,7 +43,9 @@ pub(super) fn read_group(cib: &Cib, group: Element) -> GroupSpec {
 }
 
 pub(super) fn read_clone(cib: &Cib, clone: Element) -> CloneSpec {
+    // A clone has the structure of a group with one member.
     let GroupSpec { mut members, description, mut meta } = read_group(cib, clone);
+    // `master` is the legacy element for a promotable clone.
     if cib.name(clone) == "master" {
         meta.insert("promotable".to_owned(), "true".to_owned());
     }
@@ -57,30 +61,42 @@ pub(super) fn write_group(work: &mut Work<'_>, target: &Target<'_>, spec: GroupS
         return work.stop(messages::add_remove_items_duplication(target.id, std::slice::from_ref(repeated)));
     }
     let current = target.existing.map(|group| read_group(&work.cib, group)).unwrap_or_default();
-    let only_in = |one: &GroupSpec, other: &GroupSpec| -> Vec<String> {
-        one.members.iter().filter(|id| !other.members.contains(id)).cloned().collect()
-    };
-    // Additions come first, because a group that becomes empty is removed with its constraints.
-    let (added, removed) = (only_in(&spec, &current), only_in(&current, &spec));
-    if !added.is_empty() {
-        let group_id = target.id.to_owned();
-        group::add(work, group::AddRequest { group_id, resource_id_list: added, ..Default::default() })?;
-    }
-    if !removed.is_empty() {
-        unclone::ungroup(
-            work,
-            unclone::UngroupRequest { group_id: target.id.to_owned(), resource_ids: removed },
-        )?;
-    }
+    add_and_remove_members(work, target.id, &current.members, &spec.members)?;
     let group = target.element(&work.cib)?;
-    if read_group(&work.cib, group).members != spec.members {
-        for id in &spec.members {
-            let member = tree::find(&work.cib, id).ok_or(Stop)?;
-            work.cib.move_to(member, group, usize::MAX);
-        }
-    }
+    order_members(&mut work.cib, group, &spec.members)?;
     target.set_description(&mut work.cib, spec.description.as_deref())?;
     target.update_meta(work, changes(&current.meta, &spec.meta))
+}
+
+fn add_and_remove_members(
+    work: &mut Work<'_>,
+    group_id: &str,
+    current: &[String],
+    wanted: &[String],
+) -> Result<(), Stop> {
+    // Additions come first, because a group that becomes empty is removed with its constraints.
+    let added: Vec<String> = wanted.iter().filter(|id| !current.contains(id)).cloned().collect();
+    if !added.is_empty() {
+        let group_id = group_id.to_owned();
+        group::add(work, group::AddRequest { group_id, resource_id_list: added, ..Default::default() })?;
+    }
+    let removed: Vec<String> = current.iter().filter(|id| !wanted.contains(id)).cloned().collect();
+    if !removed.is_empty() {
+        let group_id = group_id.to_owned();
+        unclone::ungroup(work, unclone::UngroupRequest { group_id, resource_ids: removed })?;
+    }
+    Ok(())
+}
+
+/// Puts the members of a group into the `wanted` order, by moving each in turn to the end.
+fn order_members(cib: &mut Cib, group: Element, wanted: &[String]) -> Result<(), Stop> {
+    if read_group(cib, group).members != wanted {
+        for id in wanted {
+            let member = tree::find(cib, id).ok_or(Stop)?;
+            cib.move_to(member, group, usize::MAX);
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn write_clone(work: &mut Work<'_>, target: &Target<'_>, spec: CloneSpec) -> Result<(), Stop> {

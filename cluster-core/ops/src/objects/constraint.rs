@@ -2,7 +2,7 @@
 
 use super::Target;
 use crate::constraint::{colocation, location, order, rule, set, ticket};
-use crate::options::Options;
+use crate::options::{Options, present_options};
 use crate::work::{Stop, Work};
 use crate::{dto, ids, values};
 use rhapsody_api::messages;
@@ -12,6 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+/// The type of a constraint.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ConstraintType {
@@ -22,6 +23,7 @@ pub enum ConstraintType {
     Ticket,
 }
 
+/// A constraint of any type. Its type decides which of the other fields it takes.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ConstraintSpec {
@@ -41,12 +43,15 @@ pub struct ConstraintSpec {
     pub score: Option<String>,
     /// Colocation: the resource that `resource` follows.
     pub with: Option<String>,
+    /// Colocation: the role of `with`.
     pub with_role: Option<String>,
     /// Order: the resource that acts first.
     pub first: Option<String>,
+    /// Order: the action of `first`.
     pub first_action: Option<String>,
     /// Order: the resource that waits for `first`.
     pub then: Option<String>,
+    /// Order: the action of `then`.
     pub then_action: Option<String>,
     /// Ticket: its name.
     pub ticket: Option<String>,
@@ -57,10 +62,10 @@ pub struct ConstraintSpec {
     pub options: Options,
 }
 
-/// The attributes of an element, without `id` and `boolean-op`.
+/// The attributes of an element, without `id`, and without `boolean-op`, which is in the text of a rule.
 fn options_of(cib: &Cib, element: Element) -> Options {
-    let all = cib.attrs(element).filter(|(name, _)| !matches!(*name, "id" | "boolean-op"));
-    all.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    let attributes = cib.attrs(element).filter(|(name, _)| !matches!(*name, "id" | "boolean-op"));
+    attributes.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
 pub(super) fn read(cib: &Cib, element: Element) -> ConstraintSpec {
@@ -72,6 +77,7 @@ pub(super) fn read(cib: &Cib, element: Element) -> ConstraintSpec {
     let rule = cib.child(element, "rule");
     let mut options = options_of(cib, element);
     options.extend(rule.into_iter().flat_map(|rule| options_of(cib, rule)));
+    // The attributes that no field takes remain in `options`.
     let mut take = |name: &str| options.shift_remove(name);
     ConstraintSpec {
         kind: match cib.name(element) {
@@ -112,6 +118,7 @@ pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSp
         work.cib = before;
         return Ok(());
     }
+    // A spec shows neither further rules nor a lifetime, so the replacement loses them.
     if before.children_named(old, "rule").count() > 1 || before.child(old, "lifetime").is_some() {
         work.forceable(target.flags.force(), messages::id_already_exists_with_more_rules(target.id));
     }
@@ -120,27 +127,37 @@ pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSp
     Ok(())
 }
 
+/// The fields that one form of constraint takes, besides those that all forms have.
+pub(crate) struct Fields {
+    pub required: Vec<&'static str>,
+    pub optional: &'static [&'static str],
+}
+
 impl ConstraintType {
-    /// The required and the optional fields of a constraint, given the fields that it `has`.
-    pub(crate) fn fields(self, has: impl Fn(&str) -> bool) -> (Vec<&'static str>, &'static [&'static str]) {
-        let resource = if has("resource_pattern") { "resource_pattern" } else { "resource" };
-        let node_or_rule = if has("rule") { "rule" } else { "node" };
-        let (required, optional): (&[&str], &'static [&str]) = match (self, has("sets")) {
-            (ConstraintType::Location, _) => (&[resource, node_or_rule], &["score", "role"]),
-            (ConstraintType::Ticket, true) => (&["ticket", "sets"], &[]),
-            (_, true) => (&["sets"], &["score"]),
-            (ConstraintType::Colocation, _) => (&["resource", "with"], &["score", "role", "with_role"]),
-            (ConstraintType::Order, _) => (&["first", "then"], &["score", "first_action", "then_action"]),
-            (ConstraintType::Ticket, _) => (&["ticket", "resource"], &["role"]),
+    /// The fields of a constraint of this type. Its form depends on the fields for which `is_set` is true.
+    pub(crate) fn fields(self, is_set: impl Fn(&str) -> bool) -> Fields {
+        let (required, optional): (Vec<&'static str>, &'static [&'static str]) = match self {
+            ConstraintType::Location => {
+                let resource = if is_set("resource_pattern") { "resource_pattern" } else { "resource" };
+                let node_or_rule = if is_set("rule") { "rule" } else { "node" };
+                (vec![resource, node_or_rule], &["score", "role"])
+            }
+            ConstraintType::Ticket if is_set("sets") => (vec!["ticket", "sets"], &[]),
+            ConstraintType::Colocation | ConstraintType::Order if is_set("sets") => {
+                (vec!["sets"], &["score"])
+            }
+            ConstraintType::Colocation => (vec!["resource", "with"], &["score", "role", "with_role"]),
+            ConstraintType::Order => (vec!["first", "then"], &["score", "first_action", "then_action"]),
+            ConstraintType::Ticket => (vec!["ticket", "resource"], &["role"]),
         };
-        (required.to_vec(), optional)
+        Fields { required, optional }
     }
 }
 
 /// Refuses missing fields, and fields that this form of constraint would ignore.
 fn check_fields(work: &mut Work<'_>, spec: &ConstraintSpec) -> Result<(), Stop> {
     let fields = json!(spec);
-    let (required, optional) = spec.kind.fields(|name| !fields[name].is_null());
+    let Fields { required, optional } = spec.kind.fields(|name| !fields[name].is_null());
     let allowed = [&required, optional, &["type", "options"]].concat();
     for (name, value) in fields.as_object().into_iter().flatten() {
         if value.is_null() && required.contains(&name.as_str()) {
@@ -152,103 +169,125 @@ fn check_fields(work: &mut Work<'_>, spec: &ConstraintSpec) -> Result<(), Stop> 
     work.check()
 }
 
-/// Collects the options that have a value.
-fn present_options<const N: usize>(options: [(&str, Option<String>); N]) -> Options {
-    options.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
-}
-
 /// Creates the constraint with the operation for its type, and returns its element.
 fn create(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpec) -> Result<Element, Stop> {
     check_fields(work, &spec)?;
-    let force = target.flags.force();
-    let mut options = spec.options.clone();
-    options.extend(present_options([("id", Some(target.id.to_owned())), ("score", spec.score.clone())]));
-    let resource = spec.resource.clone().unwrap_or_default();
-    match (spec.kind, spec.sets.clone()) {
-        (ConstraintType::Location, _) => create_location(work, target, spec),
-        (kind, Some(resource_set_list)) => {
-            options.extend(present_options([("ticket", spec.ticket)]));
-            let request = set::Request {
-                resource_set_list,
-                constraint_options: options,
-                resource_in_clone_alowed: force,
-                duplication_alowed: force,
-            };
-            match kind {
-                ConstraintType::Order => set::order(work, request),
-                ConstraintType::Ticket => set::ticket(work, request),
-                _ => set::colocation(work, request),
-            }
-        }
-        (ConstraintType::Colocation, None) => {
-            let (role, with, with_role) = (spec.role, spec.with.unwrap_or_default(), spec.with_role);
-            colocation::run(work, colocation::Request { resource, role, with, with_role, options, force })
-        }
-        (ConstraintType::Order, None) => {
-            let (first, then) = (spec.first.unwrap_or_default(), spec.then.unwrap_or_default());
-            let (first_action, then_action) = (spec.first_action, spec.then_action);
-            order::run(work, order::Request { first, first_action, then, then_action, options, force })
-        }
-        (ConstraintType::Ticket, None) => {
-            options.extend(present_options([("rsc-role", spec.role)]));
-            let request = ticket::Request {
-                ticket_key: spec.ticket.unwrap_or_default(),
-                resource_id: resource,
-                options,
-                resource_in_clone_alowed: force,
-                duplication_alowed: force,
-            };
-            ticket::create(work, request)
-        }
+    let has_sets = spec.sets.is_some();
+    match spec.kind {
+        ConstraintType::Location if spec.rule.is_some() => create_rule_location(work, target, spec),
+        ConstraintType::Location => create_node_location(work, target, spec),
+        ConstraintType::Colocation if has_sets => set::colocation(work, set_request(target, spec)),
+        ConstraintType::Colocation => colocation::run(work, colocation_request(target, spec)),
+        ConstraintType::Order if has_sets => set::order(work, set_request(target, spec)),
+        ConstraintType::Order => order::run(work, order_request(target, spec)),
+        ConstraintType::Ticket if has_sets => set::ticket(work, set_request(target, spec)),
+        ConstraintType::Ticket => ticket::create(work, ticket_request(target, spec)),
     }?;
     ids::find(&work.cib, target.id).ok_or(Stop)
 }
 
-fn create_location(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpec) -> Result<(), Stop> {
-    let ConstraintSpec { resource, resource_pattern, role, node, rule, score, mut options, .. } = spec;
-    let is_pattern = resource_pattern.is_some();
-    let resource = resource_pattern.or(resource).unwrap_or_default();
-    if let Some(rule) = rule {
-        let attribute = options.shift_remove("score-attribute");
-        // A ban with a lifetime has the role Started, which only the constraint can hold.
-        let (constraint_role, role) = match role.as_deref().and_then(values::role) {
-            Some("Started") => (role, None),
-            _ => (None, role),
-        };
-        options.insert("id".to_owned(), target.id.to_owned());
-        let request = rule::Request {
-            resource_id_type: if is_pattern { "REGEX" } else { "PLAIN" }.to_owned(),
-            resource_id: resource,
-            rule,
-            rule_options: present_options([("score", score), ("role", role), ("score-attribute", attribute)]),
-            constraint_options: options,
-            force_flags: target.flags.clone(),
-            add_to: None,
-        };
-        rule::create(work, request)?;
-        return set_role(work, target, constraint_role);
+/// Adds the id and the score, which operations take among the options.
+fn with_id_and_score(mut options: Options, id: &str, score: Option<String>) -> Options {
+    options.extend(present_options([("id", Some(id.to_owned())), ("score", score)]));
+    options
+}
+
+fn set_request(target: &Target<'_>, spec: ConstraintSpec) -> set::Request {
+    let mut constraint_options = with_id_and_score(spec.options, target.id, spec.score);
+    constraint_options.extend(present_options([("ticket", spec.ticket)]));
+    set::Request {
+        resource_set_list: spec.sets.unwrap_or_default(),
+        constraint_options,
+        resource_in_clone_alowed: target.flags.force(),
+        duplication_alowed: target.flags.force(),
     }
+}
+
+fn colocation_request(target: &Target<'_>, spec: ConstraintSpec) -> colocation::Request {
+    colocation::Request {
+        resource: spec.resource.unwrap_or_default(),
+        role: spec.role,
+        with: spec.with.unwrap_or_default(),
+        with_role: spec.with_role,
+        options: with_id_and_score(spec.options, target.id, spec.score),
+        force: target.flags.force(),
+    }
+}
+
+fn order_request(target: &Target<'_>, spec: ConstraintSpec) -> order::Request {
+    order::Request {
+        first: spec.first.unwrap_or_default(),
+        first_action: spec.first_action,
+        then: spec.then.unwrap_or_default(),
+        then_action: spec.then_action,
+        options: with_id_and_score(spec.options, target.id, spec.score),
+        force: target.flags.force(),
+    }
+}
+
+fn ticket_request(target: &Target<'_>, spec: ConstraintSpec) -> ticket::Request {
+    let mut options = with_id_and_score(spec.options, target.id, spec.score);
+    options.extend(present_options([("rsc-role", spec.role)]));
+    ticket::Request {
+        ticket_key: spec.ticket.unwrap_or_default(),
+        resource_id: spec.resource.unwrap_or_default(),
+        options,
+        resource_in_clone_alowed: target.flags.force(),
+        duplication_alowed: target.flags.force(),
+    }
+}
+
+fn create_rule_location(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpec) -> Result<(), Stop> {
+    let ConstraintSpec { resource, resource_pattern, role, rule, score, mut options, .. } = spec;
+    let score_attribute = options.shift_remove("score-attribute");
+    // A ban with a lifetime has the role Started, which only the constraint can hold.
+    let (constraint_role, rule_role) = match role.as_deref().and_then(values::role) {
+        Some("Started") => (role, None),
+        _ => (None, role),
+    };
+    options.insert("id".to_owned(), target.id.to_owned());
+    let rule_options =
+        present_options([("score", score), ("role", rule_role), ("score-attribute", score_attribute)]);
+    let request = rule::Request {
+        resource_id_type: if resource_pattern.is_some() { "REGEX" } else { "PLAIN" }.to_owned(),
+        resource_id: resource_pattern.or(resource).unwrap_or_default(),
+        rule: rule.unwrap_or_default(),
+        rule_options,
+        constraint_options: options,
+        force_flags: target.flags.clone(),
+        add_to: None,
+    };
+    rule::create(work, request)?;
+    set_role(work, target, constraint_role)
+}
+
+fn create_node_location(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpec) -> Result<(), Stop> {
+    let ConstraintSpec { resource, resource_pattern, role, node, score, mut options, .. } = spec;
     let resource_discovery = options.shift_remove("resource-discovery");
     if let Some(name) = options.keys().next() {
         return work.stop(messages::invalid_options("constraint", &[name], &["resource-discovery"]));
     }
     let score = score.unwrap_or_else(|| "INFINITY".to_owned());
-    let preferences = vec![location::Preference { node: node.unwrap_or_default(), score }];
-    let (id, force) = (Some(target.id.to_owned()), target.flags.force());
-    location::run(
-        work,
-        location::Request { resource, is_pattern, preferences, id, resource_discovery, force },
-    )?;
+    let request = location::Request {
+        is_pattern: resource_pattern.is_some(),
+        resource: resource_pattern.or(resource).unwrap_or_default(),
+        preferences: vec![location::Preference { node: node.unwrap_or_default(), score }],
+        id: Some(target.id.to_owned()),
+        resource_discovery,
+        force: target.flags.force(),
+    };
+    location::run(work, request)?;
     set_role(work, target, role)
 }
 
+/// Sets the `role` of a new location constraint, which the operations that create one do not take.
 fn set_role(work: &mut Work<'_>, target: &Target<'_>, role: Option<String>) -> Result<(), Stop> {
-    if let Some(role) = role {
-        let Some(role) = values::role(&role) else {
-            return work.stop(messages::invalid_option_value_allowed("role", &role, values::ROLES));
-        };
-        let (element, role) = (ids::find(&work.cib, target.id).ok_or(Stop)?, work.role_for_cib(role));
-        work.cib.set_attr(element, "role", &role);
-    }
+    let Some(given) = role else { return Ok(()) };
+    let Some(role) = values::role(&given) else {
+        return work.stop(messages::invalid_option_value_allowed("role", &given, values::ROLES));
+    };
+    let element = ids::find(&work.cib, target.id).ok_or(Stop)?;
+    let role = work.role_for_cib(role);
+    work.cib.set_attr(element, "role", &role);
     Ok(())
 }

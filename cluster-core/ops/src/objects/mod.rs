@@ -3,8 +3,10 @@
 //! A write is composed of the operations that the command line uses, so it has the same checks and reports.
 //! A spec covers the first attribute set of each kind; further sets stay as they are.
 
+mod alert;
 mod collections;
 mod constraint;
+mod fencing_level;
 pub mod items;
 mod resource;
 mod settings;
@@ -12,6 +14,7 @@ mod settings;
 mod tests;
 
 pub use collections::{CloneSpec, GroupSpec};
+pub(crate) use constraint::Fields;
 pub use constraint::{ConstraintSpec, ConstraintType};
 pub use resource::ResourceSpec;
 pub use settings::{NodeSpec, PropertySpec};
@@ -29,6 +32,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
+/// The kind of an object of the configuration.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "ObjectKind")]
@@ -41,10 +45,11 @@ pub enum Kind {
     Constraint,
     Node,
     Property,
-    // All cluster properties as one object, whose id is empty.
+    // All cluster properties as one object, whose id is empty. A doc comment would split the schema's `enum`.
     Properties,
 }
 
+/// Writes one object.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Request {
@@ -56,6 +61,7 @@ pub struct Request {
     pub force_flags: ForceFlags,
 }
 
+/// The result of writing an object.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Written {
     /// The object did not exist before.
@@ -65,12 +71,12 @@ pub struct Written {
 impl Kind {
     /// The ids and elements of all objects of this kind.
     pub fn elements(self, cib: &Cib) -> Vec<(&str, Element)> {
-        let (section, key) = match self {
+        let (section, id_attribute) = match self {
             Kind::Properties => return vec![("", cib.root())],
             Kind::Property => (settings::property_set(cib), "name"),
             Kind::Node => (cib.nodes(), "uname"),
             Kind::Constraint => (cib.constraints(), "id"),
-            _ => (cib.resources(), "id"),
+            Kind::Resource | Kind::FenceDevice | Kind::Group | Kind::Clone => (cib.resources(), "id"),
         };
         let is_of_kind = |element: &Element| match (self, cib.name(*element)) {
             (Kind::Resource, "primitive") => !tree::is_stonith(cib, *element),
@@ -80,12 +86,13 @@ impl Kind {
             (Kind::Constraint, _) => cib.parent(*element) == section,
             _ => false,
         };
-        let all = section.into_iter().flat_map(|section| cib.descendants(section)).filter(is_of_kind);
-        all.filter_map(|element| Some((cib.attr(element, key)?, element))).collect()
+        let elements = section.into_iter().flat_map(|section| cib.descendants(section)).filter(is_of_kind);
+        elements.filter_map(|element| Some((cib.attr(element, id_attribute)?, element))).collect()
     }
 
+    /// The element of the object with this id.
     pub fn find(self, cib: &Cib, id: &str) -> Option<Element> {
-        self.elements(cib).into_iter().find(|(found, _)| *found == id).map(|(_, element)| element)
+        self.elements(cib).into_iter().find(|(candidate, _)| *candidate == id).map(|(_, element)| element)
     }
 
     /// The spec of the object with this id.
@@ -106,6 +113,7 @@ impl Kind {
         }
     }
 
+    /// The JSON Schema of this kind's spec.
     pub fn schema(self, generator: &mut SchemaGenerator) -> Schema {
         match self {
             Kind::Resource | Kind::FenceDevice => generator.subschema_for::<ResourceSpec>(),
@@ -132,6 +140,7 @@ impl Kind {
         }
     }
 
+    /// The error for an id that no object of this kind has.
     pub fn not_found(self, id: &str) -> Message {
         messages::id_not_found_of_kind(self.noun(), id)
     }
@@ -140,45 +149,79 @@ impl Kind {
 /// The object that is written.
 struct Target<'a> {
     id: &'a str,
+    /// The object's element before the write, or `None` for a new object.
     existing: Option<Element>,
     flags: &'a ForceFlags,
 }
 
+impl Target<'_> {
+    /// The object's element. Fails if it has not been created yet.
+    fn element(&self, cib: &Cib) -> Result<Element, Stop> {
+        self.existing.or_else(|| ids::find(cib, self.id)).ok_or(Stop)
+    }
+
+    /// Sets the description, or removes it if `text` is `None`.
+    fn set_description(&self, cib: &mut Cib, text: Option<&str>) -> Result<(), Stop> {
+        let element = self.element(cib)?;
+        if let Some(text) = text {
+            cib.set_attr(element, "description", text);
+        } else {
+            cib.remove_attr(element, "description");
+        }
+        Ok(())
+    }
+
+    /// Applies changes of meta attributes, in which an empty value removes the attribute.
+    fn update_meta(&self, work: &mut Work<'_>, meta_attrs: Attributes) -> Result<(), Stop> {
+        if meta_attrs.is_empty() {
+            return Ok(());
+        }
+        let (resource_id, force_flags) = (self.id.to_owned(), self.flags.clone());
+        update::meta(work, update::MetaRequest { resource_id, meta_attrs, force_flags })
+    }
+}
+
 /// Creates the object, or changes what differs from the spec. The spec of a resource may also name a `group` to join.
 pub fn put(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
-    fn write<S: DeserializeOwned>(
-        work: &mut Work<'_>,
-        target: &Target<'_>,
-        spec: Value,
-        write: fn(&mut Work<'_>, &Target<'_>, S) -> Result<(), Stop>,
-    ) -> Result<(), Stop> {
-        match serde_json::from_value(spec) {
-            Ok(spec) => write(work, target, spec),
-            Err(error) => work.stop(messages::api_invalid_parameters(&error.to_string())),
-        }
-    }
     let Request { kind, id, mut spec, force_flags } = request;
-    let fields = spec.as_object_mut().filter(|_| kind == Kind::Resource);
-    let group = fields.and_then(|fields| Some(fields.shift_remove("group")?.as_str()?.to_owned()));
+    let group_id = if kind == Kind::Resource { take_group_id(&mut spec) } else { None };
     let target = &Target { id: &id, existing: kind.find(&work.cib, &id), flags: &force_flags };
     match kind {
-        Kind::Resource => write(work, target, spec, resource::write),
-        Kind::FenceDevice => write(work, target, spec, resource::write_fence_device),
-        Kind::Group => write(work, target, spec, collections::write_group),
-        Kind::Clone => write(work, target, spec, collections::write_clone),
-        Kind::Constraint => write(work, target, spec, constraint::write),
-        Kind::Node => write(work, target, spec, settings::write_node),
-        Kind::Property => write(work, target, spec, settings::write_property),
-        Kind::Properties => write(work, target, spec, settings::write_properties),
+        Kind::Resource => parse_and_write(work, target, spec, resource::write),
+        Kind::FenceDevice => parse_and_write(work, target, spec, resource::write_fence_device),
+        Kind::Group => parse_and_write(work, target, spec, collections::write_group),
+        Kind::Clone => parse_and_write(work, target, spec, collections::write_clone),
+        Kind::Constraint => parse_and_write(work, target, spec, constraint::write),
+        Kind::Node => parse_and_write(work, target, spec, settings::write_node),
+        Kind::Property => parse_and_write(work, target, spec, settings::write_property),
+        Kind::Properties => parse_and_write(work, target, spec, settings::write_properties),
     }?;
-    if let Some(group_id) = group {
+    if let Some(group_id) = group_id {
         work.check()?;
-        group::add(
-            work,
-            group::AddRequest { group_id, resource_id_list: vec![id.clone()], ..Default::default() },
-        )?;
+        let request =
+            group::AddRequest { group_id, resource_id_list: vec![id.clone()], ..Default::default() };
+        group::add(work, request)?;
     }
     Ok(Written { created: target.existing.is_none() && kind.find(&work.cib, &id).is_some() })
+}
+
+/// Removes the field `group`, which [`ResourceSpec`] does not have, and returns its value.
+fn take_group_id(spec: &mut Value) -> Option<String> {
+    let group = spec.as_object_mut()?.shift_remove("group")?;
+    group.as_str().map(str::to_owned)
+}
+
+/// Parses `spec` into the type that `write` takes, and calls `write` with it.
+fn parse_and_write<S: DeserializeOwned>(
+    work: &mut Work<'_>,
+    target: &Target<'_>,
+    spec: Value,
+    write: fn(&mut Work<'_>, &Target<'_>, S) -> Result<(), Stop>,
+) -> Result<(), Stop> {
+    match serde_json::from_value(spec) {
+        Ok(spec) => write(work, target, spec),
+        Err(error) => work.stop(messages::api_invalid_parameters(&error.to_string())),
+    }
 }
 
 /// Applies a JSON merge patch (RFC 7396) to the spec of an existing object.
@@ -215,7 +258,7 @@ fn attributes(cib: &Cib, owner: Element, kind: &str) -> Attributes {
     cib.child(owner, kind).into_iter().flat_map(|set| nvset::pairs(cib, set)).collect()
 }
 
-/// The update from `current` to `wanted` as operations take it: an empty value removes.
+/// The update from `current` to `wanted` in the form that operations take: an empty value removes an attribute.
 fn changes(current: &Attributes, wanted: &Attributes) -> Attributes {
     let value = |attributes: &Attributes, name: &String| attributes.get(name).cloned().unwrap_or_default();
     let differing =
@@ -225,28 +268,4 @@ fn changes(current: &Attributes, wanted: &Attributes) -> Attributes {
 
 fn description(cib: &Cib, element: Element) -> Option<String> {
     cib.attr(element, "description").map(str::to_owned)
-}
-
-impl Target<'_> {
-    /// The object's element. Fails if it has not been created yet.
-    fn element(&self, cib: &Cib) -> Result<Element, Stop> {
-        self.existing.or_else(|| ids::find(cib, self.id)).ok_or(Stop)
-    }
-
-    fn set_description(&self, cib: &mut Cib, text: Option<&str>) -> Result<(), Stop> {
-        let element = self.element(cib)?;
-        match text {
-            Some(text) => cib.set_attr(element, "description", text),
-            None => drop(cib.remove_attr(element, "description")),
-        }
-        Ok(())
-    }
-
-    fn update_meta(&self, work: &mut Work<'_>, meta_attrs: Attributes) -> Result<(), Stop> {
-        if meta_attrs.is_empty() {
-            return Ok(());
-        }
-        let (resource_id, force_flags) = (self.id.to_owned(), self.flags.clone());
-        update::meta(work, update::MetaRequest { resource_id, meta_attrs, force_flags })
-    }
 }

@@ -2,11 +2,12 @@
 
 use super::{Target, attributes, changes, description};
 use crate::node::attribute;
+use crate::nvset::{self, CHECK_LEVEL};
 use crate::resource::create::{self, Attributes};
 use crate::resource::operations::{self, OperationOptions};
 use crate::resource::{agent, tree, update};
 use crate::work::{Stop, Work};
-use crate::{nvset, stonith, values};
+use crate::{stonith, values};
 use rhapsody_agents_catalog::AgentName;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
@@ -14,6 +15,7 @@ use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// A primitive resource or a fence device.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ResourceSpec {
@@ -47,19 +49,22 @@ pub(super) fn read(cib: &Cib, primitive: Element) -> ResourceSpec {
 }
 
 fn op_elements(cib: &Cib, primitive: Element) -> Vec<Element> {
-    cib.child(primitive, "operations").into_iter().flat_map(|all| cib.children_named(all, "op")).collect()
+    cib.child(primitive, "operations")
+        .into_iter()
+        .flat_map(|parent| cib.children_named(parent, "op"))
+        .collect()
 }
 
 fn read_op(cib: &Cib, op: Element) -> OperationOptions {
-    const LEVEL: &str = "OCF_CHECK_LEVEL";
-    let level = nvset::value(cib, op, "instance_attributes", LEVEL).map(|level| (LEVEL, level));
+    let level = nvset::value(cib, op, "instance_attributes", CHECK_LEVEL).map(|level| (CHECK_LEVEL, level));
     comparable(cib.attrs(op).chain(level))
 }
 
 /// An operation's options without its id, and with the current name of its role.
 fn comparable<'a>(options: impl Iterator<Item = (&'a str, &'a str)>) -> OperationOptions {
     let option = |(name, value): (&str, &str)| {
-        (name.to_owned(), values::role(value).filter(|_| name == "role").unwrap_or(value).to_owned())
+        let value = if name == "role" { values::role(value).unwrap_or(value) } else { value };
+        (name.to_owned(), value.to_owned())
     };
     options.filter(|(name, _)| *name != "id").map(option).collect()
 }
@@ -119,6 +124,7 @@ pub(super) fn write_fence_device(
     set_description_and_utilization(work, target, &spec)
 }
 
+/// Changes the parameters, meta attributes and operations of an existing primitive. Refuses another agent.
 fn update(
     work: &mut Work<'_>,
     target: &Target<'_>,
@@ -146,50 +152,86 @@ fn update(
     Ok(())
 }
 
-/// Operations are changed in place, because a spec does not show all that is nested in them.
+/// An `op` element, with its options as a spec shows them.
+struct ExistingOp {
+    element: Element,
+    options: OperationOptions,
+}
+
+/// Operations are changed in place, because a spec does not show the attribute sets that are nested in them.
 fn set_operations(
     work: &mut Work<'_>,
     target: &Target<'_>,
     agent: &AgentName,
-    mut given: Vec<OperationOptions>,
+    given: Vec<OperationOptions>,
 ) -> Result<(), Stop> {
-    let (primitive, force) = (target.element(&work.cib)?, target.flags.force());
-    let metadata = agent::metadata(work, agent, force);
-    operations::check(work, &mut given, metadata.as_deref(), force);
-    work.check()?;
-    let name_and_role = |operation: &OperationOptions| {
-        (operation.get("name").cloned(), operation.get("role").and_then(|role| values::role(role)))
-    };
-    let mut existing: Vec<_> =
-        op_elements(&work.cib, primitive).into_iter().map(|op| (op, read_op(&work.cib, op))).collect();
-    let present_actions: Vec<_> =
-        given.iter().chain(existing.iter().map(|(_, options)| options)).map(name_and_role).collect();
-    let mut missing = operations::complete(work, given, metadata.as_deref(), true);
-    // Defaults for further actions would override the cluster's `op_defaults`.
-    missing.retain(|operation| present_actions.contains(&name_and_role(operation)));
+    let primitive = target.element(&work.cib)?;
+    let mut existing: Vec<ExistingOp> = op_elements(&work.cib, primitive)
+        .into_iter()
+        .map(|element| ExistingOp { element, options: read_op(&work.cib, element) })
+        .collect();
+    let mut wanted = complete_operations(work, target, agent, given, &existing)?;
+
     let cib = &mut work.cib;
-    // Pair existing with wanted operations: first those with the same interval, then by name and role alone. Paired
-    // ones leave both lists, so the remaining existing ones are removed and the remaining wanted ones added.
-    for by_interval in [true, false] {
-        existing.retain(|(op, current)| {
-            let is_match = |wanted: &OperationOptions| {
-                name_and_role(wanted) == name_and_role(current)
-                    && (!by_interval || wanted.get("interval") == current.get("interval"))
-            };
-            let Some(index) = missing.iter().position(is_match) else { return true };
-            let wanted = missing.remove(index);
-            if comparable(wanted.iter().map(|(name, value)| (name.as_str(), value.as_str()))) != *current {
-                operations::rewrite(cib, *op, &wanted);
-            }
-            false
-        });
+    rewrite_matching(cib, &mut existing, &mut wanted, same_action_and_interval);
+    rewrite_matching(cib, &mut existing, &mut wanted, same_action);
+    for op in existing {
+        cib.remove(op.element);
     }
-    existing.into_iter().for_each(|(op, _)| cib.remove(op));
     let parent = cib.child(primitive, "operations").unwrap_or_else(|| cib.append(primitive, "operations"));
-    for operation in &missing {
+    for operation in &wanted {
         operations::append(cib, parent, target.id, operation);
     }
     Ok(())
+}
+
+/// Checks the `given` operations, and adds the agent's defaults for the `existing` actions that they leave out.
+fn complete_operations(
+    work: &mut Work<'_>,
+    target: &Target<'_>,
+    agent: &AgentName,
+    mut given: Vec<OperationOptions>,
+    existing: &[ExistingOp],
+) -> Result<Vec<OperationOptions>, Stop> {
+    let force = target.flags.force();
+    let metadata = agent::metadata(work, agent, force);
+    operations::check(work, &mut given, metadata.as_deref(), force);
+    work.check()?;
+    let present_actions: Vec<_> =
+        given.iter().chain(existing.iter().map(|op| &op.options)).map(name_and_role).collect();
+    let mut completed = operations::complete(work, given, metadata.as_deref(), true);
+    // Defaults for further actions would override the cluster's `op_defaults`.
+    completed.retain(|operation| present_actions.contains(&name_and_role(operation)));
+    Ok(completed)
+}
+
+/// Rewrites each existing operation to the first wanted one that it matches, and removes both from their lists.
+fn rewrite_matching(
+    cib: &mut Cib,
+    existing: &mut Vec<ExistingOp>,
+    wanted: &mut Vec<OperationOptions>,
+    is_match: fn(&OperationOptions, &OperationOptions) -> bool,
+) {
+    existing.retain(|op| {
+        let Some(index) = wanted.iter().position(|new| is_match(new, &op.options)) else { return true };
+        let new = wanted.remove(index);
+        if comparable(new.iter().map(|(name, value)| (name.as_str(), value.as_str()))) != op.options {
+            operations::rewrite(cib, op.element, &new);
+        }
+        false
+    });
+}
+
+fn name_and_role(operation: &OperationOptions) -> (Option<String>, Option<&'static str>) {
+    (operation.get("name").cloned(), operation.get("role").and_then(|role| values::role(role)))
+}
+
+fn same_action(left: &OperationOptions, right: &OperationOptions) -> bool {
+    name_and_role(left) == name_and_role(right)
+}
+
+fn same_action_and_interval(left: &OperationOptions, right: &OperationOptions) -> bool {
+    same_action(left, right) && left.get("interval") == right.get("interval")
 }
 
 fn set_description_and_utilization(

@@ -12,6 +12,7 @@ use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The permanent settings of an existing node.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct NodeSpec {
@@ -19,11 +20,12 @@ pub struct NodeSpec {
     pub standby: bool,
     /// The cluster leaves the node's resources alone.
     pub maintenance: bool,
-    /// Its other permanent attributes.
+    /// The permanent node attributes other than `standby` and `maintenance`.
     pub attributes: Attributes,
     pub utilization: Attributes,
 }
 
+/// The value of one cluster property.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PropertySpec {
@@ -32,8 +34,8 @@ pub struct PropertySpec {
 
 pub(super) fn read_node(cib: &Cib, node: Element) -> NodeSpec {
     let mut others = attributes(cib, node, "instance_attributes");
-    let mut flag = |name: &str| others.shift_remove(name).is_some_and(|value| boolean::is_true(&value));
-    let (standby, maintenance) = (flag("standby"), flag("maintenance"));
+    let mut take_flag = |name: &str| others.shift_remove(name).is_some_and(|value| boolean::is_true(&value));
+    let (standby, maintenance) = (take_flag("standby"), take_flag("maintenance"));
     NodeSpec { standby, maintenance, attributes: others, utilization: attributes(cib, node, "utilization") }
 }
 
@@ -41,15 +43,15 @@ pub(super) fn write_node(work: &mut Work<'_>, target: &Target<'_>, spec: NodeSpe
     let Some(node) = target.existing else { return work.stop(Kind::Node.not_found(target.id)) };
     let current = read_node(&work.cib, node);
     let mut changed = changes(&current.attributes, &spec.attributes);
-    for (name, old_value, new_value) in
-        [("standby", current.standby, spec.standby), ("maintenance", current.maintenance, spec.maintenance)]
-    {
+    let flags =
+        [("standby", current.standby, spec.standby), ("maintenance", current.maintenance, spec.maintenance)];
+    for (name, was_on, is_on) in flags {
         if spec.attributes.contains_key(name) {
             let reason = format!("'{name}' is a field of the node, not one of its 'attributes'");
             return work.stop(messages::api_invalid_parameters(&reason));
         }
-        if old_value != new_value {
-            changed.insert(name.to_owned(), if new_value { "on" } else { "" }.to_owned());
+        if was_on != is_on {
+            changed.insert(name.to_owned(), if is_on { "on" } else { "" }.to_owned());
         }
     }
     let request = |attributes| attribute::Request { name: target.id.to_owned(), attributes, force: false };
@@ -64,8 +66,8 @@ pub(super) fn property_set(cib: &Cib) -> Option<Element> {
 
 /// The properties that users may set; the cluster maintains the others.
 pub(super) fn read_properties(cib: &Cib) -> Attributes {
-    let all = property_set(cib).into_iter().flat_map(|set| nvset::pairs(cib, set));
-    all.filter(|(name, _)| !READONLY.contains(&name.as_str())).collect()
+    let pairs = property_set(cib).into_iter().flat_map(|set| nvset::pairs(cib, set));
+    pairs.filter(|(name, _)| !READONLY.contains(&name.as_str())).collect()
 }
 
 pub(super) fn write_properties(

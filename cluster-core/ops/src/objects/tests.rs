@@ -1,7 +1,7 @@
 //! Tests of PUT and PATCH on the objects of a configuration.
 
 use super::*;
-use crate::table::{OBJECT_PATCH, OBJECT_PUT};
+use crate::table::{OBJECT_PATCH, OBJECT_PUT, RESOURCE_BAN, RESOURCE_MOVE};
 use crate::{Call, Env, Outcome};
 use rhapsody_agents_catalog::NoAgents;
 
@@ -13,79 +13,114 @@ fn run(call: Call<Request, Written>, cib: &mut Cib, kind: Kind, id: &str, spec: 
     crate::run(call.name, call.params(&request), cib, &env)
 }
 
+/// A CIB with the node `n1` and the resources `a`, `b`, `c` and `d`.
 fn cluster() -> Cib {
-    let primitives =
-        ["a", "b", "c", "d"].map(|id| format!("<primitive id='{id}' class='ocf' provider='t' type='D'/>"));
-    let text = format!(
-        "<cib validate-with='pacemaker-3.9' admin_epoch='0' epoch='1' num_updates='0'><configuration><crm_config/>
-         <nodes><node id='1' uname='n1'/></nodes><resources>{}</resources><constraints/></configuration><status/></cib>",
-        primitives.concat()
-    );
-    Cib::parse(&text).unwrap()
+    let text = "
+        <cib validate-with='pacemaker-3.9' admin_epoch='0' epoch='1' num_updates='0'>
+          <configuration>
+            <crm_config/>
+            <nodes><node id='1' uname='n1'/></nodes>
+            <resources>
+              <primitive id='a' class='ocf' provider='t' type='D'/>
+              <primitive id='b' class='ocf' provider='t' type='D'/>
+              <primitive id='c' class='ocf' provider='t' type='D'/>
+              <primitive id='d' class='ocf' provider='t' type='D'/>
+            </resources>
+            <constraints/>
+          </configuration>
+          <status/>
+        </cib>";
+    Cib::parse(text.trim_start()).unwrap()
+}
+
+/// Checks that a PUT changes the object to match `spec`, and that a second PUT changes nothing, whether it has the
+/// same spec or the one that was read back.
+#[track_caller]
+fn check_put(cib: &mut Cib, kind: Kind, id: &str, spec: Value) {
+    let is_new = kind.find(cib, id).is_none();
+    let first = run(OBJECT_PUT, cib, kind, id, &spec);
+    assert!(first.changed && first.result["created"] == is_new, "{spec}: {first:?}");
+    let read_back = kind.get(cib, id).unwrap();
+    for (name, value) in spec.as_object().unwrap() {
+        assert_eq!(&read_back[name], value, "{spec}");
+    }
+    for equivalent in [&spec, &read_back] {
+        let second = run(OBJECT_PUT, cib, kind, id, equivalent);
+        assert!(second.done && !second.changed, "{equivalent}: {second:?}");
+    }
 }
 
 #[test]
-fn put_reaches_the_spec_and_is_idempotent() {
-    let monitor = |interval| json!([{"name": "monitor", "interval": interval}]);
-    let sets = json!([{"ids": ["a", "b"], "options": {"sequential": "false"}}]);
-    let steps = [
-        (
-            Kind::Resource,
-            "r",
-            json!({"agent": "ocf:t:D", "parameters": {"x": "1", "y": "2"}, "description": "<'>"}),
-        ),
-        (
-            Kind::Resource,
-            "r",
-            json!({"agent": "ocf:t:D", "parameters": {"y": "3"}, "operations": monitor("5s"), "description": null}),
-        ),
-        (
-            Kind::Resource,
-            "r",
-            json!({"agent": "ocf:t:D", "meta": {"priority": "1"}, "utilization": {"cpu": "2"}}),
-        ),
-        (Kind::FenceDevice, "f", json!({"agent": "fence_x", "operations": monitor("9s")})),
-        (
-            Kind::Constraint,
-            "k",
-            json!({"type": "location", "resource": "a", "node": "n1", "role": "Started"}),
-        ),
-        (Kind::Constraint, "l", json!({"type": "colocation", "resource": "a", "with": "r"})),
-        (
-            Kind::Constraint,
-            "k",
-            json!({"type": "location", "resource_pattern": "^a", "rule": "x eq y", "score": "5"}),
-        ),
-        (
-            Kind::Constraint,
-            "k",
-            json!({"type": "order", "first": "a", "then": "b", "options": {"kind": "Optional"}}),
-        ),
-        (Kind::Constraint, "k", json!({"type": "order", "sets": sets})),
-        (Kind::Constraint, "k", json!({"type": "ticket", "ticket": "t", "resource": "a"})),
-        (Kind::Group, "g", json!({"members": ["a", "b"], "meta": {"priority": "1"}})),
-        (Kind::Group, "g", json!({"members": ["c", "b", "a"], "meta": {}})),
-        (Kind::Group, "g", json!({"members": ["d"]})),
-        (Kind::Clone, "gc", json!({"resource": "g", "meta": {"clone-max": "2"}})),
-        (Kind::Clone, "gc", json!({"resource": "g", "meta": {"notify": "true"}})),
-        (Kind::Node, "n1", json!({"standby": true, "attributes": {"rack": "1"}})),
-        (Kind::Node, "n1", json!({"standby": false, "attributes": {}, "utilization": {"cpu": "8"}})),
-        (Kind::Property, "batch-limit", json!({"value": "4"})),
-        (Kind::Properties, "", json!({"maintenance-mode": "true"})),
-    ];
+fn put_creates_and_updates_a_resource() {
     let cib = &mut cluster();
-    for (kind, id, spec) in steps {
-        let is_new = kind.find(cib, id).is_none();
-        let first = run(OBJECT_PUT, cib, kind, id, &spec);
-        assert!(first.changed && first.result["created"] == is_new, "{spec}: {first:?}");
-        let read = kind.get(cib, id).unwrap();
-        spec.as_object().unwrap().iter().for_each(|(name, value)| assert_eq!(&read[name], value, "{spec}"));
-        for same in [&spec, &read] {
-            let again = run(OBJECT_PUT, cib, kind, id, same);
-            assert!(again.done && !again.changed, "{same}: {again:?}");
-        }
+    let monitor = json!([{"name": "monitor", "interval": "5s"}]);
+    for spec in [
+        json!({"agent": "ocf:t:D", "parameters": {"x": "1", "y": "2"}, "description": "<'>"}),
+        json!({"agent": "ocf:t:D", "parameters": {"y": "3"}, "operations": monitor, "description": null}),
+        json!({"agent": "ocf:t:D", "meta": {"priority": "1"}, "utilization": {"cpu": "2"}}),
+    ] {
+        check_put(cib, Kind::Resource, "r", spec);
     }
-    assert_eq!(Kind::Constraint.elements(cib)[0].0, "k");
+}
+
+#[test]
+fn put_creates_a_fence_device() {
+    let spec = json!({"agent": "fence_x", "operations": [{"name": "monitor", "interval": "9s"}]});
+    check_put(&mut cluster(), Kind::FenceDevice, "f", spec);
+}
+
+#[test]
+fn put_replaces_a_constraint_in_its_position() {
+    let cib = &mut cluster();
+    let location = json!({"type": "location", "resource": "a", "node": "n1", "role": "Started"});
+    check_put(cib, Kind::Constraint, "k", location);
+    check_put(cib, Kind::Constraint, "l", json!({"type": "colocation", "resource": "a", "with": "c"}));
+    for spec in [
+        json!({"type": "location", "resource_pattern": "^a", "rule": "x eq y", "score": "5"}),
+        json!({"type": "order", "first": "a", "then": "b", "options": {"kind": "Optional"}}),
+        json!({"type": "order", "sets": [{"ids": ["a", "b"], "options": {"sequential": "false"}}]}),
+        json!({"type": "ticket", "ticket": "t", "resource": "a"}),
+    ] {
+        check_put(cib, Kind::Constraint, "k", spec);
+    }
+    let (first_id, _) = Kind::Constraint.elements(cib)[0];
+    assert_eq!(first_id, "k");
+}
+
+#[test]
+fn put_adds_reorders_and_replaces_group_members_even_with_constraints() {
+    let cib = &mut cluster();
+    check_put(cib, Kind::Constraint, "k", json!({"type": "ticket", "ticket": "t", "resource": "a"}));
+    check_put(cib, Kind::Group, "g", json!({"members": ["a", "b"], "meta": {"priority": "1"}}));
+    check_put(cib, Kind::Group, "g", json!({"members": ["c", "b", "a"], "meta": {}}));
+    check_put(cib, Kind::Group, "g", json!({"members": ["d"]}));
+}
+
+#[test]
+fn put_clones_a_group_and_replaces_the_meta_attributes() {
+    let cib = &mut cluster();
+    check_put(cib, Kind::Group, "g", json!({"members": ["d"]}));
+    check_put(cib, Kind::Clone, "gc", json!({"resource": "g", "meta": {"clone-max": "2"}}));
+    check_put(cib, Kind::Clone, "gc", json!({"resource": "g", "meta": {"notify": "true"}}));
+}
+
+#[test]
+fn put_sets_and_clears_the_attributes_of_a_node() {
+    let cib = &mut cluster();
+    check_put(cib, Kind::Node, "n1", json!({"standby": true, "attributes": {"rack": "1"}}));
+    check_put(
+        cib,
+        Kind::Node,
+        "n1",
+        json!({"standby": false, "attributes": {}, "utilization": {"cpu": "8"}}),
+    );
+}
+
+#[test]
+fn put_of_all_properties_removes_the_unlisted_ones() {
+    let cib = &mut cluster();
+    check_put(cib, Kind::Property, "batch-limit", json!({"value": "4"}));
+    check_put(cib, Kind::Properties, "", json!({"maintenance-mode": "true"}));
     assert_eq!(Kind::Property.get(cib, "batch-limit"), None);
 }
 
@@ -96,7 +131,11 @@ fn patch_changes_only_the_given_fields() {
     run(OBJECT_PATCH, cib, Kind::Resource, "a", &json!({"parameters": {"x": null, "z": "3"}}));
     let spec = Kind::Resource.get(cib, "a").unwrap();
     assert_eq!((&spec["parameters"], &spec["operations"]), (&json!({"y": "2", "z": "3"}), &json!([])));
-    assert!(!run(OBJECT_PATCH, cib, Kind::Resource, "absent", &json!({"agent": "ocf:t:D"})).done);
+}
+
+#[test]
+fn patch_does_not_create_an_object() {
+    assert!(!run(OBJECT_PATCH, &mut cluster(), Kind::Resource, "absent", &json!({"agent": "ocf:t:D"})).done);
 }
 
 #[test]
@@ -135,7 +174,6 @@ fn a_changed_operation_keeps_its_nested_sets_and_adds_no_defaults() {
 
 #[test]
 fn the_spec_of_a_ban_or_move_with_a_lifetime_can_be_changed() {
-    use crate::table::{RESOURCE_BAN, RESOURCE_MOVE};
     for (call, id) in [(RESOURCE_BAN, "cli-ban-a-on-n1"), (RESOURCE_MOVE, "cli-prefer-a")] {
         let mut cib = cluster();
         let env = Env { agents: &NoAgents, now: 0, live: false, nodes: Vec::new() };

@@ -4,7 +4,7 @@ use super::model::{Constraint, ConstraintOptions, Set, SetOptions};
 use super::value::{Flag, Text};
 use crate::dto::constraints::{self as dto, Constraints};
 use crate::dto::rule::Expression;
-use crate::objects::ConstraintType;
+use crate::objects::{ConstraintType, Fields};
 use crate::plan::constraints::options;
 use crate::plan::{compare, operator};
 use crate::{ids, values};
@@ -16,7 +16,7 @@ const INFINITY: &str = "INFINITY";
 /// Refuses missing fields, and those that this form of constraint would ignore. Returns the field and its problem.
 pub fn check(constraint: &Constraint) -> Result<(), (String, String)> {
     let fields = json!(constraint);
-    let (required, optional) = constraint.kind.fields(|name| !fields[name].is_null());
+    let Fields { required, optional } = constraint.kind.fields(|name| !fields[name].is_null());
     let options: &[&str] = match (constraint.kind, constraint.sets.is_some()) {
         (ConstraintType::Location, _) if constraint.rule.is_some() => {
             &["resource-discovery", "score-attribute"]

@@ -1,0 +1,113 @@
+//! Reads and writes the specs of alerts, with their recipients.
+
+use super::{Target, attributes, changes, description};
+use crate::alert;
+use crate::resource::create::Attributes;
+use crate::resource::tree;
+use crate::work::{Stop, Work};
+use rhapsody_api::messages;
+use rhapsody_cib::Cib;
+use rhapsody_xml::Element;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// An alert's filter of events (`select`) is not a part of its spec, and stays as it is.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct AlertSpec {
+    /// The program that is run for each event.
+    path: String,
+    description: Option<String>,
+    /// Passed to the program as environment variables.
+    #[serde(default)]
+    parameters: Attributes,
+    /// Meta attributes, such as `timeout`.
+    #[serde(default)]
+    meta: Attributes,
+    /// The program is run once for each. Their order has no effect.
+    #[serde(default)]
+    recipients: Vec<RecipientSpec>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct RecipientSpec {
+    /// An address or a file, as the program expects it.
+    value: String,
+    description: Option<String>,
+    #[serde(default)]
+    parameters: Attributes,
+    #[serde(default)]
+    meta: Attributes,
+}
+
+pub(super) fn read(cib: &Cib, alert: Element) -> AlertSpec {
+    AlertSpec {
+        path: cib.attr(alert, "path").unwrap_or_default().to_owned(),
+        description: description(cib, alert),
+        parameters: attributes(cib, alert, "instance_attributes"),
+        meta: attributes(cib, alert, "meta_attributes"),
+        recipients: cib
+            .children_named(alert, "recipient")
+            .map(|element| read_recipient(cib, element))
+            .collect(),
+    }
+}
+
+fn read_recipient(cib: &Cib, recipient: Element) -> RecipientSpec {
+    RecipientSpec {
+        value: cib.attr(recipient, "value").unwrap_or_default().to_owned(),
+        description: description(cib, recipient),
+        parameters: attributes(cib, recipient, "instance_attributes"),
+        meta: attributes(cib, recipient, "meta_attributes"),
+    }
+}
+
+pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: AlertSpec) -> Result<(), Stop> {
+    // An update would take an empty path as "unchanged".
+    if spec.path.is_empty() {
+        return work.stop(messages::required_options_are_missing("", &["path"]));
+    }
+    let current = target.existing.map(|alert| read(&work.cib, alert)).unwrap_or_default();
+    let request = alert::Request {
+        alert_id: Some(target.id.to_owned()),
+        path: Some(spec.path),
+        instance_attribute_dict: changes(&current.parameters, &spec.parameters),
+        meta_attribute_dict: changes(&current.meta, &spec.meta),
+        description: Some(spec.description.unwrap_or_default()),
+    };
+    if target.existing.is_some() {
+        alert::update(work, request)?;
+    } else {
+        alert::create(work, request)?;
+    }
+    write_recipients(work, target, spec.recipients)
+}
+
+/// Makes `specs` the recipients of the alert. Existing recipients are matched by value, so that they keep their ids.
+fn write_recipients(work: &mut Work<'_>, target: &Target<'_>, specs: Vec<RecipientSpec>) -> Result<(), Stop> {
+    let mut unmatched: Vec<Element> =
+        target.existing.into_iter().flat_map(|alert| work.cib.children_named(alert, "recipient")).collect();
+    for spec in specs {
+        let position =
+            unmatched.iter().position(|recipient| work.cib.attr(*recipient, "value") == Some(&spec.value));
+        let existing = position.map(|position| unmatched.remove(position));
+        let current = existing.map(|recipient| read_recipient(&work.cib, recipient)).unwrap_or_default();
+        let request = alert::RecipientRequest {
+            alert_id: target.id.to_owned(),
+            recipient_id: existing.map(|recipient| tree::id(&work.cib, recipient)),
+            recipient_value: existing.is_none().then_some(spec.value),
+            instance_attribute_dict: changes(&current.parameters, &spec.parameters),
+            meta_attribute_dict: changes(&current.meta, &spec.meta),
+            description: Some(spec.description.unwrap_or_default()),
+            allow_same_value: target.flags.force(),
+        };
+        if existing.is_some() {
+            alert::update_recipient(work, request)?;
+        } else {
+            alert::add_recipient(work, request)?;
+        }
+    }
+    let recipient_id_list = unmatched.into_iter().map(|recipient| tree::id(&work.cib, recipient)).collect();
+    alert::remove_recipient(work, alert::RemoveRecipientRequest { recipient_id_list })
+}

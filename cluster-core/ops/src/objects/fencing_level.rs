@@ -1,0 +1,74 @@
+//! Reads and writes the specs of fencing levels. A level that differs from its spec is removed and added again.
+
+use super::Target;
+use crate::dto::levels;
+use crate::stonith::level;
+use crate::work::{Stop, Work};
+use rhapsody_api::messages;
+use rhapsody_cib::Cib;
+use rhapsody_xml::Element;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A fencing level has one target: `node`, `node_pattern`, or `attribute` with `value`.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct FencingLevelSpec {
+    /// From 1 to 9. The lowest level is tried first.
+    index: u8,
+    /// All of these must succeed, in this order.
+    devices: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    node: Option<String>,
+    /// A regular expression for the names of nodes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    node_pattern: Option<String>,
+    /// The name of a node attribute.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    attribute: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value: Option<String>,
+}
+
+pub(super) fn read(cib: &Cib, level: Element) -> FencingLevelSpec {
+    let text = |name| cib.attr(level, name).map(str::to_owned);
+    FencingLevelSpec {
+        index: cib.attr(level, "index").and_then(|index| index.parse().ok()).unwrap_or(0),
+        devices: levels::devices(cib, level),
+        node: text("target"),
+        node_pattern: text("target-pattern"),
+        attribute: text("target-attribute"),
+        value: text("target-value"),
+    }
+}
+
+pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: FencingLevelSpec) -> Result<(), Stop> {
+    if target.existing.is_some_and(|element| read(&work.cib, element) == spec) {
+        return Ok(());
+    }
+    let FencingLevelSpec { index, devices, node, node_pattern, attribute, value } = spec;
+    let fenced_nodes = match (node, node_pattern, attribute, value) {
+        (Some(node), None, None, None) => level::Target::Node(node),
+        (None, Some(pattern), None, None) => level::Target::Pattern(pattern),
+        (None, None, Some(name), Some(value)) => level::Target::Attribute(name, value),
+        _ => {
+            let reason =
+                "a fencing level needs exactly one of 'node', 'node_pattern', and 'attribute' with 'value'";
+            return work.stop(messages::api_invalid_parameters(reason));
+        }
+    };
+    if devices.is_empty() {
+        return work.stop(messages::required_options_are_missing("", &["devices"]));
+    }
+    if let Some(element) = target.existing {
+        work.cib.remove(element);
+    }
+    let request = level::AddRequest {
+        level: index.to_string(),
+        target: fenced_nodes,
+        devices,
+        level_id: Some(target.id.to_owned()),
+        force: target.flags.force(),
+    };
+    level::add(work, request)
+}
