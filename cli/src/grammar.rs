@@ -30,6 +30,14 @@ fn pair(word: &str) -> Result<(&str, &str), Failure> {
     }
 }
 
+/// Splits off the first word, unless it is a `name=value` pair.
+pub fn leading_name(words: &[String]) -> (Option<&String>, &[String]) {
+    match words {
+        [first, rest @ ..] if !first.contains('=') => (Some(first), rest),
+        _ => (None, words),
+    }
+}
+
 /// Arguments split at keywords: the words before the first keyword, and the words after each occurrence of a keyword.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Groups {
@@ -89,26 +97,29 @@ pub fn operations(occurrences: &[&[String]]) -> Result<Vec<Pairs>, Failure> {
                 }
             }));
         }
-        let mut at = 0;
-        while at < words.len() {
-            let name = &words[at];
-            let end = words[at + 1..]
-                .iter()
-                .position(|word| !word.contains('='))
-                .map_or(words.len(), |n| at + 1 + n);
-            if end == at + 1 {
+        for (name, options) in split_operations(words) {
+            if options.is_empty() {
                 return Err(Failure::Message(format!(
-                    "When using 'op' you must specify an operation name and at least one option; '{name}' has none"
+                    "When using 'op' you must specify an operation name and at least one option; \
+                     '{name}' has none"
                 )));
             }
-            let mut operation = Pairs::new();
-            operation.insert("name".to_owned(), name.clone());
-            operation.extend(pairs(&words[at + 1..end])?);
-            operations.push(operation);
-            at = end;
+            operations.push(operation(name, pairs(options)?));
         }
     }
     Ok(operations)
+}
+
+/// Splits the words after `op` into the name and the `name=value` words of each operation.
+pub fn split_operations(words: &[String]) -> impl Iterator<Item = (&String, &[String])> {
+    words.chunk_by(|_, next| next.contains('=')).filter_map(<[String]>::split_first)
+}
+
+/// Returns an operation as requests contain it: the pair `name`, followed by the options.
+pub fn operation(name: &str, options: Pairs) -> Pairs {
+    let mut operation = Pairs::from([("name".to_owned(), name.to_owned())]);
+    operation.extend(options);
+    operation
 }
 
 #[cfg(test)]

@@ -13,6 +13,19 @@ pub fn require(context: &Context, warning: &str) -> Done {
     Err(cancelled())
 }
 
+/// Returns whether `--force` or `--yes` was given, for the commands that accept either as confirmation.
+pub fn is_forced(context: &Context) -> bool {
+    context.options.force() || context.options.has("--yes")
+}
+
+/// Like [`require`], but also accepts `--force`. If stdin is not a terminal, fails with `hint`.
+pub fn require_unless_forced(context: &Context, warning: &str, hint: &str) -> Done {
+    if is_forced(context) || confirmed(warning, hint)? {
+        return Ok(());
+    }
+    Err(Failure::message("Canceled, nothing was changed"))
+}
+
 /// Returns the failure of a command that the user did not confirm.
 pub fn cancelled() -> Failure {
     Failure::message("cancelled; nothing was changed")

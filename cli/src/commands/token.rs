@@ -1,6 +1,6 @@
-//! `token`: named tokens for the API.
+//! `token`: creates, lists and revokes the named tokens of the API.
 
-use super::{Noun, Verb, usage};
+use super::{Noun, Verb, no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
@@ -22,7 +22,15 @@ pub const NOUN: Noun = Noun {
 fn create(context: &mut Context, words: &[String]) -> Done {
     let [name, options @ ..] = words else { return Err(usage()) };
     let format = context.format(&["text", "json"])?;
-    let mut request = Create { name: name.clone(), ..Create::default() };
+    let request = create_request(name, options)?;
+    let token = context.run(rest::TOKEN_CREATE, &request)?;
+    context.line(if format == "json" { json::pretty(&serde_json::json!(token)) } else { token.secret });
+    Ok(())
+}
+
+/// Parses the options `scope=` and `expires=`.
+fn create_request(name: &str, options: &[String]) -> Result<Create, Failure> {
+    let mut request = Create { name: name.to_owned(), ..Create::default() };
     for (option, value) in grammar::pairs(options)? {
         match option.as_str() {
             "scope" => {
@@ -36,15 +44,11 @@ fn create(context: &mut Context, words: &[String]) -> Done {
             }
         }
     }
-    let created = context.run(rest::TOKEN_CREATE, &request)?;
-    context.line(if format == "json" { json::pretty(&serde_json::json!(created)) } else { created.secret });
-    Ok(())
+    Ok(request)
 }
 
 fn list(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     let format = context.format(&["text", "json"])?;
     let tokens = context.run(rest::TOKEN_LIST, &Nothing {})?;
     if format == "json" {

@@ -1,7 +1,7 @@
 //! Blocks of name-value pairs and rules as text.
 
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
-use rhapsody_ops::dto::nvset::Nvset;
+use rhapsody_ops::dto::nvset::{Nvpair, Nvset};
 use rhapsody_ops::dto::rule::{DatePart, Expression, Options};
 use rhapsody_ops::values::quoted_word;
 
@@ -51,14 +51,25 @@ pub fn blocks(title: &str, sets: &[Nvset]) -> Vec<String> {
     sets.iter().filter(shown).flat_map(|set| block(title, set)).collect()
 }
 
-/// Formats a rule, with its ids if `ids` is true.
-pub fn rule(rule: &Expression, ids: bool) -> Vec<String> {
-    let state = match rule.in_effect.as_str() {
+/// Returns the pairs sorted by name.
+pub fn sorted_by_name<'a>(pairs: impl IntoIterator<Item = &'a Nvpair>) -> Vec<&'a Nvpair> {
+    let mut pairs: Vec<&Nvpair> = pairs.into_iter().collect();
+    pairs.sort_by(|left, right| left.name.cmp(&right.name));
+    pairs
+}
+
+/// Returns the remark that a heading gets if the rule is not in effect.
+pub fn effect_suffix(rule: &Expression) -> &'static str {
+    match rule.in_effect.as_str() {
         "EXPIRED" => " (expired)",
         "NOT_YET_IN_EFFECT" => " (not yet in effect)",
         _ => "",
-    };
-    let mut head = format!("Rule{state}:");
+    }
+}
+
+/// Formats a rule, with its ids if `ids` is true.
+pub fn rule(rule: &Expression, ids: bool) -> Vec<String> {
+    let mut head = format!("Rule{}:", effect_suffix(rule));
     let mut options: Vec<_> = rule.options.iter().collect();
     options.sort();
     for (name, value) in options {

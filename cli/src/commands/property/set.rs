@@ -3,7 +3,8 @@
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
-use crate::grammar;
+use crate::failure::Failure;
+use crate::grammar::{self, Pairs};
 use rhapsody_ops::property::set::Request;
 use rhapsody_ops::table;
 
@@ -11,23 +12,24 @@ pub fn set(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
-    run(context, grammar::pairs(words)?)
+    set_properties(context, grammar::pairs(words)?)
 }
 
 pub fn unset(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
-    let mut names = grammar::Pairs::new();
+    // An empty value removes the property.
+    let mut properties = Pairs::new();
     for word in words {
-        if names.insert(word.clone(), String::new()).is_some() {
-            return Err(crate::failure::Failure::Message(format!("duplicate property: '{word}'")));
+        if properties.insert(word.clone(), String::new()).is_some() {
+            return Err(Failure::Message(format!("duplicate property: '{word}'")));
         }
     }
-    run(context, names)
+    set_properties(context, properties)
 }
 
-fn run(context: &mut Context, cluster_properties: grammar::Pairs) -> Done {
+fn set_properties(context: &mut Context, cluster_properties: Pairs) -> Done {
     let force_flags = context.force_flags();
     context.change(table::CLUSTER_PROPERTY_SET_PROPERTIES, &Request { cluster_properties, force_flags })
 }

@@ -1,6 +1,6 @@
 //! `qdevice`: manages the quorum device server on this host, and the certificates of its client.
 
-use super::{Noun, Verb, usage};
+use super::{Noun, Verb, no_arguments, usage};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -30,59 +30,67 @@ pub const NOUN: Noun = Noun {
     ],
 };
 
-fn check_model(words: &[String]) -> Done {
-    match words {
-        [model] if model == "net" => Ok(()),
-        [model] => Err(Failure::Message(messages::invalid_option_value("model", model, &["net"]).message)),
-        _ => Err(usage()),
+/// Accepts `net`, which is the only model of quorum device.
+fn check_model(model: &str) -> Done {
+    if model == "net" {
+        return Ok(());
     }
+    Err(Failure::Message(messages::invalid_option_value("model", model, &["net"]).message))
 }
 
 fn setup(context: &mut Context, words: &[String]) -> Done {
-    check_model(words.strip_prefix(&["model".to_owned()]).ok_or_else(usage)?)?;
+    match words {
+        [keyword, model] if keyword == "model" => check_model(model)?,
+        _ => return Err(usage()),
+    }
     let request =
         SetupServer { enable: context.options.has("--enable"), start: context.options.has("--start") };
     context.run(rest::QDEVICE_SETUP, &request)
 }
 
 fn destroy(context: &mut Context, words: &[String]) -> Done {
-    check_model(words)?;
+    let [model] = words else { return Err(usage()) };
+    check_model(model)?;
     context.run(rest::QDEVICE_DESTROY, &DestroyServer { force_flags: context.force_flags() })
 }
 
 fn control(context: &mut Context, words: &[String], action: ServiceAction) -> Done {
-    check_model(words)?;
+    let [model] = words else { return Err(usage()) };
+    check_model(model)?;
     context.run(rest::QDEVICE_CONTROL, &ControlServer { action, force_flags: context.force_flags() })
 }
 
 pub fn status(context: &mut Context, words: &[String]) -> Done {
-    check_model(if words.len() == 2 { &words[..1] } else { words })?;
-    let request = ServerStatus { verbose: context.options.has("--full"), cluster: words.get(1).cloned() };
+    let (model, cluster) = match words {
+        [model] => (model, None),
+        [model, cluster] => (model, Some(cluster.clone())),
+        _ => return Err(usage()),
+    };
+    check_model(model)?;
+    let request = ServerStatus { verbose: context.options.has("--full"), cluster };
     let text = context.run(rest::QDEVICE_STATUS, &request)?;
     context.line(text.trim_end());
     Ok(())
 }
 
-fn certificate_from_stdin(words: &[String]) -> Result<String, Failure> {
-    if !words.is_empty() {
-        return Err(usage());
-    }
-    input::stdin(Kind::Settings)
-        .map_err(|error| Failure::Message(format!("Unable to read the certificate: {error}")))
-}
-
 fn client_setup(context: &mut Context, words: &[String]) -> Done {
-    context.run(rest::QDEVICE_CLIENT_SETUP, &SetupClient { ca_certificate: certificate_from_stdin(words)? })
+    no_arguments(words)?;
+    let ca_certificate = certificate_from_stdin()?;
+    context.run(rest::QDEVICE_CLIENT_SETUP, &SetupClient { ca_certificate })
 }
 
 fn client_import(context: &mut Context, words: &[String]) -> Done {
-    context
-        .run(rest::QDEVICE_CLIENT_IMPORT, &ImportCertificate { certificate: certificate_from_stdin(words)? })
+    no_arguments(words)?;
+    let certificate = certificate_from_stdin()?;
+    context.run(rest::QDEVICE_CLIENT_IMPORT, &ImportCertificate { certificate })
 }
 
 fn client_destroy(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     context.run(rest::QDEVICE_CLIENT_DESTROY, &Nothing {})
+}
+
+fn certificate_from_stdin() -> Result<String, Failure> {
+    input::stdin(Kind::Settings)
+        .map_err(|error| Failure::Message(format!("Unable to read the certificate: {error}")))
 }

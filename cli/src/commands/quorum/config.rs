@@ -1,7 +1,7 @@
 //! `quorum config`: prints the quorum options and the quorum device's configuration.
 
 use crate::Done;
-use crate::commands::usage;
+use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::target_conf;
 use rhapsody_ops::conf;
@@ -9,21 +9,19 @@ use rhapsody_ops::options::Options;
 use rhapsody_ops::quorum::config::Device;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     let config = target_conf::run(context, conf::QUORUM_CONFIG, &Default::default())?;
     if !config.options.is_empty() {
         context.line("Options:");
         print_options(context, 2, &config.options);
     }
     if let Some(device) = &config.device {
-        show_device(context, device);
+        print_device(context, device);
     }
     Ok(())
 }
 
-fn show_device(context: &mut Context, device: &Device) {
+fn print_device(context: &mut Context, device: &Device) {
     context.line("Device:");
     print_options(context, 2, &device.generic_options);
     context.line(format!("  Model: {}", device.model));

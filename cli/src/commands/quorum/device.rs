@@ -1,28 +1,29 @@
 //! `quorum device`: adds, updates, removes and shows the quorum device and its heuristics.
 
 use crate::Done;
-use crate::commands::usage;
+use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups, Pairs};
 use crate::target_conf;
+use rhapsody_ops::conf;
 use rhapsody_ops::quorum::device::{Add, Remove, Update};
-use rhapsody_ops::{Call, conf};
 use rhapsody_rest::QUORUM_DEVICE_STATUS;
 use rhapsody_rest::daemons::ClientStatus;
 
+/// The keywords that introduce the options of the model and of the heuristics.
+const KEYWORDS: &[&str] = &["model", "heuristics"];
+
 pub fn add(context: &mut Context, words: &[String]) -> Done {
-    let device = Device::parse(words)?;
-    let model = match device.groups.flat("model").first() {
-        Some(model) if !model.contains('=') => model.clone(),
-        None if device.groups.has("model") => return Err(Failure::message("No model options specified")),
-        _ => return Err(usage()),
-    };
+    let groups = split_keywords(words)?;
+    let generic_options = generic_options(&groups)?;
+    let model_words = words_after(&groups, "model")?;
+    let (Some(model), model_options) = grammar::leading_name(&model_words) else { return Err(usage()) };
     let request = Add {
-        model,
-        model_options: grammar::pairs(&device.groups.flat("model")[1..])?,
-        heuristics_options: device.heuristics()?,
-        generic_options: device.generic,
+        model: model.clone(),
+        model_options: grammar::pairs(model_options)?,
+        heuristics_options: grammar::pairs(&words_after(&groups, "heuristics")?)?,
+        generic_options,
         force_flags: context.force_flags(),
     };
     target_conf::run(context, conf::QUORUM_DEVICE_ADD, &request)
@@ -32,64 +33,53 @@ pub fn update(context: &mut Context, words: &[String]) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
-    let device = Device::parse(words)?;
-    if device.groups.has("model") && device.groups.flat("model").is_empty() {
-        return Err(Failure::message("No model options specified"));
-    }
+    let groups = split_keywords(words)?;
     let request = Update {
-        model_options: grammar::pairs(&device.groups.flat("model"))?,
-        heuristics_options: device.heuristics()?,
-        generic_options: device.generic,
+        generic_options: generic_options(&groups)?,
+        model_options: grammar::pairs(&words_after(&groups, "model")?)?,
+        heuristics_options: grammar::pairs(&words_after(&groups, "heuristics")?)?,
         force_flags: context.force_flags(),
     };
     target_conf::run(context, conf::QUORUM_DEVICE_UPDATE, &request)
 }
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
-    without_words(context, words, conf::QUORUM_DEVICE_REMOVE)
+    no_arguments(words)?;
+    target_conf::run(context, conf::QUORUM_DEVICE_REMOVE, &Remove {})
 }
 
 pub fn heuristics_remove(context: &mut Context, words: &[String]) -> Done {
-    without_words(context, words, conf::QUORUM_DEVICE_HEURISTICS_REMOVE)
+    no_arguments(words)?;
+    target_conf::run(context, conf::QUORUM_DEVICE_HEURISTICS_REMOVE, &Remove {})
 }
 
 pub fn status(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     let text = context.run(QUORUM_DEVICE_STATUS, &ClientStatus { verbose: context.options.has("--full") })?;
     context.line(text.trim_end());
     Ok(())
 }
 
-fn without_words(context: &mut Context, words: &[String], call: Call<Remove, ()>) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
-    target_conf::run(context, call, &Remove {})
+fn split_keywords(words: &[String]) -> Result<Groups, Failure> {
+    let groups = Groups::split(words, KEYWORDS);
+    groups.once(KEYWORDS)?;
+    Ok(groups)
 }
 
-struct Device {
-    generic: Pairs,
-    groups: Groups,
+/// Parses the options before the first keyword, which do not depend on the model.
+fn generic_options(groups: &Groups) -> Result<Pairs, Failure> {
+    let options = grammar::pairs(&groups.head)?;
+    if options.contains_key("model") {
+        return Err(Failure::message("Model cannot be specified in generic options"));
+    }
+    Ok(options)
 }
 
-impl Device {
-    fn parse(words: &[String]) -> Result<Device, Failure> {
-        let groups = Groups::split(words, &["model", "heuristics"]);
-        groups.once(&["model", "heuristics"])?;
-        let generic = grammar::pairs(&groups.head)?;
-        if generic.contains_key("model") {
-            return Err(Failure::message("Model cannot be specified in generic options"));
-        }
-        Ok(Device { generic, groups })
+/// Returns the words after `keyword`. The keyword may be absent, but must not stand alone.
+fn words_after(groups: &Groups, keyword: &str) -> Result<Vec<String>, Failure> {
+    let words = groups.flat(keyword);
+    if groups.has(keyword) && words.is_empty() {
+        return Err(Failure::Message(format!("No {keyword} options specified")));
     }
-
-    fn heuristics(&self) -> Result<Pairs, Failure> {
-        let words = self.groups.flat("heuristics");
-        if self.groups.has("heuristics") && words.is_empty() {
-            return Err(Failure::message("No heuristics options specified"));
-        }
-        grammar::pairs(&words)
-    }
+    Ok(words)
 }

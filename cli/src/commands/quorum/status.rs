@@ -1,15 +1,13 @@
 //! `quorum status` and `status corosync`: print the votes and the members of the running cluster.
 
 use crate::Done;
-use crate::commands::usage;
+use crate::commands::no_arguments;
 use crate::context::Context;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     let response = context.run(rest::QUORUM_STATUS, &Nothing {})?;
     context.line(response.text.trim_end());
     Ok(())
@@ -17,9 +15,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 
 /// Runs `status corosync`, which prints only the members.
 pub fn membership(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     let response = context.run(rest::QUORUM_STATUS, &Nothing {})?;
     context.line(format!("\n{}", rhapsody_status::membership_text(&response.quorum).trim_end()));
     Ok(())

@@ -6,17 +6,52 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups, Pairs};
 use rhapsody_ops::resource::bundle_config::Request;
-use rhapsody_ops::{Call, table};
+use rhapsody_ops::table;
 
+/// The keywords that introduce each section of a bundle's options.
 const KEYWORDS: &[&str] = &["container", "network", "port-map", "storage-map", "meta"];
 
-fn base_request(context: &Context, id: &str) -> Request {
-    Request {
-        bundle_id: id.to_owned(),
-        ensure_disabled: context.options.has("--disabled"),
-        force_options: context.options.force(),
-        ..Request::default()
-    }
+pub fn create(context: &mut Context, words: &[String]) -> Done {
+    let [id, rest @ ..] = words else { return Err(usage()) };
+    let groups = split_keywords(rest)?;
+    let container_words = groups.flat("container");
+    let (container_type, container_options) = grammar::leading_name(&container_words);
+    let request = Request {
+        container_type: Some(container_type.cloned().unwrap_or_default()),
+        ..whole_bundle_request(context, id, container_options, &groups)?
+    };
+    wait::check_option(context)?;
+    context.change(table::RESOURCE_BUNDLE_CREATE, &request)
+}
+
+pub fn reset(context: &mut Context, words: &[String]) -> Done {
+    let [id, rest @ ..] = words else { return Err(usage()) };
+    let groups = split_keywords(rest)?;
+    let request = whole_bundle_request(context, id, &groups.flat("container"), &groups)?;
+    wait::check_option(context)?;
+    context.change(table::RESOURCE_BUNDLE_RESET, &request)
+}
+
+pub fn update(context: &mut Context, words: &[String]) -> Done {
+    let [id, rest @ ..] = words else { return Err(usage()) };
+    let groups = split_keywords(rest)?;
+    let container_options = grammar::pairs(&groups.flat("container"))?;
+    let network_options = grammar::pairs(&groups.flat("network"))?;
+    let meta_attributes = grammar::pairs(&groups.flat("meta"))?;
+    let ports = map_changes(&groups, "port-map")?;
+    let storage = map_changes(&groups, "storage-map")?;
+    let request = Request {
+        container_options,
+        network_options,
+        meta_attributes,
+        port_map_add: ports.added,
+        port_map_remove: ports.removed_ids,
+        storage_map_add: storage.added,
+        storage_map_remove: storage.removed_ids,
+        ..base_request(context, id)
+    };
+    wait::check_option(context)?;
+    context.change(table::RESOURCE_BUNDLE_UPDATE, &request)
 }
 
 /// Splits the arguments at [`KEYWORDS`], and refuses a keyword without options.
@@ -31,70 +66,49 @@ fn split_keywords(words: &[String]) -> Result<Groups, Failure> {
     }
 }
 
-fn maps(groups: &Groups, keyword: &str) -> Result<Vec<Pairs>, Failure> {
-    groups.each(keyword).map(grammar::pairs).collect()
-}
-
-pub fn create(context: &mut Context, words: &[String]) -> Done {
-    create_or_reset(context, words, table::RESOURCE_BUNDLE_CREATE, true)
-}
-
-pub fn reset(context: &mut Context, words: &[String]) -> Done {
-    create_or_reset(context, words, table::RESOURCE_BUNDLE_RESET, false)
-}
-
-fn create_or_reset(
-    context: &mut Context,
-    words: &[String],
-    operation: Call<Request, ()>,
-    takes_container_type: bool,
-) -> Done {
-    let [id, rest @ ..] = words else { return Err(usage()) };
-    let groups = split_keywords(rest)?;
-    let mut container = groups.flat("container");
-    let mut request = base_request(context, id);
-    if takes_container_type {
-        request.container_type = Some(match container.first().filter(|word| !word.contains('=')).cloned() {
-            Some(kind) => {
-                container.remove(0);
-                kind
-            }
-            None => String::new(),
-        });
+fn base_request(context: &Context, id: &str) -> Request {
+    Request {
+        bundle_id: id.to_owned(),
+        ensure_disabled: context.options.has("--disabled"),
+        force_options: context.options.force(),
+        ..Request::default()
     }
-    request.container_options = grammar::pairs(&container)?;
-    request.network_options = grammar::pairs(&groups.flat("network"))?;
-    request.port_map_add = maps(&groups, "port-map")?;
-    request.storage_map_add = maps(&groups, "storage-map")?;
-    request.meta_attributes = grammar::pairs(&groups.flat("meta"))?;
-    wait::check_option(context)?;
-    context.change(operation, &request)
 }
 
-pub fn update(context: &mut Context, words: &[String]) -> Done {
-    let [id, rest @ ..] = words else { return Err(usage()) };
-    let groups = split_keywords(rest)?;
-    let mut request = base_request(context, id);
-    request.container_options = grammar::pairs(&groups.flat("container"))?;
-    request.network_options = grammar::pairs(&groups.flat("network"))?;
-    request.meta_attributes = grammar::pairs(&groups.flat("meta"))?;
-    (request.port_map_add, request.port_map_remove) = map_changes(&groups, "port-map")?;
-    (request.storage_map_add, request.storage_map_remove) = map_changes(&groups, "storage-map")?;
-    wait::check_option(context)?;
-    context.change(table::RESOURCE_BUNDLE_UPDATE, &request)
+/// Builds the request of `create` and `reset`, whose arguments describe the whole bundle.
+fn whole_bundle_request(
+    context: &Context,
+    id: &str,
+    container_options: &[String],
+    groups: &Groups,
+) -> Result<Request, Failure> {
+    Ok(Request {
+        container_options: grammar::pairs(container_options)?,
+        network_options: grammar::pairs(&groups.flat("network"))?,
+        port_map_add: groups.each("port-map").map(grammar::pairs).collect::<Result<_, _>>()?,
+        storage_map_add: groups.each("storage-map").map(grammar::pairs).collect::<Result<_, _>>()?,
+        meta_attributes: grammar::pairs(&groups.flat("meta"))?,
+        ..base_request(context, id)
+    })
 }
 
-/// Parses `KEYWORD add ...` and `KEYWORD remove|delete ID...` into the maps to add and the ids to remove.
-fn map_changes(groups: &Groups, keyword: &str) -> Result<(Vec<Pairs>, Vec<String>), Failure> {
-    let mut add = Vec::new();
-    let mut remove = Vec::new();
+/// The changes to a bundle's port mappings or storage mappings.
+#[derive(Default)]
+struct MapChanges {
+    added: Vec<Pairs>,
+    removed_ids: Vec<String>,
+}
+
+/// Parses each `KEYWORD add NAME=VALUE...` and `KEYWORD remove|delete ID...`.
+fn map_changes(groups: &Groups, keyword: &str) -> Result<MapChanges, Failure> {
+    let mut changes = MapChanges::default();
     for words in groups.each(keyword) {
-        match words.split_first() {
-            Some((verb, options)) if verb == "add" && !options.is_empty() => {
-                add.push(grammar::pairs(options)?)
+        match words {
+            [verb, options @ ..] if verb == "add" && !options.is_empty() => {
+                changes.added.push(grammar::pairs(options)?);
             }
-            Some((verb, ids)) if (verb == "remove" || verb == "delete") && !ids.is_empty() => {
-                remove.extend(ids.iter().cloned());
+            [verb, ids @ ..] if (verb == "remove" || verb == "delete") && !ids.is_empty() => {
+                changes.removed_ids.extend_from_slice(ids);
             }
             _ => {
                 return Err(Failure::Message(format!(
@@ -103,5 +117,5 @@ fn map_changes(groups: &Groups, keyword: &str) -> Result<(Vec<Pairs>, Vec<String
             }
         }
     }
-    Ok((add, remove))
+    Ok(changes)
 }

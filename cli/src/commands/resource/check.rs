@@ -7,8 +7,10 @@ use crate::grammar;
 use rhapsody_ops::Call;
 use rhapsody_ops::resource::check::CheckRequest;
 
+/// The options that all three commands accept.
 pub const OPTIONS: &[&str] = &["-f", "--dry-run", "--force", "--wait"];
 
+/// Parses `ID NAME=VALUE...`, and runs `call` with it.
 pub fn run(context: &mut Context, words: &[String], call: Call<CheckRequest, ()>) -> Done {
     let [id, options @ ..] = words else { return Err(usage()) };
     if options.is_empty() {

@@ -5,16 +5,16 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::dry_run::run_or_preview;
 use crate::failure::Failure;
-use crate::grammar;
+use crate::grammar::{self, Pairs};
 use rhapsody_rest as rest;
 use rhapsody_rest::resource::{Cleanup, Refresh};
 
 pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
-    let (resource, mut named) = parse(words)?;
-    let node = named.shift_remove("node");
-    let operation = named.shift_remove("operation");
-    let interval = named.shift_remove("interval");
-    if !named.is_empty() {
+    let (resource, mut filters) = resource_and_filters(words)?;
+    let node = filters.shift_remove("node");
+    let operation = filters.shift_remove("operation");
+    let interval = filters.shift_remove("interval");
+    if !filters.is_empty() {
         return Err(usage());
     }
     if interval.is_some() && operation.is_none() {
@@ -26,9 +26,9 @@ pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn refresh(context: &mut Context, words: &[String]) -> Done {
-    let (resource, mut named) = parse(words)?;
-    let node = named.shift_remove("node");
-    if !named.is_empty() {
+    let (resource, mut filters) = resource_and_filters(words)?;
+    let node = filters.shift_remove("node");
+    if !filters.is_empty() {
         return Err(usage());
     }
     let strict = context.options.has("--strict");
@@ -36,10 +36,12 @@ pub fn refresh(context: &mut Context, words: &[String]) -> Done {
     context.run(rest::RESOURCE_REFRESH, &request).map(|_| ())
 }
 
-fn parse(words: &[String]) -> Result<(Option<String>, grammar::Pairs), Failure> {
-    let (named, ids): (Vec<String>, Vec<String>) = words.iter().cloned().partition(|w| w.contains('='));
+/// Parses an optional resource id and `name=value` filters, in any order.
+fn resource_and_filters(words: &[String]) -> Result<(Option<String>, Pairs), Failure> {
+    let (filters, ids): (Vec<String>, Vec<String>) =
+        words.iter().cloned().partition(|word| word.contains('='));
     if ids.len() > 1 {
         return Err(usage());
     }
-    Ok((ids.into_iter().next(), grammar::pairs(&named)?))
+    Ok((ids.into_iter().next(), grammar::pairs(&filters)?))
 }

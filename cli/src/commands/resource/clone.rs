@@ -4,47 +4,21 @@ use crate::Done;
 use crate::commands::{usage, wait};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::grammar;
+use crate::grammar::{self, Groups, Pairs};
 use rhapsody_ops::resource::clone::Request;
 use rhapsody_ops::resource::unclone;
 use rhapsody_ops::table;
 
 pub fn clone(context: &mut Context, words: &[String]) -> Done {
-    run(context, words, false)
+    let request = parse(context, words, "clone")?;
+    wait::check_option(context)?;
+    context.change(table::RESOURCE_CLONE, &request)
 }
 
 pub fn promotable(context: &mut Context, words: &[String]) -> Done {
-    run(context, words, true)
-}
-
-fn run(context: &mut Context, words: &[String], promotable: bool) -> Done {
-    let [id, rest @ ..] = words else { return Err(usage()) };
-    let (clone_id, rest) = match rest {
-        [first, rest @ ..] if first != "meta" && !first.contains('=') => (Some(first.clone()), rest),
-        _ => (None, rest),
-    };
-    let groups = grammar::Groups::split(rest, &["meta"]);
-    let mut meta = grammar::Pairs::new();
-    if !groups.head.is_empty() {
-        let word = if promotable { "promotable" } else { "clone" };
-        deprecated!("Write 'meta' before the {word} options; leaving it out is deprecated");
-        meta.extend(grammar::pairs(&groups.head)?);
-    }
-    meta.extend(grammar::pairs(&groups.flat("meta"))?);
-    if promotable {
-        if meta.contains_key("promotable") {
-            return Err(Failure::message("you cannot specify both promotable option and promotable keyword"));
-        }
-        meta.insert("promotable".to_owned(), "true".to_owned());
-    }
+    let mut request = Request { promotable: true, ..parse(context, words, "promotable")? };
+    set_promotable(&mut request.meta_attributes)?;
     wait::check_option(context)?;
-    let request = Request {
-        resource_id: id.clone(),
-        clone_id,
-        meta_attributes: meta,
-        allow_incompatible_clone_meta_attributes: context.options.force(),
-        promotable,
-    };
     context.change(table::RESOURCE_CLONE, &request)
 }
 
@@ -52,4 +26,32 @@ pub fn unclone(context: &mut Context, words: &[String]) -> Done {
     let [id] = words else { return Err(usage()) };
     wait::check_option(context)?;
     context.change(table::RESOURCE_UNCLONE, &unclone::Request { resource_id: id.clone() })
+}
+
+/// Adds the meta attribute that the keyword `promotable` stands for. Fails if the user has given it too.
+pub(super) fn set_promotable(meta: &mut Pairs) -> Done {
+    if meta.contains_key("promotable") {
+        return Err(Failure::message("you cannot specify both promotable option and promotable keyword"));
+    }
+    meta.insert("promotable".to_owned(), "true".to_owned());
+    Ok(())
+}
+
+/// Parses `ID [CLONE_ID] [meta NAME=VALUE...]` into the request for a plain clone. `verb` is used in a warning.
+fn parse(context: &Context, words: &[String], verb: &str) -> Result<Request, Failure> {
+    let [id, rest @ ..] = words else { return Err(usage()) };
+    let groups = Groups::split(rest, &["meta"]);
+    let (clone_id, bare_options) = grammar::leading_name(&groups.head);
+    if !bare_options.is_empty() {
+        deprecated!("Write 'meta' before the {verb} options; leaving it out is deprecated");
+    }
+    let mut meta_attributes = grammar::pairs(bare_options)?;
+    meta_attributes.extend(grammar::pairs(&groups.flat("meta"))?);
+    Ok(Request {
+        resource_id: id.clone(),
+        clone_id: clone_id.cloned(),
+        meta_attributes,
+        allow_incompatible_clone_meta_attributes: context.options.force(),
+        promotable: false,
+    })
 }

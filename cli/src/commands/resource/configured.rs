@@ -3,28 +3,46 @@
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_ops::dto::resources::Resources;
+use rhapsody_ops::dto::resources::{Primitive, Resources};
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
 
-/// Returns the ids of all primitives, groups, clones and bundles.
-pub fn ids(resources: &Resources) -> impl Iterator<Item = &str> {
-    let primitives = resources.primitives.iter().map(|primitive| primitive.id.as_str());
-    let groups = resources.groups.iter().map(|group| group.id.as_str());
-    let clones = resources.clones.iter().map(|clone| clone.id.as_str());
-    let bundles = resources.bundles.iter().map(|bundle| bundle.id.as_str());
-    primitives.chain(groups).chain(clones).chain(bundles)
+/// Many verbs exist under both `resource` and `stonith`. Each of the two nouns handles one kind of resource.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum ResourceKind {
+    /// Any resource that is not a fence device.
+    Ordinary,
+    /// A primitive with an agent of the class `stonith`.
+    FenceDevice,
 }
 
-pub fn is_stonith(resources: &Resources, id: &str) -> bool {
-    resources
-        .primitives
-        .iter()
-        .any(|primitive| primitive.id == id && primitive.agent_name.standard == "stonith")
+impl ResourceKind {
+    /// Returns the first word of the commands for this kind.
+    pub fn noun(self) -> &'static str {
+        match self {
+            ResourceKind::Ordinary => "resource",
+            ResourceKind::FenceDevice => "stonith",
+        }
+    }
+
+    /// Returns the term for this kind in messages.
+    pub fn label(self) -> &'static str {
+        match self {
+            ResourceKind::Ordinary => "resource",
+            ResourceKind::FenceDevice => "stonith resource",
+        }
+    }
+
+    pub fn opposite(self) -> ResourceKind {
+        match self {
+            ResourceKind::Ordinary => ResourceKind::FenceDevice,
+            ResourceKind::FenceDevice => ResourceKind::Ordinary,
+        }
+    }
 }
 
 /// Returns all configured resources, including fence devices.
-pub fn configured(context: &mut Context) -> Result<Resources, Failure> {
+pub fn resources(context: &mut Context) -> Result<Resources, Failure> {
     // Read a local CIB directly. The round trip through JSON would take longer than the rest of the command.
     if let Some(cib) = context.cib()? {
         return Ok(rhapsody_ops::dto::resources::read(cib));
@@ -32,27 +50,59 @@ pub fn configured(context: &mut Context) -> Result<Resources, Failure> {
     context.run(table::RESOURCE_GET_CONFIGURED_RESOURCES, &Default::default())
 }
 
-pub(super) fn has_stonith(context: &mut Context, words: &[String]) -> Result<bool, Failure> {
-    Ok(match context.cib()? {
-        Some(cib) => words.iter().any(|id| tree::find(cib, id).is_some_and(|r| tree::is_stonith(cib, r))),
-        None => {
-            let resources = configured(context)?;
-            words.iter().any(|word| is_stonith(&resources, word))
-        }
-    })
+/// [`resources`], then [`Context::for_display`].
+pub fn for_display(context: &mut Context) -> Result<Resources, Failure> {
+    resources(context).map(|resources| context.for_display(resources))
 }
 
-/// Fails if `words` name a fence device, and suggests the `stonith` verb `instead`.
-pub(super) fn refuse_stonith(context: &mut Context, words: &[String], instead: Option<&str>) -> Done {
-    if !has_stonith(context, words)? {
+pub fn find_primitive<'a>(resources: &'a Resources, id: &str) -> Option<&'a Primitive> {
+    resources.primitives.iter().find(|primitive| primitive.id == id)
+}
+
+pub fn is_fence_device(primitive: &Primitive) -> bool {
+    primitive.agent_name.standard == "stonith"
+}
+
+/// Returns whether a primitive, group, clone or bundle has this id.
+pub fn exists(resources: &Resources, id: &str) -> bool {
+    find_primitive(resources, id).is_some()
+        || resources.groups.iter().any(|group| group.id == id)
+        || resources.clones.iter().any(|clone| clone.id == id)
+        || resources.bundles.iter().any(|bundle| bundle.id == id)
+}
+
+/// Returns the kind of the resource, or `None` if it does not exist.
+pub fn kind_of(resources: &Resources, id: &str) -> Option<ResourceKind> {
+    if resources.primitives.iter().any(|primitive| primitive.id == id && is_fence_device(primitive)) {
+        return Some(ResourceKind::FenceDevice);
+    }
+    exists(resources, id).then_some(ResourceKind::Ordinary)
+}
+
+/// Returns whether one of `ids` names a resource of this kind.
+pub fn any_of_kind(context: &mut Context, ids: &[String], kind: ResourceKind) -> Result<bool, Failure> {
+    if let Some(cib) = context.cib()? {
+        let mut elements = ids.iter().filter_map(|id| tree::find(cib, id));
+        let expects_device = kind == ResourceKind::FenceDevice;
+        return Ok(elements.any(|element| tree::is_stonith(cib, element) == expects_device));
+    }
+    let resources = resources(context)?;
+    Ok(ids.iter().any(|id| kind_of(&resources, id) == Some(kind)))
+}
+
+/// Fails if one of `ids` names a resource of this kind. The error suggests `verb` under the noun of that kind.
+pub fn refuse_kind(context: &mut Context, ids: &[String], kind: ResourceKind, verb: Option<&str>) -> Done {
+    if !any_of_kind(context, ids, kind)? {
         return Ok(());
     }
-    Err(Failure::Message(match instead {
-        Some(verb) => {
-            format!(
-                "This command does not accept stonith resources. Please use 'rhapsody stonith {verb}' instead."
-            )
-        }
-        None => "This command does not accept stonith resources.".to_owned(),
-    }))
+    let mut message = format!("This command does not accept {}s.", kind.label());
+    if let Some(verb) = verb {
+        message += &format!(" Please use 'rhapsody {} {verb}' instead.", kind.noun());
+    }
+    Err(Failure::Message(message))
+}
+
+/// Fails if one of `ids` names a fence device. The error suggests `stonith VERB`, if `verb` is given.
+pub fn refuse_fence_devices(context: &mut Context, ids: &[String], verb: Option<&str>) -> Done {
+    refuse_kind(context, ids, ResourceKind::FenceDevice, verb)
 }

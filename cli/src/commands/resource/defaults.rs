@@ -2,13 +2,13 @@
 
 use crate::Done;
 use crate::commands::constraint::warn_if_unquoted;
-use crate::commands::usage;
+use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar::{self, Groups};
 use crate::output::cmd::{pair, quote};
 use crate::output::json;
-use crate::output::nvset_text::{self, indent};
+use crate::output::nvset_text::{self, indent, sorted_by_name};
 use crate::settings;
 use rhapsody_ops::defaults::{ConfigRequest, CreateRequest, Defaults, RemoveRequest, UpdateRequest};
 use rhapsody_ops::dto::nvset::Nvset;
@@ -22,7 +22,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Returns the operation for this kind of defaults.
+    /// Returns the first call for resource defaults, and the second for operation defaults.
     fn pick<R, T>(self, resources: Call<R, T>, operations: Call<R, T>) -> Call<R, T> {
         match self {
             Kind::Resources => resources,
@@ -30,7 +30,8 @@ impl Kind {
         }
     }
 
-    fn noun(self) -> &'static str {
+    /// Returns the words with which this kind's commands begin.
+    fn command_prefix(self) -> &'static str {
         match self {
             Kind::Resources => "resource defaults",
             Kind::Operations => "resource op defaults",
@@ -39,9 +40,7 @@ impl Kind {
 }
 
 pub fn config(context: &mut Context, words: &[String], kind: Kind) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     let format = context.format(&["cmd", "json", "text"])?;
     let full = context.options.has("--full");
     if format != "text" && full {
@@ -49,14 +48,13 @@ pub fn config(context: &mut Context, words: &[String], kind: Kind) -> Done {
             "option '--full' is not compatible with '{format}' output format."
         )));
     }
-    let evaluate = !context.options.has("--no-expire-check") && settings::rules_are_evaluated();
+    let evaluate_expired = !context.options.has("--no-expire-check") && settings::rules_are_evaluated();
     let operation =
         kind.pick(table::CIB_OPTIONS_RESOURCE_DEFAULTS_CONFIG, table::CIB_OPTIONS_OPERATION_DEFAULTS_CONFIG);
-    let mut defaults = context.run_for_display(operation, &ConfigRequest { evaluate_expired: evaluate })?;
+    let mut defaults = context.run_for_display(operation, &ConfigRequest { evaluate_expired })?;
     if !context.options.has("--all") {
-        let keep = |block: &Nvset| block.rule.as_ref().is_none_or(|rule| rule.in_effect != "EXPIRED");
-        defaults.meta_attributes.retain(keep);
-        defaults.instance_attributes.retain(keep);
+        defaults.meta_attributes.retain(|set| !is_expired(set));
+        defaults.instance_attributes.retain(|set| !is_expired(set));
     }
     match format {
         "json" => context.line(json::line(&defaults)),
@@ -66,71 +64,64 @@ pub fn config(context: &mut Context, words: &[String], kind: Kind) -> Done {
     Ok(())
 }
 
-/// Formats the sets as text.
-pub fn lines(defaults: &Defaults, full: bool) -> Vec<String> {
-    let instance = defaults.instance_attributes.iter().flat_map(|block| text("Attributes", block, full));
-    let meta = defaults.meta_attributes.iter().flat_map(|block| text("Meta Attrs", block, full));
+fn is_expired(set: &Nvset) -> bool {
+    set.rule.as_ref().is_some_and(|rule| rule.in_effect == "EXPIRED")
+}
+
+/// Formats the sets as text. `show_ids` adds the ids of pairs and rules.
+pub fn lines(defaults: &Defaults, show_ids: bool) -> Vec<String> {
+    let instance = defaults.instance_attributes.iter().flat_map(|set| set_lines("Attributes", set, show_ids));
+    let meta = defaults.meta_attributes.iter().flat_map(|set| set_lines("Meta Attrs", set, show_ids));
     instance.chain(meta).collect()
 }
 
-fn text(title: &str, block: &Nvset, full: bool) -> Vec<String> {
-    let state = match block.rule.as_ref().map(|rule| rule.in_effect.as_str()) {
-        Some("EXPIRED") => " (expired)",
-        Some("NOT_YET_IN_EFFECT") => " (not yet in effect)",
-        _ => "",
-    };
-    let mut head = format!("{title}{state}: {}", block.id);
-    if !block.options.is_empty() {
-        head.push_str(&format!(" {}", nvset_text::options_line(&block.options)));
+fn set_lines(title: &str, set: &Nvset, show_ids: bool) -> Vec<String> {
+    let effect = set.rule.as_ref().map_or("", nvset_text::effect_suffix);
+    let mut heading = format!("{title}{effect}: {}", set.id);
+    if !set.options.is_empty() {
+        heading.push_str(&format!(" {}", nvset_text::options_line(&set.options)));
     }
-    let mut pairs: Vec<_> = block.nvpairs.iter().collect();
-    pairs.sort_by(|left, right| left.name.cmp(&right.name));
-    let mut inner: Vec<String> = pairs
-        .into_iter()
-        .map(|nvpair| {
-            let id = if full { format!(" (id: {})", nvpair.id) } else { String::new() };
-            format!("{}{id}", nvset_text::pair(&nvpair.name, &nvpair.value))
-        })
-        .collect();
-    if let Some(rule) = &block.rule {
-        inner.extend(nvset_text::rule(rule, full));
+    let mut body = Vec::new();
+    for nvpair in sorted_by_name(&set.nvpairs) {
+        let id = if show_ids { format!(" (id: {})", nvpair.id) } else { String::new() };
+        body.push(format!("{}{id}", nvset_text::pair(&nvpair.name, &nvpair.value)));
     }
-    let mut lines = vec![head];
-    lines.extend(indent(inner));
-    lines
+    if let Some(rule) = &set.rule {
+        body.extend(nvset_text::rule(rule, show_ids));
+    }
+    [vec![heading], indent(body)].concat()
 }
 
 /// Returns the commands that create the sets. No command creates sets of instance attributes, so those are omitted.
 pub fn commands(defaults: &Defaults, kind: Kind) -> Vec<Vec<String>> {
-    defaults.meta_attributes.iter().map(|block| as_command(block, kind)).collect()
+    defaults.meta_attributes.iter().map(|set| create_command(set, kind)).collect()
 }
 
-fn as_command(block: &Nvset, kind: Kind) -> Vec<String> {
-    let mut head = format!("rhapsody -- {} set create {}", kind.noun(), pair("id", &block.id));
-    for (name, value) in &block.options {
-        head.push_str(&format!(" {}", pair(name, value)));
+fn create_command(set: &Nvset, kind: Kind) -> Vec<String> {
+    let mut first_line = format!("rhapsody -- {} set create {}", kind.command_prefix(), pair("id", &set.id));
+    for (name, value) in &set.options {
+        first_line.push_str(&format!(" {}", pair(name, value)));
     }
-    let mut lines = vec![head];
-    if !block.nvpairs.is_empty() {
-        let mut pairs: Vec<_> = block.nvpairs.iter().collect();
-        pairs.sort_by(|left, right| left.name.cmp(&right.name));
-        let pairs: Vec<String> = pairs.iter().map(|nvpair| pair(&nvpair.name, &nvpair.value)).collect();
+    let mut lines = vec![first_line];
+    if !set.nvpairs.is_empty() {
+        let pairs: Vec<String> =
+            sorted_by_name(&set.nvpairs).iter().map(|nvpair| pair(&nvpair.name, &nvpair.value)).collect();
         lines.push(format!("  meta {}", pairs.join(" ")));
     }
-    if let Some(rule) = &block.rule {
+    if let Some(rule) = &set.rule {
         lines.push(format!("  rule {}", quote(&rule.as_string)));
     }
     lines
 }
 
 pub fn create(context: &mut Context, words: &[String], kind: Kind) -> Done {
-    let parts = Groups::split(words, &["meta", "rule"]);
-    parts.once(&["meta", "rule"])?;
-    let rule = parts.flat("rule");
+    let groups = Groups::split(words, &["meta", "rule"]);
+    groups.once(&["meta", "rule"])?;
+    let rule = groups.flat("rule");
     warn_if_unquoted(&rule);
     let request = CreateRequest {
-        nvpairs: grammar::pairs(&parts.flat("meta"))?,
-        nvset_options: grammar::pairs(&parts.head)?,
+        nvpairs: grammar::pairs(&groups.flat("meta"))?,
+        nvset_options: grammar::pairs(&groups.head)?,
         nvset_rule: Some(rule.join(" ")).filter(|rule| !rule.is_empty()),
         force_flags: context.force_flags(),
     };
@@ -147,23 +138,25 @@ pub fn remove(context: &mut Context, words: &[String], kind: Kind) -> Done {
     context.change(operation, &request)
 }
 
+/// Runs `defaults set update`, which changes the set with the given id.
 pub fn set_update(context: &mut Context, words: &[String], kind: Kind) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
-    let parts = Groups::split(rest, &["meta"]);
-    if !parts.head.is_empty() {
+    let groups = Groups::split(rest, &["meta"]);
+    if !groups.head.is_empty() {
         return Err(usage());
     }
-    send(context, Some(id.clone()), &parts.flat("meta"), kind)
+    update_pairs(context, Some(id.clone()), &groups.flat("meta"), kind)
 }
 
+/// Runs `defaults update`, which takes no id and leaves the choice of the set to the operation.
 pub fn update(context: &mut Context, words: &[String], kind: Kind) -> Done {
     if words.is_empty() {
         return Err(usage());
     }
-    send(context, None, words, kind)
+    update_pairs(context, None, words, kind)
 }
 
-fn send(context: &mut Context, nvset_id: Option<String>, words: &[String], kind: Kind) -> Done {
+fn update_pairs(context: &mut Context, nvset_id: Option<String>, words: &[String], kind: Kind) -> Done {
     let request = UpdateRequest { nvset_id, nvpairs: grammar::pairs(words)? };
     let operation = kind.pick(table::DEFAULTS_RESOURCE_UPDATE, table::DEFAULTS_OPERATION_UPDATE);
     context.change(operation, &request)

@@ -11,23 +11,28 @@ use rhapsody_ops::agents::{AgentsRequest, DescribeRequest, ListRequest, Listed};
 use rhapsody_ops::work::Nothing;
 use rhapsody_ops::{Call, table};
 
+/// The actions that are not shown as default operations of a resource agent.
+const HIDDEN_ACTIONS: &[&str] = &["meta-data", "metadata", "status", "validate-all"];
+/// The interval that is shown for a monitor whose metadata has none.
+const DEFAULT_MONITOR_INTERVAL: &str = "60s";
+
 pub fn resource(context: &mut Context, words: &[String]) -> Done {
     let [agent] = words else { return Err(usage()) };
     let metadata: Metadata = context
         .run_local(table::RESOURCE_AGENT_DESCRIBE_AGENT, &DescribeRequest { agent_name: agent.clone() })?;
-    let name = metadata.name.clone();
-    print(context, &metadata, &name, "Resource options")
+    print_description(context, &metadata, &metadata.name, "Resource options");
+    Ok(())
 }
 
 pub fn stonith(context: &mut Context, words: &[String]) -> Done {
     let [agent] = words else { return Err(usage()) };
     let metadata: Metadata = context
         .run_local(table::STONITH_AGENT_DESCRIBE_AGENT, &DescribeRequest { agent_name: agent.clone() })?;
-    print(context, &metadata, agent, "Stonith options")
+    print_description(context, &metadata, agent, "Stonith options");
+    Ok(())
 }
 
-fn print(context: &mut Context, metadata: &Metadata, name: &str, title: &str) -> Done {
-    let full = context.options.has("--full");
+fn print_description(context: &mut Context, metadata: &Metadata, name: &str, options_title: &str) {
     match &metadata.shortdesc {
         Some(text) => context.line(format!("{name} - {}", text.replace('\n', " "))),
         None => context.line(name),
@@ -36,76 +41,73 @@ fn print(context: &mut Context, metadata: &Metadata, name: &str, title: &str) ->
         context.line("");
         context.line(text);
     }
-    let shown: Vec<&Parameter> = metadata
+    let full = context.options.has("--full");
+    let parameter_lines: Vec<String> = metadata
         .parameters
         .iter()
         .filter(|parameter| full || !(parameter.advanced || parameter.deprecated))
+        .flat_map(|parameter| describe_lines(parameter, &parameter_description(parameter)))
         .collect();
-    if !shown.is_empty() {
-        context.line("");
-        context.line(format!("{title}:"));
-        for parameter in shown {
-            for line in describe_lines(parameter, &description(parameter)) {
-                context.line(format!("  {line}"));
-            }
-        }
+    print_section(context, options_title, &parameter_lines);
+    print_section(context, "Default operations", &default_operation_lines(metadata));
+}
+
+/// Prints an empty line, the title and the indented lines. A section without lines is omitted.
+fn print_section(context: &mut Context, title: &str, lines: &[String]) {
+    if lines.is_empty() {
+        return;
     }
-    let operations = default_operations(metadata);
-    if !operations.is_empty() {
-        context.line("");
-        context.line("Default operations:");
-        for lines in operations {
-            for line in lines {
-                context.line(format!("  {line}"));
-            }
-        }
+    context.line("");
+    context.line(format!("{title}:"));
+    for line in lines {
+        context.line(format!("  {line}"));
     }
-    Ok(())
 }
 
 /// Returns the long description, or else the short one. `pcmk_*` parameters show both.
-fn description(parameter: &Parameter) -> String {
-    let flat = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+fn parameter_description(parameter: &Parameter) -> String {
     match (&parameter.shortdesc, &parameter.longdesc) {
         (Some(short), Some(long)) if parameter.name.starts_with("pcmk_") => {
-            let short = flat(short);
-            let dot = if short.ends_with('.') { "" } else { "." };
-            format!("{short}{dot} {}", flat(long))
+            let short = collapse_whitespace(short);
+            let period = if short.ends_with('.') { "" } else { "." };
+            format!("{short}{period} {}", collapse_whitespace(long))
         }
-        (_, Some(long)) => flat(long),
-        (Some(short), None) => flat(short),
+        (_, Some(text)) | (Some(text), None) => collapse_whitespace(text),
         (None, None) => String::new(),
     }
 }
 
-fn default_operations(metadata: &Metadata) -> Vec<Vec<String>> {
-    let hidden = ["meta-data", "metadata", "status", "validate-all"];
-    let stonith = metadata.name.starts_with("stonith:");
-    let is_shown = |action: &&Action| match stonith {
-        true => action.name == "monitor",
-        false => !hidden.contains(&action.name.as_str()),
-    };
-    metadata
-        .actions
-        .iter()
-        .filter(is_shown)
-        .map(|action| {
-            let default = if action.name == "monitor" { "60s" } else { "0s" };
-            let mut words = vec![format!("interval={}", action.interval.as_deref().unwrap_or(default))];
-            let depth = action.depth.as_ref().filter(|depth| *depth != "0");
-            for (name, value) in
-                [("start-delay", &action.start_delay), ("timeout", &action.timeout), ("role", &action.role)]
-            {
-                if let Some(value) = value {
-                    words.push(format!("{name}={value}"));
-                }
-            }
-            if let Some(depth) = depth {
-                words.push(format!("OCF_CHECK_LEVEL={depth}"));
-            }
-            vec![format!("{}:", action.name), format!("  {}", words.join(" "))]
-        })
-        .collect()
+fn collapse_whitespace(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Formats the agent's default operations. A fence device has only a monitor.
+fn default_operation_lines(metadata: &Metadata) -> Vec<String> {
+    let is_fence_agent = metadata.name.starts_with("stonith:");
+    let mut lines = Vec::new();
+    for action in &metadata.actions {
+        let name = action.name.as_str();
+        let is_shown = if is_fence_agent { name == "monitor" } else { !HIDDEN_ACTIONS.contains(&name) };
+        if is_shown {
+            lines.push(format!("{name}:"));
+            lines.push(format!("  {}", operation_options(action)));
+        }
+    }
+    lines
+}
+
+/// Formats an action as the options of `op`.
+fn operation_options(action: &Action) -> String {
+    let default_interval = if action.name == "monitor" { DEFAULT_MONITOR_INTERVAL } else { "0s" };
+    let options = [
+        ("interval", action.interval.as_deref().or(Some(default_interval))),
+        ("start-delay", action.start_delay.as_deref()),
+        ("timeout", action.timeout.as_deref()),
+        ("role", action.role.as_deref()),
+        ("OCF_CHECK_LEVEL", action.depth.as_deref().filter(|depth| *depth != "0")),
+    ];
+    let pairs = options.into_iter().filter_map(|(name, value)| Some(format!("{name}={}", value?)));
+    pairs.collect::<Vec<_>>().join(" ")
 }
 
 pub fn list(context: &mut Context, words: &[String]) -> Done {
@@ -124,17 +126,15 @@ fn list_agents(context: &mut Context, words: &[String], operation: Call<ListRequ
     let request = ListRequest { describe, search: words.first().cloned() };
     let agents = context.run_local(operation, &request)?;
     if agents.is_empty() {
-        let hint = words.first().map(|search| format!(" matching '{search}'")).unwrap_or_default();
+        let matching = words.first().map(|search| format!(" matching '{search}'")).unwrap_or_default();
         return Err(Failure::Message(format!(
-            "No agents{hint} available. Do you have resource agents installed?"
+            "No agents{matching} available. Do you have resource agents installed?"
         )));
     }
     for agent in agents {
-        let name = agent.name.strip_prefix("stonith:").unwrap_or(&agent.name).to_owned();
+        let name = agent.name.strip_prefix("stonith:").unwrap_or(&agent.name);
         match agent.shortdesc {
-            Some(text) => {
-                context.line(format!("{name} - {}", text.split_whitespace().collect::<Vec<_>>().join(" ")))
-            }
+            Some(text) => context.line(format!("{name} - {}", collapse_whitespace(&text))),
             None => context.line(name),
         }
     }
@@ -161,8 +161,8 @@ pub fn agents(context: &mut Context, words: &[String]) -> Done {
     let names: Vec<String> =
         context.run_local(table::RESOURCE_AGENT_LIST_AGENTS_FOR_STANDARD_AND_PROVIDER, &request)?;
     if names.is_empty() {
-        let which = words.first().map(|word| format!(" for {word}")).unwrap_or_default();
-        return Err(Failure::Message(format!("No agents found{which}")));
+        let scope = words.first().map(|word| format!(" for {word}")).unwrap_or_default();
+        return Err(Failure::Message(format!("No agents found{scope}")));
     }
     for line in names {
         context.line(line);

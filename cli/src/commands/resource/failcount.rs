@@ -1,170 +1,172 @@
 //! `resource failcount show`: prints the fail counts by resource, node and operation.
 
 use crate::Done;
-use crate::commands::status;
-use crate::commands::usage;
+use crate::commands::{status, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar;
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, Score};
 use rhapsody_ops::values;
 use std::collections::BTreeMap;
-use std::fmt::Write;
+use std::fmt;
 
-/// The number that Pacemaker treats as INFINITY.
-const INFINITY: u64 = 1_000_000;
-
-/// The fail count of one operation. It saturates at INFINITY.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Count {
-    Times(u64),
-    Infinity,
-}
-
-impl Count {
-    fn plus(self, other: Count) -> Count {
-        match (self, other) {
-            (Count::Times(a), Count::Times(b)) if a.saturating_add(b) < INFINITY => Count::Times(a + b),
-            _ => Count::Infinity,
-        }
-    }
-}
-
-impl std::fmt::Display for Count {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Count::Times(n) => write!(f, "{n}"),
-            Count::Infinity => f.write_str("INFINITY"),
-        }
-    }
-}
-
-#[derive(Default)]
-struct Filter {
-    resource: Option<String>,
-    node: Option<String>,
-    operation: Option<String>,
-    interval: Option<String>,
-}
-
-impl Filter {
-    fn parse(words: &[String]) -> Result<Filter, Failure> {
-        let (resource, rest) = match words.split_first() {
-            Some((first, rest)) if !first.contains('=') => (Some(first.clone()), rest),
-            _ => (None, words),
-        };
-        let mut named = grammar::pairs(rest)?;
-        let mut take = |name: &str| named.shift_remove(name);
-        let filter =
-            Filter { resource, node: take("node"), operation: take("operation"), interval: take("interval") };
-        if !named.is_empty() {
-            return Err(usage());
-        }
-        if filter.interval.is_some() && filter.operation.is_none() {
-            return Err(Failure::message(
-                "If option 'interval' is specified, option 'operation' must be specified as well",
-            ));
-        }
-        Ok(filter)
-    }
-
-    /// Describes the filter, as in ` for operation 'monitor' with interval '10' of resource 'vip' on node 'n1'`.
-    fn text(&self, resource: Option<&str>) -> String {
-        let mut text = String::new();
-        if let Some(operation) = &self.operation {
-            let _ = write!(text, " for operation '{operation}'");
-            if let Some(interval) = &self.interval {
-                let _ = write!(text, " with interval '{interval}'");
-            }
-        }
-        if let Some(resource) = resource {
-            let of = if self.operation.is_some() { "of" } else { "for" };
-            let _ = write!(text, " {of} resource '{resource}'");
-        }
-        if let Some(node) = &self.node {
-            let _ = write!(text, " on node '{node}'");
-        }
-        text
-    }
-}
-
-/// resource -> node -> (operation, interval in ms) -> count
-type Counts = BTreeMap<String, BTreeMap<String, BTreeMap<(String, u64), Count>>>;
+type CountsByOperation<'a> = BTreeMap<Operation<'a>, Count>;
+type CountsByNode<'a> = BTreeMap<&'a str, CountsByOperation<'a>>;
+type CountsByResource<'a> = BTreeMap<&'a str, CountsByNode<'a>>;
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
     let filter = Filter::parse(words)?;
-    let interval_ms = match &filter.interval {
-        None => None,
-        Some(text) => Some(values::interval_ms(text).ok_or_else(|| {
-            Failure::Message(values::invalid_value(text, "interval", values::INTERVAL_HINT))
-        })?),
-    };
     let cib = status::cib(context)?;
-    let counts = counts(&cib, &filter, interval_ms);
+    let counts = read_counts(&cib, &filter);
     if counts.is_empty() {
-        context.line(format!("No failcounts{}", filter.text(filter.resource.as_deref())));
-        return Ok(());
+        context.line(format!("No failcounts{}", filter.describe(filter.resource.as_deref())));
     }
-    let full = context.options.has("--full");
-    for (resource, nodes) in &counts {
-        context.line(format!("Failcounts{}", filter.text(Some(resource))));
+    for (resource, nodes) in counts {
+        context.line(format!("Failcounts{}", filter.describe(Some(resource))));
         for (node, operations) in nodes {
-            if !full {
-                let sum = operations.values().copied().reduce(Count::plus).unwrap_or(Count::Times(0));
-                context.line(format!("  {node}: {sum}"));
-                continue;
-            }
-            context.line(format!("  {node}:"));
-            for ((operation, interval), count) in operations {
-                context.line(format!("    {operation} {interval}ms: {count}"));
-            }
+            print_node(context, node, &operations);
         }
     }
     Ok(())
 }
 
-fn counts(cib: &Cib, filter: &Filter, interval_ms: Option<u64>) -> Counts {
-    let mut counts = Counts::new();
-    let states = cib.status().map(|status| cib.children_named(status, "node_state").collect::<Vec<_>>());
-    for state in states.unwrap_or_default() {
-        let node = cib.attr(state, "uname").unwrap_or_default();
-        if filter.node.as_ref().is_some_and(|wanted| wanted != node) {
-            continue;
+/// Prints the node's total, or with `--full` the count of each operation.
+fn print_node(context: &mut Context, node: &str, operations: &CountsByOperation<'_>) {
+    if context.options.has("--full") {
+        context.line(format!("  {node}:"));
+        for (Operation { name, interval_ms }, count) in operations {
+            context.line(format!("    {name} {interval_ms}ms: {count}"));
         }
-        let Some(transient) = cib.child(state, "transient_attributes") else { continue };
-        for pair in cib.descendants(transient).filter(|element| cib.name(*element) == "nvpair") {
+    } else {
+        let total = operations.values().copied().fold(Count::default(), Count::plus);
+        context.line(format!("  {node}: {total}"));
+    }
+}
+
+/// Reads the fail counts from the nodes' transient attributes. The counts of a clone's instances are added up.
+fn read_counts<'a>(cib: &'a Cib, filter: &Filter) -> CountsByResource<'a> {
+    let mut counts = CountsByResource::new();
+    let Some(status) = cib.status() else { return counts };
+    for node_state in cib.children_named(status, "node_state") {
+        let node = cib.attr(node_state, "uname").unwrap_or_default();
+        let Some(attributes) = cib.child(node_state, "transient_attributes") else { continue };
+        for pair in cib.descendants(attributes).filter(|element| cib.name(*element) == "nvpair") {
             let name = cib.attr(pair, "name").unwrap_or_default();
-            let Some((resource, operation, interval)) = failed_operation(name) else { continue };
-            let wanted = filter.resource.as_ref().is_none_or(|wanted| wanted == resource)
-                && filter.operation.as_ref().is_none_or(|wanted| wanted == operation)
-                && interval_ms.is_none_or(|wanted| wanted == interval);
-            if !wanted {
-                continue;
+            let Some((resource, operation)) = parse_attribute_name(name) else { continue };
+            if filter.accepts(resource, node, operation) {
+                let operations = counts.entry(resource).or_default().entry(node).or_default();
+                let total = operations.entry(operation).or_default();
+                *total = total.plus(Count::parse(cib.attr(pair, "value").unwrap_or_default()));
             }
-            let count = match cib.attr(pair, "value").unwrap_or_default() {
-                "INFINITY" | "+INFINITY" => Count::Infinity,
-                // An unreadable value counts as one failure. Adding 0 turns a large count into INFINITY.
-                number => Count::Times(number.parse().unwrap_or(1)).plus(Count::Times(0)),
-            };
-            let of_node = counts.entry(resource.to_owned()).or_default().entry(node.to_owned()).or_default();
-            let sum =
-                of_node.get(&(operation.to_owned(), interval)).map_or(count, |earlier| earlier.plus(count));
-            of_node.insert((operation.to_owned(), interval), sum);
         }
     }
     counts
 }
 
-/// Parses a name such as `fail-count-vip:0#monitor_10000` into the resource without its instance number, the operation
-/// and the interval.
-fn failed_operation(attribute: &str) -> Option<(&str, &str, u64)> {
-    let (resource, key) = attribute.strip_prefix("fail-count-")?.rsplit_once('#')?;
-    let (operation, interval) = key.rsplit_once('_')?;
-    let resource = match resource.rsplit_once(':') {
-        Some((name, number)) if number.chars().all(|c| c.is_ascii_digit()) => name,
-        _ => resource,
+/// Parses a name such as `fail-count-vip:0#monitor_10000` into the resource, without its instance number, and the
+/// operation.
+fn parse_attribute_name(attribute: &str) -> Option<(&str, Operation<'_>)> {
+    let (instance, operation) = attribute.strip_prefix("fail-count-")?.rsplit_once('#')?;
+    let (name, interval_ms) = operation.rsplit_once('_')?;
+    let resource = match instance.rsplit_once(':') {
+        Some((resource, number)) if number.chars().all(|c| c.is_ascii_digit()) => resource,
+        _ => instance,
     };
-    Some((resource, operation, interval.parse().ok()?))
+    Some((resource, Operation { name, interval_ms: interval_ms.parse().ok()? }))
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Operation<'a> {
+    name: &'a str,
+    interval_ms: u64,
+}
+
+/// A number of failures, which saturates at INFINITY.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Count(u64);
+
+impl Count {
+    const INFINITY: Count = Count(Score::INFINITY.0 as u64);
+
+    /// Parses the value of an attribute. An unreadable value counts as one failure.
+    fn parse(value: &str) -> Count {
+        match value {
+            "INFINITY" | "+INFINITY" => Count::INFINITY,
+            number => Count(number.parse().unwrap_or(1)).min(Count::INFINITY),
+        }
+    }
+
+    fn plus(self, other: Count) -> Count {
+        Count(self.0 + other.0).min(Count::INFINITY)
+    }
+}
+
+impl fmt::Display for Count {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if *self == Count::INFINITY { out.write_str("INFINITY") } else { write!(out, "{}", self.0) }
+    }
+}
+
+/// The arguments that limit the output. `None` accepts everything.
+struct Filter {
+    resource: Option<String>,
+    node: Option<String>,
+    operation: Option<String>,
+    /// The interval as the user wrote it.
+    interval: Option<String>,
+    interval_ms: Option<u64>,
+}
+
+impl Filter {
+    /// Parses `[RESOURCE] [node=NAME] [operation=NAME [interval=DURATION]]`.
+    fn parse(words: &[String]) -> Result<Filter, Failure> {
+        let (resource, rest) = grammar::leading_name(words);
+        let mut pairs = grammar::pairs(rest)?;
+        let node = pairs.shift_remove("node");
+        let operation = pairs.shift_remove("operation");
+        let interval = pairs.shift_remove("interval");
+        if !pairs.is_empty() {
+            return Err(usage());
+        }
+        if interval.is_some() && operation.is_none() {
+            return Err(Failure::message(
+                "If option 'interval' is specified, option 'operation' must be specified as well",
+            ));
+        }
+        let interval_ms = interval.as_deref().map(parse_interval_ms).transpose()?;
+        Ok(Filter { resource: resource.cloned(), node, operation, interval, interval_ms })
+    }
+
+    fn accepts(&self, resource: &str, node: &str, operation: Operation<'_>) -> bool {
+        self.resource.as_ref().is_none_or(|id| id == resource)
+            && self.node.as_ref().is_none_or(|name| name == node)
+            && self.operation.as_ref().is_none_or(|name| name == operation.name)
+            && self.interval_ms.is_none_or(|interval_ms| interval_ms == operation.interval_ms)
+    }
+
+    /// Describes the filter, as in ` for operation 'monitor' with interval '10' of resource 'vip' on node 'n1'`.
+    fn describe(&self, resource: Option<&str>) -> String {
+        let mut text = String::new();
+        if let Some(operation) = &self.operation {
+            text += &format!(" for operation '{operation}'");
+        }
+        if let Some(interval) = &self.interval {
+            text += &format!(" with interval '{interval}'");
+        }
+        if let Some(resource) = resource {
+            let preposition = if self.operation.is_some() { "of" } else { "for" };
+            text += &format!(" {preposition} resource '{resource}'");
+        }
+        if let Some(node) = &self.node {
+            text += &format!(" on node '{node}'");
+        }
+        text
+    }
+}
+
+fn parse_interval_ms(text: &str) -> Result<u64, Failure> {
+    values::interval_ms(text)
+        .ok_or_else(|| Failure::Message(values::invalid_value(text, "interval", values::INTERVAL_HINT)))
 }
 
 #[cfg(test)]
@@ -172,11 +174,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn attributes_name_resource_operation_and_interval() {
-        assert_eq!(failed_operation("fail-count-a:3#monitor_500"), Some(("a", "monitor", 500)));
-        assert_eq!(failed_operation("fail-count-a_b#migrate_to_0"), Some(("a_b", "migrate_to", 0)));
-        assert_eq!(failed_operation("last-failure-a#monitor_500"), None);
-        assert_eq!(failed_operation("fail-count-a"), None);
-        assert_eq!(Count::Times(999_999).plus(Count::Times(1)), Count::Infinity);
+    fn an_attribute_names_the_resource_and_the_operation() {
+        let monitor = Operation { name: "monitor", interval_ms: 500 };
+        assert_eq!(parse_attribute_name("fail-count-a:3#monitor_500"), Some(("a", monitor)));
+        let migrate = Operation { name: "migrate_to", interval_ms: 0 };
+        assert_eq!(parse_attribute_name("fail-count-a_b#migrate_to_0"), Some(("a_b", migrate)));
+    }
+
+    #[test]
+    fn other_attributes_are_ignored() {
+        assert_eq!(parse_attribute_name("last-failure-a#monitor_500"), None);
+        assert_eq!(parse_attribute_name("fail-count-a"), None);
+    }
+
+    #[test]
+    fn counts_saturate_at_infinity() {
+        assert_eq!(Count(999_999).plus(Count(1)), Count::INFINITY);
+        assert_eq!(Count::parse("2000000"), Count::INFINITY);
     }
 }

@@ -1,39 +1,58 @@
 //! `resource group add`, `remove` and `list`: manage the members of groups.
 
+use super::configured;
 use crate::Done;
-use crate::commands::{usage, wait};
+use crate::commands::{no_arguments, usage, wait};
 use crate::context::Context;
+use crate::failure::Failure;
 use rhapsody_ops::resource::group::AddRequest;
 use rhapsody_ops::resource::unclone::UngroupRequest;
 use rhapsody_ops::table;
+
+/// The position of new members in a group or a tag.
+pub struct Position {
+    /// The existing member next to which they are inserted. Without one, they are appended.
+    pub adjacent_id: Option<String>,
+    /// Whether they follow that member, rather than precede it.
+    pub is_after: bool,
+}
+
+impl Position {
+    pub const END: Position = Position { adjacent_id: None, is_after: true };
+
+    pub fn before(id: &str) -> Position {
+        Position { adjacent_id: Some(id.to_owned()), is_after: false }
+    }
+
+    pub fn after(id: &str) -> Position {
+        Position { adjacent_id: Some(id.to_owned()), is_after: true }
+    }
+
+    /// Reads `--before` and `--after`.
+    pub fn from_options(context: &Context) -> Result<Position, Failure> {
+        match (context.options.value("--before"), context.options.value("--after")) {
+            (Some(_), Some(_)) => Err(Failure::message("you cannot specify both --before and --after")),
+            (Some(id), None) => Ok(Position::before(id)),
+            (None, Some(id)) => Ok(Position::after(id)),
+            (None, None) => Ok(Position::END),
+        }
+    }
+}
 
 pub fn add(context: &mut Context, words: &[String]) -> Done {
     let [group_id, resources @ ..] = words else { return Err(usage()) };
     if resources.is_empty() {
         return Err(usage());
     }
-    let (adjacent, after) = adjacent(context)?;
+    let position = Position::from_options(context)?;
     wait::check_option(context)?;
     let request = AddRequest {
         group_id: group_id.clone(),
         resource_id_list: resources.to_vec(),
-        adjacent_resource_id: adjacent,
-        put_after_adjacent: Some(after),
+        adjacent_resource_id: position.adjacent_id,
+        put_after_adjacent: Some(position.is_after),
     };
     context.change(table::RESOURCE_GROUP_ADD, &request)
-}
-
-/// Returns the id given with `--before` or `--after`, and whether to insert after it.
-pub fn adjacent(context: &Context) -> Result<(Option<String>, bool), crate::failure::Failure> {
-    let options = &context.options;
-    match (options.value("--before"), options.value("--after")) {
-        (Some(_), Some(_)) => {
-            Err(crate::failure::Failure::message("you cannot specify both --before and --after"))
-        }
-        (Some(id), None) => Ok((Some(id.to_owned()), false)),
-        (None, Some(id)) => Ok((Some(id.to_owned()), true)),
-        (None, None) => Ok((None, true)),
-    }
 }
 
 pub fn remove(context: &mut Context, words: &[String]) -> Done {
@@ -44,10 +63,8 @@ pub fn remove(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn list(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
-    for group in super::configured(context)?.groups {
+    no_arguments(words)?;
+    for group in configured::resources(context)?.groups {
         let members: Vec<String> = group.member_ids.iter().map(|member| format!(" {member}")).collect();
         context.line(format!("{}:{}", group.id, members.concat()));
     }

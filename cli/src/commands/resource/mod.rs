@@ -5,33 +5,34 @@ mod check;
 pub mod cleanup;
 mod clone;
 pub mod config;
-mod configured;
+pub mod configured;
 mod create;
 pub mod debug;
 pub mod defaults;
 pub mod describe;
 pub mod description;
 pub mod failcount;
-mod group;
+pub mod group;
 mod moving;
 mod relations;
 mod relocate;
 pub mod remove;
+pub mod selection;
 pub mod status;
-mod switch;
+pub mod switch;
 pub mod unit_failures;
+pub mod update;
 mod utilization;
 mod why;
-mod why_stderr;
-
-pub mod update;
-
-use configured::refuse_stonith;
-pub use configured::{configured, ids, is_stonith};
-pub use group::adjacent;
 
 use super::{Noun, Verb};
+use configured::ResourceKind;
 use rhapsody_ops::table;
+
+/// The options of the commands that show defaults.
+const DEFAULTS_CONFIG_OPTIONS: &[&str] = &["-f", "--all", "--full", "--no-expire-check", "--output-format"];
+/// The options of the commands that add or remove the location constraint of a move or ban.
+const CONSTRAINT_OPTIONS: &[&str] = &["-f", "--dry-run", "--expired", "--master", "--promoted", "--wait"];
 
 pub const NOUN: Noun = Noun {
     name: "resource",
@@ -72,7 +73,7 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "delete|remove",
             options: &["-f", "--force", "--dry-run", "--future", "--no-stop", "--wait"],
-            run: remove::run,
+            run: |context, words| remove::run(context, words, ResourceKind::Ordinary),
         },
         Verb { words: "enable", options: &["-f", "--dry-run", "--wait"], run: switch::enable },
         Verb {
@@ -116,12 +117,12 @@ pub const NOUN: Noun = Noun {
         },
         Verb {
             words: "defaults",
-            options: &["-f", "--all", "--full", "--no-expire-check", "--output-format"],
+            options: DEFAULTS_CONFIG_OPTIONS,
             run: |context, words| defaults::config(context, words, defaults::Kind::Resources),
         },
         Verb {
             words: "defaults config",
-            options: &["-f", "--all", "--full", "--no-expire-check", "--output-format"],
+            options: DEFAULTS_CONFIG_OPTIONS,
             run: |context, words| defaults::config(context, words, defaults::Kind::Resources),
         },
         Verb {
@@ -146,12 +147,12 @@ pub const NOUN: Noun = Noun {
         },
         Verb {
             words: "op defaults",
-            options: &["-f", "--all", "--full", "--no-expire-check", "--output-format"],
+            options: DEFAULTS_CONFIG_OPTIONS,
             run: |context, words| defaults::config(context, words, defaults::Kind::Operations),
         },
         Verb {
             words: "op defaults config",
-            options: &["-f", "--all", "--full", "--no-expire-check", "--output-format"],
+            options: DEFAULTS_CONFIG_OPTIONS,
             run: |context, words| defaults::config(context, words, defaults::Kind::Operations),
         },
         Verb {
@@ -189,14 +190,10 @@ pub const NOUN: Noun = Noun {
             options: &["-f", "--disabled", "--dry-run", "--force", "--wait"],
             run: bundle::reset,
         },
-        Verb {
-            words: "ban",
-            options: &["-f", "--dry-run", "--expired", "--master", "--promoted", "--wait"],
-            run: moving::ban,
-        },
+        Verb { words: "ban", options: CONSTRAINT_OPTIONS, run: moving::ban },
         Verb {
             words: "move-with-constraint",
-            options: &["-f", "--dry-run", "--expired", "--master", "--promoted", "--wait"],
+            options: CONSTRAINT_OPTIONS,
             run: moving::move_with_constraint,
         },
         Verb {
@@ -241,11 +238,7 @@ pub const NOUN: Noun = Noun {
             options: &["--full"],
             run: |context, words| debug::run(context, words, "demote"),
         },
-        Verb {
-            words: "clear",
-            options: &["-f", "--dry-run", "--expired", "--master", "--promoted", "--wait"],
-            run: moving::clear,
-        },
+        Verb { words: "clear", options: CONSTRAINT_OPTIONS, run: moving::clear },
         Verb { words: "", options: &["-f", "--hide-inactive"], run: status::resources },
         Verb { words: "status", options: &["-f", "--hide-inactive"], run: status::resources },
         Verb { words: "why", options: &["-f", "--output-format"], run: why::run },
@@ -256,7 +249,7 @@ pub const NOUN: Noun = Noun {
         Verb {
             words: "description",
             options: &["-f", "--dry-run"],
-            run: |context, words| description::run(context, words, false),
+            run: |context, words| description::run(context, words, ResourceKind::Ordinary),
         },
         Verb { words: "standards", options: &[], run: describe::standards },
         Verb { words: "providers", options: &[], run: describe::providers },

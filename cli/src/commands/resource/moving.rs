@@ -1,5 +1,6 @@
 //! `resource move`, `move-with-constraint`, `ban`, `clear` and `restart`: the commands that move or restart a resource.
 
+use super::configured::refuse_fence_devices;
 use crate::Done;
 use crate::commands::{usage, wait};
 use crate::context::Context;
@@ -11,73 +12,35 @@ use rhapsody_ops::table;
 use rhapsody_rest as rest;
 use rhapsody_rest::resource::{Move, Restart};
 
-fn promoted(context: &Context) -> bool {
-    if context.options.has("--master") {
-        deprecated!("option '--master' is the old spelling of '--promoted', please use that");
-    }
-    context.options.has("--master") || context.options.has("--promoted")
-}
-
-fn request(context: &Context, words: &[String], verb: &str) -> Result<Request, Failure> {
-    let Some((resource, rest)) = words.split_first() else {
-        return Err(Failure::Message(format!("must specify a resource to {verb}")));
-    };
-    let (options, names): (Vec<String>, Vec<String>) =
-        rest.iter().cloned().partition(|word| word.contains('='));
-    let options = grammar::pairs(&options)?;
-    if names.len() > 1 || options.keys().any(|name| name != "lifetime") {
-        return Err(usage());
-    }
-    Ok(Request {
-        resource_id: resource.clone(),
-        node: names.first().cloned(),
-        master: promoted(context),
-        lifetime: options.get("lifetime").cloned(),
-    })
-}
-
-pub fn ban(context: &mut Context, words: &[String]) -> Done {
-    let request = request(context, words, "ban")?;
-    wait::check_option(context)?;
-    context.change(table::RESOURCE_BAN, &request)
-}
-
 /// Runs `resource move`, which moves the resource and leaves no constraint behind.
 pub fn move_away(context: &mut Context, words: &[String]) -> Done {
     let (resource, node) = match words {
         [] => return Err(Failure::message("must specify a resource to move")),
         [resource] => (resource, None),
-        [resource, node] if !node.contains('=') => (resource, Some(node)),
+        [resource, node] if !node.contains('=') => (resource, Some(node.clone())),
         _ => return Err(usage()),
     };
     let request = Move {
         resource_id: resource.clone(),
-        node: node.cloned(),
-        master: promoted(context),
+        node,
+        master: promoted_option(context),
+        // 0 means no limit.
         wait_timeout: context.wait_seconds()?.unwrap_or(0),
         strict: context.options.has("--strict"),
     };
     run_or_preview(context, rest::RESOURCE_MOVE_AUTOCLEAN, &request)
 }
 
-pub fn restart(context: &mut Context, words: &[String]) -> Done {
-    let (resource, node) = match words {
-        [] => return Err(Failure::message("You must specify a resource to restart")),
-        [resource] => (resource, None),
-        [resource, node] => (resource, Some(node)),
-        _ => return Err(usage()),
-    };
-    super::refuse_stonith(context, std::slice::from_ref(resource), None)?;
-    let timeout = context.wait_seconds()?.filter(|seconds| *seconds > 0);
-    let request =
-        Restart { resource_id: resource.clone(), node: node.cloned(), timeout: timeout.map(Into::into) };
-    run_or_preview(context, rest::RESOURCE_RESTART, &request)
-}
-
 pub fn move_with_constraint(context: &mut Context, words: &[String]) -> Done {
-    let request = request(context, words, "move")?;
+    let request = constraint_request(context, words, "move")?;
     wait::check_option(context)?;
     context.change(table::RESOURCE_MOVE, &request)
+}
+
+pub fn ban(context: &mut Context, words: &[String]) -> Done {
+    let request = constraint_request(context, words, "ban")?;
+    wait::check_option(context)?;
+    context.change(table::RESOURCE_BAN, &request)
 }
 
 pub fn clear(context: &mut Context, words: &[String]) -> Done {
@@ -91,8 +54,48 @@ pub fn clear(context: &mut Context, words: &[String]) -> Done {
     let request = ClearRequest {
         resource_id: resource.clone(),
         node,
-        master: promoted(context),
+        master: promoted_option(context),
         expired: context.options.has("--expired"),
     };
     context.change(table::RESOURCE_UNMOVE_UNBAN, &request)
+}
+
+pub fn restart(context: &mut Context, words: &[String]) -> Done {
+    let (resource, node) = match words {
+        [] => return Err(Failure::message("You must specify a resource to restart")),
+        [resource] => (resource, None),
+        [resource, node] => (resource, Some(node.clone())),
+        _ => return Err(usage()),
+    };
+    refuse_fence_devices(context, std::slice::from_ref(resource), None)?;
+    let timeout = context.wait_seconds()?.filter(|seconds| *seconds > 0);
+    let request = Restart { resource_id: resource.clone(), node, timeout: timeout.map(Into::into) };
+    run_or_preview(context, rest::RESOURCE_RESTART, &request)
+}
+
+/// Parses `RESOURCE [NODE] [lifetime=DURATION]` for the commands that add a location constraint.
+fn constraint_request(context: &Context, words: &[String], verb: &str) -> Result<Request, Failure> {
+    let [resource, rest @ ..] = words else {
+        return Err(Failure::Message(format!("must specify a resource to {verb}")));
+    };
+    let (options, nodes): (Vec<String>, Vec<String>) =
+        rest.iter().cloned().partition(|word| word.contains('='));
+    let options = grammar::pairs(&options)?;
+    if nodes.len() > 1 || options.keys().any(|name| name != "lifetime") {
+        return Err(usage());
+    }
+    Ok(Request {
+        resource_id: resource.clone(),
+        node: nodes.first().cloned(),
+        master: promoted_option(context),
+        lifetime: options.get("lifetime").cloned(),
+    })
+}
+
+/// Returns whether the command applies only to the promoted role, and warns of the old spelling `--master`.
+fn promoted_option(context: &Context) -> bool {
+    if context.options.has("--master") {
+        deprecated!("option '--master' is the old spelling of '--promoted', please use that");
+    }
+    context.options.has("--master") || context.options.has("--promoted")
 }

@@ -8,37 +8,35 @@ use rhapsody_ops::table;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let [id] = words else { return Err(usage()) };
-    let full = context.options.has("--full");
     let root: Node = context.run(table::RESOURCE_RELATIONS, &Request { resource_id: id.clone() })?;
-    let mut lines = Vec::new();
-    draw(&root, full, "", "", &mut lines);
-    for line in lines {
-        context.line(line);
-    }
+    print_subtree(context, &root, "", "");
     Ok(())
 }
 
-/// Draws a subtree. `first` is the prefix of the node's own line, and `rest` is the prefix of all lines below it.
-fn draw(node: &Node, full: bool, first: &str, rest: &str, lines: &mut Vec<String>) {
-    lines.push(format!("{first}{}", title(node, full)));
-    let bar = if node.members.is_empty() { "  " } else { "|  " };
+/// `title_prefix` precedes the node's own line, and `indent` precedes all lines below it.
+fn print_subtree(context: &mut Context, node: &Node, title_prefix: &str, indent: &str) {
+    let title = title(node, context.options.has("--full"));
+    context.line(format!("{title_prefix}{title}"));
+    let trunk = if node.members.is_empty() { "  " } else { "|  " };
     for detail in &node.details {
-        lines.push(format!("{rest}{bar}{detail}"));
+        context.line(format!("{indent}{trunk}{detail}"));
     }
-    for (at, member) in node.members.iter().enumerate() {
-        let (branch, below) = if at + 1 == node.members.len() { ("`- ", "   ") } else { ("|- ", "|  ") };
-        draw(member, full, &format!("{rest}{branch}"), &format!("{rest}{below}"), lines);
+    for (index, member) in node.members.iter().enumerate() {
+        let is_last = index + 1 == node.members.len();
+        let (branch, below) = if is_last { ("`- ", "   ") } else { ("|- ", "|  ") };
+        print_subtree(context, member, &format!("{indent}{branch}"), &format!("{indent}{below}"));
     }
 }
 
+/// Returns the node's line. `full` adds the id of a relation, and the agent or type of a resource.
 fn title(node: &Node, full: bool) -> String {
-    let relation = |word: &str| if full { format!("{word} ({})", node.id) } else { word.to_owned() };
+    let relation = |name: &str| if full { format!("{name} ({})", node.id) } else { name.to_owned() };
     let text = match (node.kind, &node.resource) {
         (Kind::Inner, _) => relation("inner resource(s)"),
         (Kind::Outer, _) => relation("outer resource"),
         (Kind::Order, _) => relation("order"),
         (Kind::OrderSet, _) => relation("order set"),
-        (Kind::Resource, Some(what)) if full => format!("{} (resource: {what})", node.id),
+        (Kind::Resource, Some(resource_type)) if full => format!("{} (resource: {resource_type})", node.id),
         (Kind::Resource, _) => node.id.clone(),
     };
     if node.elsewhere { format!("{text} [displayed elsewhere]") } else { text }

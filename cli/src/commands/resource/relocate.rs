@@ -1,34 +1,33 @@
 //! `resource relocate`: moves resources to their preferred nodes, ignoring stickiness.
 
+use super::configured;
 use crate::Done;
-use crate::commands::status;
-use crate::commands::usage;
+use crate::commands::{no_arguments, status};
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::resource::Relocate;
 use rhapsody_status::{effects, relocation};
+use std::collections::BTreeSet;
 
+/// Prints what the cluster would do if no resource had stickiness.
 pub fn show(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     let cib = status::cib(context)?;
-    let planned = effects::of(&effects::without_stickiness(cib.document()), status::now());
-    let text = planned.map_err(Failure::Message)?.text;
-    context.line(text.trim_end());
+    let without_stickiness = effects::without_stickiness(cib.document());
+    let simulation = effects::of(&without_stickiness, status::now()).map_err(Failure::Message)?;
+    context.line(simulation.text.trim_end());
     Ok(())
 }
 
+/// Prints the moves that [`run`] would make.
 pub fn dry_run(context: &mut Context, words: &[String]) -> Done {
     check_ids(context, words)?;
     let cib = status::cib(context)?;
     let plan = relocation::plan(&cib, status::now(), words).map_err(Failure::Message)?;
-    let joined =
-        |nodes: &std::collections::BTreeSet<String>| nodes.iter().cloned().collect::<Vec<_>>().join(" ");
     for step in plan {
-        context.line(format!("{}: {} -> {}", step.resource, joined(&step.from), joined(&step.to)));
+        context.line(format!("{}: {} -> {}", step.resource, node_list(&step.from), node_list(&step.to)));
     }
     Ok(())
 }
@@ -40,18 +39,21 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 pub fn clear(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     context.run(rest::RESOURCE_RELOCATE_CLEAR, &Nothing {})?;
     Ok(())
 }
 
-fn check_ids(context: &mut Context, words: &[String]) -> Done {
-    super::refuse_stonith(context, words, None)?;
-    let resources = super::configured(context)?;
-    match words.iter().find(|word| !super::ids(&resources).any(|id| id == word.as_str())) {
+/// Fails if an id is unknown or names a fence device.
+fn check_ids(context: &mut Context, ids: &[String]) -> Done {
+    configured::refuse_fence_devices(context, ids, None)?;
+    let resources = configured::resources(context)?;
+    match ids.iter().find(|id| !configured::exists(&resources, id)) {
         Some(unknown) => Err(Failure::Message(format!("resource '{unknown}' does not exist"))),
         None => Ok(()),
     }
+}
+
+fn node_list(nodes: &BTreeSet<String>) -> String {
+    nodes.iter().map(String::as_str).collect::<Vec<_>>().join(" ")
 }

@@ -1,60 +1,65 @@
 //! `resource delete` and `stonith delete`: check the ids, and remove the resources.
 
+use super::configured::{self, ResourceKind};
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
+use rhapsody_api::messages::{plural, quoted};
 use rhapsody_ops::cib_elements::Request;
+use rhapsody_ops::dto::resources::Resources;
 use rhapsody_ops::table;
 use std::collections::BTreeSet;
 
-pub fn run(context: &mut Context, words: &[String]) -> Done {
-    remove(context, words, false)
-}
-
-/// Removes resources, or fence devices if `stonith` is true.
-pub fn remove(context: &mut Context, words: &[String], stonith: bool) -> Done {
-    if words.is_empty() {
+/// Removes the resources, which must all be of the given kind.
+pub fn run(context: &mut Context, ids: &[String], kind: ResourceKind) -> Done {
+    if ids.is_empty() {
         return Err(usage());
     }
-    let mut seen = BTreeSet::new();
-    let duplicates: BTreeSet<String> =
-        words.iter().filter(|word| !seen.insert(word.as_str())).map(|word| format!("'{word}'")).collect();
-    if !duplicates.is_empty() {
-        let list: Vec<String> = duplicates.into_iter().collect();
-        return Err(Failure::Message(format!("duplicate arguments: {}", list.join(", "))));
-    }
-    let resources = super::configured(context)?;
-    let what = if stonith { "stonith resource" } else { "resource" };
-    let exists = |id: &str| super::ids(&resources).any(|other| other == id);
-    let missing: BTreeSet<String> =
-        words.iter().filter(|word| !exists(word)).map(|word| format!("'{word}'")).collect();
-    if !missing.is_empty() {
-        let s = if missing.len() == 1 { "" } else { "s" };
-        let list: Vec<String> = missing.into_iter().collect();
-        let mut text = format!("Unable to find {what}{s}: {}", list.join(", "));
-        if !context.options.has("-f") {
-            // Ansible's modules recognize a repeated deletion by "does not exist".
-            text += &format!("\nHint: {} does not exist in this cluster, so nothing was deleted", list[0]);
-        }
-        return Err(Failure::Message(text));
-    }
-    let of_other_kind: BTreeSet<String> = words
-        .iter()
-        .filter(|word| super::is_stonith(&resources, word) != stonith)
-        .map(|word| format!("'{word}'"))
-        .collect();
-    if !of_other_kind.is_empty() {
-        let s = if of_other_kind.len() == 1 { "" } else { "s" };
-        let list: Vec<String> = of_other_kind.into_iter().collect();
-        let (kind, other) = if stonith { ("resource", "resource") } else { ("stonith resource", "stonith") };
-        return Err(Failure::Message(format!(
-            "This command cannot remove {kind}{s}: {}. Use 'rhapsody {other} remove' instead.",
-            list.join(", ")
-        )));
-    }
-    let mut request = Request { ids: words.to_vec(), force_flags: context.force_flags() };
+    refuse_duplicates(ids)?;
+    let resources = configured::resources(context)?;
+    refuse_missing(context, &resources, ids, kind)?;
+    refuse_wrong_kind(&resources, ids, kind.opposite())?;
+    let mut force_flags = context.force_flags();
     // With `--future`, resources are stopped before their removal even if `--force` is given.
-    request.force_flags.0.extend(context.options.has("--future").then(|| "STOP".to_owned()));
-    context.change(table::CIB_REMOVE_ELEMENTS, &request)
+    if context.options.has("--future") {
+        force_flags.0.push("STOP".to_owned());
+    }
+    context.change(table::CIB_REMOVE_ELEMENTS, &Request { ids: ids.to_vec(), force_flags })
+}
+
+fn refuse_duplicates(ids: &[String]) -> Done {
+    let mut seen = BTreeSet::new();
+    let duplicates: Vec<&String> = ids.iter().filter(|id| !seen.insert(*id)).collect();
+    if duplicates.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::Message(format!("duplicate arguments: {}", quoted(duplicates))))
+}
+
+fn refuse_missing(context: &Context, resources: &Resources, ids: &[String], kind: ResourceKind) -> Done {
+    let missing: Vec<&String> = ids.iter().filter(|id| !configured::exists(resources, id)).collect();
+    let Some(first) = missing.iter().map(|id| format!("'{id}'")).min() else { return Ok(()) };
+    let suffix = plural(missing.len(), "", "s");
+    let mut message = format!("Unable to find {}{suffix}: {}", kind.label(), quoted(missing));
+    if !context.options.has("-f") {
+        // Ansible's modules recognize a repeated deletion by "does not exist".
+        message += &format!("\nHint: {first} does not exist in this cluster, so nothing was deleted");
+    }
+    Err(Failure::Message(message))
+}
+
+fn refuse_wrong_kind(resources: &Resources, ids: &[String], wrong_kind: ResourceKind) -> Done {
+    let refused: Vec<&String> =
+        ids.iter().filter(|id| configured::kind_of(resources, id) == Some(wrong_kind)).collect();
+    if refused.is_empty() {
+        return Ok(());
+    }
+    let suffix = plural(refused.len(), "", "s");
+    Err(Failure::Message(format!(
+        "This command cannot remove {}{suffix}: {}. Use 'rhapsody {} remove' instead.",
+        wrong_kind.label(),
+        quoted(refused),
+        wrong_kind.noun()
+    )))
 }

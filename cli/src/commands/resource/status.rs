@@ -1,7 +1,9 @@
 //! `resource status`, `stonith status` and `status resources`: print the state of resources or fence devices.
 
+use super::configured::ResourceKind;
 use crate::Done;
 use crate::colour;
+use crate::commands::stonith::level;
 use crate::commands::{status, usage};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -10,74 +12,80 @@ use rhapsody_ops::table;
 use rhapsody_ops::tag::{ConfigRequest, Tags};
 use rhapsody_status::{Entry, Status};
 
+const NO_ACTIVE_RESOURCES: &str = "No active resources";
+const NO_RESOURCES: &str = "NO resources configured";
+const NO_FENCE_DEVICES: &str = "NO stonith devices configured";
+
 pub fn resources(context: &mut Context, words: &[String]) -> Done {
-    let text = text(context, words, false)?;
-    colour::print_status(context, text.trim_end())
+    print_status(context, words, ResourceKind::Ordinary)
 }
 
 pub fn stonith(context: &mut Context, words: &[String]) -> Done {
-    let text = text(context, words, true)?;
-    colour::print_status(context, text.trim_end())?;
+    print_status(context, words, ResourceKind::FenceDevice)?;
     if words.is_empty() {
-        crate::commands::stonith::print_levels_after(context)?;
+        level::print_section(context)?;
     }
     Ok(())
 }
 
-fn text(context: &mut Context, words: &[String], stonith: bool) -> Result<String, Failure> {
-    // The first word without `=` is the id, at any position. All other words are `name=value`.
-    let mut named: Vec<String> = words.to_vec();
-    let id = named.iter().position(|word| !word.contains('=')).map(|at| named.remove(at));
-    let mut pairs = grammar::pairs(&named)?;
-    let node = pairs.shift_remove("node");
-    if !pairs.is_empty() {
-        return Err(usage());
-    }
-    let node = match node {
-        Some(node) if node.is_empty() => return Err(Failure::message("missing value of 'node' option")),
-        node => node,
+fn print_status(context: &mut Context, words: &[String], kind: ResourceKind) -> Done {
+    let filter = Filter::parse(context, words)?;
+    let model = status::model(context)?;
+    let text = match &filter.id {
+        Some(id) => resource_or_tag_text(context, &model, id, &filter)?
+            .unwrap_or_else(|| NO_ACTIVE_RESOURCES.to_owned()),
+        None => overview_text(model, kind, &filter),
     };
-    let hide_inactive = context.options.has("--hide-inactive");
-    let mut model = status::model(context)?;
-    if let Some(id) = &id {
-        return status_of(context, &model, id, hide_inactive, node.as_deref());
-    }
-    let filtered = hide_inactive || node.is_some();
-    if filtered && shows_no_resource(&model.pcs_resources_text(hide_inactive, None, node.as_deref())) {
-        return Ok(NOTHING_ACTIVE.to_owned());
-    }
-    model.resources.retain(|entry| is_stonith(entry) == stonith);
-    let text = model.pcs_resources_text(hide_inactive, None, node.as_deref());
-    if shows_no_resource(&text) {
-        let none = if stonith { "NO stonith devices configured" } else { "NO resources configured" };
-        return Ok(none.to_owned());
-    }
-    Ok(text)
+    colour::print_status(context, text.trim_end())
 }
 
-const NOTHING_ACTIVE: &str = "No active resources";
-
-/// Returns whether the status text shows no resource.
-fn shows_no_resource(text: &str) -> bool {
-    let sentence = text.trim().trim_start_matches("* ");
-    matches!(sentence, "" | NOTHING_ACTIVE | "No resources" | "NO resources configured")
+/// The arguments and options that limit the output.
+struct Filter {
+    /// The id of a resource or a tag.
+    id: Option<String>,
+    node: Option<String>,
+    hide_inactive: bool,
 }
 
-fn is_stonith(entry: &Entry) -> bool {
-    matches!(entry, Entry::Resource(resource) if resource.agent.starts_with("stonith:"))
+impl Filter {
+    /// Parses `[ID] [node=NAME]`, in either order.
+    fn parse(context: &Context, words: &[String]) -> Result<Filter, Failure> {
+        let mut words = words.to_vec();
+        let id = words.iter().position(|word| !word.contains('=')).map(|index| words.remove(index));
+        let mut pairs = grammar::pairs(&words)?;
+        let node = pairs.shift_remove("node");
+        if !pairs.is_empty() {
+            return Err(usage());
+        }
+        if node.as_deref() == Some("") {
+            return Err(Failure::message("missing value of 'node' option"));
+        }
+        Ok(Filter { id, node, hide_inactive: context.options.has("--hide-inactive") })
+    }
 }
 
-/// Returns the status of one resource, or of all resources of a tag.
-fn status_of(
+/// Formats all resources of one kind.
+fn overview_text(mut model: Status, kind: ResourceKind, filter: &Filter) -> String {
+    let is_filtered = filter.hide_inactive || filter.node.is_some();
+    if is_filtered && filtered_text(&model, None, filter).is_none() {
+        return NO_ACTIVE_RESOURCES.to_owned();
+    }
+    model.resources.retain(|entry| kind_of(entry) == kind);
+    filtered_text(&model, None, filter).unwrap_or_else(|| match kind {
+        ResourceKind::Ordinary => NO_RESOURCES.to_owned(),
+        ResourceKind::FenceDevice => NO_FENCE_DEVICES.to_owned(),
+    })
+}
+
+/// Formats one resource, or all resources of a tag. Returns `None` if the filter hides everything.
+fn resource_or_tag_text(
     context: &mut Context,
     model: &Status,
     id: &str,
-    hide_inactive: bool,
-    node: Option<&str>,
-) -> Result<String, Failure> {
+    filter: &Filter,
+) -> Result<Option<String>, Failure> {
     if !model.find(id).is_empty() || model.resources.iter().any(|entry| entry.id() == id) {
-        let text = model.pcs_resources_text(hide_inactive, Some(id), node);
-        return Ok(if shows_no_resource(&text) { NOTHING_ACTIVE.to_owned() } else { text });
+        return Ok(filtered_text(model, Some(id), filter));
     }
     let tags: Tags = context.run(table::TAG_GET_CONFIG_DTO, &ConfigRequest::default())?;
     let Some(tag) = tags.tags.iter().find(|tag| tag.id == id) else {
@@ -86,15 +94,30 @@ fn status_of(
     let mut text = String::new();
     for entry in &model.resources {
         for member in tag.idref_list.iter().filter(|member| contains_id(entry, member)) {
-            let member_text = model.pcs_resources_text(hide_inactive, Some(member), node);
-            if !shows_no_resource(&member_text) {
-                text.push_str(&member_text);
-            }
+            text.extend(filtered_text(model, Some(member.as_str()), filter));
         }
     }
-    Ok(if text.is_empty() { NOTHING_ACTIVE.to_owned() } else { text })
+    Ok(if text.is_empty() { None } else { Some(text) })
 }
 
+/// Formats the resource `id`, or all resources. Returns `None` if the text would list no resource.
+fn filtered_text(model: &Status, id: Option<&str>, filter: &Filter) -> Option<String> {
+    let text = model.pcs_resources_text(filter.hide_inactive, id, filter.node.as_deref());
+    let is_placeholder = matches!(
+        text.trim().trim_start_matches("* "),
+        "" | "No resources" | NO_ACTIVE_RESOURCES | NO_RESOURCES
+    );
+    if is_placeholder { None } else { Some(text) }
+}
+
+fn kind_of(entry: &Entry) -> ResourceKind {
+    match entry {
+        Entry::Resource(resource) if resource.agent.starts_with("stonith:") => ResourceKind::FenceDevice,
+        _ => ResourceKind::Ordinary,
+    }
+}
+
+/// Returns whether `id` names the entry, one of its primitives, or one of their instances.
 fn contains_id(entry: &Entry, id: &str) -> bool {
     entry.id() == id || entry.primitives().iter().any(|resource| resource.id == id || resource.instance == id)
 }

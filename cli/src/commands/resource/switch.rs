@@ -1,127 +1,126 @@
 //! `resource enable`, `disable`, `manage` and `unmanage`, and the safe and simulated forms of `disable`.
 
+use super::configured::refuse_fence_devices;
 use crate::Done;
 use crate::commands::wait;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::options::Options;
 use crate::output::reports;
 use rhapsody_ops::resource::switch::{ManageRequest, Request};
 use rhapsody_ops::{Call, table};
 use rhapsody_rest as rest;
 use rhapsody_rest::resource::Disable;
 
-pub fn enable(context: &mut Context, words: &[String]) -> Done {
-    require_ids(words, "enable")?;
-    super::refuse_stonith(context, words, Some("enable"))?;
-    wait::check_option(context)?;
-    context.change(table::RESOURCE_ENABLE, &request(context, words))
+pub fn enable(context: &mut Context, ids: &[String]) -> Done {
+    require_ids(ids, "enable")?;
+    refuse_fence_devices(context, ids, Some("enable"))?;
+    change_target_role(context, ids, table::RESOURCE_ENABLE)
 }
 
-pub fn disable(context: &mut Context, words: &[String]) -> Done {
-    require_ids(words, "disable")?;
-    let options = &context.options;
-    for name in ["--safe", "--simulate"] {
-        if options.has(name) && options.has("-f") {
-            return Err(match name {
-                "--safe" => Failure::message("'--safe' cannot be used with '-f'"),
-                _ => Failure::message("Only one of '--simulate', '-f' can be used"),
-            });
-        }
+pub fn disable(context: &mut Context, ids: &[String]) -> Done {
+    require_ids(ids, "disable")?;
+    check_disable_options(&context.options)?;
+    refuse_fence_devices(context, ids, Some("disable"))?;
+    if context.options.has("--simulate") {
+        simulate_disable(context, ids)
+    } else if context.options.has("--safe") {
+        disable_safely(context, ids)
+    } else {
+        change_target_role(context, ids, table::RESOURCE_DISABLE)
+    }
+}
+
+/// Like `disable --safe`, except that `--force` skips the check of other resources.
+pub fn safe_disable(context: &mut Context, ids: &[String]) -> Done {
+    require_ids(ids, "safe-disable")?;
+    refuse_fence_devices(context, ids, Some("disable"))?;
+    if context.options.has("--simulate") {
+        simulate_disable(context, ids)
+    } else if context.options.force() {
+        eprintln!("Warning: '--force' was given, so the effect on other resources is not checked");
+        change_target_role(context, ids, table::RESOURCE_DISABLE)
+    } else {
+        disable_safely(context, ids)
+    }
+}
+
+pub fn manage(context: &mut Context, ids: &[String]) -> Done {
+    require_ids(ids, "manage")?;
+    change_managed(context, ids, table::RESOURCE_MANAGE)
+}
+
+pub fn unmanage(context: &mut Context, ids: &[String]) -> Done {
+    require_ids(ids, "unmanage")?;
+    change_managed(context, ids, table::RESOURCE_UNMANAGE)
+}
+
+/// Runs the operation that enables or disables the resources. `stonith enable` and `disable` also call this.
+pub fn change_target_role(context: &mut Context, ids: &[String], operation: Call<Request, ()>) -> Done {
+    wait::check_option(context)?;
+    let request = Request { resource_or_tag_ids: ids.to_vec(), force_flags: context.force_flags() };
+    context.change(operation, &request)
+}
+
+fn change_managed(context: &mut Context, ids: &[String], operation: Call<ManageRequest, ()>) -> Done {
+    refuse_fence_devices(context, ids, None)?;
+    let request =
+        ManageRequest { resource_or_tag_ids: ids.to_vec(), with_monitor: context.options.has("--monitor") };
+    context.change(operation, &request)
+}
+
+fn require_ids(ids: &[String], verb: &str) -> Done {
+    if ids.is_empty() {
+        return Err(Failure::Message(format!("You must specify resource(s) to {verb}")));
+    }
+    Ok(())
+}
+
+fn check_disable_options(options: &Options) -> Done {
+    if options.has("--safe") && options.has("-f") {
+        return Err(Failure::message("'--safe' cannot be used with '-f'"));
+    }
+    if options.has("--simulate") && options.has("-f") {
+        return Err(Failure::message("Only one of '--simulate', '-f' can be used"));
     }
     if options.has("--brief") && !options.has("--safe") && !options.has("--simulate") {
         return Err(Failure::message("'--brief' cannot be used without '--simulate' or '--safe'"));
     }
-    let (safe, simulate) = (options.has("--safe"), options.has("--simulate"));
-    super::refuse_stonith(context, words, Some("disable"))?;
-    if simulate {
-        return simulate_disable(context, words);
-    }
-    if safe {
-        return disable_safely(context, words);
-    }
-    wait::check_option(context)?;
-    context.change(table::RESOURCE_DISABLE, &request(context, words))
-}
-
-/// Like `disable --safe`, except that `--force` skips the check of other resources.
-pub fn safe_disable(context: &mut Context, words: &[String]) -> Done {
-    require_ids(words, "safe-disable")?;
-    super::refuse_stonith(context, words, Some("disable"))?;
-    if context.options.has("--simulate") {
-        return simulate_disable(context, words);
-    }
-    if context.options.force() {
-        eprintln!("Warning: '--force' was given, so the effect on other resources is not checked");
-        wait::check_option(context)?;
-        context.change(table::RESOURCE_DISABLE, &request(context, words))?;
-        return Ok(());
-    }
-    disable_safely(context, words)
-}
-
-fn disable_safely(context: &mut Context, words: &[String]) -> Done {
-    wait::check_option(context)?;
-    let strict = !context.options.has("--no-strict");
-    let request = Disable { resource_or_tag_ids: words.to_vec(), strict, ..Disable::default() };
-    if context.options.has("--brief") {
-        // Print only the first line of each error.
-        return match context.change_raw(rest::RESOURCE_DISABLE_SAFE, &request)? {
-            response if response.succeeded => Ok(()),
-            response => {
-                for report in response.reports.iter().filter(|report| report.is_error()) {
-                    let line = reports::line(report);
-                    eprintln!("{}", line.lines().next().unwrap_or_default());
-                }
-                Err(Failure::Reported)
-            }
-        };
-    }
-    context.change(rest::RESOURCE_DISABLE_SAFE, &request)?;
     Ok(())
 }
 
-fn simulate_disable(context: &mut Context, words: &[String]) -> Done {
-    let strict = !context.options.has("--no-strict");
-    let request = Disable { resource_or_tag_ids: words.to_vec(), strict, ..Disable::default() };
+/// Disables the resources, unless that would affect other resources.
+fn disable_safely(context: &mut Context, ids: &[String]) -> Done {
+    wait::check_option(context)?;
+    let request = disable_request(context, ids);
+    if !context.options.has("--brief") {
+        context.change(rest::RESOURCE_DISABLE_SAFE, &request)?;
+        return Ok(());
+    }
+    let response = context.change_raw(rest::RESOURCE_DISABLE_SAFE, &request)?;
+    if response.succeeded {
+        return Ok(());
+    }
+    // `--brief` prints only the first line of each error.
+    for report in response.reports.iter().filter(|report| report.is_error()) {
+        eprintln!("{}", reports::line(report).lines().next().unwrap_or_default());
+    }
+    Err(Failure::Reported)
+}
+
+/// Prints the effects of disabling the resources, or with `--brief` only the ids of the other affected resources.
+fn simulate_disable(context: &mut Context, ids: &[String]) -> Done {
+    let request = disable_request(context, ids);
     let simulation = context.run(rest::RESOURCE_DISABLE_SIMULATE, &request)?;
     if context.options.has("--brief") {
-        for id in simulation.other_affected_resource_list {
-            context.line(id);
-        }
-        return Ok(());
+        simulation.other_affected_resource_list.iter().for_each(|id| context.line(id));
+    } else {
+        context.line(simulation.plaintext_simulated_status.trim_end());
     }
-    context.line(simulation.plaintext_simulated_status.trim_end());
     Ok(())
 }
 
-fn require_ids(words: &[String], verb: &str) -> Done {
-    match words.is_empty() {
-        true => Err(Failure::Message(format!("You must specify resource(s) to {verb}"))),
-        false => Ok(()),
-    }
-}
-
-fn request(context: &Context, words: &[String]) -> Request {
-    Request { resource_or_tag_ids: words.to_vec(), force_flags: context.force_flags() }
-}
-
-pub fn manage(context: &mut Context, words: &[String]) -> Done {
-    switch_managed(context, words, "manage", table::RESOURCE_MANAGE)
-}
-
-pub fn unmanage(context: &mut Context, words: &[String]) -> Done {
-    switch_managed(context, words, "unmanage", table::RESOURCE_UNMANAGE)
-}
-
-fn switch_managed(
-    context: &mut Context,
-    words: &[String],
-    verb: &str,
-    operation: Call<ManageRequest, ()>,
-) -> Done {
-    require_ids(words, verb)?;
-    super::refuse_stonith(context, words, None)?;
-    let request =
-        ManageRequest { resource_or_tag_ids: words.to_vec(), with_monitor: context.options.has("--monitor") };
-    context.change(operation, &request)
+fn disable_request(context: &Context, ids: &[String]) -> Disable {
+    let strict = !context.options.has("--no-strict");
+    Disable { resource_or_tag_ids: ids.to_vec(), strict, ..Disable::default() }
 }

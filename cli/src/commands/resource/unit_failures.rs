@@ -2,22 +2,28 @@
 
 use crate::context::Context;
 use rhapsody_rest::services::{UnitFailure, UnitFailuresOf};
+use rhapsody_text::printable;
 
-/// Returns the lines about failed units. There are none for a file target, or if an older pcsd lacks the command.
+/// Returns the section about the failed units of one resource, or of all. It is empty if no unit has failed.
 pub fn lines(context: &mut Context, resource: Option<&str>) -> Vec<String> {
-    if context.target().map_or(true, |target| target.is_file()) {
+    let failures = query(context, resource).unwrap_or_default();
+    if failures.is_empty() {
         return Vec::new();
     }
-    let response = context.run_raw(rhapsody_rest::UNIT_FAILURES, &UnitFailuresOf::new(resource));
-    let failures =
-        response.ok().and_then(|response| serde_json::from_value::<Vec<UnitFailure>>(response.result).ok());
-    let failure_lines = |failure: &UnitFailure| {
-        let log = failure.log.iter().map(|line| format!("    log: {line}"));
-        let next = failure.next_commands.iter().map(|command| format!("    next: {command}"));
-        [format!("  * {}", failure.summary)].into_iter().chain(log).chain(next).collect::<Vec<_>>()
-    };
-    let lines: Vec<String> = failures.iter().flatten().flat_map(failure_lines).collect();
-    let heading = if lines.is_empty() { &[][..] } else { &["", "Failed Units:"] };
-    let lines = lines.iter().map(|line| rhapsody_text::printable::line(line).into_owned());
-    heading.iter().map(|line| (*line).to_owned()).chain(lines).collect()
+    let mut lines = vec![String::new(), "Failed Units:".to_owned()];
+    for failure in &failures {
+        lines.push(format!("  * {}", failure.summary));
+        lines.extend(failure.log.iter().map(|line| format!("    log: {line}")));
+        lines.extend(failure.next_commands.iter().map(|command| format!("    next: {command}")));
+    }
+    lines.iter().map(|line| printable::line(line).into_owned()).collect()
+}
+
+/// Returns `None` for a file target, and if the request fails, as it does with an older pcsd that lacks the command.
+fn query(context: &mut Context, resource: Option<&str>) -> Option<Vec<UnitFailure>> {
+    if context.target().ok()?.is_file() {
+        return None;
+    }
+    let response = context.run_raw(rhapsody_rest::UNIT_FAILURES, &UnitFailuresOf::new(resource)).ok()?;
+    serde_json::from_value(response.result).ok()
 }

@@ -1,47 +1,52 @@
 //! `resource utilization`: shows or sets the capacities that resources need.
 
+use super::configured;
 use crate::Done;
 use crate::commands::node;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::grammar;
-use crate::output::nvset_text::pair;
+use crate::output::nvset_text::{pair, sorted_by_name};
 use rhapsody_ops::dto::resources::Primitive;
 use rhapsody_ops::node::attribute::Request;
 use rhapsody_ops::table;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
-    super::refuse_stonith(context, &words[..words.len().min(1)], None)?;
+    configured::refuse_fence_devices(context, words.get(..1).unwrap_or_default(), None)?;
     node::warn_placement(context)?;
-    if let [resource, pairs @ ..] = words
-        && !pairs.is_empty()
-    {
-        let request = Request {
-            name: resource.clone(),
-            attributes: grammar::pairs(pairs)?,
-            force: context.options.force(),
-        };
-        context.change(table::RESOURCE_UTILIZATION, &request)?;
-        return Ok(());
+    match words {
+        [] => show(context, None),
+        [id] => show(context, Some(id.as_str())),
+        [id, pairs @ ..] => set(context, id, pairs),
     }
-    let all = super::configured(context).map(|all| context.for_display(all))?;
-    if let Some(only) = words.first()
-        && !all.primitives.iter().any(|primitive| primitive.id == *only)
-    {
-        return Err(Failure::Message(format!("Unable to find a resource: {only}")));
+}
+
+fn set(context: &mut Context, id: &str, pairs: &[String]) -> Done {
+    let request =
+        Request { name: id.to_owned(), attributes: grammar::pairs(pairs)?, force: context.options.force() };
+    context.change(table::RESOURCE_UTILIZATION, &request)?;
+    Ok(())
+}
+
+/// Prints the utilization of one primitive, or of all primitives that have any.
+fn show(context: &mut Context, id: Option<&str>) -> Done {
+    let mut primitives = configured::for_display(context)?.primitives;
+    if let Some(id) = id {
+        primitives.retain(|primitive| primitive.id == id);
+        if primitives.is_empty() {
+            return Err(Failure::Message(format!("Unable to find a resource: {id}")));
+        }
+    } else {
+        primitives.retain(|primitive| !primitive.utilization.is_empty());
     }
     context.line("Resource Utilization:");
-    for primitive in &all.primitives {
-        let named = words.first().is_some_and(|only| primitive.id == *only);
-        if (words.is_empty() && !primitive.utilization.is_empty()) || named {
-            context.line(format!(" {}: {}", primitive.id, values(primitive)));
-        }
+    for primitive in &primitives {
+        context.line(format!(" {}: {}", primitive.id, utilization_text(primitive)));
     }
     Ok(())
 }
 
-fn values(primitive: &Primitive) -> String {
-    let mut pairs: Vec<_> = primitive.utilization.iter().flat_map(|block| &block.nvpairs).collect();
-    pairs.sort_by(|left, right| left.name.cmp(&right.name));
-    pairs.iter().map(|found| pair(&found.name, &found.value)).collect::<Vec<_>>().join(" ")
+fn utilization_text(primitive: &Primitive) -> String {
+    let nvpairs = sorted_by_name(primitive.utilization.iter().flat_map(|set| &set.nvpairs));
+    nvpairs.iter().map(|nvpair| pair(&nvpair.name, &nvpair.value)).collect::<Vec<_>>().join(" ")
 }

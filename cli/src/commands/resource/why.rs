@@ -6,12 +6,20 @@ use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
+use indexmap::IndexSet;
 use rhapsody_cib::Score;
 use rhapsody_scheduler::config::Role;
-use rhapsody_scheduler::explain::{NodeReasons, Part, Reasons, explain};
+use rhapsody_scheduler::explain::{FailedOperation, NodeReasons, Part, Reasons, explain};
 use rhapsody_scheduler::summary::ResourceChange;
 use rhapsody_status::why::explanations;
+use rhapsody_status::words;
+use rhapsody_text::printable;
 use serde_json::json;
+
+/// The `op-status` of an operation whose agent ran to completion.
+const EXECUTION_DONE: i32 = 0;
+/// The width of the column of scores, which fits `-INFINITY` and a blank.
+const SCORE_WIDTH: usize = 10;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let (id, node) = match words {
@@ -23,10 +31,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     let cib = model::cib(context)?;
     let mut instances = explain(&cib, model::now(), id).map_err(Failure::Message)?;
     if let Some(node) = node {
-        if !instances.iter().flat_map(|instance| &instance.nodes).any(|candidate| candidate.node == node) {
-            return Err(Failure::Message(format!("there is no node '{node}'")));
-        }
-        instances.iter_mut().for_each(|instance| instance.nodes.retain(|candidate| candidate.node == node));
+        restrict_to_node(&mut instances, node)?;
     }
     if format == "json" {
         context.line(json::line(&json!(explanations(&instances, &cib, node.map(String::as_str)))));
@@ -36,23 +41,46 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
         if index > 0 {
             context.line("");
         }
-        for line in lines(reasons) {
-            context.line(rhapsody_text::printable::line(&line));
+        for line in instance_lines(reasons) {
+            context.line(printable::line(&line));
         }
     }
     super::unit_failures::lines(context, Some(id)).into_iter().for_each(|line| context.line(line));
     Ok(())
 }
 
-fn score_text(score: i32) -> String {
-    Score(score).to_string()
+/// Drops the reasons for all other nodes. Fails if the node does not exist.
+fn restrict_to_node(instances: &mut [Reasons], node: &str) -> Done {
+    for instance in instances.iter_mut() {
+        instance.nodes.retain(|candidate| candidate.node == node);
+    }
+    if instances.iter().all(|instance| instance.nodes.is_empty()) {
+        return Err(Failure::Message(format!("there is no node '{node}'")));
+    }
+    Ok(())
 }
 
-fn signed_score_text(score: i32) -> String {
-    if score < 0 { score_text(score) } else { format!("+{}", score_text(score)) }
+/// Formats the explanation of one primitive or clone instance.
+fn instance_lines(reasons: &Reasons) -> Vec<String> {
+    let mut lines = vec![heading(reasons)];
+    lines.extend(reasons.conditions.iter().map(|condition| format!("  {condition}")));
+    lines.extend(role_limit_line(reasons));
+    for (failure, nodes) in distinct_failures(&reasons.nodes) {
+        lines.extend(failure_lines(&failure, &nodes));
+    }
+    if let Some(score) = reasons.promotion_score {
+        lines.push(format!("  promotion score: {}", Score(score)));
+    }
+    lines.push(match &reasons.change {
+        None => "  the transition changes nothing".to_owned(),
+        Some(change) => format!("  the transition: {}", change_text(change)),
+    });
+    lines.extend(reasons.nodes.iter().flat_map(node_lines));
+    lines
 }
 
-fn lines(reasons: &Reasons) -> Vec<String> {
+/// Returns the line with the current and the next placement.
+fn heading(reasons: &Reasons) -> String {
     let current = match reasons.active_on.as_slice() {
         [] => "runs nowhere".to_owned(),
         nodes => format!("{} on {}", reasons.role, nodes.join(", ")),
@@ -61,30 +89,53 @@ fn lines(reasons: &Reasons) -> Vec<String> {
         Some(node) => format!("{} on {node}", reasons.next_role),
         None => "nowhere".to_owned(),
     };
-    let mut lines = vec![format!("{} ({}): {current}; wanted: {next}", reasons.id, reasons.agent)];
-    lines.extend(reasons.conditions.iter().map(|condition| format!("  {condition}")));
-    // The conditions above already cover a disabled resource and `stop-all-resources`.
+    format!("{} ({}): {current}; wanted: {next}", reasons.id, reasons.agent)
+}
+
+/// Explains what limits the next role, if anything does.
+fn role_limit_line(reasons: &Reasons) -> Option<String> {
     match reasons.role_reason.as_deref() {
-        Some("stop-all-resources") => {}
-        Some("target-role") if reasons.next_role == Role::Stopped => {}
+        // `Reasons::conditions` already covers these two cases.
+        Some("stop-all-resources") => None,
+        Some("target-role") if reasons.next_role == Role::Stopped => None,
         Some(option @ ("target-role" | "on-fail" | "no-quorum-policy")) => {
-            lines.push(format!("  {option} limits it to the role {}", reasons.next_role));
+            Some(format!("  {option} limits it to the role {}", reasons.next_role))
         }
-        _ if reasons.lacks_node => lines.push("  no node can run it".to_owned()),
-        _ => {}
+        _ => reasons.lacks_node.then(|| "  no node can run it".to_owned()),
     }
-    lines.extend(super::why_stderr::failure_lines(&reasons.nodes));
-    if let Some(score) = reasons.promotion_score {
-        lines.push(format!("  promotion score: {}", score_text(score)));
+}
+
+/// Merges the failures that differ only in their node, and returns each with the names of its nodes.
+fn distinct_failures(nodes: &[NodeReasons]) -> Vec<(FailedOperation, Vec<&str>)> {
+    let mut distinct: Vec<(FailedOperation, Vec<&str>)> = Vec::new();
+    for failure in nodes.iter().flat_map(|node| &node.failures) {
+        let without_node = FailedOperation { node: "".into(), ..failure.clone() };
+        match distinct.iter_mut().find(|(other, _)| *other == without_node) {
+            Some((_, names)) if names.contains(&failure.node.as_str()) => {}
+            Some((_, names)) => names.push(&failure.node),
+            None => distinct.push((without_node, vec![&failure.node])),
+        }
     }
-    lines.push(match &reasons.change {
-        None => "  the transition changes nothing".to_owned(),
-        Some(change) => format!("  the transition: {}", change_text(change)),
-    });
-    reasons.nodes.iter().for_each(|node| node_lines(node, &mut lines));
+    distinct
+}
+
+/// Formats a failed operation, with its exit reason and what its agent wrote to stderr.
+fn failure_lines(failure: &FailedOperation, nodes: &[&str]) -> Vec<String> {
+    let FailedOperation { resource, operation, rc, execution, exit_reason, stderr, .. } = failure;
+    let result = match *execution {
+        EXECUTION_DONE => format!("exit status {rc} ({})", words::exit(*rc)),
+        status => words::execution(status).to_lowercase(),
+    };
+    let mut lines =
+        vec![format!("  the {operation} of '{resource}' failed on {}: {result}", nodes.join(", "))];
+    if !exit_reason.is_empty() {
+        lines.push(format!("      exit reason: {exit_reason}"));
+    }
+    lines.extend(stderr.iter().map(|line| format!("      stderr: {line}")));
     lines
 }
 
+/// Describes the change. The scheduler's reason `unrunnable RESOURCE TASK` is spelled out.
 fn change_text(change: &ResourceChange) -> String {
     let action = change.change.to_ascii_lowercase();
     let blocked = if change.is_blocked { " is blocked" } else { "" };
@@ -99,28 +150,32 @@ fn change_text(change: &ResourceChange) -> String {
     }
 }
 
-fn node_lines(node: &NodeReasons, lines: &mut Vec<String>) {
-    let score = node.score.map_or("not considered".to_owned(), score_text);
+/// Formats the node's total score, its obstacles, and the contributions to the score.
+fn node_lines(node: &NodeReasons) -> Vec<String> {
+    let score = node.score.map_or_else(|| "not considered".to_owned(), |score| Score(score).to_string());
     let chosen = if node.is_chosen { " (chosen)" } else { "" };
-    lines.push(format!("  * {}: {score}{chosen}", node.node));
+    let mut lines = vec![format!("  * {}: {score}{chosen}", node.node)];
     lines.extend(node.obstacles.iter().map(|obstacle| format!("      {obstacle}")));
-    // On an unavailable node, a negative score that only comes from another resource's absence adds no information.
-    let is_implied = |part: &Part| {
-        !node.obstacles.is_empty() && part.other.is_some() && part.score < 0 && part.origins.is_empty()
-    };
-    let mut score_lines = Vec::new();
-    for part in node.parts.iter().filter(|part| !is_implied(part)) {
-        let origins = part.origins.iter().map(|origin| {
-            format!("      {:<10} '{}' cannot run here: {}", "", origin.resource, origin.part.text)
-        });
-        // One failed start can ban twice: by its exit status and by the fail count.
-        for line in
-            [format!("      {:<10} {}", signed_score_text(part.score), part.text)].into_iter().chain(origins)
-        {
-            if !score_lines.contains(&line) {
-                score_lines.push(line);
-            }
-        }
-    }
+    // One failed start can ban twice, by its exit status and by the fail count, so repeated lines are dropped.
+    let contributions = node.parts.iter().filter(|part| !is_implied_by_obstacle(node, part));
+    let score_lines: IndexSet<String> = contributions.flat_map(contribution_lines).collect();
     lines.extend(score_lines);
+    lines
+}
+
+/// On an unavailable node, a negative score that only comes from another resource's absence adds no information.
+fn is_implied_by_obstacle(node: &NodeReasons, part: &Part) -> bool {
+    !node.obstacles.is_empty() && part.other.is_some() && part.score < 0 && part.origins.is_empty()
+}
+
+/// Formats one contribution to a score, followed by the bans of other resources that cause it.
+fn contribution_lines(part: &Part) -> Vec<String> {
+    let sign = if part.score < 0 { "" } else { "+" };
+    let score = format!("{sign}{}", Score(part.score));
+    let mut lines = vec![format!("      {score:<SCORE_WIDTH$} {}", part.text)];
+    for origin in &part.origins {
+        let ban = format!("'{}' cannot run here: {}", origin.resource, origin.part.text);
+        lines.push(format!("      {:<SCORE_WIDTH$} {ban}", ""));
+    }
+    lines
 }

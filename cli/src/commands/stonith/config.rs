@@ -1,51 +1,45 @@
 //! `stonith config`: prints the fence devices and the fencing levels.
 
+use super::level;
 use crate::Done;
-use crate::commands::resource;
+use crate::commands::resource::{self, configured, selection};
 use crate::context::Context;
-use crate::output::cmd;
 use crate::output::resources_cmd::Commands;
 use rhapsody_ops::dto::resources::Resources;
 
-pub fn run(context: &mut Context, words: &[String]) -> Done {
+pub fn run(context: &mut Context, ids: &[String]) -> Done {
     let format = context.format(&["cmd", "json", "text"])?;
-    let all = resource::configured(context).map(|all| context.for_display(all))?;
-    let mut devices = Resources {
-        primitives: all
-            .primitives
-            .iter()
-            .filter(|primitive| primitive.agent_name.standard == "stonith")
-            .cloned()
-            .collect(),
-        ..Resources::default()
-    };
-    if !words.is_empty() {
-        devices = resource::config::select(&devices, words, "stonith device")?;
+    let mut primitives = configured::for_display(context)?.primitives;
+    primitives.retain(configured::is_fence_device);
+    let mut devices = Resources { primitives, ..Resources::default() };
+    if !ids.is_empty() {
+        devices = selection::select(&devices, ids, "stonith device")?;
     }
     match format {
         "json" => {
             eprintln!(
-                "Warning: Fencing levels are not included, as in earlier versions of this command. To export them, run \
-                 'rhapsody stonith level config --output-format=json'"
+                "Warning: Fencing levels are not included, as in earlier versions of this command. \
+                 To export them, run 'rhapsody stonith level config --output-format=json'"
             );
-            resource::config::print(context, format, &devices, &devices.clone(), words)
+            resource::config::print(context, format, &devices, &devices, ids)
         }
-        "cmd" => {
-            let mut commands = Commands::default();
-            for device in &devices.primitives {
-                commands.primitive(device, None);
-            }
-            if words.is_empty() {
-                commands.commands.extend(super::level::commands(&super::level::get(context)?));
-            }
-            if !commands.commands.is_empty() {
-                context.line(cmd::join_commands(&commands.commands));
-            }
-            Ok(())
-        }
+        "cmd" => print_commands(context, &devices, ids),
         _ => {
-            resource::config::print(context, format, &devices, &devices.clone(), words)?;
-            super::level::print_after(context)
+            resource::config::print(context, format, &devices, &devices, ids)?;
+            level::print_section(context)
         }
     }
+}
+
+/// Prints the commands that create the devices. The levels are included unless particular devices were requested.
+fn print_commands(context: &mut Context, devices: &Resources, requested_ids: &[String]) -> Done {
+    let mut export = Commands::default();
+    for device in &devices.primitives {
+        export.primitive(device, None);
+    }
+    if requested_ids.is_empty() {
+        export.commands.extend(level::commands(&level::read(context)?));
+    }
+    context.commands(&export.commands);
+    Ok(())
 }

@@ -9,16 +9,16 @@ use rhapsody_ops::table;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let [id, agent, rest @ ..] = words else { return Err(usage()) };
-    let parts = Groups::split(rest, &["op", "meta"]);
-    let occurrences: Vec<&[String]> = parts.each("op").collect();
+    let groups = Groups::split(rest, &["op", "meta"]);
+    let operations: Vec<&[String]> = groups.each("op").collect();
     wait::check_option(context)?;
     let force = context.options.force();
     let request = Request {
         stonith_id: id.clone(),
         stonith_agent_name: agent.clone(),
-        operations: grammar::operations(&occurrences)?,
-        meta_attributes: grammar::pairs(&parts.flat("meta"))?,
-        instance_attributes: grammar::pairs(&parts.head)?,
+        operations: grammar::operations(&operations)?,
+        meta_attributes: grammar::pairs(&groups.flat("meta"))?,
+        instance_attributes: grammar::pairs(&groups.head)?,
         allow_absent_agent: force,
         allow_invalid_operation: force,
         allow_invalid_instance_attributes: force,

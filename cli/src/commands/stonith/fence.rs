@@ -17,21 +17,18 @@ pub fn fence(context: &mut Context, words: &[String]) -> Done {
 
 pub fn confirm(context: &mut Context, words: &[String]) -> Done {
     let [node] = words else { return Err(node_count_error("confirm fenced")) };
-    let is_confirmed = context.options.force() || context.options.has("--yes");
-    if !is_confirmed && !confirmed(node)? {
-        return Err(Failure::message("Canceled, nothing was changed"));
-    }
-    context.run(rest::STONITH_CONFIRM, &Confirm { node: node.clone(), ..Confirm::default() })
-}
-
-fn node_count_error(what: &str) -> Failure {
-    Failure::Message(format!("must specify one (and only one) node to {what}"))
-}
-
-fn confirmed(node: &str) -> Result<bool, Failure> {
     let warning = format!(
         "WARNING: Node {node} must be powered off or cut off from shared storage. If it still runs, it \
          can corrupt data."
     );
-    confirm::confirmed(&warning, "if you have seen that it is down, confirm with --yes")
+    confirm::require_unless_forced(
+        context,
+        &warning,
+        "if you have seen that it is down, confirm with --yes",
+    )?;
+    context.run(rest::STONITH_CONFIRM, &Confirm { node: node.clone(), ..Confirm::default() })
+}
+
+fn node_count_error(action: &str) -> Failure {
+    Failure::Message(format!("must specify one (and only one) node to {action}"))
 }

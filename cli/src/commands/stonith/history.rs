@@ -1,7 +1,7 @@
 //! `stonith history`: shows and clears the fencing history, which all members share.
 
 use crate::Done;
-use crate::commands::usage;
+use crate::commands::{no_arguments, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_api::core::FenceEvent;
@@ -12,13 +12,13 @@ use rhapsody_status::{FenceWords, fencings_found};
 
 pub fn show(context: &mut Context, words: &[String]) -> Done {
     let node = optional_node(words)?;
-    let history = events(context)?;
-    let chosen: Vec<&FenceEvent> =
+    let history = read_history(context)?;
+    let selected: Vec<&FenceEvent> =
         history.iter().filter(|event| node.is_none_or(|node| node == event.target)).collect();
-    for event in &chosen {
+    for event in &selected {
         context.line(FenceWords { technical: true, last: false }.tell(event, &history));
     }
-    context.line(fencings_found(chosen.len()));
+    context.line(fencings_found(selected.len()));
     Ok(())
 }
 
@@ -29,15 +29,13 @@ pub fn cleanup(context: &mut Context, words: &[String]) -> Done {
 
 /// Only prints the number of events. All members already have the same history, so there is nothing to gather.
 pub fn update(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
-    let count = events(context)?.len();
+    no_arguments(words)?;
+    let count = read_history(context)?.len();
     eprintln!("gather fencing-history from all nodes\n{}", fencings_found(count));
     Ok(())
 }
 
-fn events(context: &mut Context) -> Result<Vec<FenceEvent>, Failure> {
+fn read_history(context: &mut Context) -> Result<Vec<FenceEvent>, Failure> {
     context.run(rest::STONITH_HISTORY, &Nothing {})
 }
 

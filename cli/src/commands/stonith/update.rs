@@ -2,47 +2,22 @@
 //! like resources.
 
 use crate::Done;
-use crate::commands::{resource, usage, wait};
+use crate::commands::resource::configured::{self, ResourceKind};
+use crate::commands::{resource, usage};
 use crate::context::Context;
 use crate::failure::Failure;
-use rhapsody_ops::resource::switch::Request;
-use rhapsody_ops::resource::tree;
 use rhapsody_ops::table;
 
-/// Fails if `words` name a resource that is not a fence device.
-fn refuse_resources(context: &mut Context, words: &[String], verb: &str) -> Done {
-    let names_resource = match context.cib()? {
-        Some(cib) => words.iter().any(|id| tree::find(cib, id).is_some_and(|r| !tree::is_stonith(cib, r))),
-        None => {
-            let resources = resource::configured(context)?;
-            words.iter().any(|word| {
-                resource::ids(&resources).any(|id| id == word) && !resource::is_stonith(&resources, word)
-            })
-        }
-    };
-    match names_resource {
-        true => Err(Failure::Message(format!(
-            "This command does not accept resources. Please use 'rhapsody resource {verb}' instead."
-        ))),
-        false => Ok(()),
-    }
-}
-
 pub fn update(context: &mut Context, words: &[String]) -> Done {
-    if words.is_empty() {
-        return Err(usage());
-    }
-    refuse_resources(context, &words[..1], "update")?;
-    resource::update::run(context, words)
+    let [id, ..] = words else { return Err(usage()) };
+    refuse_resources(context, std::slice::from_ref(id), "update")?;
+    resource::update::update_resource(context, words)
 }
 
 pub fn meta(context: &mut Context, words: &[String]) -> Done {
-    let [id, rest @ ..] = words else { return Err(usage()) };
+    let [id, ..] = words else { return Err(usage()) };
     refuse_resources(context, std::slice::from_ref(id), "meta")?;
-    if rest.is_empty() {
-        return Err(usage());
-    }
-    resource::update::change_meta(context, id, rest)
+    resource::update::update_meta(context, words)
 }
 
 pub fn op_add(context: &mut Context, words: &[String]) -> Done {
@@ -55,15 +30,25 @@ pub fn op_remove(context: &mut Context, words: &[String]) -> Done {
     resource::update::remove_operation(context, words)
 }
 
-pub fn switch(context: &mut Context, words: &[String], verb: &str) -> Done {
-    if words.is_empty() {
+pub fn enable(context: &mut Context, ids: &[String]) -> Done {
+    check_ids(context, ids, "enable")?;
+    resource::switch::change_target_role(context, ids, table::RESOURCE_ENABLE)
+}
+
+pub fn disable(context: &mut Context, ids: &[String]) -> Done {
+    check_ids(context, ids, "disable")?;
+    resource::switch::change_target_role(context, ids, table::RESOURCE_DISABLE)
+}
+
+/// Requires at least one id, and refuses ordinary resources.
+fn check_ids(context: &mut Context, ids: &[String], verb: &str) -> Done {
+    if ids.is_empty() {
         return Err(Failure::Message(format!("You must specify stonith resource(s) to {verb}")));
     }
-    refuse_resources(context, words, verb)?;
-    wait::check_option(context)?;
-    let request = Request { resource_or_tag_ids: words.to_vec(), force_flags: context.force_flags() };
-    match verb {
-        "enable" => context.change(table::RESOURCE_ENABLE, &request),
-        _ => context.change(table::RESOURCE_DISABLE, &request),
-    }
+    refuse_resources(context, ids, verb)
+}
+
+/// Fails if one of `ids` names a resource that is not a fence device. The error suggests `resource VERB`.
+fn refuse_resources(context: &mut Context, ids: &[String], verb: &str) -> Done {
+    configured::refuse_kind(context, ids, ResourceKind::Ordinary, Some(verb))
 }

@@ -1,21 +1,23 @@
 //! `tag`: shows, creates, updates and removes tags.
 
-use super::{Noun, Verb, usage};
+use super::resource::group::Position;
+use super::{Noun, Verb, usage, usage_with};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::grammar::Groups;
 use crate::output::{cmd, json};
 use rhapsody_ops::table;
 use rhapsody_ops::tag::{ConfigRequest, CreateRequest, RemoveRequest, Tag, Tags, UpdateRequest};
 
-const CONFIG: &[&str] = &["-f", "--output-format"];
+const CONFIG_OPTIONS: &[&str] = &["-f", "--output-format"];
 
 pub const NOUN: Noun = Noun {
     name: "tag",
     verbs: &[
-        Verb { words: "", options: CONFIG, run: config },
-        Verb { words: "config", options: CONFIG, run: config },
-        Verb { words: "list", options: CONFIG, run: config },
+        Verb { words: "", options: CONFIG_OPTIONS, run: config },
+        Verb { words: "config", options: CONFIG_OPTIONS, run: config },
+        Verb { words: "list", options: CONFIG_OPTIONS, run: config },
         Verb { words: "create", options: &["-f", "--dry-run"], run: create },
         Verb { words: "delete|remove", options: &["-f", "--dry-run"], run: remove },
         Verb { words: "update", options: &["-f", "--after", "--before", "--dry-run"], run: update },
@@ -37,11 +39,12 @@ fn config(context: &mut Context, words: &[String]) -> Done {
 
 /// Formats the tags as text.
 pub fn lines(config: &Tags) -> Vec<String> {
-    let tag = |tag: &Tag| {
-        let members = tag.idref_list.iter().map(|id| format!("  {id}"));
-        std::iter::once(tag.id.clone()).chain(members).collect::<Vec<_>>()
-    };
-    config.tags.iter().flat_map(tag).collect()
+    let mut lines = Vec::new();
+    for tag in &config.tags {
+        lines.push(tag.id.clone());
+        lines.extend(tag.idref_list.iter().map(|id| format!("  {id}")));
+    }
+    lines
 }
 
 /// Returns the commands that create the tags.
@@ -71,27 +74,26 @@ fn remove(context: &mut Context, words: &[String]) -> Done {
 
 fn update(context: &mut Context, words: &[String]) -> Done {
     let [id, rest @ ..] = words else { return Err(usage()) };
-    let groups = crate::grammar::Groups::split(rest, &["add", "remove"]);
+    let groups = Groups::split(rest, &["add", "remove"]);
     if !groups.head.is_empty() || groups.groups.is_empty() {
         return Err(usage());
     }
     groups.once(&["add", "remove"])?;
     if groups.groups.iter().any(|(_, ids)| ids.is_empty()) {
-        return Err(Failure::Usage {
-            problem: Some("Specify at least one id for 'add' or 'remove' arguments.".to_owned()),
-            usage: String::new(),
-        });
+        return Err(usage_with("Specify at least one id for 'add' or 'remove' arguments."));
     }
-    let (adjacent, after) = super::resource::adjacent(context)?;
-    if let Some(adjacent) = adjacent.as_ref().filter(|_| !groups.has("add")) {
+    let position = Position::from_options(context)?;
+    if let Some(adjacent) = &position.adjacent_id
+        && !groups.has("add")
+    {
         return Err(Failure::Message(format!("Cannot specify adjacent id '{adjacent}' without ids to add")));
     }
     let request = UpdateRequest {
         tag_id: id.clone(),
         idref_add: groups.flat("add"),
         idref_remove: groups.flat("remove"),
-        adjacent_idref: adjacent,
-        put_after_adjacent: after,
+        adjacent_idref: position.adjacent_id,
+        put_after_adjacent: position.is_after,
     };
     context.change(table::TAG_UPDATE, &request)
 }

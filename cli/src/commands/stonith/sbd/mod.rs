@@ -1,11 +1,6 @@
 //! `stonith sbd`: the files, services and devices of sbd.
 
-mod device;
-mod enable;
-mod nodes;
-mod watchdog;
-
-pub use device::{message, setup};
-pub use enable::enable;
-pub use nodes::{config, disable, local_config, status};
-pub use watchdog::{list, test};
+pub mod device;
+pub mod enable;
+pub mod nodes;
+pub mod watchdog;

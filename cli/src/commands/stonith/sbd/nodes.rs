@@ -1,36 +1,38 @@
 //! `stonith sbd config`, `status`, `disable`: sbd on all nodes of the cluster.
 
-use super::device::{dump, list};
+use super::device::{header_text, quoted_paths, slots_text};
 use crate::Done;
-use crate::commands::usage;
+use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
-use rhapsody_rest::daemons::{sbd_devices as devices, sbd_settings as settings};
+use rhapsody_rest::daemons::{sbd_devices, sbd_settings};
 use rhapsody_rest::fencing::{DisableSbd, SbdState};
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::io;
 
 /// Options that differ between nodes or are internal. They are left out of the list of common options.
 const NOT_COMMON: &[&str] = &["SBD_WATCHDOG_DEV", "SBD_OPTS", "SBD_PACEMAKER", "SBD_DEVICE"];
 
+/// The variables of each node's sbd configuration file.
+type SettingsByNode = BTreeMap<String, BTreeMap<String, String>>;
+
 pub fn config(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
-    let texts = context.run(rest::SBD_CONFIG, &Nothing {})?;
-    let nodes: BTreeMap<&String, BTreeMap<String, String>> =
-        texts.iter().filter_map(|(node, text)| Some((node, settings(text.as_deref()?)))).collect();
+    no_arguments(words)?;
+    let files = context.run(rest::SBD_CONFIG, &Nothing {})?;
+    let nodes: SettingsByNode =
+        files.into_iter().filter_map(|(node, text)| Some((node, sbd_settings(&text?)))).collect();
     if nodes.is_empty() {
         eprintln!("No node has a configuration of sbd");
         return Ok(());
     }
-    lines(&nodes).iter().for_each(|line| context.line(line));
+    config_lines(&nodes).iter().for_each(|line| context.line(line));
     Ok(())
 }
 
-fn lines(nodes: &BTreeMap<&String, BTreeMap<String, String>>) -> Vec<String> {
+fn config_lines(nodes: &SettingsByNode) -> Vec<String> {
     let mut lines = Vec::new();
     // The common options are equal on all nodes, so the first node's are shown.
     for (name, value) in nodes.values().next().into_iter().flatten() {
@@ -43,69 +45,76 @@ fn lines(nodes: &BTreeMap<&String, BTreeMap<String, String>>) -> Vec<String> {
         let watchdog = settings.get("SBD_WATCHDOG_DEV").map_or("<unknown>", String::as_str);
         lines.push(format!("  {node}: {watchdog}"));
     }
-    let with_devices: Vec<_> = nodes
-        .iter()
-        .map(|(node, config)| (node, devices(config)))
-        .filter(|(_, paths)| !paths.is_empty())
-        .collect();
-    if !with_devices.is_empty() {
+    let device_lines = device_lines(nodes);
+    if !device_lines.is_empty() {
         lines.extend(["".to_owned(), "Devices:".to_owned()]);
-        for (node, devices) in with_devices {
-            let quoted: Vec<String> = devices.iter().map(|device| format!("'{device}'")).collect();
-            lines.push(format!("  {node}: {}", quoted.join(", ")));
+        lines.extend(device_lines);
+    }
+    lines
+}
+
+/// Returns a line for each node that has shared disks.
+fn device_lines(nodes: &SettingsByNode) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (node, settings) in nodes {
+        let devices = sbd_devices(settings);
+        if !devices.is_empty() {
+            lines.push(format!("  {node}: {}", quoted_paths(&devices)));
         }
     }
     lines
 }
 
+/// Prints the state of the service on each node, and the contents of this node's disks.
 pub fn status(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     let mut states = context.run(rest::SBD_STATUS, &Nothing {})?;
     states.sort_keys();
-    let shown = |state: Option<bool>| match state {
-        Some(true) => "YES",
-        Some(false) => " NO",
-        None => "N/A",
-    };
     context.line("SBD STATUS\n<node name>: <installed> | <enabled> | <running>");
     for (node, SbdState { installed, enabled, running }) in &states {
-        context.line(format!("{node}: {} | {} | {}", shown(*installed), shown(*enabled), shown(*running)));
+        let columns = [*installed, *enabled, *running].map(state_column);
+        context.line(format!("{node}: {}", columns.join(" | ")));
     }
-    let local = context.run(rest::SBD_LOCAL_CONFIG, &Nothing {})?;
-    let Some(config) = local else { return Ok(()) };
-    for device in devices(&settings(&config)) {
-        let full = context.options.has("--full").then(|| ("SBD header", dump(&device)));
-        for (title, read) in std::iter::once(("Messages list", list(&device))).chain(full) {
-            match read {
-                Ok(text) => context.line(format!("\n{title} on device '{device}':\n{}", text.trim_end())),
-                Err(error) => eprintln!("Warning: Unable to read device '{device}': {error}"),
-            }
+    let Some(config) = context.run(rest::SBD_LOCAL_CONFIG, &Nothing {})? else { return Ok(()) };
+    for device in sbd_devices(&sbd_settings(&config)) {
+        let header = context.options.has("--full").then(|| header_text(&device));
+        print_device_section(context, "Messages list", &device, slots_text(&device));
+        if let Some(header) = header {
+            print_device_section(context, "SBD header", &device, header);
         }
     }
     Ok(())
 }
 
-pub fn disable(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
+fn state_column(state: Option<bool>) -> &'static str {
+    match state {
+        Some(true) => "YES",
+        Some(false) => " NO",
+        None => "N/A",
     }
+}
+
+/// Prints what was read from a disk, or warns that it could not be read.
+fn print_device_section(context: &mut Context, title: &str, device: &str, text: io::Result<String>) {
+    match text {
+        Ok(text) => context.line(format!("\n{title} on device '{device}':\n{}", text.trim_end())),
+        Err(error) => eprintln!("Warning: Unable to read device '{device}': {error}"),
+    }
+}
+
+pub fn disable(context: &mut Context, words: &[String]) -> Done {
+    no_arguments(words)?;
     eprintln!("Disabling SBD service...");
-    context.run(
-        rest::SBD_DISABLE_SBD,
-        &DisableSbd { force_flags: context.force_flags(), ..DisableSbd::default() },
-    )
+    let request = DisableSbd { force_flags: context.force_flags(), ..DisableSbd::default() };
+    context.run(rest::SBD_DISABLE_SBD, &request)
 }
 
 /// Prints this node's settings as JSON, for scripts written for older versions of pcs.
 pub fn local_config(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     match context.run(rest::SBD_LOCAL_CONFIG, &Nothing {})? {
         Some(text) => {
-            context.line(json!(settings(&text)).to_string());
+            context.line(json!(sbd_settings(&text)).to_string());
             Ok(())
         }
         None => Err(Failure::message("there is no configuration of sbd on this node")),
@@ -118,14 +127,17 @@ mod tests {
 
     #[test]
     fn common_settings_are_listed_once_and_the_others_by_node() {
-        let one = settings(
-            "# sbd\nSBD_DELAY_START=no\nSBD_WATCHDOG_DEV=/dev/wd1\nSBD_OPTS=\"-n n1\"\nSBD_DEVICE=\"/dev/a; /dev/b\"\n",
-        );
-        let two = settings("SBD_DELAY_START=no\nSBD_WATCHDOG_DEV=/dev/wd2\n");
-        let (n1, n2) = ("n1".to_owned(), "n2".to_owned());
-        let nodes = BTreeMap::from([(&n1, one), (&n2, two)]);
+        let with_disks = sbd_settings(concat!(
+            "# sbd\n",
+            "SBD_DELAY_START=no\n",
+            "SBD_WATCHDOG_DEV=/dev/wd1\n",
+            "SBD_OPTS=\"-n n1\"\n",
+            "SBD_DEVICE=\"/dev/a; /dev/b\"\n",
+        ));
+        let without_disks = sbd_settings("SBD_DELAY_START=no\nSBD_WATCHDOG_DEV=/dev/wd2\n");
+        let nodes = BTreeMap::from([("n1".to_owned(), with_disks), ("n2".to_owned(), without_disks)]);
         assert_eq!(
-            lines(&nodes),
+            config_lines(&nodes),
             [
                 "SBD_DELAY_START=no",
                 "",
