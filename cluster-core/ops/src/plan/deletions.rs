@@ -12,9 +12,12 @@ const NAMED_MAX: usize = 10;
 /// An object, or one member of it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Entry {
+    /// The section of a cluster file that lists the object.
     section: &'static str,
+    /// The kind of the object, as messages name it.
     noun: &'static str,
     id: String,
+    /// `None` if the entry is the object itself.
     member: Option<String>,
 }
 
@@ -29,8 +32,8 @@ impl fmt::Display for Entry {
 
 /// Every object of the configuration that a plan can delete, and every member of such an object.
 pub fn entries(cib: &Cib) -> IndexSet<Entry> {
-    let mut found = IndexSet::new();
-    for element in cib.configuration().into_iter().flat_map(|all| cib.descendants(all)) {
+    let mut entries = IndexSet::new();
+    for element in cib.configuration().into_iter().flat_map(|configuration| cib.descendants(configuration)) {
         let (section, noun) = match cib.name(element) {
             "primitive" if tree::is_stonith(cib, element) => ("fence_devices", "fence device"),
             "primitive" => ("resources", "resource"),
@@ -48,12 +51,15 @@ pub fn entries(cib: &Cib) -> IndexSet<Entry> {
         };
         let id = tree::id(cib, element);
         // Temporary constraints, such as bans, may be deleted with their resource.
-        if section != "constraints" || !operator::is_temporary_constraint(&id) {
-            let members = [None].into_iter().chain(members(cib, element).into_iter().map(Some));
-            found.extend(members.map(|member| Entry { section, noun, id: id.clone(), member }));
+        if section == "constraints" && operator::is_temporary_constraint(&id) {
+            continue;
+        }
+        entries.insert(Entry { section, noun, id: id.clone(), member: None });
+        for member in members(cib, element) {
+            entries.insert(Entry { section, noun, id: id.clone(), member: Some(member) });
         }
     }
-    found
+    entries
 }
 
 /// The ids that an object contains or lists: resources, tag members, permission targets and fence devices.
@@ -64,16 +70,16 @@ fn members(cib: &Cib, element: Element) -> Vec<String> {
         "resource_set" => cib.children(child).map(|reference| tree::id(cib, reference)).collect(),
         _ => Vec::new(),
     };
-    let devices = cib.attr(element, "devices").into_iter().flat_map(|all| all.split(','));
+    let devices = cib.attr(element, "devices").into_iter().flat_map(|list| list.split(','));
     cib.children(element).flat_map(members_in_child).chain(devices.map(str::to_owned)).collect()
 }
 
 /// The entries that `after` lacks, without the members of objects that are gone themselves.
 fn missing<'a>(before: &'a IndexSet<Entry>, after: &Cib) -> Vec<&'a Entry> {
     let after = entries(after);
-    let has_owner = |entry: &Entry| after.contains(&Entry { member: None, ..entry.clone() });
+    let owner_remains = |entry: &Entry| after.contains(&Entry { member: None, ..entry.clone() });
     let lost = before.iter().filter(|entry| !after.contains(*entry));
-    lost.filter(|entry| entry.member.is_none() || has_owner(entry)).collect()
+    lost.filter(|entry| entry.member.is_none() || owner_remains(entry)).collect()
 }
 
 /// The objects that `before` has and `after` has not, such as `group 'www'`.
@@ -86,19 +92,22 @@ pub fn deleted(before: &Cib, after: &Cib) -> Vec<String> {
         .collect()
 }
 
-/// Returns a refusal if `after` has lost an entry in one of the sections that are `absent` from the file.
+/// Returns the reason for a refusal if `after` has lost an entry in a section that is `absent` from the file.
 pub fn outside_the_file(before: &IndexSet<Entry>, after: &Cib, absent: &[&str]) -> Option<String> {
     let mut lost = missing(before, after);
     lost.retain(|entry| absent.contains(&entry.section));
+    if lost.is_empty() {
+        return None;
+    }
     let sections: IndexSet<&str> = lost.iter().map(|entry| entry.section).collect();
-    let mut shown: Vec<String> = lost.iter().take(NAMED_MAX).map(ToString::to_string).collect();
-    shown.extend((lost.len() > NAMED_MAX).then(|| format!("and {} more", lost.len() - NAMED_MAX)));
-    (!lost.is_empty()).then(|| {
-        format!(
-            "whatever a section of the file does not list is deleted, and here that would also delete {}, although \
-             the file has no section for {}; list everything that is to stay, or use --force",
-            shown.join(", "),
-            Vec::from_iter(sections).join(" or ")
-        )
-    })
+    let mut names: Vec<String> = lost.iter().take(NAMED_MAX).map(ToString::to_string).collect();
+    if lost.len() > NAMED_MAX {
+        names.push(format!("and {} more", lost.len() - NAMED_MAX));
+    }
+    Some(format!(
+        "whatever a section of the file does not list is deleted, and here that would also delete {}, \
+         although the file has no section for {}; list everything that is to stay, or use --force",
+        names.join(", "),
+        Vec::from_iter(sections).join(" or ")
+    ))
 }

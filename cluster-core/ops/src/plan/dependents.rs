@@ -1,41 +1,94 @@
 //! Finds the losses that replacing a resource would cause. The resource is deleted first, with every object that
 //! refers to it, and only the objects in the file are created again.
 
-use super::{operator, resources};
+use super::operator;
+use super::resources::{self, Collective};
 use crate::configuration::Configuration;
+use crate::dto::nvset::Nvpair;
 use crate::resource::tree;
 use rhapsody_cib::{Cib, Element, boolean};
 
-/// Returns a refusal if the plan would delete an object or an operator's setting that the file does not mention.
-/// `keeps_state` is true for a cluster file, which preserves bans and maintenance flags unless it names them.
+/// Returns the reason for a refusal if the plan would delete an object or an operator's setting that the file does
+/// not mention. `keeps_state` is true for a cluster file, which preserves bans and maintenance unless it names them.
 pub fn loss(cib: &Cib, current: &Configuration, wanted: &Configuration, keeps_state: bool) -> Option<String> {
+    if keeps_state && let Some(reason) = lost_maintenance(cib, current, wanted) {
+        return Some(reason);
+    }
     let replaced = resources::replaced(current.resources.as_ref()?, wanted.resources.as_ref()?);
-    let configuration = cib.child(cib.root(), "configuration").filter(|_| !replaced.is_empty())?;
-    let is_unnamed_ban = |id: &str| {
-        let mut locations = wanted.constraints.iter().flat_map(|all| &all.location);
+    if replaced.is_empty() {
+        return None;
+    }
+    if keeps_state && let Some(reason) = lost_setting(current, wanted, &replaced) {
+        return Some(reason);
+    }
+    lost_reference(cib, wanted, &replaced, keeps_state)
+}
+
+/// Finds a group or clone in maintenance that the plan removes while it keeps a member, which would leave maintenance.
+fn lost_maintenance(cib: &Cib, current: &Configuration, wanted: &Configuration) -> Option<String> {
+    let (old, new) = (current.resources.as_ref()?, wanted.resources.as_ref()?);
+    let is_kept = |id: &str| {
+        new.groups.iter().any(|group| group.id == id) || new.clones.iter().any(|clone| clone.id == id)
+    };
+    let groups = old.groups.iter().map(Collective::from);
+    let clones = old.clones.iter().map(Collective::from);
+    groups.chain(clones).find_map(|Collective { id, meta_attributes, .. }| {
+        let pair = meta_attributes.iter().flat_map(|set| &set.nvpairs).find(|pair| stops_management(pair))?;
+        if is_kept(id) {
+            return None;
+        }
+        let members = tree::primitives_in(cib, tree::find(cib, id)?);
+        let member_ids: Vec<String> = members.into_iter().map(|member| tree::id(cib, member)).collect();
+        let member = new.primitives.iter().find(|primitive| member_ids.contains(&primitive.id))?;
+        Some(format!(
+            "the file removes '{id}' and keeps its member '{}', which would lose {}={}; end that first",
+            member.id, pair.name, pair.value
+        ))
+    })
+}
+
+/// Whether the meta attribute puts its resource into maintenance, or makes it unmanaged.
+fn stops_management(pair: &Nvpair) -> bool {
+    match pair.name.as_str() {
+        "maintenance" => boolean::is_true(&pair.value),
+        "is-managed" => boolean::parse(&pair.value) == Some(false),
+        _ => false,
+    }
+}
+
+/// Finds an attribute that an operator has set on a `replaced` resource, and that the file does not have.
+fn lost_setting(current: &Configuration, wanted: &Configuration, replaced: &[&String]) -> Option<String> {
+    let left_out = operator::leave_out(&mut current.clone(), wanted);
+    replaced.iter().find_map(|resource| {
+        let setting = left_out.iter().find(|setting| setting.is_attribute_of(resource))?;
+        Some(refusal(resource, &setting.to_string()))
+    })
+}
+
+/// Finds an object that refers to a `replaced` resource, and that the file would not create again.
+fn lost_reference(
+    cib: &Cib,
+    wanted: &Configuration,
+    replaced: &[&String],
+    keeps_state: bool,
+) -> Option<String> {
+    let configuration = cib.child(cib.root(), "configuration")?;
+    let is_unlisted_ban = |id: &str| {
+        let mut locations = wanted.constraints.iter().flat_map(|constraints| &constraints.location);
         keeps_state
             && operator::is_temporary_constraint(id)
             && locations.all(|location| location.attributes.constraint_id != id)
     };
-    let operator_state =
-        if keeps_state { operator::leave_out(&mut current.clone(), wanted) } else { Vec::new() };
-    for resource in &replaced {
-        if let Some(setting) =
-            operator_state.iter().find(|setting| setting.ends_with(&format!(" of {resource}")))
-        {
-            return Some(refusal(resource, setting));
-        }
-    }
     for (section, is_in_file) in [
         ("constraints", wanted.constraints.is_some()),
         ("tags", wanted.tags.is_some()),
         ("fencing-topology", wanted.fencing_levels.is_some()),
         ("acls", wanted.acls.is_some()),
     ] {
-        for object in cib.child(configuration, section).into_iter().flat_map(|section| cib.children(section))
-        {
+        let Some(section) = cib.child(configuration, section) else { continue };
+        for object in cib.children(section) {
             let id = cib.attr(object, "id").unwrap_or_default();
-            if (!is_in_file || is_unnamed_ban(id))
+            if (!is_in_file || is_unlisted_ban(id))
                 && let Some(resource) = replaced.iter().find(|resource| refers_to(cib, object, resource))
             {
                 return Some(refusal(resource, &format!("'{id}'")));
@@ -43,32 +96,6 @@ pub fn loss(cib: &Cib, current: &Configuration, wanted: &Configuration, keeps_st
         }
     }
     None
-}
-
-/// Returns a refusal if the plan would end an operator's maintenance, by removing a group or clone and keeping a
-/// member.
-pub fn lost_maintenance(cib: &Cib, current: &Configuration, wanted: &Configuration) -> Option<String> {
-    let (old, new) = (current.resources.as_ref()?, wanted.resources.as_ref()?);
-    let groups = old.groups.iter().map(|resource| (&resource.id, &resource.meta_attributes));
-    let clones = old.clones.iter().map(|resource| (&resource.id, &resource.meta_attributes));
-    groups.chain(clones).find_map(|(id, meta)| {
-        let pair = meta.iter().flat_map(|set| &set.nvpairs).find(|pair| match pair.name.as_str() {
-            "maintenance" => boolean::is_true(&pair.value),
-            "is-managed" => boolean::parse(&pair.value) == Some(false),
-            _ => false,
-        })?;
-        let members: Vec<String> = tree::primitives_in(cib, tree::find(cib, id)?)
-            .into_iter()
-            .map(|resource| tree::id(cib, resource))
-            .collect();
-        let is_kept = new.groups.iter().any(|resource| resource.id == *id)
-            || new.clones.iter().any(|resource| resource.id == *id);
-        let member = new.primitives.iter().find(|resource| !is_kept && members.contains(&resource.id))?;
-        Some(format!(
-            "the file removes '{id}' and keeps its member '{}', which would lose {}={}; end that first",
-            member.id, pair.name, pair.value
-        ))
-    })
 }
 
 fn refusal(resource: &str, lost: &str) -> String {

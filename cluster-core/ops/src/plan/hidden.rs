@@ -1,4 +1,5 @@
-//! Secrets in plans: placeholders in a file stand for the cluster's values, and steps show none.
+//! Secrets in plans. A placeholder in a file stands for the cluster's value, and the steps of a plan show placeholders
+//! instead of secrets.
 
 use super::Step;
 use crate::configuration::Configuration;
@@ -8,21 +9,24 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// The value as read-only users see it, if it holds a secret or the placeholder of one.
-pub fn shown(name: &str, value: &str) -> Option<String> {
+pub fn masked(name: &str, value: &str) -> Option<String> {
     // If the name does not mark a secret, one can only occur in a URL or in a list of options.
     if !value.contains(['@', '=']) && !secrets::is_secret(name) {
         return None;
     }
-    let shown = crate::cib_diff::masked(name, value);
-    (shown != value || secrets::is_shown_as(name, &value.replace(HIDDEN, "x"), value)).then_some(shown)
+    let masked = crate::cib_diff::masked(name, value);
+    // Masking does not change a value that is masked already. Any text in place of the placeholder reveals that case.
+    let is_masked_already = || secrets::is_shown_as(name, &value.replace(HIDDEN, "x"), value);
+    (masked != value || is_masked_already()).then_some(masked)
 }
 
 /// Hides the secrets in a step's request and in its reports. `unmarked` has further values to hide, whose option names
 /// do not mark them as secrets.
-pub fn in_step(step: Step, unmarked: &BTreeSet<String>, reports: &mut [Report]) -> Step {
-    let (mut params, mut hidden_values) = (step.request.params(), BTreeSet::new());
+pub fn mask_step(step: Step, unmarked: &BTreeSet<String>, reports: &mut [Report]) -> Step {
+    let mut params = step.request.params();
+    let mut hidden_values = BTreeSet::new();
     visit_strings("", &mut params, &mut |name, value| {
-        if let Some(shown) = shown(name, value).or_else(|| unmarked.contains(value).then(|| HIDDEN.into())) {
+        if let Some(shown) = masked(name, value).or_else(|| unmarked.contains(value).then(|| HIDDEN.into())) {
             hidden_values.insert(std::mem::replace(value, shown));
         }
     });
@@ -37,7 +41,7 @@ pub fn in_step(step: Step, unmarked: &BTreeSet<String>, reports: &mut [Report]) 
     Step { request: step.request.with_params(params), ..step }
 }
 
-/// Visits each string with the name of its field.
+/// Visits each string with the name of its field. The items of an array have an empty name.
 fn visit_strings(name: &str, value: &mut Value, visit: &mut dyn FnMut(&str, &mut String)) {
     match value {
         Value::String(text) => visit(name, text),
@@ -51,7 +55,7 @@ fn visit_strings(name: &str, value: &mut Value, visit: &mut dyn FnMut(&str, &mut
 
 /// Replaces the placeholders in `wanted` with the current values. A placeholder without a current value stays, and
 /// the step that would write it fails.
-pub fn put_back(current: &Configuration, wanted: &mut Configuration) -> Result<(), serde_json::Error> {
+pub fn restore_secrets(current: &Configuration, wanted: &mut Configuration) -> Result<(), serde_json::Error> {
     if serde_json::to_string(wanted)?.contains(HIDDEN) {
         let mut value = serde_json::to_value(&*wanted)?;
         restore_placeholders(&serde_json::to_value(current)?, &mut value);
@@ -60,29 +64,29 @@ pub fn put_back(current: &Configuration, wanted: &mut Configuration) -> Result<(
     Ok(())
 }
 
+/// Walks both configurations in parallel, and restores each masked `value` field of `wanted`.
 fn restore_placeholders(existing: &Value, wanted: &mut Value) {
     match (existing, wanted) {
         (Value::Object(existing), Value::Object(wanted)) => {
             let name = wanted.get("name").and_then(Value::as_str).unwrap_or_default();
-            let values =
-                (wanted.get("value").and_then(Value::as_str), existing.get("value").and_then(Value::as_str));
-            if let (Some(shown), Some(value)) = values
-                && secrets::is_shown_as(name, value, shown)
+            if let Some(shown) = wanted.get("value").and_then(Value::as_str)
+                && let Some(secret) = existing.get("value").and_then(Value::as_str)
+                && secrets::is_shown_as(name, secret, shown)
             {
-                wanted.insert("value".to_owned(), value.into());
+                wanted.insert("value".to_owned(), secret.into());
             }
-            for (name, wanted) in wanted.iter_mut() {
-                if let Some(existing) = existing.get(name) {
-                    restore_placeholders(existing, wanted);
+            for (key, field) in wanted.iter_mut() {
+                if let Some(existing) = existing.get(key) {
+                    restore_placeholders(existing, field);
                 }
             }
         }
         (Value::Array(existing), Value::Array(wanted)) => {
-            let has_placeholder = |wanted: &Value| wanted.to_string().contains(HIDDEN);
-            for (index, wanted) in wanted.iter_mut().enumerate().filter(|(_, wanted)| has_placeholder(wanted))
-            {
-                if let Some(existing) = counterpart(existing, index, wanted) {
-                    restore_placeholders(existing, wanted);
+            for (index, item) in wanted.iter_mut().enumerate() {
+                if item.to_string().contains(HIDDEN)
+                    && let Some(existing) = counterpart(existing, index, item)
+                {
+                    restore_placeholders(existing, item);
                 }
             }
         }
@@ -93,16 +97,11 @@ fn restore_placeholders(existing: &Value, wanted: &mut Value) {
 /// Finds the current item for `wanted` by its id or name, or else by position, because attribute sets may have
 /// neither.
 fn counterpart<'a>(existing: &'a [Value], index: usize, wanted: &Value) -> Option<&'a Value> {
-    for key in ["id", "name"] {
-        if let Some(label) = wanted.get(key).and_then(Value::as_str).filter(|label| !label.is_empty()) {
-            let found =
-                existing.iter().find(|existing| existing.get(key).and_then(Value::as_str) == Some(label));
-            if found.is_some() {
-                return found;
-            }
-        }
-    }
-    existing.get(index)
+    let find_by = |key: &str| {
+        let label = wanted.get(key)?.as_str().filter(|label| !label.is_empty())?;
+        existing.iter().find(|item| item.get(key).and_then(Value::as_str) == Some(label))
+    };
+    find_by("id").or_else(|| find_by("name")).or_else(|| existing.get(index))
 }
 
 #[cfg(test)]
@@ -111,25 +110,30 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn placeholders_become_the_current_values() {
-        let existing = json!({"a": [
-            {"id": "f", "sets": [{"id": "s", "pairs": [
-                {"id": "1", "name": "ip", "value": "x"}, {"id": "2", "name": "passwd", "value": "s1"}]}]},
-            {"id": "g", "recipients": [{"id": "r", "value": "https://u:pw@hook/"}]},
-        ]});
-        let mut wanted = json!({"a": [
-            {"id": "g", "recipients": [{"id": "r", "value": "https://u:****@hook/"}]},
-            {"id": "f", "sets": [{"pairs": [
-                {"name": "passwd", "value": "****"}, {"name": "ip", "value": "****"}, {"name": "token", "value": "****"}]}]},
-        ]});
+    fn only_placeholders_of_existing_secrets_are_restored() {
+        let existing = json!({"sets": [{"id": "set", "pairs": [
+            {"id": "1", "name": "ip", "value": "192.0.2.1"},
+            {"id": "2", "name": "passwd", "value": "secret"},
+        ]}]});
+        // The set is found by its position, and the pairs by their names.
+        let with_password = |password: &str| {
+            json!({"sets": [{"pairs": [
+                {"name": "passwd", "value": password},
+                {"name": "ip", "value": "****"},
+                {"name": "token", "value": "****"},
+            ]}]})
+        };
+        let mut wanted = with_password("****");
         restore_placeholders(&existing, &mut wanted);
-        assert_eq!(
-            wanted,
-            json!({"a": [
-                {"id": "g", "recipients": [{"id": "r", "value": "https://u:pw@hook/"}]},
-                {"id": "f", "sets": [{"pairs": [
-                    {"name": "passwd", "value": "s1"}, {"name": "ip", "value": "****"}, {"name": "token", "value": "****"}]}]},
-            ]})
-        );
+        assert_eq!(wanted, with_password("secret"));
+    }
+
+    #[test]
+    fn a_password_in_a_url_is_restored_from_the_object_with_the_same_id() {
+        let alert = |url: &str| json!({"id": "hook", "recipients": [{"id": "recipient", "value": url}]});
+        let existing = json!([{"id": "other"}, alert("https://u:pw@hook/")]);
+        let mut wanted = json!([alert("https://u:****@hook/")]);
+        restore_placeholders(&existing, &mut wanted);
+        assert_eq!(wanted, json!([alert("https://u:pw@hook/")]));
     }
 }

@@ -9,6 +9,29 @@ use serde_json::Value;
 /// Bounds the memory of a parse, because a parsed value takes up to a few hundred bytes.
 const VALUES_MAX: usize = 4_000_000;
 
+/// Parses a configuration, and refuses unknown fields. An error names the field, but never quotes a value.
+pub fn parse(text: &str) -> Result<Configuration, String> {
+    if count_values(text) > VALUES_MAX {
+        return Err(format!("it exceeds the limit of {VALUES_MAX} values"));
+    }
+    let mut given: Value = serde_json::from_str(text).map_err(|error| {
+        let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
+        format!("{error}{}", typography::hint(line))
+    })?;
+    let with_location = |problem: String| locate_error(text).unwrap_or(problem);
+    // Resources are most of a large file. Checked one by one, they are not in memory twice as JSON.
+    let primitives =
+        given.pointer_mut("/resources/primitives").and_then(Value::as_array_mut).map(std::mem::take);
+    let mut configuration: Configuration = deserialize_strictly(&given, "").map_err(with_location)?;
+    if let Some(resources) = &mut configuration.resources {
+        for (index, primitive) in primitives.into_iter().flatten().enumerate() {
+            let path = format!("resources.primitives[{index}]");
+            resources.primitives.push(deserialize_strictly(&primitive, &path).map_err(with_location)?);
+        }
+    }
+    Ok(configuration)
+}
+
 /// Estimates the number of values, by counting commas and opening brackets outside of strings.
 fn count_values(text: &str) -> usize {
     let (mut count, mut in_string, mut escaped) = (0, false, false);
@@ -20,37 +43,14 @@ fn count_values(text: &str) -> usize {
     count
 }
 
-/// Parses a configuration, and refuses unknown fields. An error names the field, but never quotes a value.
-pub fn parse(text: &str) -> Result<Configuration, String> {
-    if count_values(text) > VALUES_MAX {
-        return Err(format!("it exceeds the limit of {VALUES_MAX} values"));
-    }
-    let mut given: Value = serde_json::from_str(text).map_err(|error| {
-        let line = text.lines().nth(error.line().saturating_sub(1)).unwrap_or_default();
-        format!("{error}{}", typography::hint(line))
-    })?;
-    // A `Value` has no line numbers, so the text is parsed again to locate an error.
-    let with_location = |problem: String| {
-        let mut json = serde_json::Deserializer::from_str(text);
-        let error = serde_path_to_error::deserialize::<_, Configuration>(&mut json).err();
-        error.map_or(problem, |error| {
-            let (line, field) = (error.inner().line(), error.path().to_string());
-            let text = error.inner().to_string();
-            let text = text.rsplit_once(" at line ").map_or(&*text, |(text, _)| text);
-            format!("line {line}, {field}: {}", without_value(text))
-        })
-    };
-    // Resources are most of a large file. Checked one by one, they are not in memory twice as JSON.
-    let primitives =
-        given.pointer_mut("/resources/primitives").and_then(Value::as_array_mut).map(std::mem::take);
-    let mut wanted: Configuration = strictly(&given, "").map_err(with_location)?;
-    if let Some(resources) = &mut wanted.resources {
-        for (index, primitive) in primitives.into_iter().flatten().enumerate() {
-            let path = format!("resources.primitives[{index}]");
-            resources.primitives.push(strictly(&primitive, &path).map_err(with_location)?);
-        }
-    }
-    Ok(wanted)
+/// Describes the first type error in the text, with its line and field. A `Value` has no line numbers, so this parses
+/// the text again.
+fn locate_error(text: &str) -> Option<String> {
+    let mut deserializer = serde_json::Deserializer::from_str(text);
+    let error = serde_path_to_error::deserialize::<_, Configuration>(&mut deserializer).err()?;
+    let message = error.inner().to_string();
+    let problem = message.rsplit_once(" at line ").map_or(&*message, |(problem, _)| problem);
+    Some(format!("line {}, {}: {}", error.inner().line(), error.path(), without_value(problem)))
 }
 
 /// Removes the string that serde quotes in a type error, because it may be a password.
@@ -61,33 +61,34 @@ fn without_value(error: &str) -> String {
     }
 }
 
-/// Refuses unknown fields, which the types accept because responses of newer versions may have them.
-pub fn strictly<T: Serialize + DeserializeOwned>(given: &Value, path: &str) -> Result<T, String> {
-    let wanted = T::deserialize(given).map_err(|error| error.to_string())?;
-    let known = serde_json::to_value(&wanted).map_err(|error| error.to_string())?;
-    match unknown_field(given, &known, path) {
+/// Deserializes `given`, which is at `path` in the input. Refuses unknown fields, which the types accept because
+/// responses of newer versions may have them.
+pub fn deserialize_strictly<T: Serialize + DeserializeOwned>(given: &Value, path: &str) -> Result<T, String> {
+    let object = T::deserialize(given).map_err(|error| error.to_string())?;
+    let round_trip = serde_json::to_value(&object).map_err(|error| error.to_string())?;
+    match unknown_field(given, &round_trip, path) {
         Some(path) => Err(format!("there is no field '{path}'")),
-        None => Ok(wanted),
+        None => Ok(object),
     }
 }
 
-/// The first field that was given and is not understood.
-fn unknown_field(given: &Value, known: &Value, path: &str) -> Option<String> {
-    match (given, known) {
-        (Value::Object(given), Value::Object(known)) => given.iter().find_map(|(name, value)| {
+/// The path of the first field of `given` that was lost in its `round_trip` through the type.
+fn unknown_field(given: &Value, round_trip: &Value, path: &str) -> Option<String> {
+    match (given, round_trip) {
+        (Value::Object(fields), Value::Object(parsed)) => fields.iter().find_map(|(name, field)| {
             let path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
-            match known.get(name) {
-                Some(known) => unknown_field(value, known, &path),
+            match parsed.get(name) {
+                Some(parsed) => unknown_field(field, parsed, &path),
                 // A null section counts as absent.
-                None if value.is_null() => None,
+                None if field.is_null() => None,
                 None => Some(path),
             }
         }),
-        (Value::Array(given), Value::Array(known)) => given
+        (Value::Array(items), Value::Array(parsed)) => items
             .iter()
-            .zip(known)
+            .zip(parsed)
             .enumerate()
-            .find_map(|(index, (given, known))| unknown_field(given, known, &format!("{path}[{index}]"))),
+            .find_map(|(index, (item, parsed))| unknown_field(item, parsed, &format!("{path}[{index}]"))),
         _ => None,
     }
 }
@@ -103,15 +104,27 @@ mod tests {
     }
 
     #[test]
-    fn fields_are_optional_and_unknown_ones_are_named() {
+    fn fields_are_optional() {
         let wanted = parse(
             r#"{"resources": {"primitives": [{"id": "a", "agent_name": {"standard": "ocf", "type": "D"}}]}}"#,
         );
         assert_eq!(wanted.unwrap().resources.unwrap().primitives[0].id, "a");
+    }
+
+    #[test]
+    fn unknown_fields_are_named() {
         let problem = parse(r#"{"resources": {"primitives": [{"id": "a", "atributes": []}]}}"#).unwrap_err();
         assert_eq!(problem, "there is no field 'resources.primitives[0].atributes'");
         assert!(parse(r#"{"resource": {}}"#).unwrap_err().contains("unknown field `resource`"));
+    }
+
+    #[test]
+    fn malformed_json_is_refused() {
         assert!(parse("{").is_err());
+    }
+
+    #[test]
+    fn a_type_error_names_the_line_and_field_but_not_the_value() {
         let problem = parse("{\"tags\":\n{\"tags\": \"hunter2\"}}").unwrap_err();
         assert_eq!(problem, "line 2, tags.tags: invalid type: string, expected a sequence");
     }

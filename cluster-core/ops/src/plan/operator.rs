@@ -1,17 +1,50 @@
 //! State that operators and agents keep in the configuration. A cluster file leaves it alone unless it names it.
 
 use crate::configuration::Configuration;
+use crate::dto::constraints::Location;
 use crate::dto::nvset::Nvset;
 use crate::dto::resources::Resources;
+use crate::node::attribute::Node;
 use crate::resource::move_constraints;
 use std::collections::HashMap;
+use std::fmt;
 
-/// A location constraint of a ban, a move or a running command.
+/// The cluster properties that operators set.
+const PROPERTIES: &[&str] = &["maintenance-mode"];
+/// The node attributes that operators set.
+const NODE_ATTRIBUTES: &[&str] = &["standby", "maintenance"];
+/// The meta attributes that operators set.
+const META_ATTRIBUTES: &[&str] = &["maintenance", "is-managed"];
+
+/// A setting that an operator has made, and that the file does not name.
+pub enum LeftOut {
+    /// An attribute of `owner`, which is a resource's id, a node's name or `the cluster`.
+    Attribute { owner: String, name: String, value: String },
+    /// A temporary constraint, by its id.
+    Constraint(String),
+}
+
+impl LeftOut {
+    pub fn is_attribute_of(&self, id: &str) -> bool {
+        matches!(self, LeftOut::Attribute { owner, .. } if owner == id)
+    }
+}
+
+impl fmt::Display for LeftOut {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            LeftOut::Attribute { owner, name, value } => write!(out, "{name}={value} of {owner}"),
+            LeftOut::Constraint(id) => write!(out, "the constraint {id}"),
+        }
+    }
+}
+
+/// Whether the id is that of a location constraint of a ban, a move or a running command.
 pub fn is_temporary_constraint(id: &str) -> bool {
     move_constraints::is_ban_or_preference(id) || rhapsody_cib::ids::for_now_by(id).is_some()
 }
 
-/// A property set in which agents record their state, such as `redis_replication`.
+/// Whether the id is that of a property set in which agents record their state, such as `redis_replication`.
 pub fn is_agents_property_set(id: &str) -> bool {
     id.ends_with("_replication") || id == "SAPHanaSR"
 }
@@ -22,60 +55,92 @@ fn is_agents_node_attribute(name: &str) -> bool {
         || name.ends_with("-data-status")
 }
 
-/// Removes from `current` the state that `wanted` does not name. Returns a description of each removed item that an
-/// operator had set.
-pub fn leave_out(current: &mut Configuration, wanted: &Configuration) -> Vec<String> {
+/// Removes from `current` the state that `wanted` does not name. Returns the removed settings that an operator had
+/// made; the state of agents is removed silently.
+pub fn leave_out(current: &mut Configuration, wanted: &Configuration) -> Vec<LeftOut> {
     let mut left_out = Vec::new();
-    // Removes and records those of the `operator_attributes` that the wanted sets do not have.
-    let mut strip = |owner: &str, sets: &mut [Nvset], wanted: &[Nvset], operator_attributes: &[&str]| {
-        for set in sets {
-            set.nvpairs.retain(|pair| {
-                let stays =
-                    !operator_attributes.contains(&pair.name.as_str()) || has_attribute(wanted, &pair.name);
-                if !stays {
-                    left_out.push(format!("{}={} of {owner}", pair.name, pair.value));
-                }
-                stays
-            });
-        }
-    };
     if let Some(properties) = &mut current.properties {
         properties.nvsets.retain(|set| !is_agents_property_set(&set.id));
-        let wanted = wanted.properties.as_ref().map_or(&[][..], |all| &all.nvsets);
-        strip("the cluster", &mut properties.nvsets, wanted, &["maintenance-mode"]);
+        let wanted = wanted.properties.as_ref().map_or(&[][..], |properties| &properties.nvsets);
+        left_out.extend(strip_attributes("the cluster", &mut properties.nvsets, wanted, PROPERTIES));
     }
-    for node in current.nodes.iter_mut().flat_map(|all| &mut all.nodes) {
-        let wanted = wanted.nodes.iter().flat_map(|all| &all.nodes).find(|new| new.uname == node.uname);
-        let wanted = wanted.map_or(&[][..], |node| &node.instance_attributes);
-        strip(&node.uname, &mut node.instance_attributes, wanted, &["standby", "maintenance"]);
+    if let Some(nodes) = &mut current.nodes {
+        let wanted = wanted.nodes.as_ref().map_or(&[][..], |nodes| &nodes.nodes);
+        left_out.extend(strip_nodes(&mut nodes.nodes, wanted));
+    }
+    if let Some(resources) = &mut current.resources {
+        let no_resources = Resources::default();
+        left_out.extend(strip_resources(resources, wanted.resources.as_ref().unwrap_or(&no_resources)));
+    }
+    if let Some(constraints) = &mut current.constraints {
+        let wanted = wanted.constraints.as_ref().map_or(&[][..], |constraints| &constraints.location);
+        left_out.extend(strip_locations(&mut constraints.location, wanted));
+    }
+    left_out
+}
+
+fn strip_nodes(current: &mut [Node], wanted: &[Node]) -> Vec<LeftOut> {
+    let mut left_out = Vec::new();
+    for node in current {
+        let wanted = wanted.iter().find(|new| new.uname == node.uname);
+        let wanted = wanted.map_or(&[][..], |new| &new.instance_attributes);
+        left_out.extend(strip_attributes(
+            &node.uname,
+            &mut node.instance_attributes,
+            wanted,
+            NODE_ATTRIBUTES,
+        ));
         for set in &mut node.instance_attributes {
             set.nvpairs
                 .retain(|pair| !is_agents_node_attribute(&pair.name) || has_attribute(wanted, &pair.name));
         }
     }
-    if let Some(resources) = &mut current.resources {
-        let no_resources = Resources::default();
-        let wanted = wanted.resources.as_ref().unwrap_or(&no_resources);
-        macro_rules! strip_meta {
-            ($($kind:ident)*) => {$(
-                let meta: HashMap<_, _> =
-                    wanted.$kind.iter().map(|resource| (&resource.id, &resource.meta_attributes[..])).collect();
-                for old in &mut resources.$kind {
-                    let wanted = meta.get(&old.id).copied().unwrap_or_default();
-                    strip(&old.id, &mut old.meta_attributes, wanted, &["maintenance", "is-managed"]);
-                }
-            )*};
-        }
-        strip_meta!(primitives groups clones bundles);
+    left_out
+}
+
+fn strip_resources(current: &mut Resources, wanted: &Resources) -> Vec<LeftOut> {
+    let mut left_out = Vec::new();
+    // The four lists have different types, which share only the names of their fields.
+    macro_rules! strip_meta {
+        ($list:ident) => {
+            let wanted_meta: HashMap<_, _> =
+                wanted.$list.iter().map(|new| (&new.id, &new.meta_attributes[..])).collect();
+            for old in &mut current.$list {
+                let meta = wanted_meta.get(&old.id).copied().unwrap_or_default();
+                left_out.extend(strip_attributes(&old.id, &mut old.meta_attributes, meta, META_ATTRIBUTES));
+            }
+        };
     }
-    if let Some(constraints) = &mut current.constraints {
-        let wanted = wanted.constraints.as_ref().map_or(&[][..], |all| &all.location);
-        constraints.location.retain(|old| {
-            let id = &old.attributes.constraint_id;
-            let stays =
-                !is_temporary_constraint(id) || wanted.iter().any(|new| new.attributes.constraint_id == *id);
+    strip_meta!(primitives);
+    strip_meta!(groups);
+    strip_meta!(clones);
+    strip_meta!(bundles);
+    left_out
+}
+
+fn strip_locations(current: &mut Vec<Location>, wanted: &[Location]) -> Vec<LeftOut> {
+    let mut left_out = Vec::new();
+    current.retain(|old| {
+        let id = &old.attributes.constraint_id;
+        let stays =
+            !is_temporary_constraint(id) || wanted.iter().any(|new| new.attributes.constraint_id == *id);
+        if !stays {
+            left_out.push(LeftOut::Constraint(id.clone()));
+        }
+        stays
+    });
+    left_out
+}
+
+/// Removes and returns the attributes that have one of these `names`, unless the `wanted` sets have them too.
+fn strip_attributes(owner: &str, current: &mut [Nvset], wanted: &[Nvset], names: &[&str]) -> Vec<LeftOut> {
+    let mut left_out = Vec::new();
+    for set in current {
+        set.nvpairs.retain(|pair| {
+            let stays = !names.contains(&pair.name.as_str()) || has_attribute(wanted, &pair.name);
             if !stays {
-                left_out.push(format!("the constraint {id}"));
+                let (name, value) = (pair.name.clone(), pair.value.clone());
+                left_out.push(LeftOut::Attribute { owner: owner.to_owned(), name, value });
             }
             stays
         });

@@ -21,7 +21,7 @@ pub struct Subject {
     pub section: Section,
     /// Empty for the properties. A step about several objects names the first.
     pub id: String,
-    /// An earlier step of the same round, or this one, creates the object.
+    /// Whether this step, or an earlier one of the same round, creates the object.
     pub is_new: bool,
 }
 
@@ -32,7 +32,7 @@ pub enum Section {
     ResourceDefaults,
     OperationDefaults,
     Nodes,
-    /// Also groups, clones and bundles.
+    /// Primitives other than fence devices, and groups, clones and bundles.
     Resources,
     FenceDevices,
     FencingLevels,
@@ -43,10 +43,12 @@ pub enum Section {
 }
 
 impl Section {
+    /// The subject for an object of this section that the cluster has.
     pub(super) fn existing(self, id: &str) -> Subject {
         Subject { section: self, id: id.to_owned(), is_new: false }
     }
 
+    /// The subject for an object of this section that the plan creates.
     pub(super) fn created(self, id: &str) -> Subject {
         Subject { is_new: true, ..self.existing(id) }
     }
@@ -87,6 +89,7 @@ impl Force for ForceFlags {
     }
 }
 
+// `CreateInBundle` has this request as a field.
 impl Force for create::Request {
     fn turn_on(&mut self) {
         self.allow_absent_agent = true;
@@ -96,7 +99,8 @@ impl Force for create::Request {
     }
 }
 
-/// Generates [`Request`] from rows of the form `Variant ROW: request [the fields that --force sets];`.
+/// Generates [`Request`] from rows of the form `Variant ROW: request [the fields that --force sets];`, in which
+/// `ROW` is the constant of the operation in [`table`].
 macro_rules! requests {
     ($($variant:ident $row:ident: $request:ty [$($force:ident)*];)*) => {
         /// The operations that plans consist of.
@@ -113,13 +117,14 @@ macro_rules! requests {
                 }
             }
 
+            /// The parameters of the operation, as JSON.
             pub(super) fn params(&self) -> Value {
                 match self {
                     $(Request::$variant(request) => table::$row.params(request)),*
                 }
             }
 
-            /// The same operation with other parameters.
+            /// The same operation with other parameters, or with empty ones if `params` does not fit it.
             pub(super) fn with_params(&self, params: Value) -> Request {
                 match self {
                     $(Request::$variant(_) => {
@@ -130,6 +135,7 @@ macro_rules! requests {
 
             /// The same request with all its force options on.
             pub(super) fn forced(mut self) -> Request {
+                // The binding is unused in a row without force options.
                 match &mut self {
                     $(Request::$variant(_request) => { $(_request.$force.turn_on();)* }),*
                 }
@@ -174,9 +180,12 @@ requests! {
     AddColocation CONSTRAINT_COLOCATION_ADD: colocation::Request [force];
     AddOrder CONSTRAINT_ORDER_ADD: order::Request [force];
     AddTicket CONSTRAINT_TICKET_CREATE: ticket::Request [resource_in_clone_alowed duplication_alowed];
-    AddColocationSet CONSTRAINT_COLOCATION_CREATE_WITH_SET: set::Request [resource_in_clone_alowed duplication_alowed];
-    AddOrderSet CONSTRAINT_ORDER_CREATE_WITH_SET: set::Request [resource_in_clone_alowed duplication_alowed];
-    AddTicketSet CONSTRAINT_TICKET_CREATE_WITH_SET: set::Request [resource_in_clone_alowed duplication_alowed];
+    AddColocationSet CONSTRAINT_COLOCATION_CREATE_WITH_SET: set::Request
+        [resource_in_clone_alowed duplication_alowed];
+    AddOrderSet CONSTRAINT_ORDER_CREATE_WITH_SET: set::Request
+        [resource_in_clone_alowed duplication_alowed];
+    AddTicketSet CONSTRAINT_TICKET_CREATE_WITH_SET: set::Request
+        [resource_in_clone_alowed duplication_alowed];
     RemoveConstraints CONSTRAINT_REMOVE: constraint::remove::Request [];
 
     CreateTag TAG_CREATE: tag::CreateRequest [];

@@ -2,87 +2,15 @@
 //!
 //! The check is on the XML and lists what is known, so that anything new is refused rather than dropped.
 
+use crate::nvset::CHECK_LEVEL;
 use crate::plan::operator;
-use crate::plan::resources::CHECK_LEVEL;
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 
-/// The elements that a file can express. Each row has space-separated lists of element names, of their attributes
-/// besides `id`, and of their children.
-const KNOWN: &[(&str, &str, &str)] = &[
-    (
-        "configuration",
-        "",
-        "crm_config nodes resources constraints rsc_defaults op_defaults fencing-topology tags alerts acls",
-    ),
-    ("crm_config", "", "cluster_property_set"),
-    ("cluster_property_set meta_attributes instance_attributes utilization", "", "nvpair"),
-    ("nvpair", "name value", ""),
-    ("nodes", "", "node"),
-    ("node", "uname type", "instance_attributes utilization"),
-    ("resources", "", "primitive group clone master bundle"),
-    (
-        "primitive",
-        "class provider type description",
-        "instance_attributes meta_attributes utilization operations",
-    ),
-    ("operations", "", "op"),
-    (
-        "op",
-        "name interval description start-delay interval-origin timeout enabled record-pending role on-fail",
-        "instance_attributes",
-    ),
-    ("group", "description", "primitive meta_attributes"),
-    ("clone master", "description", "primitive group meta_attributes"),
-    ("bundle", "description", "docker podman network storage primitive meta_attributes"),
-    (
-        "docker podman",
-        "image replicas replicas-per-host promoted-max masters run-command network options",
-        "",
-    ),
-    ("network", "ip-range-start control-port host-interface host-netmask add-host", "port-mapping"),
-    ("port-mapping", "port internal-port range", ""),
-    ("storage", "", "storage-mapping"),
-    ("storage-mapping", "source-dir source-dir-root target-dir options", ""),
-    ("constraints", "", "rsc_location rsc_colocation rsc_order rsc_ticket"),
-    ("rsc_location", "rsc rsc-pattern role node score resource-discovery", "rule"),
-    ("rsc_colocation", "rsc with-rsc rsc-role with-rsc-role score influence node-attribute", "resource_set"),
-    ("rsc_order", "first then first-action then-action kind score symmetrical require-all", "resource_set"),
-    ("rsc_ticket", "rsc rsc-role ticket loss-policy", "resource_set"),
-    ("resource_set", "sequential require-all action role", "resource_ref"),
-    (
-        "rule",
-        "boolean-op score score-attribute role",
-        "rule expression date_expression rsc_expression op_expression",
-    ),
-    ("expression", "attribute operation value type", ""),
-    ("date_expression", "operation start end", "date_spec duration"),
-    (
-        "date_spec duration",
-        "seconds minutes hours days monthdays weekdays yeardays months weeks years weekyears moon",
-        "",
-    ),
-    ("rsc_expression", "class provider type", ""),
-    ("op_expression", "name interval", ""),
-    ("rsc_defaults op_defaults", "", "meta_attributes"),
-    ("fencing-topology", "", "fencing-level"),
-    ("fencing-level", "index devices target target-pattern target-attribute target-value", ""),
-    ("tags", "", "tag"),
-    ("tag", "", "obj_ref"),
-    ("alerts", "", "alert"),
-    ("alert", "path description", "instance_attributes meta_attributes recipient"),
-    ("recipient", "value description", "instance_attributes meta_attributes"),
-    ("acls", "", "acl_role acl_target acl_group"),
-    ("acl_role", "description", "acl_permission"),
-    ("acl_permission", "kind xpath reference", ""),
-    ("acl_target acl_group", "", "role"),
-];
-
-const SETS: &str = "cluster_property_set meta_attributes instance_attributes utilization";
-
-fn contains_word(words: &str, word: &str) -> bool {
-    words.split(' ').any(|known| known == word)
-}
+/// The elements that hold `nvpair`s.
+const SETS: &[&str] = &["cluster_property_set", "meta_attributes", "instance_attributes", "utilization"];
+/// The sections in which a file can express several sets, each with a score and a rule.
+const DEFAULTS: &[&str] = &["rsc_defaults", "op_defaults"];
 
 /// Describes each part that a file cannot express, such as `template 'web' in resources`.
 pub fn missing(cib: &Cib) -> Vec<String> {
@@ -93,6 +21,64 @@ pub fn missing(cib: &Cib) -> Vec<String> {
     parts
 }
 
+/// Adds the attributes and descendants of `element` that a file cannot express to `parts`.
+fn collect_missing(cib: &Cib, element: Element, parts: &mut Vec<String>) {
+    let name = cib.name(element);
+    let parent = cib.parent(element).map_or("", |parent| cib.name(parent));
+    let (attributes, children) = (known_attributes(parent, name), known_children(parent, name));
+    for (attribute, _) in cib.attrs(element) {
+        if attribute != "id" && !attributes.contains(&attribute) {
+            parts.push(format!("the attribute '{attribute}' of {}", describe(cib, element)));
+        }
+    }
+    let mut seen_keys = Vec::new();
+    for child in cib.children(element).filter(|child| !is_omitted(cib, *child)) {
+        let key = unique_key(cib, name, child);
+        let is_repeated = key.is_some_and(|key| seen_keys.contains(&key));
+        seen_keys.extend(key);
+        let location = || format!("{} in {}", describe(cib, child), describe(cib, element));
+        let pair_name = nvpair_name(cib, child);
+        // Only `resource create` writes an empty value; to other commands it means removal.
+        let is_unwritable_empty_pair = pair_name.is_some()
+            && parent != "primitive"
+            && cib.attr(child, "value").is_none_or(str::is_empty);
+        if !children.contains(&cib.name(child)) {
+            parts.push(location());
+        } else if is_repeated {
+            parts.push(format!("the further {}", location()));
+        } else if parent == "op" && pair_name.is_some_and(|name| name != CHECK_LEVEL) {
+            parts.push(location());
+        } else if is_unwritable_empty_pair {
+            parts.push(format!("the empty {}", location()));
+        } else {
+            collect_missing(cib, child, parts);
+        }
+    }
+}
+
+/// Whether an export may leave the element out: it is an empty set, or state of an operator or an agent.
+fn is_omitted(cib: &Cib, element: Element) -> bool {
+    let name = cib.name(element);
+    let id = cib.attr(element, "id").unwrap_or_default();
+    let is_empty_set =
+        SETS.contains(&name) && cib.children(element).next().is_none() && !cib.has_attr(element, "id-ref");
+    is_empty_set
+        || (name == "rsc_location" && operator::is_temporary_constraint(id))
+        || (name == "cluster_property_set" && operator::is_agents_property_set(id))
+}
+
+/// The name that a file can express only once within `parent`: that of a pair, or the kind of a set. `None` if the
+/// element may be repeated.
+fn unique_key<'a>(cib: &'a Cib, parent: &str, element: Element) -> Option<&'a str> {
+    let name = cib.name(element);
+    let is_single_set = SETS.contains(&name) && !DEFAULTS.contains(&parent);
+    if is_single_set { Some(name) } else { nvpair_name(cib, element) }
+}
+
+fn nvpair_name(cib: &Cib, element: Element) -> Option<&str> {
+    cib.attr(element, "name").filter(|_| cib.name(element) == "nvpair")
+}
+
 fn describe(cib: &Cib, element: Element) -> String {
     match cib.attr(element, "uname").or(cib.attr(element, "id")) {
         Some(id) => format!("{} '{id}'", cib.name(element)),
@@ -100,51 +86,123 @@ fn describe(cib: &Cib, element: Element) -> String {
     }
 }
 
-fn collect_missing(cib: &Cib, element: Element, parts: &mut Vec<String>) {
-    let name = cib.name(element);
-    let owner = cib.parent(element).map_or("", |owner| cib.name(owner));
-    let (attributes, children) = match owner {
-        "rsc_defaults" | "op_defaults" => ("score", "nvpair rule"),
-        _ => {
-            KNOWN.iter().find(|(names, ..)| contains_word(names, name)).map_or(("", ""), |row| (row.1, row.2))
+/// The attributes besides `id` that a file can express, by the names of the element and its parent.
+fn known_attributes(parent: &str, element: &str) -> &'static [&'static str] {
+    match element {
+        _ if DEFAULTS.contains(&parent) => &["score"],
+        "nvpair" => &["name", "value"],
+        "node" => &["uname", "type"],
+        "primitive" => &["class", "provider", "type", "description"],
+        "op" => &[
+            "name",
+            "interval",
+            "description",
+            "start-delay",
+            "interval-origin",
+            "timeout",
+            "enabled",
+            "record-pending",
+            "role",
+            "on-fail",
+        ],
+        "group" | "clone" | "master" | "bundle" => &["description"],
+        "docker" | "podman" => &[
+            "image",
+            "replicas",
+            "replicas-per-host",
+            "promoted-max",
+            "masters",
+            "run-command",
+            "network",
+            "options",
+        ],
+        "network" => &["ip-range-start", "control-port", "host-interface", "host-netmask", "add-host"],
+        "port-mapping" => &["port", "internal-port", "range"],
+        "storage-mapping" => &["source-dir", "source-dir-root", "target-dir", "options"],
+        "rsc_location" => &["rsc", "rsc-pattern", "role", "node", "score", "resource-discovery"],
+        "rsc_colocation" => {
+            &["rsc", "with-rsc", "rsc-role", "with-rsc-role", "score", "influence", "node-attribute"]
         }
-    };
-    for (attribute, _) in
-        cib.attrs(element).filter(|(key, _)| *key != "id" && !contains_word(attributes, key))
-    {
-        parts.push(format!("the attribute '{attribute}' of {}", describe(cib, element)));
+        "rsc_order" => {
+            &["first", "then", "first-action", "then-action", "kind", "score", "symmetrical", "require-all"]
+        }
+        "rsc_ticket" => &["rsc", "rsc-role", "ticket", "loss-policy"],
+        "resource_set" => &["sequential", "require-all", "action", "role"],
+        "rule" => &["boolean-op", "score", "score-attribute", "role"],
+        "expression" => &["attribute", "operation", "value", "type"],
+        "date_expression" => &["operation", "start", "end"],
+        "date_spec" | "duration" => &[
+            "seconds",
+            "minutes",
+            "hours",
+            "days",
+            "monthdays",
+            "weekdays",
+            "yeardays",
+            "months",
+            "weeks",
+            "years",
+            "weekyears",
+            "moon",
+        ],
+        "rsc_expression" => &["class", "provider", "type"],
+        "op_expression" => &["name", "interval"],
+        "fencing-level" => {
+            &["index", "devices", "target", "target-pattern", "target-attribute", "target-value"]
+        }
+        "alert" => &["path", "description"],
+        "recipient" => &["value", "description"],
+        "acl_role" => &["description"],
+        "acl_permission" => &["kind", "xpath", "reference"],
+        _ => &[],
     }
-    let mut seen = Vec::new();
-    for child in cib.children(element) {
-        let (kind, id) = (cib.name(child), cib.attr(child, "id").unwrap_or_default());
-        let is_empty_set = contains_word(SETS, kind)
-            && cib.children(child).next().is_none()
-            && !cib.has_attr(child, "id-ref");
-        let is_state = (kind == "rsc_location" && operator::is_temporary_constraint(id))
-            || (kind == "cluster_property_set" && operator::is_agents_property_set(id));
-        if is_state || is_empty_set {
-            continue;
-        }
-        let pair = cib.attr(child, "name").filter(|_| kind == "nvpair");
-        let is_single = pair.is_some() || (contains_word(SETS, kind) && !name.ends_with("_defaults"));
-        let key = pair.unwrap_or(kind);
-        // `Some` marks a child that cannot be expressed, and holds the words that precede its name in the message.
-        let prefix = match pair {
-            _ if !contains_word(children, kind) => Some(""),
-            _ if is_single && seen.contains(&key) => Some("the further "),
-            Some(pair) if owner == "op" && pair != CHECK_LEVEL => Some(""),
-            // Only `resource create` writes an empty value; to other commands it means removal.
-            Some(_) if owner != "primitive" && cib.attr(child, "value").is_none_or(str::is_empty) => {
-                Some("the empty ")
-            }
-            _ => None,
-        };
-        seen.extend(is_single.then_some(key));
-        match prefix {
-            Some(prefix) => {
-                parts.push(format!("{prefix}{} in {}", describe(cib, child), describe(cib, element)))
-            }
-            None => collect_missing(cib, child, parts),
-        }
+}
+
+/// The children that a file can express, by the names of the element and its parent.
+fn known_children(parent: &str, element: &str) -> &'static [&'static str] {
+    match element {
+        _ if DEFAULTS.contains(&parent) => &["nvpair", "rule"],
+        "configuration" => &[
+            "crm_config",
+            "nodes",
+            "resources",
+            "constraints",
+            "rsc_defaults",
+            "op_defaults",
+            "fencing-topology",
+            "tags",
+            "alerts",
+            "acls",
+        ],
+        "crm_config" => &["cluster_property_set"],
+        "cluster_property_set" | "meta_attributes" | "instance_attributes" | "utilization" => &["nvpair"],
+        "nodes" => &["node"],
+        "node" => &["instance_attributes", "utilization"],
+        "resources" => &["primitive", "group", "clone", "master", "bundle"],
+        "primitive" => &["instance_attributes", "meta_attributes", "utilization", "operations"],
+        "operations" => &["op"],
+        "op" => &["instance_attributes"],
+        "group" => &["primitive", "meta_attributes"],
+        "clone" | "master" => &["primitive", "group", "meta_attributes"],
+        "bundle" => &["docker", "podman", "network", "storage", "primitive", "meta_attributes"],
+        "network" => &["port-mapping"],
+        "storage" => &["storage-mapping"],
+        "constraints" => &["rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"],
+        "rsc_location" => &["rule"],
+        "rsc_colocation" | "rsc_order" | "rsc_ticket" => &["resource_set"],
+        "resource_set" => &["resource_ref"],
+        "rule" => &["rule", "expression", "date_expression", "rsc_expression", "op_expression"],
+        "date_expression" => &["date_spec", "duration"],
+        "rsc_defaults" | "op_defaults" => &["meta_attributes"],
+        "fencing-topology" => &["fencing-level"],
+        "tags" => &["tag"],
+        "tag" => &["obj_ref"],
+        "alerts" => &["alert"],
+        "alert" => &["instance_attributes", "meta_attributes", "recipient"],
+        "recipient" => &["instance_attributes", "meta_attributes"],
+        "acls" => &["acl_role", "acl_target", "acl_group"],
+        "acl_role" => &["acl_permission"],
+        "acl_target" | "acl_group" => &["role"],
+        _ => &[],
     }
 }

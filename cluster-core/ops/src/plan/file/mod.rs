@@ -8,6 +8,7 @@ pub mod export;
 mod expressible;
 mod model;
 mod operations;
+mod place;
 mod resolve;
 mod source;
 mod syntax;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ClusterFile {
-    /// Sections that the file does not have are empty. Otherwise they stay as they are.
+    /// If true, the sections that the file does not have are emptied. Otherwise they stay as they are.
     pub complete: bool,
     pub properties: Option<Settings>,
     pub resource_defaults: Option<Defaults>,
@@ -43,9 +43,9 @@ pub enum Defaults {
 
 // A derived implementation would not name the invalid field in its errors.
 impl<'de> Deserialize<'de> for Defaults {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct Either;
-        impl<'de> Visitor<'de> for Either {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct DefaultsVisitor;
+        impl<'de> Visitor<'de> for DefaultsVisitor {
             type Value = Defaults;
 
             fn expecting(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -60,10 +60,11 @@ impl<'de> Deserialize<'de> for Defaults {
                 Deserialize::deserialize(SeqAccessDeserializer::new(sets)).map(Defaults::Sets)
             }
         }
-        from.deserialize_any(Either)
+        deserializer.deserialize_any(DefaultsVisitor)
     }
 }
 
+/// One set of resource or operation defaults.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DefaultSet {
@@ -74,17 +75,19 @@ pub struct DefaultSet {
     pub meta: Settings,
 }
 
+/// The settings of a node that is already in the cluster.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Node {
-    /// Left to the operator if absent.
+    /// If absent, the node keeps the state that an operator has set.
     pub standby: Option<Flag>,
-    /// Left to the operator if absent.
+    /// If absent, the node keeps the state that an operator has set.
     pub maintenance: Option<Flag>,
     pub attributes: Settings,
     pub utilization: Settings,
 }
 
+/// A primitive resource or a fence device.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Resource {
@@ -104,6 +107,7 @@ pub struct Resource {
     pub utilization: Settings,
 }
 
+/// An operation of a resource, such as `monitor`.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Operation {
@@ -123,6 +127,7 @@ pub struct Operation {
     pub id: Option<String>,
 }
 
+/// A group of resources, which run on one node.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Group {
@@ -133,6 +138,7 @@ pub struct Group {
     pub meta: Settings,
 }
 
+/// A clone, which runs a resource or group on several nodes.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Clone {
@@ -144,6 +150,7 @@ pub struct Clone {
     pub meta: Settings,
 }
 
+/// A bundle, which runs a resource in containers.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Bundle {
@@ -166,8 +173,10 @@ pub struct Bundle {
 }
 
 /// Deserializes a response type, but refuses the unknown fields that such a type would ignore.
-fn strictly<'de, D: Deserializer<'de>, T: Serialize + DeserializeOwned>(from: D) -> Result<T, D::Error> {
-    json::strictly(&Deserialize::deserialize(from)?, "").map_err(Error::custom)
+fn strictly<'de, D: Deserializer<'de>, T: Serialize + DeserializeOwned>(
+    deserializer: D,
+) -> Result<T, D::Error> {
+    json::deserialize_strictly(&Deserialize::deserialize(deserializer)?, "").map_err(Error::custom)
 }
 
 /// A fencing level. It has one of `node`, `node_pattern` and `node_attribute`.
@@ -185,6 +194,7 @@ pub struct Level {
     pub devices: Vec<String>,
 }
 
+/// A constraint of any type. Its type decides which of the other fields it takes.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Constraint {
@@ -204,14 +214,15 @@ pub struct Constraint {
     pub rule: Option<String>,
     /// Colocation: the resource that `resource` follows.
     pub with: Option<String>,
+    /// Colocation: the role of `with`.
     pub with_role: Option<String>,
     /// Order: the resource that acts first.
     pub first: Option<String>,
-    /// The default is `start`.
+    /// Order: the action of `first`. The default is `start`.
     pub first_action: Option<String>,
     /// Order: the resource that waits for `first`.
     pub then: Option<String>,
-    /// The default is `start`.
+    /// Order: the action of `then`. The default is `start`.
     pub then_action: Option<String>,
     /// Ticket: its name.
     pub ticket: Option<String>,
@@ -223,6 +234,7 @@ pub struct Constraint {
     pub options: ConstraintOptions,
 }
 
+/// The further attributes of a constraint, under their names in the CIB.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case", deny_unknown_fields)]
 pub struct ConstraintOptions {
@@ -237,6 +249,7 @@ pub struct ConstraintOptions {
     pub loss_policy: Option<String>,
 }
 
+/// A resource set of a constraint.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Set {
@@ -245,6 +258,7 @@ pub struct Set {
     pub options: SetOptions,
 }
 
+/// The attributes of a resource set, under their names in the CIB.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "kebab-case", deny_unknown_fields)]
 pub struct SetOptions {
@@ -254,6 +268,7 @@ pub struct SetOptions {
     pub role: Option<String>,
 }
 
+/// An alert, which runs a program for events in the cluster.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Alert {
@@ -268,11 +283,13 @@ pub struct Alert {
     pub recipients: Vec<Recipient>,
 }
 
+/// A recipient of an alert.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Recipient {
     /// Needed to keep the cluster's `value` when its environment variable is not set.
     pub id: Option<String>,
+    /// An address or a file, as the alert agent expects it.
     pub value: Setting,
     pub description: Option<String>,
     #[serde(default)]
@@ -292,6 +309,7 @@ pub struct Acls {
     pub groups: IndexMap<String, Vec<String>>,
 }
 
+/// An ACL role.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Role {
@@ -309,18 +327,23 @@ pub struct Permission {
     pub xpath: Option<String>,
 }
 
-#[test]
-fn the_shipped_schema_is_current() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/cluster-file.schema.json");
-    // TOML has no null, so the defaults that contain it would mislead an editor.
-    let without_defaults = schemars::transform::RecursiveTransform(|schema: &mut schemars::Schema| {
-        schema.remove("default");
-    });
-    let settings = schemars::generate::SchemaSettings::draft07().with_transform(without_defaults);
-    let schema = settings.into_generator().into_root_schema_for::<ClusterFile>();
-    let schema = serde_json::to_string_pretty(&schema).unwrap() + "\n";
-    if std::env::var_os("UPDATE").is_some() {
-        std::fs::write(path, &schema).unwrap();
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_shipped_schema_is_current() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/cluster-file.schema.json");
+        // TOML has no null, so the defaults that contain it would mislead an editor.
+        let without_defaults = schemars::transform::RecursiveTransform(|schema: &mut schemars::Schema| {
+            schema.remove("default");
+        });
+        let settings = schemars::generate::SchemaSettings::draft07().with_transform(without_defaults);
+        let schema = settings.into_generator().into_root_schema_for::<ClusterFile>();
+        let schema = serde_json::to_string_pretty(&schema).unwrap() + "\n";
+        if std::env::var_os("UPDATE").is_some() {
+            std::fs::write(path, &schema).unwrap();
+        }
+        assert!(std::fs::read_to_string(path).unwrap() == schema, "run 'make reference'");
     }
-    assert!(std::fs::read_to_string(path).unwrap() == schema, "run 'make reference'");
 }

@@ -1,6 +1,7 @@
-//! Reads a cluster file, and finds the line of any of its fields.
+//! Parses a cluster file. The TOML is converted to JSON first, so that unquoted values keep their spelling.
 
 use super::model::ClusterFile;
+use super::place::{FieldError, Path, describe_place};
 use super::syntax;
 use rhapsody_api::Report;
 use rhapsody_text::printable;
@@ -9,13 +10,6 @@ use serde_path_to_error::Segment;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-/// The keys that lead to a field. An index of an array is written in digits.
-pub type Path = Vec<String>;
-
-pub fn path(keys: &[&str]) -> Path {
-    keys.iter().map(|key| (*key).to_owned()).collect()
-}
-
 /// A parsed cluster file, with its text for locating errors.
 pub struct Source {
     text: String,
@@ -23,42 +17,44 @@ pub struct Source {
 }
 
 impl Source {
+    /// Parses the text. An error names the line and the field, but never quotes a value.
     pub fn parse(text: &str) -> Result<Source, String> {
         syntax::check_size(text)?;
         let root = DeTable::parse(text).map_err(|error| syntax::describe(text, &error))?;
         if root.get_ref().is_empty() {
             return Err("it is empty".to_owned());
         }
-        let value = table_to_json(text, root.into_inner(), false);
-        let with_place = |path: &[String], problem: &str| {
-            describe_place(text, path, &[]).map_or(problem.to_owned(), |place| format!("{place}: {problem}"))
-        };
-        if let Some((path, problem)) = syntax::wrong_brackets(&value) {
-            return Err(with_place(&path, &problem));
+        let value = table_to_json(text, root.into_inner(), Reader::Cluster);
+        if let Some(error) = syntax::wrong_brackets(&value) {
+            return Err(error.describe(text));
         }
-        let file = serde_path_to_error::deserialize(value).map_err(|error| {
-            let key = |segment: &Segment| match segment {
-                Segment::Seq { index } => Some(index.to_string()),
-                Segment::Map { key } => Some(key.clone()),
-                _ => None,
-            };
-            let path: Path = error.path().iter().map_while(key).collect();
-            with_place(&path, &printable::line(&syntax::in_toml_terms(&error.inner().to_string())))
-        })?;
+        let file =
+            serde_path_to_error::deserialize(value).map_err(|error| type_error(&error).describe(text))?;
         Ok(Source { text: text.to_owned(), file })
+    }
+
+    /// The sections that the file does not have, and that must therefore lose nothing.
+    pub fn absent_sections(&self) -> Vec<&'static str> {
+        let file = &self.file;
+        let sections = [
+            ("groups", file.groups.is_some()),
+            ("clones", file.clones.is_some()),
+            ("bundles", file.bundles.is_some()),
+            ("constraints", file.constraints.is_some()),
+            ("tags", file.tags.is_some()),
+            ("fencing_levels", file.fencing_levels.is_some()),
+            ("acls", file.acls.is_some()),
+        ];
+        sections
+            .into_iter()
+            .filter(|(_, is_present)| !is_present && !file.complete)
+            .map(|(name, _)| name)
+            .collect()
     }
 
     /// The place of the object at `path`, or of its field that the first error among `reports` is about.
     pub fn place_of(&self, path: &[String], reports: &[Report]) -> Option<String> {
-        let mut fields = Vec::new();
-        if let Some(error) = reports.iter().find(|report| report.is_error()) {
-            let payload = &error.message.payload;
-            let names = ["option_names", "option_name"].into_iter().filter_map(|key| payload.get(key));
-            let names =
-                names.flat_map(|names| names.as_array().map_or(std::slice::from_ref(names), Vec::as_slice));
-            fields.extend(names.filter_map(Value::as_str));
-            fields.extend(payload.contains_key("agent").then_some("agent"));
-        }
+        let fields = reports.iter().find(|report| report.is_error()).map(fields_named_by).unwrap_or_default();
         describe_place(&self.text, path, &fields)
     }
 
@@ -68,21 +64,57 @@ impl Source {
     }
 }
 
-/// Converts a TOML table to JSON, in the order of the file. `for_agent` marks values that the cluster passes on
-/// without interpreting them.
-fn table_to_json(text: &str, table: DeTable<'_>, for_agent: bool) -> Value {
+/// Converts an error of deserialization, and puts it in TOML's terms.
+fn type_error(error: &serde_path_to_error::Error<serde_json::Error>) -> FieldError {
+    let key = |segment: &Segment| match segment {
+        Segment::Seq { index } => Some(index.to_string()),
+        Segment::Map { key } => Some(key.clone()),
+        _ => None,
+    };
+    let path: Path = error.path().iter().map_while(key).collect();
+    let problem = syntax::in_toml_terms(&error.inner().to_string());
+    FieldError::new(path, printable::line(&problem))
+}
+
+/// The names of the fields that a report is about, according to its payload.
+fn fields_named_by(report: &Report) -> Vec<&str> {
+    let payload = &report.message.payload;
+    let mut fields = Vec::new();
+    for key in ["option_names", "option_name"] {
+        match payload.get(key) {
+            Some(Value::Array(names)) => fields.extend(names.iter().filter_map(Value::as_str)),
+            Some(Value::String(name)) => fields.push(name.as_str()),
+            _ => {}
+        }
+    }
+    if payload.contains_key("agent") {
+        fields.push("agent");
+    }
+    fields
+}
+
+/// The program that interprets a value.
+#[derive(Clone, Copy, PartialEq)]
+enum Reader {
+    Cluster,
+    /// The cluster passes parameters and node attributes on without interpreting them.
+    Agent,
+}
+
+/// Converts a TOML table to JSON, in the order of the file.
+fn table_to_json(text: &str, table: DeTable<'_>, reader: Reader) -> Value {
     let mut fields: Vec<_> = table.into_iter().collect();
     fields.sort_by_key(|(key, _)| key.span().start);
     let fields = fields.into_iter().map(|(key, field)| {
         let key = key.into_inner().into_owned();
-        let field = value_to_json(text, field, for_agent || key == "parameters" || key == "attributes");
-        (key, field)
+        let reader = if key == "parameters" || key == "attributes" { Reader::Agent } else { reader };
+        (key, value_to_json(text, field, reader))
     });
     Value::Object(fields.collect())
 }
 
-/// Converts a TOML value to JSON. Unless it is `for_agent`, `inf` becomes the score `INFINITY`.
-fn value_to_json(text: &str, given: Spanned<DeValue<'_>>, for_agent: bool) -> Value {
+/// Converts a TOML value to JSON. If the cluster reads it, `inf` becomes the score `INFINITY`.
+fn value_to_json(text: &str, given: Spanned<DeValue<'_>>, reader: Reader) -> Value {
     // An agent gets `1.10` and `0x1f` as they are written.
     let written = text.get(given.span()).unwrap_or_default();
     match given.into_inner() {
@@ -91,63 +123,13 @@ fn value_to_json(text: &str, given: Spanned<DeValue<'_>>, for_agent: bool) -> Va
         DeValue::Integer(number) if number.radix() == 10 => {
             number.as_str().parse::<i64>().map_or_else(|_| number.as_str().into(), Value::from)
         }
-        DeValue::Float(_) if !for_agent && written.ends_with("inf") => {
+        DeValue::Float(_) if reader == Reader::Cluster && written.ends_with("inf") => {
             written.replace("inf", "INFINITY").into()
         }
         DeValue::Integer(_) | DeValue::Float(_) | DeValue::Datetime(_) => written.into(),
-        DeValue::Array(items) => items.into_iter().map(|item| value_to_json(text, item, for_agent)).collect(),
-        DeValue::Table(fields) => table_to_json(text, fields, for_agent),
+        DeValue::Array(items) => items.into_iter().map(|item| value_to_json(text, item, reader)).collect(),
+        DeValue::Table(fields) => table_to_json(text, fields, reader),
     }
-}
-
-/// Each child with its key and its offset in the text.
-fn children<'a, 'i>(parent: &'a DeValue<'i>) -> Vec<(String, usize, &'a DeValue<'i>)> {
-    match parent {
-        DeValue::Table(fields) => fields
-            .iter()
-            .map(|(key, field)| (key.get_ref().to_string(), key.span().start, field.get_ref()))
-            .collect(),
-        DeValue::Array(items) => items
-            .iter()
-            .enumerate()
-            .map(|(at, item)| (at.to_string(), item.span().start, item.get_ref()))
-            .collect(),
-        _ => Vec::new(),
-    }
-}
-
-/// The path from `parent` to a field of this name, if there is exactly one.
-fn find_unique_field(parent: &DeValue<'_>, name: &str) -> Option<Path> {
-    let mut found = children(parent).into_iter().filter_map(|(key, _, child)| {
-        if key == name {
-            Some(vec![key])
-        } else {
-            Some([vec![key], find_unique_field(child, name)?].concat())
-        }
-    });
-    found.next().filter(|_| found.next().is_none())
-}
-
-/// Formats a place such as `line 7, resources.vip.agent`. It follows `path` as far as the text has it, and then looks
-/// for the first of `fields` below that.
-fn describe_place(text: &str, path: &[String], fields: &[&str]) -> Option<String> {
-    let root = DeValue::Table(DeTable::parse(text).ok()?.into_inner());
-    let (mut current, mut offset, mut shown) = (&root, None, String::new());
-    for key in path {
-        let Some((_, start, child)) = children(current).into_iter().find(|(other, ..)| other == key) else {
-            break;
-        };
-        shown += &match current {
-            DeValue::Array(_) => format!("[{key}]"),
-            _ if shown.is_empty() => key.clone(),
-            _ => format!(".{key}"),
-        };
-        (current, offset) = (child, Some(start));
-    }
-    if let Some(further) = fields.iter().find_map(|name| find_unique_field(current, name)) {
-        return describe_place(text, &[path, &further].concat(), &[]);
-    }
-    Some(format!("line {}, {}", rhapsody_text::position(text.get(..offset?)?).0, printable::line(&shown)))
 }
 
 #[cfg(test)]
@@ -189,8 +171,12 @@ mod tests {
     }
 
     #[test]
-    fn an_address_needs_quotes_and_inf_is_infinity() {
+    fn an_address_needs_quotes() {
         assert!(Source::parse("[properties]\na = 192.0.2.10").err().unwrap().ends_with("must be quoted"));
+    }
+
+    #[test]
+    fn inf_is_the_score_infinity() {
         let read = Source::parse("[properties]\na = inf\nb = -inf").unwrap().file.properties;
         assert_eq!(serde_json::to_string(&read).unwrap(), r#"{"a":"INFINITY","b":"-INFINITY"}"#);
     }

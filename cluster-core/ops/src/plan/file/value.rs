@@ -21,12 +21,15 @@ impl Text {
     }
 }
 
+// Booleans and small integers are written without quotes.
 impl Serialize for Text {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match (self.0.parse::<bool>(), self.0.parse::<i32>()) {
-            (Ok(flag), _) => serializer.serialize_bool(flag),
+        if let Ok(flag) = self.0.parse::<bool>() {
+            return serializer.serialize_bool(flag);
+        }
+        match self.0.parse::<i32>() {
             // `007` and `+1` would not be read back as they are.
-            (_, Ok(number)) if number.to_string() == self.0 => serializer.serialize_i32(number),
+            Ok(number) if number.to_string() == self.0 => serializer.serialize_i32(number),
             _ => serializer.serialize_str(&self.0),
         }
     }
@@ -62,7 +65,7 @@ impl<'de> Deserialize<'de> for Flag {
     }
 }
 
-/// The place of a secret that the file does not contain.
+/// Where to read a secret that the file does not contain.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Reference {
@@ -92,4 +95,5 @@ impl<'de> Deserialize<'de> for Setting {
     }
 }
 
+/// Attributes by their names, in the order of the file.
 pub type Settings = IndexMap<String, Setting>;

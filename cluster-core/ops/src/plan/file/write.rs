@@ -4,10 +4,10 @@ use super::model::ClusterFile;
 use serde_json::{Map, Value, json};
 use toml_writer::{ToTomlKey, ToTomlValue, TomlStringBuilder};
 
-/// A longer field is written with one line for each of its parts.
+/// A table or array that makes a longer line is written with one line for each of its entries.
 const WIDTH: usize = 110;
 
-/// Tables whose entries get headers of their own.
+/// The dotted paths of the tables whose entries get headers of their own. The empty path is the root.
 const TABLES_OF_OBJECTS: &[&str] = &[
     "",
     "nodes",
@@ -24,7 +24,8 @@ const TABLES_OF_OBJECTS: &[&str] = &[
 /// Tables whose empty entries are meaningful and must be written.
 const KEEP_EMPTY: &[&str] = &["acls.roles", "acls.users", "acls.groups"];
 
-pub fn toml(file: &ClusterFile) -> String {
+/// Formats a cluster file.
+pub fn file_to_toml(file: &ClusterFile) -> String {
     to_toml(json!(file))
 }
 
@@ -40,6 +41,7 @@ fn child_path(path: &str, key: &str) -> String {
     if path.is_empty() { key.to_toml_key() } else { format!("{path}.{}", key.to_toml_key()) }
 }
 
+/// Removes null and empty fields at any depth. `path` is the dotted path of `value`.
 fn remove_empty_fields(path: &str, value: &mut Value) {
     match value {
         Value::Array(items) => items.iter_mut().for_each(|item| remove_empty_fields(path, item)),
@@ -48,11 +50,7 @@ fn remove_empty_fields(path: &str, value: &mut Value) {
             let is_empty = match field {
                 Value::Array(items) => items.is_empty(),
                 Value::Object(fields) => fields.is_empty(),
-                _ => {
-                    // The ids of a bundle's mappings are generated, so they are left out too.
-                    field.is_null()
-                        || (key == "id" && path.starts_with("bundles.") && path.ends_with("_mappings"))
-                }
+                _ => field.is_null() || is_mapping_id(path, key),
             };
             !is_empty || KEEP_EMPTY.contains(&path)
         }),
@@ -60,17 +58,24 @@ fn remove_empty_fields(path: &str, value: &mut Value) {
     }
 }
 
+/// Whether the field is the id of a bundle's port or storage mapping. These are generated, so a file leaves them out.
+fn is_mapping_id(path: &str, key: &str) -> bool {
+    key == "id" && path.starts_with("bundles.") && path.ends_with("_mappings")
+}
+
+/// Writes the value at the dotted `path`, with a header for each object in it.
 fn write_section(out: &mut String, path: &str, value: &Value) {
     match value {
         Value::Object(entries) if TABLES_OF_OBJECTS.contains(&path) => {
-            entries.iter().for_each(|(key, entry)| write_section(out, &child_path(path, key), entry));
+            for (key, entry) in entries {
+                write_section(out, &child_path(path, key), entry);
+            }
         }
         Value::Object(fields) => write_object(out, &format!("[{path}]"), fields),
         Value::Array(items) => {
-            items
-                .iter()
-                .filter_map(Value::as_object)
-                .for_each(|fields| write_object(out, &format!("[[{path}]]"), fields));
+            for fields in items.iter().filter_map(Value::as_object) {
+                write_object(out, &format!("[[{path}]]"), fields);
+            }
         }
         _ => *out += &format!("{path} = {}\n", inline(value)),
     }
@@ -79,23 +84,27 @@ fn write_section(out: &mut String, path: &str, value: &Value) {
 fn write_object(out: &mut String, header: &str, fields: &Map<String, Value>) {
     *out += &format!("\n{header}\n");
     for (key, value) in fields {
-        let line = format!("{} = {}\n", key.to_toml_key(), inline(value));
-        match value {
-            Value::Object(parts) if line.len() > WIDTH => {
-                let key = key.to_toml_key();
-                out.extend(
-                    parts
-                        .iter()
-                        .map(|(name, part)| format!("{} = {}\n", child_path(&key, name), inline(part))),
-                );
+        write_field(out, &key.to_toml_key(), value);
+    }
+}
+
+/// Writes one field, on several lines if it is too long for one. `key` is already quoted as TOML requires.
+fn write_field(out: &mut String, key: &str, value: &Value) {
+    let line = format!("{key} = {}\n", inline(value));
+    match value {
+        Value::Object(entries) if line.len() > WIDTH => {
+            for (name, entry) in entries {
+                *out += &format!("{} = {}\n", child_path(key, name), inline(entry));
             }
-            Value::Array(items) if line.len() > WIDTH => {
-                *out += &format!("{} = [\n", key.to_toml_key());
-                out.extend(items.iter().map(|item| format!("    {},\n", inline(item))));
-                *out += "]\n";
-            }
-            _ => *out += &line,
         }
+        Value::Array(items) if line.len() > WIDTH => {
+            *out += &format!("{key} = [\n");
+            for item in items {
+                *out += &format!("    {},\n", inline(item));
+            }
+            *out += "]\n";
+        }
+        _ => *out += &line,
     }
 }
 

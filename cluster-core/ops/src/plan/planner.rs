@@ -1,0 +1,179 @@
+//! Runs rounds of steps until the CIB matches the wanted configuration.
+
+use super::defaults::DefaultsKind;
+use super::difference::Impossible;
+use super::{Cause, Form, Options, Plan, Refusal, Section, Step, Subject, Wanted};
+use super::{deletions, dependents, file, hidden, operator, sections};
+use crate::batch::Batch;
+use crate::configuration::{self, Configuration};
+use crate::work::Env;
+use rhapsody_api::Report;
+use rhapsody_cib::Cib;
+
+/// Removing, changing and creating take a round each at most; one more is for what depends on them.
+const ROUNDS_MAX: usize = 4;
+
+/// Edits `cib` until it matches `wanted`. `cib` must be the base of `batch` with the batch's changes so far.
+pub fn run(wanted: &Wanted, batch: &mut Batch, cib: &mut Cib, env: &Env<'_>, options: &Options<'_>) -> Plan {
+    let mut planner = Planner { batch, cib, env, options, plan: Plan::default(), cluster_file: None };
+    let refusal = planner.run(wanted).err();
+    Plan { refusal, ..planner.plan }
+}
+
+struct Planner<'a> {
+    batch: &'a mut Batch,
+    cib: &'a mut Cib,
+    env: &'a Env<'a>,
+    options: &'a Options<'a>,
+    plan: Plan,
+    /// `None` if the wanted configuration is JSON.
+    cluster_file: Option<ResolvedFile<'a>>,
+}
+
+/// A cluster file, with the path of each object in it.
+struct ResolvedFile<'a> {
+    source: &'a file::Source,
+    origins: file::Origins,
+}
+
+impl<'a> Planner<'a> {
+    fn run(&mut self, wanted: &'a Wanted) -> Result<(), Refusal> {
+        let current = self.current()?;
+        let absent_sections = wanted.absent_sections();
+        let guards_deletions = !self.options.force && !absent_sections.is_empty();
+        let entries_before = guards_deletions.then(|| deletions::entries(self.cib));
+
+        let wanted = self.resolve(wanted, &current)?;
+        if let Some(reason) = dependents::loss(self.cib, &current, &wanted, self.keeps_operator_state()) {
+            return Err(impossible(reason));
+        }
+        self.run_rounds(current, &wanted)?;
+        if let Some(before) = entries_before
+            && let Some(reason) = deletions::outside_the_file(&before, self.cib, &absent_sections)
+        {
+            return Err(impossible(reason));
+        }
+        self.warn_of_misread_settings();
+        Ok(())
+    }
+
+    /// Whether to preserve the state that operators set, such as bans and maintenance. Only a cluster file does.
+    fn keeps_operator_state(&self) -> bool {
+        self.cluster_file.is_some()
+    }
+
+    fn current(&self) -> Result<Configuration, Refusal> {
+        configuration::read(self.cib, self.env)
+            .map_err(|_| impossible("the present configuration cannot be read".to_owned()))
+    }
+
+    /// Turns either form of the input into a configuration that has the real values of its secrets.
+    fn resolve(&mut self, wanted: &'a Wanted, current: &Configuration) -> Result<Configuration, Refusal> {
+        let mut configuration = match &wanted.0 {
+            Form::Json(configuration) => (**configuration).clone(),
+            Form::Toml(source) => {
+                let resolved = source.resolve(current, self.cib, self.env, self.options.read_secret)?;
+                self.plan.reports.extend(resolved.reports);
+                self.plan.unmarked_secrets = resolved.unmarked_secrets;
+                self.cluster_file = Some(ResolvedFile { source, origins: resolved.origins });
+                resolved.configuration
+            }
+        };
+        hidden::restore_secrets(current, &mut configuration)
+            .map_err(|error| impossible(format!("the configuration cannot be compared: {error}")))?;
+        Ok(configuration)
+    }
+
+    /// Compares the configurations and runs the resulting steps, until no difference is left.
+    fn run_rounds(&mut self, mut current: Configuration, wanted: &Configuration) -> Result<(), Refusal> {
+        for round in 0..=ROUNDS_MAX {
+            if self.keeps_operator_state() {
+                operator::leave_out(&mut current, wanted);
+            }
+            let difference = sections::between(&current, wanted);
+            if let Some(Impossible { subject, reason }) = difference.impossible.into_iter().next() {
+                let place = subject.and_then(|subject| self.place_of_subject(&subject, &[]));
+                return Err(Refusal { place, cause: Cause::Impossible(reason) });
+            }
+            match difference.steps.first() {
+                None => break,
+                Some(step) if round == ROUNDS_MAX => {
+                    let step = hidden::mask_step(step.clone(), &self.plan.unmarked_secrets, &mut []);
+                    return Err(self.refusal(step, Cause::NoProgress));
+                }
+                Some(_) => self.run_steps(difference.steps)?,
+            }
+            current = self.current()?;
+        }
+        Ok(())
+    }
+
+    /// Runs the steps of one round, and then validates the CIB.
+    fn run_steps(&mut self, steps: Vec<Step>) -> Result<(), Refusal> {
+        let earlier_changes = self.batch.changes();
+        // For each change of this round, the index of its step in the plan.
+        let mut step_of_change = Vec::new();
+        for step in steps {
+            let params = if self.options.force {
+                step.request.clone().forced().params()
+            } else {
+                step.request.params()
+            };
+            let mut outcome = self.batch.run(step.request.name(), params, self.cib, self.env);
+            let step = hidden::mask_step(step, &self.plan.unmarked_secrets, &mut outcome.reports);
+            self.plan.reports.extend(outcome.reports);
+            if !outcome.done {
+                return Err(self.refusal(step, Cause::Failed));
+            }
+            step_of_change.resize(self.batch.changes() - earlier_changes, self.plan.steps.len());
+            self.plan.steps.push(step);
+        }
+        self.batch.verify(self.cib, self.env).map_err(|invalid| {
+            self.plan.reports.extend(invalid.reports);
+            match step_of_change.get(invalid.change.saturating_sub(earlier_changes)) {
+                Some(index) => self.refusal(self.plan.steps[*index].clone(), Cause::Failed),
+                None => impossible("the result is not a valid CIB".to_owned()),
+            }
+        })
+    }
+
+    fn warn_of_misread_settings(&mut self) {
+        for mut warning in crate::misread_since(self.batch.base(), self.cib) {
+            if let Some(place) = self.place_of_setting(&warning) {
+                warning.message.message.insert_str(0, &format!("{place}: "));
+            }
+            self.plan.reports.push(warning);
+        }
+    }
+
+    fn refusal(&self, step: Step, cause: fn(Box<Step>) -> Cause) -> Refusal {
+        let place = self.place_of_subject(&step.subject, &self.plan.reports);
+        Refusal { place, cause: cause(Box::new(step)) }
+    }
+
+    /// The line and field in the cluster file of an object, or of its field that the first error in `reports` is about.
+    fn place_of_subject(&self, subject: &Subject, reports: &[Report]) -> Option<String> {
+        let ResolvedFile { source, origins } = self.cluster_file.as_ref()?;
+        source.place_of(origins.get(&(subject.section, subject.id.clone()))?, reports)
+    }
+
+    /// The line and field in the cluster file of the setting that a `SETTING_MISREAD` warning is about.
+    fn place_of_setting(&self, warning: &Report) -> Option<String> {
+        let ResolvedFile { source, origins } = self.cluster_file.as_ref()?;
+        let field = |name: &str| warning.message.payload.get(name)?.as_str();
+        let path = match field("owner")? {
+            "crm_config" => vec!["properties".to_owned()],
+            "rsc_defaults" => vec![DefaultsKind::Resource.file_key().to_owned()],
+            "op_defaults" => vec![DefaultsKind::Operation.file_key().to_owned()],
+            id => [Section::Resources, Section::FenceDevices, Section::Nodes]
+                .into_iter()
+                .find_map(|section| origins.get(&(section, id.to_owned())))?
+                .clone(),
+        };
+        source.place_of_field(&path, field("option_name")?)
+    }
+}
+
+fn impossible(reason: String) -> Refusal {
+    Refusal { place: None, cause: Cause::Impossible(reason) }
+}
