@@ -8,16 +8,25 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::time::Duration;
 
-/// The command line of a parameter. It reaches a shell only with `shell=true`.
+const SHELL_OPERATORS: [&str; 5] = ["|", "||", "&&", ">", "<"];
+
+/// A command that the user has configured in a parameter. It reaches a shell only with `shell=true`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CommandLine {
+    /// The program and its arguments; never empty.
     words: Vec<String>,
+    /// The local user who runs the command, instead of the agent's own.
     user: Option<String>,
 }
 
 impl CommandLine {
+    /// Reads the command in the parameter `name`; `None` if that is not set.
     pub fn read(env: &Env, name: &str) -> Result<Option<CommandLine>, Failure> {
-        let Some(text) = env.get(name) else { return Ok(None) };
+        env.get(name).map(|text| CommandLine::parse(env, name, text)).transpose()
+    }
+
+    /// Parses `text`, the value of the parameter `name`. The parameters `shell` and `user` come from `env`.
+    pub fn parse(env: &Env, name: &str, text: &str) -> Result<CommandLine, Failure> {
         let words = if env.flag("shell", false) {
             ["/bin/sh", "-c", text].map(str::to_owned).to_vec()
         } else {
@@ -26,10 +35,10 @@ impl CommandLine {
                 .ok_or_else(|| Failure::configured(format!("{name} is empty, or has an unclosed quote")))?
         };
         // Many programs would ignore a shell operator as an argument, and silently give a wrong result.
-        if let Some(word) = words.iter().find(|word| ["|", "||", "&&", ">", "<"].contains(&word.as_str())) {
+        if let Some(word) = words.iter().find(|word| SHELL_OPERATORS.contains(&word.as_str())) {
             return Err(Failure::configured(format!("{name} has '{word}', which needs shell=true")));
         }
-        Ok(Some(CommandLine { words, user: env.get("user").map(str::to_owned) }))
+        Ok(CommandLine { words, user: env.get("user").map(str::to_owned) })
     }
 
     /// Runs the command for at most `timeout`. It inherits the agent's stderr.
@@ -46,6 +55,7 @@ impl CommandLine {
     }
 }
 
+/// Looks up `user` in the text of /etc/passwd.
 fn uid_and_gid(passwd: &str, user: &str) -> Option<(u32, u32)> {
     passwd.lines().find_map(|line| match line.split(':').collect::<Vec<_>>()[..] {
         [name, _, uid, gid, ..] if name == user => uid.parse().ok().zip(gid.parse().ok()),
@@ -53,18 +63,22 @@ fn uid_and_gid(passwd: &str, user: &str) -> Option<(u32, u32)> {
     })
 }
 
-/// Returns stdout, if that is piped. The error names the program but not its arguments, which may be secrets.
+/// Runs `command` with `input` on its stdin, and returns its stdout if that is piped. At the timeout, the command's
+/// whole process group is killed.
+///
+/// The error names the program but not its arguments, which may be secrets.
 pub fn run(command: &mut Command, input: &str, timeout: Duration) -> Result<String, String> {
     let name = command.get_program().to_string_lossy().into_owned();
     let spawned = command.stdin(Stdio::piped()).process_group(0).spawn();
     let mut child = spawned.map_err(|error| format!("cannot run {name}: {error}"))?;
-    let (group, input) = (Pid::from_child(&child), input.to_owned());
-    let ended = with_timeout(timeout, move || {
+    let group = Pid::from_child(&child);
+    let input = input.to_owned();
+    let waited = with_timeout(timeout, move || {
         // A program may end without reading its input; its exit status decides.
         let _ = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
         child.wait_with_output()
     });
-    let Some(output) = ended else {
+    let Some(output) = waited else {
         let _ = kill_process_group(group, Signal::KILL);
         return Err(format!("{name} did not end within {timeout:?}"));
     };
@@ -81,32 +95,48 @@ pub fn with_timeout<T: Send + 'static>(
     timeout: Duration,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Option<T> {
-    let (sender, result) = mpsc::channel();
+    let (sender, receiver) = mpsc::channel();
     std::thread::Builder::new().spawn(move || sender.send(work()).is_ok()).ok()?;
-    result.recv_timeout(timeout).ok()
+    receiver.recv_timeout(timeout).ok()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn run(text: &str, shell: &str, limit_ms: u64) -> Result<(), String> {
-        let env = Env::of(&[("command", text), ("shell", shell)]);
+    const AMPLE_TIMEOUT: Duration = Duration::from_secs(20);
+
+    fn run_with(parameters: &[(&str, &str)], timeout: Duration) -> Result<(), String> {
+        let env = Env::from_parameters(parameters);
         let line = CommandLine::read(&env, "command").map_err(|failure| failure.reason)?;
-        line.unwrap().run(Duration::from_millis(limit_ms))
+        line.unwrap().run(timeout)
+    }
+
+    fn run_without_shell(command: &str) -> Result<(), String> {
+        run_with(&[("command", command)], AMPLE_TIMEOUT)
     }
 
     #[test]
-    fn only_a_shell_that_is_asked_for_expands_words() {
-        assert_eq!(run("test $((1+1)) = 2", "true", 20_000), Ok(()));
-        assert_eq!(run("test $((1+1)) = 2", "", 20_000), Err("test exited with status 1".to_owned()));
-        assert!(run("true | false", "", 20_000).unwrap_err().contains("shell=true"));
-        assert!(run("echo 'a", "", 20_000).unwrap_err().contains("unclosed quote"));
+    fn words_are_expanded_only_with_a_shell() {
+        let command = "test $((1+1)) = 2";
+        assert_eq!(run_with(&[("command", command), ("shell", "true")], AMPLE_TIMEOUT), Ok(()));
+        assert_eq!(run_without_shell(command), Err("test exited with status 1".to_owned()));
     }
 
     #[test]
-    fn a_command_that_hangs_or_is_missing_fails() {
-        assert_eq!(run("sleep 30", "", 50), Err("sleep did not end within 50ms".to_owned()));
-        assert!(run("/no/such secret", "", 20_000).unwrap_err().starts_with("cannot run /no/such: "));
+    fn shell_operators_and_unclosed_quotes_are_refused() {
+        assert!(run_without_shell("true | false").unwrap_err().contains("shell=true"));
+        assert!(run_without_shell("echo 'a").unwrap_err().contains("unclosed quote"));
+    }
+
+    #[test]
+    fn a_command_that_hangs_fails_at_its_timeout() {
+        let result = run_with(&[("command", "sleep 30")], Duration::from_millis(50));
+        assert_eq!(result, Err("sleep did not end within 50ms".to_owned()));
+    }
+
+    #[test]
+    fn a_missing_program_is_named_without_its_arguments() {
+        assert!(run_without_shell("/no/such secret").unwrap_err().starts_with("cannot run /no/such: "));
     }
 }

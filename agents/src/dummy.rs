@@ -7,7 +7,6 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use crate::ocf::{Env, Exit, Failure, Outcome, refuse_unknown};
-use crate::unimplemented;
 
 const PARAMETERS: &[&str] = &["state", "fake"];
 
@@ -23,7 +22,7 @@ pub fn run(action: &str, env: &Env) -> Outcome {
         "reload" | "reload-agent" if state_file(env).exists() => Ok(Exit::Success),
         "reload" | "reload-agent" => Ok(Exit::NotRunning),
         "validate-all" => validate(env),
-        _ => Err(unimplemented(
+        _ => Err(Failure::unimplemented(
             "Dummy",
             action,
             "start, stop, monitor, reload, migrate_to, migrate_from, validate-all and meta-data",
@@ -78,7 +77,8 @@ fn monitor(env: &Env) -> Outcome {
 fn validate(env: &Env) -> Outcome {
     refuse_unknown(env, "Dummy", PARAMETERS)?;
     let path = state_file(env);
-    let dir = path.parent().filter(|d| !d.as_os_str().is_empty());
+    let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty());
+    // The default directory need not exist, because `start` creates it.
     match dir {
         Some(dir) if env.get("state").is_some() && !dir.is_dir() => {
             Err(Failure::configured(format!("the directory of state file {} does not exist", path.display())))
@@ -93,14 +93,14 @@ const METADATA: &str = r#"<?xml version="1.0"?>
 <version>1.0</version>
 <longdesc lang="en">
 A resource without a service behind it: it is running where its state file exists.
-Made for trying out and testing a cluster. Takes the same parameters as ocf:heartbeat:Dummy.
+It is meant for trying out and testing a cluster, and takes the same parameters as ocf:heartbeat:Dummy.
 </longdesc>
-<shortdesc lang="en">Stateful nothing, for tests</shortdesc>
+<shortdesc lang="en">Resource without a service, for tests</shortdesc>
 <parameters>
 <parameter name="state" unique="1">
 <longdesc lang="en">
-Path of the state file. Without it: a file named after the resource in the folder for
-run-time data of resource agents.
+Path of the state file. The default is a file named after the resource, in the directory for
+the run-time data of resource agents.
 </longdesc>
 <shortdesc lang="en">State file</shortdesc>
 <content type="string" default="" />
@@ -109,7 +109,7 @@ run-time data of resource agents.
 <longdesc lang="en">
 Any text. Changing it reloads the resource and does nothing else.
 </longdesc>
-<shortdesc lang="en">A value to change</shortdesc>
+<shortdesc lang="en">Value for testing reloads</shortdesc>
 <content type="string" default="dummy" />
 </parameter>
 </parameters>
@@ -130,31 +130,45 @@ Any text. Changing it reloads the resource and does nothing else.
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::path::Path;
+
+    const PROBE: &str = "0";
+    const RECURRING: &str = "10000";
+
+    /// The environment of an operation of the resource `d/1`.
+    fn env(tmp_dir: &Path, interval_ms: &str) -> Env {
+        Env::from_vars([
+            ("HA_RSCTMP".into(), tmp_dir.into()),
+            ("OCF_RESOURCE_INSTANCE".into(), "d/1".into()),
+            ("OCF_RESKEY_CRM_meta_interval".into(), interval_ms.into()),
+        ])
+        .unwrap()
+    }
+
+    #[test]
+    fn only_a_recurring_monitor_gives_a_reason_for_a_missing_file() {
+        let temp = tempfile::tempdir().unwrap();
+        let dir = temp.path().join("state");
+        assert_eq!(run("monitor", &env(&dir, PROBE)), Ok(Exit::NotRunning));
+        assert_eq!(run("monitor", &env(&dir, RECURRING)).unwrap_err().exit, Exit::NotRunning);
+    }
 
     #[test]
     fn runs_where_its_file_is() {
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path().join("state");
-        let vars = |interval: &str| {
-            Env::from_vars([
-                ("HA_RSCTMP".into(), dir.clone().into()),
-                ("OCF_RESOURCE_INSTANCE".into(), "d/1".into()),
-                ("OCF_RESKEY_CRM_meta_interval".into(), interval.into()),
-            ])
-            .unwrap()
-        };
-        let probe = vars("0");
-        let recurring = vars("10000");
-        assert_eq!(run("monitor", &probe), Ok(Exit::NotRunning));
-        assert_eq!(run("monitor", &recurring).unwrap_err().exit, Exit::NotRunning);
+        let probe = env(&dir, PROBE);
         assert_eq!(run("stop", &probe), Ok(Exit::Success), "stop is idempotent");
-        for _ in 0..2 {
-            assert_eq!(run("start", &probe), Ok(Exit::Success));
-        }
+        assert_eq!(run("start", &probe), Ok(Exit::Success));
+        assert_eq!(run("start", &probe), Ok(Exit::Success), "start is idempotent");
         assert!(dir.join("Dummy-d_1.state").is_file());
-        assert_eq!(run("monitor", &recurring), Ok(Exit::Success));
+        assert_eq!(run("monitor", &env(&dir, RECURRING)), Ok(Exit::Success));
         assert_eq!(run("stop", &probe), Ok(Exit::Success));
         assert_eq!(run("monitor", &probe), Ok(Exit::NotRunning));
-        assert_eq!(run("fly", &probe).unwrap_err().exit, Exit::Unimplemented);
+    }
+
+    #[test]
+    fn an_unknown_action_is_unimplemented() {
+        assert_eq!(run("fly", &Env::default()).unwrap_err().exit, Exit::Unimplemented);
     }
 }

@@ -9,25 +9,30 @@ use ureq::{Agent, Error, Proxy};
 /// The certificates that are accepted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Trust {
+    /// Those that the system's certificate authorities have issued.
     System,
-    /// A PEM file of authorities.
+    /// Those that the authorities in this PEM file have issued.
     File(String),
+    /// Certificates are not verified.
     Any,
 }
 
 impl Trust {
+    /// Combines the options `ca_file` and `insecure`, of which the latter takes precedence.
     pub fn new(ca_file: Option<&str>, insecure: bool) -> Trust {
         if insecure { Trust::Any } else { ca_file.map_or(Trust::System, |file| Trust::File(file.to_owned())) }
     }
 
-    #[allow(deprecated, reason = "ring has no post-quantum algorithms")]
-    fn config(&self) -> Result<TlsConfig, String> {
+    #[allow(deprecated, reason = "rustls deprecates its ring provider for lacking post-quantum algorithms")]
+    fn tls_config(&self) -> Result<TlsConfig, String> {
         let certificates = match self {
             Trust::System => rustls_native_certs::load_native_certs().certs,
             Trust::File(file) => {
-                Some(rustls_native_certs::load_certs_from_paths(Some(file.as_ref()), None).certs)
-                    .filter(|certificates| !certificates.is_empty())
-                    .ok_or_else(|| format!("cannot read a certificate from {file}"))?
+                let loaded = rustls_native_certs::load_certs_from_paths(Some(file.as_ref()), None);
+                if loaded.certs.is_empty() {
+                    return Err(format!("cannot read a certificate from {file}"));
+                }
+                loaded.certs
             }
             Trust::Any => Vec::new(),
         };
@@ -40,6 +45,7 @@ impl Trust {
     }
 }
 
+/// Parses an HTTP or HTTPS URL with a host.
 pub fn parse_url(text: &str) -> Result<Uri, String> {
     let is_web = |url: &Uri| matches!(url.scheme_str(), Some("http" | "https")) && url.host().is_some();
     let url = text.parse().ok().filter(is_web);
@@ -56,7 +62,7 @@ pub fn client(url: &Uri, trust: &Trust, proxy: Option<Proxy>, timeout: Duration)
         .user_agent("rhapsody-agent");
     // Reading the system's authorities costs more than the rest of a check.
     if url.scheme_str() == Some("https") {
-        config = config.tls_config(trust.config()?);
+        config = config.tls_config(trust.tls_config()?);
     }
     Ok(config.build().into())
 }
@@ -65,7 +71,8 @@ pub fn timeout_message(timeout: Duration) -> String {
     format!("no answer within {timeout:?}")
 }
 
-pub fn describe(error: Error, timeout: Duration) -> String {
+/// Words the error of a request that had this `timeout`, without its URL.
+pub fn describe_error(error: Error, timeout: Duration) -> String {
     match error {
         Error::Timeout(_) => timeout_message(timeout),
         Error::Io(error) => error.to_string(),

@@ -23,7 +23,8 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::ExitCode;
 
-use ocf::{Env, Exit, Failure, Outcome};
+use glue::installed::InstalledPlugin;
+use ocf::{Env, Exit, Outcome};
 
 /// Each agent's name in the cluster, and its entry point.
 const AGENTS: &[(&str, Agent)] = &[
@@ -35,77 +36,13 @@ const AGENTS: &[(&str, Agent)] = &[
     ("alert:webhook", Agent::Alert(alert::webhook::send)),
     ("alert:mail", Agent::Alert(alert::mail::send)),
     ("stonith:fence_rhapsody_lab", Agent::Fence(fence::main)),
-    ("stonith:fence_sbd", Agent::Fence(glue::fence_sbd)),
-    ("stonith:fence_watchdog", Agent::Fence(glue::fence_watchdog)),
-    ("stonith:external/sbd", Agent::Fence(glue::external_sbd)),
-    ("stonith:external/ipmi", Agent::Fence(glue::ipmi)),
-    ("stonith:external/stonith-helper", Agent::Fence(glue::helper)),
-    ("stonith:meatware", Agent::Fence(glue::meatware)),
+    ("stonith:fence_sbd", Agent::Plugin(&glue::sbd::FENCE_SBD)),
+    ("stonith:fence_watchdog", Agent::Plugin(&glue::sbd::FENCE_WATCHDOG)),
+    ("stonith:external/sbd", Agent::Plugin(&glue::sbd::EXTERNAL_SBD)),
+    ("stonith:external/ipmi", Agent::Plugin(&glue::ipmi::PLUGIN)),
+    ("stonith:external/stonith-helper", Agent::Plugin(&glue::helper::PLUGIN)),
+    ("stonith:meatware", Agent::Plugin(&glue::meatware::PLUGIN)),
 ];
-
-#[derive(Clone, Copy)]
-enum Agent {
-    Ocf(fn(&str, &Env) -> Outcome),
-    Fence(fn(Vec<String>) -> u8),
-    Alert(fn(&alert::Alert) -> Result<(), String>),
-}
-
-fn main() -> ExitCode {
-    let mut args = std::env::args_os();
-    let argv0 = args.next().unwrap_or_default();
-    let mut args: Vec<String> = args.map(lossy).collect();
-    let program_name =
-        Path::new(&argv0).file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
-    let agent = match find(&program_name) {
-        Some(agent) => agent,
-        None if args.is_empty() => return usage("no agent was named"),
-        None => {
-            let first = args.remove(0);
-            match first.as_str() {
-                "list" => {
-                    for (name, _) in AGENTS {
-                        println!("{name}");
-                    }
-                    return ExitCode::SUCCESS;
-                }
-                "-h" | "--help" | "help" => {
-                    print!("{}", USAGE);
-                    return ExitCode::SUCCESS;
-                }
-                "-V" | "--version" => {
-                    println!("rhapsody-agent {}", env!("CARGO_PKG_VERSION"));
-                    return ExitCode::SUCCESS;
-                }
-                ip::announce::SUBCOMMAND => return ExitCode::from(ip::announce::main(&args)),
-                name => match find(name) {
-                    Some(agent) => agent,
-                    None => {
-                        return match glue::installed::Installed::find(name) {
-                            Some(plugin) => ExitCode::from(plugin.main(&args)),
-                            None => usage(&format!("there is no agent {name} in this program")),
-                        };
-                    }
-                },
-            }
-        }
-    };
-    match agent {
-        Agent::Fence(main) => ExitCode::from(main(args)),
-        Agent::Alert(send) => alert::main(send),
-        Agent::Ocf(run) => {
-            let Some(action) = args.first() else {
-                return usage("no action was named (start, stop, monitor, ...)");
-            };
-            match Env::from_process().and_then(|env| run(action, &env)) {
-                Ok(exit) => ExitCode::from(exit as u8),
-                Err(failure) => {
-                    eprintln!("ocf-exit-reason:{}", failure.reason);
-                    ExitCode::from(failure.exit as u8)
-                }
-            }
-        }
-    }
-}
 
 const USAGE: &str = "\
 usage: rhapsody-agent ocf:rhapsody:IPaddr2 start|stop|monitor|validate-all|meta-data
@@ -118,24 +55,82 @@ usage: rhapsody-agent ocf:rhapsody:IPaddr2 start|stop|monitor|validate-all|meta-
 Resource agents take their parameters from OCF_RESKEY_* variables.
 ";
 
-fn usage(problem: &str) -> ExitCode {
+/// An agent's entry point, by its calling convention.
+#[derive(Clone, Copy)]
+enum Agent {
+    /// A resource agent, which takes the action and its environment.
+    Ocf(fn(&str, &Env) -> Outcome),
+    /// A fence agent, which takes the arguments and returns the exit code.
+    Fence(fn(&[String]) -> u8),
+    /// A fence agent whose metadata and validation are generated from its description.
+    Plugin(&'static glue::Plugin),
+    /// An alert program, which sends one alert.
+    Alert(fn(&alert::Alert) -> Result<(), String>),
+}
+
+impl Agent {
+    /// Finds an agent by its full name, such as `ocf:rhapsody:IPaddr2`, or by the part after the last colon.
+    fn find(name: &str) -> Option<Agent> {
+        AGENTS
+            .iter()
+            .find(|(full_name, _)| *full_name == name || full_name.rsplit(':').next() == Some(name))
+            .map(|(_, agent)| *agent)
+    }
+
+    fn run(self, args: &[String]) -> ExitCode {
+        match self {
+            Agent::Ocf(run) => match args.first() {
+                Some(action) => ocf::main(action, run),
+                None => usage_error("no action was named (start, stop, monitor, ...)"),
+            },
+            Agent::Fence(main) => ExitCode::from(main(args)),
+            Agent::Plugin(plugin) => ExitCode::from(plugin.main(args)),
+            Agent::Alert(send) => alert::main(send),
+        }
+    }
+}
+
+fn main() -> ExitCode {
+    let mut args = std::env::args_os();
+    let argv0 = args.next().unwrap_or_default();
+    let args: Vec<String> = args.map(to_string_lossy).collect();
+    let program_name = Path::new(&argv0).file_name().unwrap_or_default().to_string_lossy();
+    if let Some(agent) = Agent::find(&program_name) {
+        return agent.run(&args);
+    }
+    match args.split_first() {
+        Some((subcommand, args)) => run_subcommand(subcommand, args),
+        None => usage_error("no agent was named"),
+    }
+}
+
+fn run_subcommand(subcommand: &str, args: &[String]) -> ExitCode {
+    match subcommand {
+        "list" => AGENTS.iter().for_each(|(name, _)| println!("{name}")),
+        "-h" | "--help" | "help" => print!("{USAGE}"),
+        "-V" | "--version" => println!("rhapsody-agent {}", env!("CARGO_PKG_VERSION")),
+        ip::announce::SUBCOMMAND => return ip::announce::main(args),
+        name => return run_agent(name, args),
+    }
+    ExitCode::SUCCESS
+}
+
+/// Runs our own agent of this name, or else an installed plugin of cluster-glue.
+fn run_agent(name: &str, args: &[String]) -> ExitCode {
+    if let Some(agent) = Agent::find(name) {
+        return agent.run(args);
+    }
+    match InstalledPlugin::find(name) {
+        Some(plugin) => ExitCode::from(plugin.main(args)),
+        None => usage_error(&format!("there is no agent {name} in this program")),
+    }
+}
+
+fn usage_error(problem: &str) -> ExitCode {
     eprint!("Error: {problem}\n{USAGE}");
     ExitCode::from(Exit::Unimplemented as u8)
 }
 
-/// Finds an agent by its full name, such as `ocf:rhapsody:IPaddr2`, or by the last part of it.
-fn find(name: &str) -> Option<Agent> {
-    AGENTS
-        .iter()
-        .find(|(full, _)| *full == name || full.rsplit(':').next() == Some(name))
-        .map(|(_, agent)| *agent)
-}
-
-fn lossy(arg: OsString) -> String {
-    arg.to_string_lossy().into_owned()
-}
-
-/// The error for an unsupported action. `supported` lists the supported ones.
-fn unimplemented(agent: &str, action: &str, supported: &str) -> Failure {
-    Failure::new(Exit::Unimplemented, format!("{agent} has no action {action}; it has {supported}"))
+fn to_string_lossy(text: OsString) -> String {
+    text.to_string_lossy().into_owned()
 }

@@ -6,17 +6,29 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
+use std::process::ExitCode;
 use std::time::Duration;
 
-/// Exit codes of the API.
+/// The values that a duration parameter may have: from a millisecond to a day.
+const SECONDS_RANGE: RangeInclusive<f64> = 0.001..=86_400.0;
+/// The directory for state files if `HA_RSCTMP` is not set.
+const DEFAULT_TMP_DIR: &str = "/run/resource-agents";
+
+/// The exit codes of the API that our agents use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
     Success = 0,
+    /// An error for which there is no more specific code.
     Generic = 1,
+    /// The agent does not have the action.
     Unimplemented = 3,
+    /// The agent lacks a privilege.
     Permission = 4,
+    /// Something that the resource needs is missing on this node.
     Installed = 5,
+    /// The parameters are invalid.
     Configured = 6,
     NotRunning = 7,
 }
@@ -40,29 +52,43 @@ impl Failure {
     pub fn generic(reason: impl Into<String>) -> Self {
         Self::new(Exit::Generic, reason)
     }
+
+    /// The error for an action that `agent` does not have. `supported` lists those that it has.
+    pub fn unimplemented(agent: &str, action: &str, supported: &str) -> Self {
+        Self::new(Exit::Unimplemented, format!("{agent} has no action {action}; it has {supported}"))
+    }
 }
 
 pub type Outcome = Result<Exit, Failure>;
 
+/// Runs one action of an agent in the environment of this process, and prints the exit reason if it fails.
+pub fn main(action: &str, run: fn(&str, &Env) -> Outcome) -> ExitCode {
+    let outcome = Env::from_vars(std::env::vars_os()).and_then(|env| run(action, &env));
+    let exit = outcome.unwrap_or_else(|failure| {
+        eprintln!("ocf-exit-reason:{}", failure.reason);
+        failure.exit
+    });
+    ExitCode::from(exit as u8)
+}
+
 /// The environment of one call.
 #[derive(Debug, Clone, Default)]
 pub struct Env {
+    /// The `OCF_RESKEY_*` variables, without that prefix.
     params: BTreeMap<String, String>,
-    tmp: Option<PathBuf>,
+    /// `HA_RSCTMP`.
+    tmp_dir: Option<PathBuf>,
+    /// `OCF_RESOURCE_INSTANCE`.
     instance: Option<String>,
 }
 
 impl Env {
-    pub fn from_process() -> Result<Self, Failure> {
-        Self::from_vars(std::env::vars_os())
-    }
-
     pub fn from_vars(vars: impl IntoIterator<Item = (OsString, OsString)>) -> Result<Self, Failure> {
         let mut env = Env::default();
         for (name, value) in vars {
             let Some(name) = name.to_str() else { continue };
             match name {
-                "HA_RSCTMP" if !value.is_empty() => env.tmp = Some(PathBuf::from(value)),
+                "HA_RSCTMP" if !value.is_empty() => env.tmp_dir = Some(PathBuf::from(value)),
                 "OCF_RESOURCE_INSTANCE" => {
                     env.instance = Some(value.to_string_lossy().into_owned());
                 }
@@ -79,9 +105,15 @@ impl Env {
         Ok(env)
     }
 
+    #[cfg(test)]
+    pub fn from_parameters(parameters: &[(&str, &str)]) -> Env {
+        let params = parameters.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        Env { params: params.collect(), ..Env::default() }
+    }
+
     /// A parameter; an empty one counts as absent, as everywhere in resource-agents.
     pub fn get(&self, name: &str) -> Option<&str> {
-        self.params.get(name).map(|v| v.trim()).filter(|v| !v.is_empty())
+        self.params.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
     pub fn flag(&self, name: &str, default: bool) -> bool {
@@ -89,20 +121,16 @@ impl Env {
     }
 
     pub fn number(&self, name: &str, default: u32) -> Result<u32, Failure> {
-        match self.get(name) {
-            None => Ok(default),
-            Some(v) => {
-                v.parse().map_err(|_| Failure::configured(format!("{name}={v} is not a number of 0 or more")))
-            }
-        }
+        let Some(text) = self.get(name) else { return Ok(default) };
+        text.parse().map_err(|_| Failure::configured(format!("{name}={text} is not a number of 0 or more")))
     }
 
     /// Parses a positive duration, written as `5`, `5s` or `0.5s`.
-    pub fn seconds(&self, name: &str, default: u64) -> Result<Duration, Failure> {
-        let Some(text) = self.get(name) else { return Ok(Duration::from_secs(default)) };
-        let seconds = text.strip_suffix('s').unwrap_or(text).parse().ok();
+    pub fn seconds(&self, name: &str, default: Duration) -> Result<Duration, Failure> {
+        let Some(text) = self.get(name) else { return Ok(default) };
+        let seconds: Option<f64> = text.strip_suffix('s').unwrap_or(text).parse().ok();
         seconds
-            .filter(|seconds| (0.001..=86_400.0).contains(seconds))
+            .filter(|seconds| SECONDS_RANGE.contains(seconds))
             .map(Duration::from_secs_f64)
             .ok_or_else(|| Failure::configured(format!("{name}={text} is not a time in seconds, such as 5s")))
     }
@@ -117,18 +145,9 @@ impl Env {
         self.tmp_dir().join(format!("rhapsody-{agent}-{}.state", id.replace('/', "_")))
     }
 
-    #[cfg(test)]
-    pub fn of(parameters: &[(&str, &str)]) -> Env {
-        let params = parameters.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-        Env { params: params.collect(), ..Env::default() }
-    }
-
-    /// Names of the agent's own parameters; the cluster's (`CRM_meta_...`) are left out.
-    pub fn parameter_names(&self) -> impl Iterator<Item = &str> {
-        self.params
-            .keys()
-            .map(String::as_str)
-            .filter(|n| !n.starts_with("CRM_meta_") && !["crm_feature_set", "OCF_CHECK_LEVEL"].contains(n))
+    /// The names of the parameters that the user has configured.
+    fn parameter_names(&self) -> impl Iterator<Item = &str> {
+        self.params.keys().map(String::as_str).filter(|name| !is_set_by_cluster(name))
     }
 
     /// Whether this monitor is a probe, which has no interval. For a probe, "not running" is a normal result.
@@ -138,12 +157,17 @@ impl Env {
 
     /// The directory for agents' state that must not survive a reboot.
     pub fn tmp_dir(&self) -> PathBuf {
-        self.tmp.clone().unwrap_or_else(|| PathBuf::from("/run/resource-agents"))
+        self.tmp_dir.clone().unwrap_or_else(|| PathBuf::from(DEFAULT_TMP_DIR))
     }
 
+    /// The resource's id, which may end in the number of a clone instance, as in `web:1`.
     pub fn instance(&self) -> &str {
         self.instance.as_deref().unwrap_or("default")
     }
+}
+
+fn is_set_by_cluster(parameter: &str) -> bool {
+    parameter.starts_with("CRM_meta_") || matches!(parameter, "crm_feature_set" | "OCF_CHECK_LEVEL")
 }
 
 /// Parses a boolean as resource-agents does.
@@ -152,8 +176,8 @@ pub fn is_true(value: &str) -> bool {
 }
 
 /// Fails with one error that lists all unknown parameters.
-pub fn refuse_unknown(env: &Env, agent: &str, known: &[&str]) -> Result<(), Failure> {
-    let unknown: Vec<&str> = env.parameter_names().filter(|n| !known.contains(n)).collect();
+pub fn refuse_unknown(env: &Env, agent: &str, accepted: &[&str]) -> Result<(), Failure> {
+    let unknown: Vec<&str> = env.parameter_names().filter(|name| !accepted.contains(name)).collect();
     if unknown.is_empty() {
         return Ok(());
     }
@@ -161,7 +185,7 @@ pub fn refuse_unknown(env: &Env, agent: &str, known: &[&str]) -> Result<(), Fail
         "{agent} does not know the parameter{} {}; it takes {}",
         if unknown.len() == 1 { "" } else { "s" },
         unknown.join(", "),
-        known.join(", ")
+        accepted.join(", ")
     )))
 }
 
@@ -169,31 +193,35 @@ pub fn refuse_unknown(env: &Env, agent: &str, known: &[&str]) -> Result<(), Fail
 mod tests {
     use super::*;
 
-    pub fn env(pairs: &[(&str, &str)]) -> Env {
-        Env::from_vars(pairs.iter().map(|(a, b)| (a.into(), b.into()))).unwrap()
+    fn from_vars(pairs: &[(&str, &str)]) -> Env {
+        Env::from_vars(pairs.iter().map(|(name, value)| (name.into(), value.into()))).unwrap()
     }
 
     #[test]
     fn parameters_come_from_the_environment() {
-        let e = env(&[
+        let env = from_vars(&[
             ("OCF_RESKEY_ip", " 10.0.0.1 "),
             ("OCF_RESKEY_nic", ""),
             ("OCF_RESKEY_CRM_meta_interval", "10000"),
             ("PATH", "/bin"),
         ]);
-        assert_eq!(e.get("ip"), Some("10.0.0.1"));
-        assert_eq!(e.get("nic"), None, "empty is absent");
-        assert!(!e.is_probe());
-        assert_eq!(e.parameter_names().collect::<Vec<_>>(), ["ip", "nic"]);
-        assert!(env(&[]).is_probe());
+        assert_eq!(env.get("ip"), Some("10.0.0.1"));
+        assert_eq!(env.get("nic"), None, "empty is absent");
+        assert_eq!(env.parameter_names().collect::<Vec<_>>(), ["ip", "nic"]);
+    }
+
+    #[test]
+    fn a_probe_has_no_interval() {
+        assert!(from_vars(&[]).is_probe());
+        assert!(!from_vars(&[("OCF_RESKEY_CRM_meta_interval", "10000")]).is_probe());
     }
 
     #[test]
     fn unknown_parameters_are_named() {
-        let e = env(&[("OCF_RESKEY_ip", "x"), ("OCF_RESKEY_ipp", "x"), ("OCF_RESKEY_CRM_meta_timeout", "1")]);
-        let failure = refuse_unknown(&e, "IPaddr2", &["ip"]).unwrap_err();
+        let env = Env::from_parameters(&[("ip", "x"), ("ipp", "x"), ("CRM_meta_timeout", "1")]);
+        let failure = refuse_unknown(&env, "IPaddr2", &["ip"]).unwrap_err();
         assert_eq!(failure.exit, Exit::Configured);
         assert!(failure.reason.contains("parameter ipp;"), "{failure:?}");
-        assert!(refuse_unknown(&e, "IPaddr2", &["ip", "ipp"]).is_ok());
+        assert!(refuse_unknown(&env, "IPaddr2", &["ip", "ipp"]).is_ok());
     }
 }

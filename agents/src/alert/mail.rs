@@ -11,6 +11,7 @@ const SUBJECT_CHARS_MAX: usize = 120;
 
 pub fn send(alert: &Alert) -> Result<(), String> {
     let mut command = Command::new(alert.option("sendmail").unwrap_or("/usr/sbin/sendmail"));
+    // With `-i` a line of only a dot does not end the message, and `-t` takes the recipients from its headers.
     command.args(["-i", "-t"]).stdout(Stdio::null());
     if let Some(from) = alert.option("from") {
         command.args(["-f", from]);
@@ -18,26 +19,51 @@ pub fn send(alert: &Alert) -> Result<(), String> {
     child::run(&mut command, &message(alert)?, SEND_TIMEOUT).map(drop)
 }
 
+/// The mail with its headers. The body has one sentence on each line.
 fn message(alert: &Alert) -> Result<String, String> {
-    let one_line = |text: &str| text.replace(char::is_control, " ");
     let text = alert.text();
-    let first_sentence = text.split_once(". ").map_or(text.as_str(), |(first_sentence, _)| first_sentence);
-    let subject: String = one_line(first_sentence).chars().take(SUBJECT_CHARS_MAX).collect();
-    let subject =
-        if subject.is_ascii() { subject } else { format!("=?UTF-8?B?{}?=", STANDARD.encode(subject)) };
-    let from = alert.option("from").map(|from| format!("From: {}\n", one_line(from))).unwrap_or_default();
+    let from_header =
+        alert.option("from").map(|from| format!("From: {}\n", one_line(from))).unwrap_or_default();
+    let recipient = one_line(alert.recipient()?);
+    let subject = subject(&text);
+    let body = text.replace(". ", ".\n");
     Ok(format!(
-        "{from}To: {}\nSubject: {subject}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\n\
-         Content-Type: text/plain; charset=UTF-8\nContent-Transfer-Encoding: 8bit\n\n{}\n",
-        one_line(alert.recipient()?),
-        text.replace(". ", ".\n")
+        "{from_header}\
+         To: {recipient}\n\
+         Subject: {subject}\n\
+         Auto-Submitted: auto-generated\n\
+         MIME-Version: 1.0\n\
+         Content-Type: text/plain; charset=UTF-8\n\
+         Content-Transfer-Encoding: 8bit\n\
+         \n\
+         {body}\n"
     ))
 }
 
-#[test]
-fn no_value_can_add_a_header() {
-    let alert = Alert::of(&[("CRM_alert_recipient", "a@b\nBcc: c@d"), ("CRM_alert_desc", "One\nX: y. Two.")]);
-    let message = message(&alert).unwrap();
-    assert!(message.starts_with("To: a@b Bcc: c@d\nSubject: One X: y\n"), "{message}");
-    assert!(message.ends_with("\n\nOne\nX: y.\nTwo.\n"), "{message}");
+/// The first sentence of `text`, as an encoded word (RFC 2047) unless it is ASCII.
+fn subject(text: &str) -> String {
+    let first_sentence = text.split_once(". ").map_or(text, |(first_sentence, _)| first_sentence);
+    let subject: String = one_line(first_sentence).chars().take(SUBJECT_CHARS_MAX).collect();
+    if subject.is_ascii() { subject } else { format!("=?UTF-8?B?{}?=", STANDARD.encode(subject)) }
+}
+
+/// Replaces control characters, so that the value of a header cannot add another header.
+fn one_line(text: &str) -> String {
+    text.replace(char::is_control, " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_value_can_add_a_header() {
+        let alert = Alert::from_pairs(&[
+            ("CRM_alert_recipient", "a@b\nBcc: c@d"),
+            ("CRM_alert_desc", "One\nX: y. Two."),
+        ]);
+        let message = message(&alert).unwrap();
+        assert!(message.starts_with("To: a@b Bcc: c@d\nSubject: One X: y\n"), "{message}");
+        assert!(message.ends_with("\n\nOne\nX: y.\nTwo.\n"), "{message}");
+    }
 }

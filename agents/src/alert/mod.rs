@@ -6,6 +6,7 @@
 pub mod mail;
 pub mod webhook;
 
+use crate::to_string_lossy;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -18,65 +19,76 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(20);
 pub struct Alert(BTreeMap<String, String>);
 
 impl Alert {
+    /// A variable, such as one of the alert's options. An empty one counts as absent.
     fn option(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
+    /// The variable `CRM_alert_NAME`; empty if it is not set.
     fn event_field(&self, name: &str) -> &str {
         self.option(&format!("CRM_alert_{name}")).unwrap_or_default()
     }
 
     fn recipient(&self) -> Result<&str, String> {
-        let recipient = Some(self.event_field("recipient")).filter(|value| !value.is_empty());
-        recipient.ok_or_else(|| "the alert has no recipient".to_owned())
+        self.option("CRM_alert_recipient").ok_or_else(|| "the alert has no recipient".to_owned())
     }
 
+    /// Whether the alert is to be sent: pcsd's always are, and the engine's only with `events=all`.
     fn is_selected(&self) -> bool {
         matches!(self.event_field("kind"), "failover" | "readiness" | "test")
             || self.option("events") == Some("all")
     }
 
+    /// The message for a human reader.
     fn text(&self) -> String {
-        let [node, description] = ["node", "desc"].map(|name| self.event_field(name));
+        let node = self.event_field("node");
+        let description = self.event_field("desc");
         match self.event_field("kind") {
             "node" => format!("Node {node}: {description}"),
-            "resource" => format!(
-                "{} of {} on {node}: {description}",
-                self.event_field("task"),
-                self.event_field("rsc")
-            ),
+            "resource" => {
+                let (task, resource) = (self.event_field("task"), self.event_field("rsc"));
+                format!("{task} of {resource} on {node}: {description}")
+            }
             "attribute" => {
-                format!(
-                    "Attribute {} of {node} is {}",
-                    self.event_field("attribute_name"),
-                    self.event_field("attribute_value")
-                )
+                let (name, value) = (self.event_field("attribute_name"), self.event_field("attribute_value"));
+                format!("Attribute {name} of {node} is {value}")
             }
             _ => description.to_owned(),
         }
     }
 
     #[cfg(test)]
-    fn of(variables: &[(&str, &str)]) -> Alert {
+    fn from_pairs(variables: &[(&str, &str)]) -> Alert {
         Alert(variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect())
     }
 }
 
 /// Reads the alert from the environment, and passes it to `send` if its kind is selected.
 pub fn main(send: fn(&Alert) -> Result<(), String>) -> ExitCode {
-    let variables = std::env::vars_os().map(|(name, value)| (crate::lossy(name), crate::lossy(value)));
+    let variables = std::env::vars_os().map(|(name, value)| (to_string_lossy(name), to_string_lossy(value)));
     let alert = Alert(variables.collect());
-    let sent = match alert.event_field("kind") {
+    let result = match alert.event_field("kind") {
         "" => Err("this is an alert program, which the cluster runs; see 'rhapsody alert --help'".to_owned()),
         _ if alert.is_selected() => send(&alert),
         _ => Ok(()),
     };
-    sent.inspect_err(|reason| eprintln!("{reason}")).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(reason) => {
+            eprintln!("{reason}");
+            ExitCode::FAILURE
+        }
+    }
 }
 
-#[test]
-fn single_events_are_sent_only_on_request() {
-    assert!(Alert::of(&[("CRM_alert_kind", "failover")]).is_selected());
-    assert!(!Alert::of(&[("CRM_alert_kind", "node")]).is_selected());
-    assert!(Alert::of(&[("CRM_alert_kind", "node"), ("events", "all")]).is_selected());
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn single_events_are_sent_only_on_request() {
+        assert!(Alert::from_pairs(&[("CRM_alert_kind", "failover")]).is_selected());
+        assert!(!Alert::from_pairs(&[("CRM_alert_kind", "node")]).is_selected());
+        assert!(Alert::from_pairs(&[("CRM_alert_kind", "node"), ("events", "all")]).is_selected());
+    }
 }

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 pub fn send(alert: &Alert) -> Result<(), String> {
     // Recipients are visible to all readers of the configuration, but options with secret names are masked. So the
     // secret part of a URL is a separate option.
-    let url =
-        http::parse_url(&[alert.recipient()?, alert.option("secret_path").unwrap_or_default()].concat())?;
+    let secret_path = alert.option("secret_path").unwrap_or_default();
+    let url = http::parse_url(&format!("{}{secret_path}", alert.recipient()?))?;
     let trust = Trust::new(alert.option("ca_file"), alert.option("insecure").is_some_and(is_true));
     let client = http::client(&url, &trust, ureq::Proxy::try_from_env(), SEND_TIMEOUT)?;
     let mut request = client.post(&url).content_type("application/json");
@@ -17,7 +17,7 @@ pub fn send(alert: &Alert) -> Result<(), String> {
         request = request.header("Authorization", format!("Bearer {token}"));
     }
     let response =
-        request.send(body(alert).to_string()).map_err(|error| http::describe(error, SEND_TIMEOUT))?;
+        request.send(body(alert).to_string()).map_err(|error| http::describe_error(error, SEND_TIMEOUT))?;
     let status = response.status();
     if status.is_success() { Ok(()) } else { Err(format!("HTTP status {}", status.as_u16())) }
 }
@@ -35,10 +35,19 @@ fn body(alert: &Alert) -> Value {
     })
 }
 
-#[test]
-fn the_body_has_a_text_and_the_details() {
-    let variables =
-        [("CRM_alert_kind", "failover"), ("CRM_alert_desc", "\"n1\""), ("CRM_alert_details", "{\"a\":1}")];
-    let sent = body(&Alert::of(&variables));
-    assert_eq!((&sent["text"], &sent["details"]["a"]), (&json!("\"n1\""), &json!(1)));
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_body_has_a_text_and_the_details() {
+        let variables = [
+            ("CRM_alert_kind", "failover"),
+            ("CRM_alert_desc", "\"n1\""),
+            ("CRM_alert_details", "{\"a\":1}"),
+        ];
+        let sent = body(&Alert::from_pairs(&variables));
+        assert_eq!(sent["text"], json!("\"n1\""));
+        assert_eq!(sent["details"]["a"], json!(1));
+    }
 }

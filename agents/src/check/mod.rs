@@ -12,12 +12,17 @@ mod state;
 mod target;
 
 use crate::ocf::{Env, Exit, Failure, Outcome};
-use crate::unimplemented;
+use cluster::FailCountWatch;
 use state::{Limits, State};
 use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use target::Target;
+
+// The defaults of the parameters `timeout`, `fall` and `rise`.
+const DEFAULT_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
+const DEFAULT_FALL: u32 = 3;
+const DEFAULT_RISE: u32 = 2;
 
 /// The delay between attempts during a start.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
@@ -25,7 +30,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 const REPUBLISH_INTERVAL: Duration = Duration::from_secs(30);
 /// The timeout of `start` in the metadata.
 const DEFAULT_START_TIMEOUT: Duration = Duration::from_secs(60);
-/// A start stops retrying at most this long before its timeout.
+/// A start stops retrying a quarter of its timeout early, but at most this much.
 const START_MARGIN_MAX: Duration = Duration::from_secs(7);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,6 +47,7 @@ pub fn node_check(action: &str, env: &Env) -> Outcome {
     Check { kind: Kind::Node, env }.run(action)
 }
 
+/// The parameters of a check.
 struct Settings {
     target: Target,
     /// The timeout of one attempt.
@@ -51,16 +57,15 @@ struct Settings {
 
 impl Settings {
     fn read(env: &Env) -> Result<Settings, Failure> {
-        let count = |name, default| match env.number(name, default)? {
-            0 => Err(Failure::configured(format!("{name} must be at least 1"))),
-            count => Ok(count),
-        };
-        let timeout = env.seconds("timeout", 5)?;
+        let timeout = env.seconds("timeout", DEFAULT_ATTEMPT_TIMEOUT)?;
         Ok(Settings {
             target: Target::read(env)?,
             // An attempt must end before the operation times out, because a timeout would bypass the `fall` count.
             timeout: env.operation_timeout().map_or(timeout, |limit| timeout.min(limit / 2)),
-            limits: Limits { fall: count("fall", 3)?, rise: count("rise", 2)? },
+            limits: Limits {
+                fall: read_count(env, "fall", DEFAULT_FALL)?,
+                rise: read_count(env, "rise", DEFAULT_RISE)?,
+            },
         })
     }
 
@@ -69,6 +74,14 @@ impl Settings {
     }
 }
 
+fn read_count(env: &Env, name: &str, default: u32) -> Result<u32, Failure> {
+    match env.number(name, default)? {
+        0 => Err(Failure::configured(format!("{name} must be at least 1"))),
+        count => Ok(count),
+    }
+}
+
+/// One call of either agent.
 struct Check<'a> {
     kind: Kind,
     env: &'a Env,
@@ -76,6 +89,7 @@ struct Check<'a> {
 
 impl Check<'_> {
     fn run(&self, action: &str) -> Outcome {
+        // Read on demand, because a probe and a stop must work with invalid parameters.
         let settings = || Settings::read(self.env);
         match action {
             "meta-data" => print!("{}", metadata::text(self.kind)),
@@ -83,12 +97,12 @@ impl Check<'_> {
             "test" => settings()?.attempt().map_err(Failure::generic)?,
             "start" => self.start(&settings()?)?,
             "stop" => self.stop(),
-            "monitor" if self.env.is_probe() && !self.file().exists() => return Ok(Exit::NotRunning),
+            "monitor" if self.env.is_probe() && !self.state_file().exists() => return Ok(Exit::NotRunning),
             "monitor" if self.env.is_probe() => {}
             "monitor" => self.monitor(&settings()?)?,
             _ => {
                 let supported = "start, stop, monitor, test, reload-agent, validate-all and meta-data";
-                return Err(unimplemented("A check", action, supported));
+                return Err(Failure::unimplemented("A check", action, supported));
             }
         }
         Ok(Exit::Success)
@@ -99,97 +113,116 @@ impl Check<'_> {
         self.env.instance().split(':').next().unwrap_or_default()
     }
 
-    fn file(&self) -> PathBuf {
+    /// The id of the service that a ServiceCheck belongs to.
+    fn service(&self) -> Option<&str> {
+        self.env.get("CRM_meta_container")
+    }
+
+    fn state_file(&self) -> PathBuf {
         self.env.state_file("check", self.id())
     }
 
-    fn load(&self) -> State {
-        State::parse(&fs::read_to_string(self.file()).unwrap_or_default())
+    /// The time since the state was last saved.
+    fn state_age(&self) -> Option<Duration> {
+        fs::metadata(self.state_file()).ok()?.modified().ok()?.elapsed().ok()
     }
 
-    /// Publishes the state if necessary, and saves it. A write error only loses the count, so it does not fail the
-    /// check.
-    fn store(&self, mut state: State) {
+    fn load_state(&self) -> State {
+        State::parse(&fs::read_to_string(self.state_file()).unwrap_or_default())
+    }
+
+    /// Sets the node attributes unless they are up to date, and saves the state. A write error only loses the count,
+    /// so it does not fail the check.
+    fn publish_and_save(&self, mut state: State) {
         if !state.is_published {
             let passes = if state.is_down { "0" } else { "1" };
-            state.is_published = (self.kind == Kind::Service || self.publish_result(passes))
-                && self.publish_notice(&state.notice);
+            state.is_published = match self.kind {
+                Kind::Service => self.publish_notice(&state.notice),
+                Kind::Node => self.publish_result(passes) && self.publish_notice(&state.notice),
+            };
         }
-        if let Err(error) = rhapsody_host::files::write_volatile(&self.file(), state.text().as_bytes(), 0o600)
-        {
-            eprintln!("cannot write {}: {error}", self.file().display());
+        let file = self.state_file();
+        if let Err(error) = rhapsody_host::files::write_volatile(&file, state.to_text().as_bytes(), 0o600) {
+            eprintln!("cannot write {}: {error}", file.display());
         }
     }
 
+    /// Sets the attribute that location rules read, and returns whether that worked.
     fn publish_result(&self, value: &str) -> bool {
-        cluster::publish(&format!("passes-{}", self.id()), value)
+        cluster::set_attribute(&format!("passes-{}", self.id()), value)
     }
 
-    /// Sets the attribute from which the status and the log report a failing check.
+    /// Sets the attribute from which the status and the log report a failing check, and returns whether that worked.
     fn publish_notice(&self, notice: &str) -> bool {
-        cluster::publish(&format!("#check-failing-{}", self.id()), notice)
+        cluster::set_attribute(&format!("#check-failing-{}", self.id()), notice)
     }
 
     /// Fails unless the service is unmanaged. An administrator may then have stopped it on purpose, and a failure would
     /// count against it afterwards.
     fn fail_unless_unmanaged(&self, reason: String) -> Result<(), Failure> {
-        let is_unmanaged = self.env.get("CRM_meta_container").is_some_and(cluster::is_unmanaged);
+        let is_unmanaged = self.service().is_some_and(cluster::is_unmanaged);
         if is_unmanaged { Ok(()) } else { Err(Failure::generic(reason)) }
     }
 
     fn start(&self, settings: &Settings) -> Result<(), Failure> {
-        if self.kind == Kind::Node {
+        let state = match self.kind {
             // There are no earlier results to rely on, so the first one decides.
-            self.store(State::default().after(&settings.attempt(), Limits { fall: 1, rise: 1 }));
-            return Ok(());
-        }
-        let limit = self.env.operation_timeout().unwrap_or(DEFAULT_START_TIMEOUT);
-        // Stop retrying shortly before the operation's timeout, which would lose the reason for the failure.
-        let (began, retry_window) = (Instant::now(), limit - (limit / 4).min(START_MARGIN_MAX));
-        let mut service = ServiceWatch::new(self.env.get("CRM_meta_container"));
+            Kind::Node => State::default().after(&settings.attempt(), Limits { fall: 1, rise: 1 }),
+            Kind::Service => {
+                self.retry_until_passing(settings).or_else(|reason| self.fail_unless_unmanaged(reason))?;
+                // Publishing this clears the failures that were published before the service was recovered.
+                State::default()
+            }
+        };
+        self.publish_and_save(state);
+        Ok(())
+    }
+
+    /// Repeats the attempt until it passes. Gives up if the service fails or the operation is about to time out.
+    fn retry_until_passing(&self, settings: &Settings) -> Result<(), String> {
+        let timeout = self.env.operation_timeout().unwrap_or(DEFAULT_START_TIMEOUT);
+        // Running into the operation's timeout would lose the reason for the failure.
+        let retry_window = timeout - (timeout / 4).min(START_MARGIN_MAX);
+        let began = Instant::now();
+        let mut service_failures = self.service().map(FailCountWatch::new);
         while let Err(reason) = settings.attempt() {
             // The cluster cannot recover the service while this start is running.
-            if service.has_failed() {
-                self.fail_unless_unmanaged(format!(
-                    "its service has failed before the check passed: {reason}"
-                ))?;
-                break;
+            if service_failures.as_mut().is_some_and(FailCountWatch::poll_increase) {
+                return Err(format!("its service has failed before the check passed: {reason}"));
             }
             if began.elapsed() + RETRY_INTERVAL + settings.timeout >= retry_window {
-                self.fail_unless_unmanaged(format!(
-                    "the check did not pass within {} s: {reason}",
-                    began.elapsed().as_secs()
-                ))?;
-                break;
+                let seconds = began.elapsed().as_secs();
+                return Err(format!("the check did not pass within {seconds} s: {reason}"));
             }
             std::thread::sleep(RETRY_INTERVAL);
         }
-        // This also clears the failures that were published before the service was recovered.
-        self.store(State::default());
         Ok(())
     }
 
     fn monitor(&self, settings: &Settings) -> Result<(), Failure> {
-        let (before, result) = (self.load(), settings.attempt());
-        let limits = match self.kind {
-            Kind::Service => Limits { rise: 1, ..settings.limits },
-            Kind::Node => settings.limits,
+        let before = self.load_state();
+        let result = settings.attempt();
+        let state = match self.kind {
+            Kind::Service => {
+                let fall = settings.limits.fall;
+                let state = before.after(&result, Limits { fall, rise: 1 });
+                if state.is_down
+                    && let Err(reason) = &result
+                {
+                    // Nothing is published with the failure; see `stop`.
+                    let reason = format!("the check failed ({fall} of {fall} in a row): {reason}");
+                    self.fail_unless_unmanaged(reason)?;
+                }
+                state
+            }
+            Kind::Node => {
+                let mut state = before.after(&result, settings.limits);
+                state.is_published &= self.state_age().is_some_and(|age| age < REPUBLISH_INTERVAL);
+                state
+            }
         };
-        let mut state = before.after(&result, limits);
-        let age = || fs::metadata(self.file()).ok()?.modified().ok()?.elapsed().ok();
-        state.is_published &= self.kind == Kind::Service || age().is_some_and(|age| age < REPUBLISH_INTERVAL);
-        if self.kind == Kind::Service
-            && state.is_down
-            && let Err(reason) = &result
-        {
-            // Nothing is published with the failure; see `stop`.
-            self.fail_unless_unmanaged(format!(
-                "the check failed ({0} of {0} in a row): {reason}",
-                limits.fall
-            ))?;
-        }
         if state != before || !state.is_published {
-            self.store(state);
+            self.publish_and_save(state);
         }
         Ok(())
     }
@@ -200,38 +233,14 @@ impl Check<'_> {
     /// A ServiceCheck changes no attribute here. That would abort Pacemaker's transition between this stop and the
     /// service's, and the next transition would only start the check again.
     fn stop(&self) {
-        let state = self.load();
+        let state = self.load_state();
         if self.kind == Kind::Node && state.is_down {
             self.publish_result("");
         }
         if self.kind == Kind::Node && (!state.notice.is_empty() || !state.is_published) {
             self.publish_notice("");
         }
-        let _ = fs::remove_file(self.file());
-    }
-}
-
-/// Notices that the cluster has counted a failure of the service since the first query.
-struct ServiceWatch<'a> {
-    resource: Option<&'a str>,
-    first_count: Option<u64>,
-    next_query: Instant,
-}
-
-impl<'a> ServiceWatch<'a> {
-    const QUERY_INTERVAL: Duration = Duration::from_secs(2);
-
-    fn new(resource: Option<&'a str>) -> Self {
-        ServiceWatch { resource, first_count: None, next_query: Instant::now() }
-    }
-
-    fn has_failed(&mut self) -> bool {
-        let Some(resource) = self.resource.filter(|_| Instant::now() >= self.next_query) else {
-            return false;
-        };
-        let count = cluster::fail_count(resource);
-        self.next_query = Instant::now() + Self::QUERY_INTERVAL;
-        count.is_some_and(|count| count > *self.first_count.get_or_insert(count))
+        let _ = fs::remove_file(self.state_file());
     }
 }
 
@@ -249,13 +258,13 @@ mod tests {
 
     #[test]
     fn an_attempt_ends_before_its_operation() {
-        let env = Env::of(&[("port", "80"), ("timeout", "30s"), ("CRM_meta_timeout", "20000")]);
+        let env = Env::from_parameters(&[("port", "80"), ("timeout", "30s"), ("CRM_meta_timeout", "20000")]);
         assert_eq!(Settings::read(&env).unwrap().timeout, Duration::from_secs(10));
     }
 
     #[test]
     fn a_start_fails_with_the_reason_before_its_timeout() {
-        let env = Env::of(&[("command", "false"), ("CRM_meta_timeout", "2000")]);
+        let env = Env::from_parameters(&[("command", "false"), ("CRM_meta_timeout", "2000")]);
         let reason = service_check("start", &env).unwrap_err().reason;
         assert!(reason.starts_with("the check did not pass within "), "{reason}");
     }

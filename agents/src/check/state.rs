@@ -6,7 +6,7 @@ pub struct State {
     pub is_down: bool,
     /// The number of consecutive failures, or of consecutive passes while the check is down.
     streak: u32,
-    /// The value of the attribute that shows the failures; empty without any.
+    /// The value of the node attribute `#check-failing-ID`, such as `2/3 HTTP status 503`; empty without a failure.
     pub notice: String,
     /// Whether the node attributes reflect this state.
     pub is_published: bool,
@@ -22,35 +22,40 @@ pub struct Limits {
 impl State {
     /// Parses the state file. A damaged one yields the default state.
     pub fn parse(text: &str) -> State {
-        let read = || {
-            let mut fields = text.splitn(4, ' ');
-            Some(State {
-                is_down: fields.next()?.parse().ok()?,
-                streak: fields.next()?.parse().ok()?,
-                is_published: fields.next()?.parse().ok()?,
-                notice: fields.next()?.to_owned(),
-            })
-        };
-        read().unwrap_or_default()
+        State::try_parse(text).unwrap_or_default()
     }
 
-    pub fn text(&self) -> String {
+    fn try_parse(text: &str) -> Option<State> {
+        // The notice is last, because it may contain spaces.
+        let mut fields = text.splitn(4, ' ');
+        Some(State {
+            is_down: fields.next()?.parse().ok()?,
+            streak: fields.next()?.parse().ok()?,
+            is_published: fields.next()?.parse().ok()?,
+            notice: fields.next()?.to_owned(),
+        })
+    }
+
+    /// The content of the state file.
+    pub fn to_text(&self) -> String {
         format!("{} {} {} {}", self.is_down, self.streak, self.is_published, self.notice)
     }
 
     /// The state after one more result.
     pub fn after(&self, result: &Result<(), String>, Limits { fall, rise }: Limits) -> State {
         let streak = self.streak.saturating_add(1);
-        let (is_down, streak, notice) = match result {
+        let mut next = match result {
             // Keep the first reason, because each change of the attribute would start the scheduler.
-            Err(_) if self.is_down => (true, 0, self.notice.clone()),
-            Err(reason) if streak >= fall => (true, 0, format!("{fall}/{fall} {reason}")),
-            Err(reason) => (false, streak, format!("{streak}/{fall} {reason}")),
-            Ok(()) if self.is_down && streak < rise => (true, streak, self.notice.clone()),
-            Ok(()) => (false, 0, String::new()),
+            Err(_) if self.is_down => State { streak: 0, ..self.clone() },
+            Err(reason) if streak >= fall => {
+                State { is_down: true, notice: format!("{fall}/{fall} {reason}"), ..State::default() }
+            }
+            Err(reason) => State { streak, notice: format!("{streak}/{fall} {reason}"), ..State::default() },
+            Ok(()) if self.is_down && streak < rise => State { streak, ..self.clone() },
+            Ok(()) => State::default(),
         };
-        let is_published = self.is_published && (is_down, &notice) == (self.is_down, &self.notice);
-        State { is_down, streak, notice, is_published }
+        next.is_published = self.is_published && next.is_down == self.is_down && next.notice == self.notice;
+        next
     }
 }
 
@@ -58,15 +63,17 @@ impl State {
 mod tests {
     use super::*;
 
-    /// `x` is a failure. Returns `D` for each result after which the check is down.
+    /// Takes one character for each result, `x` for a failure and `.` for a pass. Returns `D` for each result after
+    /// which the check is down, and `.` for the others.
     fn downs(results: &str) -> String {
         let mut state = State::default();
-        let next = |result| {
+        let mut downs = String::new();
+        for result in results.chars() {
             let result = if result == 'x' { Err("no answer".to_owned()) } else { Ok(()) };
-            state = State::parse(&state.after(&result, Limits { fall: 3, rise: 2 }).text());
-            if state.is_down { 'D' } else { '.' }
-        };
-        results.chars().map(next).collect()
+            state = State::parse(&state.after(&result, Limits { fall: 3, rise: 2 }).to_text());
+            downs.push(if state.is_down { 'D' } else { '.' });
+        }
+        downs
     }
 
     #[test]
@@ -82,6 +89,10 @@ mod tests {
         assert_eq!(healthy.after(&Ok(()), limits), healthy);
         let failed = healthy.after(&Err("HTTP status 503".to_owned()), limits);
         assert_eq!((failed.notice.as_str(), failed.is_published), ("1/2 HTTP status 503", false));
+    }
+
+    #[test]
+    fn a_damaged_file_yields_the_default_state() {
         assert_eq!(State::parse("true many"), State::default());
     }
 }

@@ -5,98 +5,144 @@ use crate::http::{self, Trust};
 use crate::ocf::{Env, Failure};
 use std::io::Read;
 use std::net::TcpStream;
+use std::ops::Range;
 use std::time::Duration;
 use ureq::http::Uri;
 
 /// How much of a response body is searched for the expected text.
 const BODY_BYTES_MAX: u64 = 1 << 20;
+/// The host of a `port` if the parameter `host` is not set.
+pub const DEFAULT_HOST: &str = "127.0.0.1";
+const VALID_STATUSES: Range<u16> = 100..600;
+/// The statuses that pass if the parameter `status` is not set.
+const DEFAULT_STATUSES: Range<u16> = 200..400;
 
-/// The parameter that selects each kind, and those that only this kind takes.
-const KINDS: [(&str, &[&str]); 4] = [
-    ("url", &["status", "text", "host_header", "ca_file", "insecure"]),
-    ("port", &["host"]),
-    ("command", &["shell", "user"]),
-    ("interface", &[]),
+/// The parameters of one kind of target.
+struct TargetKind {
+    /// The parameter that selects this kind.
+    parameter: &'static str,
+    /// The further parameters that only this kind takes.
+    options: &'static [&'static str],
+    /// Builds the target from the value of `parameter`.
+    read: fn(&Env, &str) -> Result<Target, Failure>,
+}
+
+const KINDS: &[TargetKind] = &[
+    TargetKind {
+        parameter: "url",
+        options: &["status", "text", "host_header", "ca_file", "insecure"],
+        read: read_url,
+    },
+    TargetKind { parameter: "port", options: &["host"], read: read_port },
+    TargetKind { parameter: "command", options: &["shell", "user"], read: read_command },
+    TargetKind { parameter: "interface", options: &[], read: read_interface },
 ];
 
 #[derive(Debug, Clone)]
 pub enum Target {
     Url(Box<Request>),
-    Port(String, u16),
+    /// A TCP port that must accept a connection.
+    Port {
+        host: String,
+        port: u16,
+    },
     Command(CommandLine),
+    /// The name of a network interface that must have a carrier.
     Interface(String),
-}
-
-#[derive(Debug, Clone)]
-pub struct Request {
-    url: Uri,
-    /// The accepted statuses. If empty, 200 to 399 are accepted.
-    statuses: Vec<u16>,
-    text: Option<String>,
-    host_header: Option<String>,
-    trust: Trust,
 }
 
 impl Target {
     pub fn read(env: &Env) -> Result<Target, Failure> {
-        let given: Vec<_> = KINDS.iter().filter_map(|(kind, _)| Some((*kind, env.get(kind)?))).collect();
+        let given: Vec<_> = KINDS.iter().filter_map(|kind| Some((kind, env.get(kind.parameter)?))).collect();
         let [(kind, value)] = given[..] else {
             return Err(Failure::configured("a check needs exactly one of url, port, command and interface"));
         };
-        for (other, names) in KINDS.iter().filter(|(other, _)| *other != kind) {
-            if let Some(name) = names.iter().find(|name| env.get(name).is_some()) {
-                return Err(Failure::configured(format!("{name} applies only to a check with {other}")));
+        for other in KINDS.iter().filter(|other| other.parameter != kind.parameter) {
+            if let Some(option) = other.options.iter().find(|option| env.get(option).is_some()) {
+                let reason = format!("{option} applies only to a check with {}", other.parameter);
+                return Err(Failure::configured(reason));
             }
         }
-        if let Some(line) = CommandLine::read(env, "command")? {
-            return Ok(Target::Command(line));
-        }
-        match kind {
-            "url" => Request::read(env, value).map(|request| Target::Url(Box::new(request))),
-            "port" => match value.parse() {
-                Ok(port @ 1..) => Ok(Target::Port(env.get("host").unwrap_or("127.0.0.1").to_owned(), port)),
-                _ => Err(format!("port={value} is not a number from 1 to 65535")),
-            },
-            _ if value.contains('/') => Err(format!("interface={value} is not the name of an interface")),
-            _ => Ok(Target::Interface(value.to_owned())),
-        }
-        .map_err(Failure::configured)
+        (kind.read)(env, value)
     }
 
     /// Tests the target once. The error is visible to every user, so it contains no response body or command output.
     pub fn attempt(&self, timeout: Duration) -> Result<(), String> {
-        match self.clone() {
+        match self {
             Target::Url(request) => request.send(timeout),
-            // On a thread, because resolving a name has no timeout.
-            Target::Port(host, port) => {
-                child::with_timeout(timeout, move || TcpStream::connect((host.as_str(), port)))
-                    .ok_or_else(|| http::timeout_message(timeout))?
-                    .map(drop)
-                    .map_err(|error| format!("port {port}: {error}"))
-            }
+            Target::Port { host, port } => connect(host.clone(), *port, timeout),
             Target::Command(line) => line.run(timeout),
             Target::Interface(name) => match std::fs::read(format!("/sys/class/net/{name}/carrier")) {
-                Ok(state) if state.starts_with(b"1") => Ok(()),
+                Ok(carrier) if carrier.starts_with(b"1") => Ok(()),
                 _ => Err(format!("{name} is down, or has no carrier")),
             },
         }
     }
 }
 
+fn read_url(env: &Env, url: &str) -> Result<Target, Failure> {
+    let request = Request::read(env, url).map_err(Failure::configured)?;
+    Ok(Target::Url(Box::new(request)))
+}
+
+fn read_port(env: &Env, text: &str) -> Result<Target, Failure> {
+    let Ok(port @ 1..) = text.parse::<u16>() else {
+        return Err(Failure::configured(format!("port={text} is not a number from 1 to 65535")));
+    };
+    Ok(Target::Port { host: env.get("host").unwrap_or(DEFAULT_HOST).to_owned(), port })
+}
+
+fn read_command(env: &Env, text: &str) -> Result<Target, Failure> {
+    CommandLine::parse(env, "command", text).map(Target::Command)
+}
+
+fn read_interface(_: &Env, name: &str) -> Result<Target, Failure> {
+    // The name becomes part of a path in /sys.
+    if name.contains('/') {
+        return Err(Failure::configured(format!("interface={name} is not the name of an interface")));
+    }
+    Ok(Target::Interface(name.to_owned()))
+}
+
+fn connect(host: String, port: u16, timeout: Duration) -> Result<(), String> {
+    // On a thread, because resolving a name has no timeout.
+    match child::with_timeout(timeout, move || TcpStream::connect((host.as_str(), port))) {
+        Some(Ok(_)) => Ok(()),
+        Some(Err(error)) => Err(format!("port {port}: {error}")),
+        None => Err(http::timeout_message(timeout)),
+    }
+}
+
+/// An HTTP GET request, and the conditions that its response must meet.
+#[derive(Debug, Clone)]
+pub struct Request {
+    url: Uri,
+    /// The statuses that pass. If empty, `DEFAULT_STATUSES` do.
+    statuses: Vec<u16>,
+    /// A text that the body must contain.
+    text: Option<String>,
+    host_header: Option<String>,
+    trust: Trust,
+}
+
 impl Request {
     fn read(env: &Env, url: &str) -> Result<Request, String> {
-        let status = |text: &str| {
-            let code = text.trim().parse().ok().filter(|code| (100..600).contains(code));
-            code.ok_or_else(|| format!("'{text}' is not an HTTP status; write status=200 or status=200,401"))
-        };
         let statuses = env.get("status").into_iter().flat_map(|list| list.split(','));
         Ok(Request {
             url: http::parse_url(url)?,
-            statuses: statuses.map(status).collect::<Result<_, _>>()?,
+            statuses: statuses.map(parse_status).collect::<Result<_, _>>()?,
             text: env.get("text").map(str::to_owned),
             host_header: env.get("host_header").map(str::to_owned),
             trust: Trust::new(env.get("ca_file"), env.flag("insecure", false)),
         })
+    }
+
+    fn accepts(&self, status: u16) -> bool {
+        if self.statuses.is_empty() {
+            DEFAULT_STATUSES.contains(&status)
+        } else {
+            self.statuses.contains(&status)
+        }
     }
 
     fn send(&self, timeout: Duration) -> Result<(), String> {
@@ -105,19 +151,27 @@ impl Request {
         if let Some(host) = &self.host_header {
             request = request.header("Host", host);
         }
-        let mut response = request.call().map_err(|error| http::describe(error, timeout))?;
+        let mut response = request.call().map_err(|error| http::describe_error(error, timeout))?;
         let status = response.status().as_u16();
-        if !(self.statuses.contains(&status) || self.statuses.is_empty() && (200..400).contains(&status)) {
+        if !self.accepts(status) {
             return Err(format!("HTTP status {status}"));
         }
         let Some(text) = &self.text else { return Ok(()) };
         let mut body = Vec::new();
         let read = response.body_mut().as_reader().take(BODY_BYTES_MAX).read_to_end(&mut body);
-        match read {
-            _ if String::from_utf8_lossy(&body).contains(text) => Ok(()),
-            Ok(_) => Err("the answer lacks the expected text".to_owned()),
-            Err(error) => Err(http::describe(error.into(), timeout)),
+        // A read error does not matter once the text has arrived.
+        if String::from_utf8_lossy(&body).contains(text) {
+            return Ok(());
         }
+        read.map_err(|error| http::describe_error(error.into(), timeout))?;
+        Err("the answer lacks the expected text".to_owned())
+    }
+}
+
+fn parse_status(text: &str) -> Result<u16, String> {
+    match text.trim().parse::<u16>() {
+        Ok(status) if VALID_STATUSES.contains(&status) => Ok(status),
+        _ => Err(format!("'{text}' is not an HTTP status; write status=200 or status=200,401")),
     }
 }
 
@@ -127,6 +181,7 @@ mod tests {
     use std::io::Write;
     use std::net::TcpListener;
 
+    /// Checks the URL of a server that sends `response`.
     fn attempt(response: &'static str, extra_parameters: &[(&str, &str)]) -> Result<(), String> {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/health", server.local_addr().unwrap());
@@ -135,7 +190,7 @@ mod tests {
             assert!(client.read(&mut [0; 4096]).unwrap() > 0);
             client.write_all(response.as_bytes()).unwrap();
         });
-        Target::read(&Env::of(&[&[("url", url.as_str())], extra_parameters].concat()))
+        Target::read(&Env::from_parameters(&[&[("url", url.as_str())], extra_parameters].concat()))
             .unwrap()
             .attempt(Duration::from_secs(20))
     }
@@ -161,7 +216,7 @@ mod tests {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = server.local_addr().unwrap().port().to_string();
         let attempt = |name, value: &str, ms| {
-            Target::read(&Env::of(&[(name, value)])).unwrap().attempt(Duration::from_millis(ms))
+            Target::read(&Env::from_parameters(&[(name, value)])).unwrap().attempt(Duration::from_millis(ms))
         };
         assert_eq!(attempt("port", &port, 20_000), Ok(()));
         assert_eq!(
@@ -181,7 +236,7 @@ mod tests {
             (&[("port", "80"), ("text", "x")], "text applies only"),
             (&[("interface", "../x")], "name of an interface"),
         ] {
-            let reason = Target::read(&Env::of(given)).unwrap_err().reason;
+            let reason = Target::read(&Env::from_parameters(given)).unwrap_err().reason;
             assert!(reason.contains(word), "{reason}");
         }
     }

@@ -2,7 +2,7 @@
 
 pub const TEXT: &str = r#"<?xml version="1.0" ?>
 <resource-agent name="fence_rhapsody_lab" shortdesc="Fence agent for nodes of a rhapsody lab">
-<longdesc>Powers the nodes of a lab (rhapsody lab up) off and on. It asks the lab's supervisor over a socket that every node of the lab has; off means that all processes of the node are dead and its link is cut, and is reported only when confirmed.</longdesc>
+<longdesc>Powers the nodes of a lab (rhapsody lab up) off and on. It sends requests to the lab's supervisor, over a socket that every node of the lab can reach. A node is off when all its processes are dead and its link is cut. Success is reported only after the supervisor has confirmed it.</longdesc>
 <vendor-url></vendor-url>
 <parameters>
 	<parameter name="action" unique="0" required="1">

@@ -6,24 +6,28 @@ use std::io::{BufRead, BufReader, Read};
 /// The limit on options read from stdin.
 const STDIN_BYTES_MAX: u64 = 1 << 20;
 
+/// An option of the command line that takes a value.
+struct Flag {
+    /// Empty if there is no short form.
+    short: &'static str,
+    long: &'static str,
+    /// The option's name on stdin.
+    name: &'static str,
+}
+
+const FLAGS: &[Flag] = &[
+    Flag { short: "-o", long: "--action", name: "action" },
+    Flag { short: "-n", long: "--plug", name: "plug" },
+    Flag { short: "", long: "--socket", name: "socket" },
+    Flag { short: "", long: "--delay", name: "delay" },
+];
+
+/// The values of the options, by their names on stdin.
 #[derive(Debug, Default)]
 pub struct Options(BTreeMap<String, String>);
 
-pub const HELP: &str = "\
-usage: fence_rhapsody_lab [-o ACTION] [-n NODE] [--socket=PATH] [--delay=SECONDS]
-Without options they are read from stdin, one key=value a line: action, plug, socket, delay.
-Actions: reboot (default), off, on, status, list, list-status, monitor, validate-all, metadata
-";
-
-/// Each option's short flag, long flag and name on stdin.
-const FLAGS: &[(&str, &str, &str)] = &[
-    ("-o", "--action", "action"),
-    ("-n", "--plug", "plug"),
-    ("", "--socket", "socket"),
-    ("", "--delay", "delay"),
-];
-
 impl Options {
+    /// Reads the options from `args`, or from `stdin` if there are no arguments.
     pub fn read(args: &[String], stdin: impl Read) -> Result<Self, String> {
         let mut options = Options::default();
         if args.is_empty() {
@@ -34,8 +38,9 @@ impl Options {
         Ok(options)
     }
 
+    /// The value of an option. An empty one counts as absent.
     pub fn get(&self, name: &str) -> Option<&str> {
-        self.0.get(name).map(String::as_str).filter(|v| !v.is_empty())
+        self.0.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
     pub fn action(&self) -> &str {
@@ -53,7 +58,7 @@ impl Options {
     /// Reads `key=value` lines. Unknown names are not an error, because the cluster adds its own.
     fn parse_stdin(&mut self, stdin: impl Read) -> Result<(), String> {
         for line in BufReader::new(stdin.take(STDIN_BYTES_MAX)).lines() {
-            let line = line.map_err(|e| format!("cannot read the options from stdin: {e}"))?;
+            let line = line.map_err(|error| format!("cannot read the options from stdin: {error}"))?;
             let line = line.trim();
             if line.is_empty() || line.starts_with('#') {
                 continue;
@@ -65,7 +70,7 @@ impl Options {
                 "option" => "action", // the legacy name
                 name => name,
             };
-            self.0.insert(name.to_owned(), value.trim().to_owned());
+            self.set(name, value.trim());
         }
         Ok(())
     }
@@ -76,24 +81,25 @@ impl Options {
             match arg.as_str() {
                 "-h" | "--help" => self.set("action", "help"),
                 "-V" | "--version" => self.set("action", "version"),
+                // Accepted as other fence agents do, but there is nothing more to print.
                 "-v" | "--verbose" => {}
-                _ => {
-                    let (flag, value) = match arg.split_once('=') {
-                        Some((flag, value)) => (flag, Some(value)),
-                        None => (arg.as_str(), None),
-                    };
-                    let known = FLAGS.iter().find(|(short, long, _)| flag == *short || flag == *long);
-                    let Some((.., name)) = known else {
-                        return Err(format!("unknown option {arg}; see --help"));
-                    };
-                    let value = match value {
-                        Some(value) => value,
-                        None => args.next().ok_or_else(|| format!("{arg} needs a value"))?,
-                    };
-                    self.set(name, value);
-                }
+                _ => self.parse_flag(arg, &mut args)?,
             }
         }
+        Ok(())
+    }
+
+    /// Parses `FLAG=VALUE`, or a `FLAG` whose value is the next of the `remaining` arguments.
+    fn parse_flag(&mut self, arg: &str, remaining: &mut std::slice::Iter<'_, String>) -> Result<(), String> {
+        let (spelling, attached_value) = match arg.split_once('=') {
+            Some((spelling, value)) => (spelling, Some(value)),
+            None => (arg, None),
+        };
+        let Some(flag) = FLAGS.iter().find(|flag| spelling == flag.short || spelling == flag.long) else {
+            return Err(format!("unknown option {arg}; see --help"));
+        };
+        let value = attached_value.or_else(|| remaining.next().map(String::as_str));
+        self.set(flag.name, value.ok_or_else(|| format!("{arg} needs a value"))?);
         Ok(())
     }
 
@@ -116,14 +122,18 @@ mod tests {
             assert_eq!(options.action(), "off");
             assert_eq!(options.plug(), Ok("n2"));
         }
-        let none = Options::read(&[], std::io::empty()).unwrap();
-        assert_eq!(none.action(), "reboot");
-        assert!(none.plug().is_err());
+    }
+
+    #[test]
+    fn the_action_has_a_default_but_the_plug_has_none() {
+        let options = Options::read(&[], std::io::empty()).unwrap();
+        assert_eq!(options.action(), "reboot");
+        assert!(options.plug().is_err());
     }
 
     #[test]
     fn bad_options_are_named() {
-        let read = |w: &str| Options::read(&[w.to_owned()], std::io::empty()).unwrap_err();
+        let read = |arg: &str| Options::read(&[arg.to_owned()], std::io::empty()).unwrap_err();
         assert!(read("--fly").contains("--fly"));
         assert!(read("-o").contains("value"));
         assert!(Options::read(&[], "nonsense".as_bytes()).is_err());

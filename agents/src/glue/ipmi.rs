@@ -1,76 +1,65 @@
 //! `external/ipmi`: translates cluster-glue's parameters and runs `fence_ipmilan`.
 
+use super::Plugin;
 use super::metadata::Parameter;
-use super::{FAILED, Plugin, unsupported_action};
+use crate::fence::api::{FAILED, Outcome};
 use crate::fence::options::Options;
 use std::io::Write;
 use std::process::{Command, Stdio};
 
 pub const PLUGIN: Plugin = Plugin {
     name: "external/ipmi",
-    description: "A management board; the same as stonith:fence_ipmilan, whose parameters are called otherwise",
+    description: "Fences through a BMC with IPMI; stonith:fence_ipmilan with cluster-glue's parameter names",
     parameters: &[
-        Parameter { name: "hostname", required: true, description: "The machine that it switches" },
-        Parameter { name: "ipaddr", required: true, description: "Address of the board (fence_ipmilan: ip)" },
-        Parameter {
-            name: "userid",
-            required: true,
-            description: "User of the board (fence_ipmilan: username)",
-        },
-        Parameter {
-            name: "passwd",
-            required: true,
-            description: "The user's password (fence_ipmilan: password)",
-        },
-        Parameter {
-            name: "interface",
-            required: false,
-            description: "lan or lanplus (fence_ipmilan: lanplus=1)",
-        },
-        Parameter { name: "ipport", required: false, description: "Port of the board" },
-        Parameter { name: "priv", required: false, description: "Privilege level (fence_ipmilan: privlvl)" },
-        Parameter {
-            name: "ipmitool",
-            required: false,
-            description: "Path of ipmitool (fence_ipmilan: ipmitool_path)",
-        },
+        Parameter::required("hostname", "The machine that this device fences"),
+        Parameter::required("ipaddr", "Address of the BMC (fence_ipmilan: ip)"),
+        Parameter::required("userid", "User of the BMC (fence_ipmilan: username)"),
+        Parameter::required("passwd", "The user's password (fence_ipmilan: password)"),
+        Parameter::optional("interface", "lan or lanplus (fence_ipmilan: lanplus=1)"),
+        Parameter::optional("ipport", "Port of the BMC"),
+        Parameter::optional("priv", "Privilege level (fence_ipmilan: privlvl)"),
+        Parameter::optional("ipmitool", "Path of ipmitool (fence_ipmilan: ipmitool_path)"),
     ],
-    hosts: "hostname",
+    hosts_parameter: Some("hostname"),
     perform,
 };
 
 const AGENT: &str = "/usr/sbin/fence_ipmilan";
 
-fn perform(action: &str, options: &Options) -> Result<u8, String> {
+/// The parameters whose values are passed on unchanged: cluster-glue's name, and that of `fence_ipmilan`.
+const TRANSLATIONS: [(&str, &str); 6] = [
+    ("ipaddr", "ip"),
+    ("userid", "username"),
+    ("passwd", "password"),
+    ("ipport", "ipport"),
+    ("priv", "privlvl"),
+    ("ipmitool", "ipmitool_path"),
+];
+
+fn perform(action: &str, options: &Options) -> Outcome {
     if !matches!(action, "on" | "off" | "reboot" | "status" | "monitor") {
-        return Err(unsupported_action(&PLUGIN, action));
+        return Err(PLUGIN.unsupported(action));
     }
-    let missing = |error| {
+    let mut agent = Command::new(AGENT).stdin(Stdio::piped()).spawn().map_err(|error| {
         format!(
-            "external/ipmi needs {AGENT}, which cannot be run: {error}; install fence-agents (fence-agents-ipmilan)"
+            "external/ipmi needs {AGENT}, which cannot be run: {error}; \
+             install fence-agents (fence-agents-ipmilan)"
         )
-    };
-    let mut agent = Command::new(AGENT).stdin(Stdio::piped()).spawn().map_err(missing)?;
+    })?;
     if let Some(mut stdin) = agent.stdin.take() {
         // Ignore a broken pipe: if the agent exits early, its exit code reports the error.
         let _ = stdin.write_all(ipmilan_input(action, options).as_bytes());
     }
-    let status = agent.wait().map_err(|error| format!("{AGENT} does not end: {error}"))?;
+    let status = agent.wait().map_err(|error| format!("cannot wait for {AGENT}: {error}"))?;
     Ok(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(FAILED))
 }
 
+/// The `key=value` lines for the stdin of `fence_ipmilan`.
 fn ipmilan_input(action: &str, options: &Options) -> String {
     let mut text = format!("action={action}\n");
-    for (old, new) in [
-        ("ipaddr", "ip"),
-        ("userid", "username"),
-        ("passwd", "password"),
-        ("ipport", "ipport"),
-        ("priv", "privlvl"),
-        ("ipmitool", "ipmitool_path"),
-    ] {
-        if let Some(value) = options.get(old) {
-            text += &format!("{new}={value}\n");
+    for (glue_name, ipmilan_name) in TRANSLATIONS {
+        if let Some(value) = options.get(glue_name) {
+            text += &format!("{ipmilan_name}={value}\n");
         }
     }
     if options.get("interface") == Some("lanplus") {
@@ -79,10 +68,16 @@ fn ipmilan_input(action: &str, options: &Options) -> String {
     text
 }
 
-#[test]
-fn parameters_are_translated_for_fence_ipmilan() {
-    let old = "ipaddr=192.0.2.9\nuserid=admin\npasswd=a=b\ninterface=lanplus\nhostname=n2\nnodename=n2\n";
-    let options = Options::read(&[], old.as_bytes()).unwrap();
-    let new = "action=off\nip=192.0.2.9\nusername=admin\npassword=a=b\nlanplus=1\n";
-    assert_eq!(ipmilan_input("off", &options), new);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parameters_are_translated_for_fence_ipmilan() {
+        let given =
+            "ipaddr=192.0.2.9\nuserid=admin\npasswd=a=b\ninterface=lanplus\nhostname=n2\nnodename=n2\n";
+        let options = Options::read(&[], given.as_bytes()).unwrap();
+        let expected = "action=off\nip=192.0.2.9\nusername=admin\npassword=a=b\nlanplus=1\n";
+        assert_eq!(ipmilan_input("off", &options), expected);
+    }
 }

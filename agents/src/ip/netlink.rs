@@ -3,6 +3,7 @@
 //! Requests are sent one at a time on one socket, and each response is read to its end. Nothing is cached, because the
 //! agent runs for milliseconds and must see the current state.
 
+use std::cmp::Reverse;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -18,14 +19,22 @@ use netlink_packet_route::route::{RouteAddress, RouteAttribute, RouteHeader, Rou
 use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_ROUTE};
 
+use super::raw::Mac;
+
 /// The size of `struct nlmsghdr`.
 const HEADER_BYTES: usize = 16;
+/// Messages in a datagram begin at multiples of this many bytes.
+const MESSAGE_ALIGNMENT: usize = 4;
+/// The lifetime of an address that never expires.
+const LIFETIME_FOREVER: u32 = u32::MAX;
 
 pub struct Netlink {
     socket: Socket,
+    /// The sequence number of the last request.
     sequence: u32,
 }
 
+/// A network interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Link {
     pub index: u32,
@@ -36,24 +45,26 @@ pub struct Link {
     pub loopback: bool,
     pub infiniband: bool,
     /// The hardware address, if it has six bytes as on Ethernet.
-    pub mac: Option<[u8; 6]>,
+    pub mac: Option<Mac>,
 }
 
 /// An address that is configured on an interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AssignedAddress {
-    pub index: u32,
+    pub link_index: u32,
     pub ip: IpAddr,
     pub prefix: u8,
     pub label: Option<String>,
+    /// Duplicate address detection has not confirmed the address, so it cannot be used.
     pub tentative: bool,
+    /// Duplicate address detection has found the address on another host.
     pub dad_failed: bool,
 }
 
 /// A unicast route of the main table with its outgoing interface.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Route {
-    pub index: u32,
+    pub link_index: u32,
     pub prefix: u8,
     pub metric: u32,
     /// Whether the route has no gateway.
@@ -63,12 +74,14 @@ pub struct Route {
 /// The arguments of [`Netlink::add_address`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewAddress {
-    pub index: u32,
+    pub link_index: u32,
     pub ip: IpAddr,
     pub prefix: u8,
     pub broadcast: Option<Ipv4Addr>,
     pub label: Option<String>,
+    /// Skip duplicate address detection.
     pub no_dad: bool,
+    /// Add no route to the address's network.
     pub no_prefix_route: bool,
     /// The preferred lifetime in seconds. `None` means forever.
     pub preferred_s: Option<u32>,
@@ -78,6 +91,7 @@ impl Netlink {
     pub fn open() -> io::Result<Self> {
         let mut socket = Socket::new(NETLINK_ROUTE)?;
         socket.bind_auto()?;
+        // Port 0 is the kernel.
         socket.connect(&SocketAddr::new(0, 0))?;
         Ok(Netlink { socket, sequence: 0 })
     }
@@ -89,12 +103,12 @@ impl Netlink {
         let responses = self.request(RouteNetlinkMessage::GetRoute(query), NLM_F_DUMP)?;
         let mut routes: Vec<Route> = responses
             .into_iter()
-            .filter_map(|m| match m {
-                RouteNetlinkMessage::NewRoute(r) => matching_route(&r, ip),
+            .filter_map(|response| match response {
+                RouteNetlinkMessage::NewRoute(route) => matching_route(&route, ip),
                 _ => None,
             })
             .collect();
-        routes.sort_by_key(|r| (std::cmp::Reverse(r.prefix), !r.direct, r.metric, r.index));
+        routes.sort_by_key(|route| (Reverse(route.prefix), !route.direct, route.metric, route.link_index));
         Ok(routes)
     }
 
@@ -105,8 +119,8 @@ impl Netlink {
         let responses = self.request(RouteNetlinkMessage::GetAddress(query), NLM_F_DUMP)?;
         Ok(responses
             .into_iter()
-            .filter_map(|m| match m {
-                RouteNetlinkMessage::NewAddress(a) => parse_address(&a),
+            .filter_map(|response| match response {
+                RouteNetlinkMessage::NewAddress(address) => parse_address(&address),
                 _ => None,
             })
             .filter(|address| address.ip == ip)
@@ -116,25 +130,24 @@ impl Netlink {
     pub fn link_by_name(&mut self, name: &str) -> io::Result<Option<Link>> {
         let mut query = LinkMessage::default();
         query.attributes.push(LinkAttribute::IfName(name.to_owned()));
-        self.link(query)
+        self.get_link(query)
     }
 
     pub fn link_by_index(&mut self, index: u32) -> io::Result<Option<Link>> {
         let mut query = LinkMessage::default();
         query.header.index = index;
-        self.link(query)
+        self.get_link(query)
     }
 
-    fn link(&mut self, query: LinkMessage) -> io::Result<Option<Link>> {
+    fn get_link(&mut self, query: LinkMessage) -> io::Result<Option<Link>> {
         match self.request(RouteNetlinkMessage::GetLink(query), NLM_F_ACK) {
-            Ok(responses) => Ok(responses.into_iter().find_map(|m| match m {
-                RouteNetlinkMessage::NewLink(l) => Some(parse_link(&l)),
+            Ok(responses) => Ok(responses.into_iter().find_map(|response| match response {
+                RouteNetlinkMessage::NewLink(link) => Some(parse_link(&link)),
                 _ => None,
             })),
-            Err(e) if e.raw_os_error() == Some(libc::ENODEV) => Ok(None),
             // The kernel returns `ERANGE` for a name that is too long to exist.
-            Err(e) if e.raw_os_error() == Some(libc::ERANGE) => Ok(None),
-            Err(e) => Err(e),
+            Err(error) if matches!(error.raw_os_error(), Some(libc::ENODEV | libc::ERANGE)) => Ok(None),
+            Err(error) => Err(error),
         }
     }
 
@@ -147,11 +160,12 @@ impl Netlink {
         Ok(())
     }
 
+    /// Adds an address. Succeeds if it is already there.
     pub fn add_address(&mut self, new: &NewAddress) -> io::Result<()> {
         let mut message = AddressMessage::default();
         message.header.family = family(new.ip);
         message.header.prefix_len = new.prefix;
-        message.header.index = new.index;
+        message.header.index = new.link_index;
         message.header.scope = AddressScope::Universe;
         message.attributes.push(AddressAttribute::Local(new.ip));
         message.attributes.push(AddressAttribute::Address(new.ip));
@@ -170,11 +184,13 @@ impl Netlink {
         if let Some(preferred) = new.preferred_s {
             let mut info = CacheInfo::default();
             info.ifa_preferred = preferred;
-            info.ifa_valid = u32::MAX;
+            info.ifa_valid = LIFETIME_FOREVER;
             message.attributes.push(AddressAttribute::CacheInfo(info));
         }
-        self.request(RouteNetlinkMessage::NewAddress(message), NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL)?;
-        Ok(())
+        match self.request(RouteNetlinkMessage::NewAddress(message), NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL) {
+            Err(error) if error.raw_os_error() == Some(libc::EEXIST) => Ok(()),
+            result => result.map(drop),
+        }
     }
 
     /// Removes an address. Succeeds if it is already gone.
@@ -182,16 +198,38 @@ impl Netlink {
         let mut message = AddressMessage::default();
         message.header.family = family(assigned.ip);
         message.header.prefix_len = assigned.prefix;
-        message.header.index = assigned.index;
+        message.header.index = assigned.link_index;
         message.attributes.push(AddressAttribute::Local(assigned.ip));
         match self.request(RouteNetlinkMessage::DelAddress(message), NLM_F_ACK) {
-            Err(e) if !matches!(e.raw_os_error(), Some(libc::EADDRNOTAVAIL) | Some(libc::ENODEV)) => Err(e),
-            _ => Ok(()),
+            Err(error) if matches!(error.raw_os_error(), Some(libc::EADDRNOTAVAIL | libc::ENODEV)) => Ok(()),
+            result => result.map(drop),
         }
     }
 
     /// Sends one message, and collects the responses up to the end of the dump or the acknowledgement.
     fn request(&mut self, message: RouteNetlinkMessage, flags: u16) -> io::Result<Vec<RouteNetlinkMessage>> {
+        self.send(message, flags)?;
+        let mut responses = Vec::new();
+        loop {
+            let (datagram, _) = self.socket.recv_from_full()?;
+            for response in
+                messages(&datagram).filter(|response| response.header.sequence_number == self.sequence)
+            {
+                match response.payload {
+                    NetlinkPayload::Done(_) => return Ok(responses),
+                    NetlinkPayload::Error(error) => match error.code {
+                        // An error message without a code is the acknowledgement.
+                        None => return Ok(responses),
+                        Some(code) => return Err(io::Error::from_raw_os_error(code.get().abs())),
+                    },
+                    NetlinkPayload::InnerMessage(message) => responses.push(message),
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    fn send(&mut self, message: RouteNetlinkMessage, flags: u16) -> io::Result<()> {
         self.sequence += 1;
         let mut header = NetlinkHeader::default();
         header.flags = NLM_F_REQUEST | flags;
@@ -201,91 +239,76 @@ impl Netlink {
         let mut bytes = vec![0; packet.buffer_len()];
         packet.serialize(&mut bytes);
         self.socket.send(&bytes, 0)?;
-
-        let mut responses = Vec::new();
-        loop {
-            let (datagram, _) = self.socket.recv_from_full()?;
-            let mut rest = &datagram[..];
-            while rest.len() >= HEADER_BYTES {
-                let Ok(response) = NetlinkMessage::<RouteNetlinkMessage>::deserialize(rest) else {
-                    // An attribute that our library cannot read: skip that message only.
-                    let length = u32::from_ne_bytes([rest[0], rest[1], rest[2], rest[3]]);
-                    rest = skip_message(rest, length as usize);
-                    continue;
-                };
-                rest = skip_message(rest, response.header.length as usize);
-                if response.header.sequence_number != self.sequence {
-                    continue;
-                }
-                match response.payload {
-                    NetlinkPayload::Done(_) => return Ok(responses),
-                    NetlinkPayload::Error(e) => match e.code {
-                        None => return Ok(responses),
-                        Some(code) => return Err(io::Error::from_raw_os_error(code.get().abs())),
-                    },
-                    NetlinkPayload::InnerMessage(m) => responses.push(m),
-                    _ => {}
-                }
-            }
-        }
+        Ok(())
     }
 }
 
-/// Skips to the next message in a datagram. Lengths are padded to a multiple of four.
-fn skip_message(rest: &[u8], length: usize) -> &[u8] {
-    let step = length.max(HEADER_BYTES).next_multiple_of(4);
-    rest.get(step..).unwrap_or_default()
+/// The messages in a datagram. One with an attribute that our library cannot read is skipped.
+fn messages(datagram: &[u8]) -> impl Iterator<Item = NetlinkMessage<RouteNetlinkMessage>> {
+    std::iter::successors(Some(datagram), |&rest| skip_message(rest))
+        .take_while(|rest| rest.len() >= HEADER_BYTES)
+        .filter_map(|rest| NetlinkMessage::<RouteNetlinkMessage>::deserialize(rest).ok())
 }
 
-pub fn family(ip: IpAddr) -> AddressFamily {
+/// The bytes after the first message, whose header begins with its length.
+fn skip_message(bytes: &[u8]) -> Option<&[u8]> {
+    let length = u32::from_ne_bytes(*bytes.first_chunk::<4>()?) as usize;
+    bytes.get(length.max(HEADER_BYTES).next_multiple_of(MESSAGE_ALIGNMENT)..)
+}
+
+fn family(ip: IpAddr) -> AddressFamily {
     match ip {
         IpAddr::V4(_) => AddressFamily::Inet,
         IpAddr::V6(_) => AddressFamily::Inet6,
     }
 }
 
+/// Parses a route; `None` unless it is a unicast route of the main table that leads to `ip` through one interface.
 fn matching_route(message: &RouteMessage, ip: IpAddr) -> Option<Route> {
     let header = &message.header;
     if header.kind != RouteType::Unicast {
         return None;
     }
     let mut table = u32::from(header.table);
-    let (mut index, mut destination, mut metric, mut direct) = (None, None, 0, true);
+    let mut link_index = None;
+    let mut destination = None;
+    let mut metric = 0;
+    let mut direct = true;
     for attribute in &message.attributes {
         match attribute {
-            RouteAttribute::Table(t) => table = *t,
-            RouteAttribute::Oif(i) => index = Some(*i),
-            RouteAttribute::Priority(p) => metric = *p,
+            RouteAttribute::Table(id) => table = *id,
+            RouteAttribute::Oif(index) => link_index = Some(*index),
+            RouteAttribute::Priority(priority) => metric = *priority,
             RouteAttribute::Gateway(_) | RouteAttribute::Via(_) => direct = false,
-            RouteAttribute::Destination(RouteAddress::Inet(a)) => {
-                destination = Some(IpAddr::V4(*a));
+            RouteAttribute::Destination(RouteAddress::Inet(network)) => {
+                destination = Some(IpAddr::V4(*network))
             }
-            RouteAttribute::Destination(RouteAddress::Inet6(a)) => {
-                destination = Some(IpAddr::V6(*a));
+            RouteAttribute::Destination(RouteAddress::Inet6(network)) => {
+                destination = Some(IpAddr::V6(*network))
             }
             _ => {}
         }
     }
     let prefix = header.destination_prefix_length;
-    let matches = match destination {
+    let leads_to_ip = match destination {
+        // The default route has no destination.
         None => prefix == 0,
-        Some(net) => same_network(net, ip, prefix),
+        Some(network) => same_network(network, ip, prefix),
     };
-    (table == u32::from(RouteHeader::RT_TABLE_MAIN) && matches).then_some(Route {
-        index: index?,
-        prefix,
-        metric,
-        direct,
-    })
+    if table != u32::from(RouteHeader::RT_TABLE_MAIN) || !leads_to_ip {
+        return None;
+    }
+    Some(Route { link_index: link_index?, prefix, metric, direct })
 }
 
-pub fn same_network(a: IpAddr, b: IpAddr, prefix: u8) -> bool {
-    let bits = |ip| match ip {
-        IpAddr::V4(a) => (u128::from(u32::from(a)) << 96, 32),
-        IpAddr::V6(a) => (u128::from(a), 128),
+/// Whether two addresses are of one family, and agree in their first `prefix` bits.
+fn same_network(a: IpAddr, b: IpAddr, prefix: u8) -> bool {
+    let (equal_bits, all_bits) = match (a, b) {
+        (IpAddr::V4(a), IpAddr::V4(b)) => ((a.to_bits() ^ b.to_bits()).leading_zeros(), u32::BITS),
+        (IpAddr::V6(a), IpAddr::V6(b)) => ((a.to_bits() ^ b.to_bits()).leading_zeros(), u128::BITS),
+        _ => return false,
     };
-    let ((a, width_a), (b, width_b)) = (bits(a), bits(b));
-    width_a == width_b && (prefix == 0 || (a ^ b) >> (128 - u32::from(prefix.min(width_a))) == 0)
+    equal_bits >= u32::from(prefix).min(all_bits)
 }
 
 pub fn parse_address(message: &AddressMessage) -> Option<AssignedAddress> {
@@ -293,15 +316,16 @@ pub fn parse_address(message: &AddressMessage) -> Option<AssignedAddress> {
     let (mut address, mut local, mut label) = (None, None, None);
     for attribute in &message.attributes {
         match attribute {
-            AddressAttribute::Address(a) => address = Some(*a),
-            AddressAttribute::Local(a) => local = Some(*a),
-            AddressAttribute::Label(l) => label = Some(l.clone()),
-            AddressAttribute::Flags(f) => flags = *f,
+            AddressAttribute::Address(ip) => address = Some(*ip),
+            AddressAttribute::Local(ip) => local = Some(*ip),
+            AddressAttribute::Label(text) => label = Some(text.clone()),
+            // The header has room for only the lowest eight flags.
+            AddressAttribute::Flags(all_flags) => flags = *all_flags,
             _ => {}
         }
     }
     Some(AssignedAddress {
-        index: message.header.index,
+        link_index: message.header.index,
         // On point-to-point links `address` is the other end; `local` is ours.
         ip: local.or(address)?,
         prefix: message.header.prefix_len,
@@ -338,7 +362,7 @@ mod tests {
 
     #[test]
     fn networks_compare_by_prefix() {
-        let same = |a: &str, b: &str, p| same_network(a.parse().unwrap(), b.parse().unwrap(), p);
+        let same = |a: &str, b: &str, prefix| same_network(a.parse().unwrap(), b.parse().unwrap(), prefix);
         assert!(same("10.77.0.1", "10.77.0.200", 24));
         assert!(!same("10.77.0.1", "10.77.1.200", 24));
         assert!(same("10.77.0.1", "192.0.2.1", 0));

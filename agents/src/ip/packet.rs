@@ -1,23 +1,44 @@
-//! Gratuitous ARP and unsolicited neighbour advertisements as bytes (RFC 826, 5227, 4861).
+//! Builds and sends gratuitous ARP packets, ARP probes and unsolicited neighbour advertisements (RFC 826, 5227, 4861).
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::ops::Range;
+use std::os::fd::OwnedFd;
+use std::time::{Duration, Instant};
 
 use super::netlink::Link;
-use super::raw::PacketSocket;
+use super::raw::{self, Mac, PacketSocket};
 
 const ETH_ARP: u16 = 0x0806;
 const ETH_IPV6: u16 = 0x86dd;
+const BROADCAST: Mac = [0xff; 6];
+const UNKNOWN_MAC: Mac = [0; 6];
+
 /// The start of an ARP packet: hardware type Ethernet, protocol IPv4, and the lengths of their addresses.
 const ARP_ETHERNET_IPV4: [u8; 6] = [0, 1, 8, 0, 6, 4];
+// The positions of the other fields in such a packet.
+const ARP_OPERATION: Range<usize> = 6..8;
+const ARP_SENDER_MAC: Range<usize> = 8..14;
+const ARP_SENDER_IP: Range<usize> = 14..18;
+const ARP_TARGET_MAC: Range<usize> = 18..24;
+const ARP_TARGET_IP: Range<usize> = 24..28;
+const ARP_BYTES: usize = 28;
+
+// The IPv6 multicast group of all nodes on the link, and its Ethernet address.
+const ALL_NODES: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
+const ALL_NODES_MAC: Mac = [0x33, 0x33, 0, 0, 0, 1];
+const IPV6_HEADER_BYTES: usize = 40;
+/// The position of the source and destination addresses in an IPv6 header.
+const IPV6_ADDRESSES: Range<usize> = 8..40;
 const NEXT_HEADER_ICMPV6: u8 = 58;
+/// A neighbour advertisement with one option, the link-layer address.
+const ADVERTISEMENT_BYTES: usize = 32;
 // Flags of a neighbour advertisement.
 const ROUTER: u8 = 0x80;
 const OVERRIDE: u8 = 0x20;
-const BROADCAST: [u8; 6] = [0xff; 6];
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Arp {
+#[derive(Clone, Copy)]
+enum ArpOperation {
     Request = 1,
     Reply = 2,
 }
@@ -26,24 +47,23 @@ pub enum Arp {
 pub struct Announcer {
     socket: PacketSocket,
     ip: IpAddr,
-    mac: [u8; 6],
-    router: bool,
+    mac: Mac,
+    /// Whether the address is IPv6, and the interface forwards such packets.
+    is_router: bool,
 }
 
 impl Announcer {
-    pub fn open(link: &Link, ip: IpAddr, mac: [u8; 6]) -> io::Result<Self> {
+    pub fn open(link: &Link, ip: IpAddr, mac: Mac) -> io::Result<Self> {
         let protocol = match ip {
             IpAddr::V4(_) => ETH_ARP,
             IpAddr::V6(_) => ETH_IPV6,
         };
-        let forwarding =
-            || std::fs::read_to_string(format!("/proc/sys/net/ipv6/conf/{}/forwarding", link.name));
-        let router = ip.is_ipv6() && forwarding().is_ok_and(|value| value.trim() != "0");
-        Ok(Announcer { socket: PacketSocket::sender(link.index, protocol)?, ip, mac, router })
+        let is_router = ip.is_ipv6() && forwards_ipv6(link);
+        Ok(Announcer { socket: PacketSocket::sender(link.index, protocol)?, ip, mac, is_router })
     }
 
     /// Returns the socket, to be passed to a process that keeps it open.
-    pub fn into_fd(self) -> std::os::fd::OwnedFd {
+    pub fn into_fd(self) -> OwnedFd {
         self.socket.into_fd()
     }
 
@@ -52,39 +72,54 @@ impl Announcer {
     pub fn announce(&self) -> io::Result<()> {
         match self.ip {
             IpAddr::V4(ip) => {
-                for kind in [Arp::Request, Arp::Reply] {
-                    let frame = arp(kind, self.mac, ip, BROADCAST, ip);
-                    self.socket.send(BROADCAST, &frame)?;
+                for operation in [ArpOperation::Request, ArpOperation::Reply] {
+                    self.socket.send(BROADCAST, &arp_packet(operation, self.mac, ip, BROADCAST, ip))?;
                 }
                 Ok(())
             }
-            // All nodes, ff02::1, is 33:33:00:00:00:01 on Ethernet.
-            IpAddr::V6(ip) => {
-                self.socket.send([0x33, 0x33, 0, 0, 0, 1], &advertisement(self.mac, ip, self.router))
-            }
+            IpAddr::V6(ip) => self.socket.send(ALL_NODES_MAC, &advertisement(self.mac, ip, self.is_router)),
         }
     }
+}
+
+fn forwards_ipv6(link: &Link) -> bool {
+    let setting = std::fs::read_to_string(format!("/proc/sys/net/ipv6/conf/{}/forwarding", link.name));
+    setting.is_ok_and(|value| value.trim() != "0")
 }
 
 /// Probes whether another host has `ip` (RFC 5227). A probe has no sender address, so it changes no ARP cache.
 pub struct Prober {
     socket: PacketSocket,
     ip: Ipv4Addr,
-    mac: [u8; 6],
+    mac: Mac,
 }
 
 impl Prober {
-    pub fn open(index: u32, ip: Ipv4Addr, mac: [u8; 6]) -> io::Result<Self> {
-        Ok(Prober { socket: PacketSocket::receiver(index, ETH_ARP)?, ip, mac })
+    pub fn open(link_index: u32, ip: Ipv4Addr, mac: Mac) -> io::Result<Self> {
+        Ok(Prober { socket: PacketSocket::receiver(link_index, ETH_ARP)?, ip, mac })
     }
 
     pub fn send_probe(&self) -> io::Result<()> {
-        let frame = arp(Arp::Request, self.mac, Ipv4Addr::UNSPECIFIED, [0; 6], self.ip);
-        self.socket.send(BROADCAST, &frame)
+        let packet = arp_packet(ArpOperation::Request, self.mac, Ipv4Addr::UNSPECIFIED, UNKNOWN_MAC, self.ip);
+        self.socket.send(BROADCAST, &packet)
     }
 
-    /// Returns the MAC address of another owner of the address, if one has replied so far.
-    pub fn read_owner(&self) -> Option<[u8; 6]> {
+    /// Returns the MAC address of another host that claims the address within `timeout`.
+    pub fn wait_for_owner(&self, timeout: Duration) -> Option<Mac> {
+        let deadline = Instant::now() + timeout;
+        while let remaining = deadline.saturating_duration_since(Instant::now())
+            && !remaining.is_zero()
+        {
+            raw::wait_readable(self.socket.fd(), Some(remaining));
+            if let Some(mac) = self.read_owner() {
+                return Some(mac);
+            }
+        }
+        None
+    }
+
+    /// Reads the packets that have arrived, up to one in which another host claims the address.
+    fn read_owner(&self) -> Option<Mac> {
         let mut buffer = [0; 128];
         while let Ok(length) = self.socket.receive(&mut buffer) {
             if let Some(mac) = owner(&buffer[..length], self.ip)
@@ -95,85 +130,95 @@ impl Prober {
         }
         None
     }
-
-    pub fn fd(&self) -> &std::os::fd::OwnedFd {
-        self.socket.fd()
-    }
 }
 
-fn arp(kind: Arp, mac: [u8; 6], sender: Ipv4Addr, target_mac: [u8; 6], target: Ipv4Addr) -> [u8; 28] {
-    let mut frame = [0; 28];
-    frame[..6].copy_from_slice(&ARP_ETHERNET_IPV4);
-    frame[7] = kind as u8;
-    frame[8..14].copy_from_slice(&mac);
-    frame[14..18].copy_from_slice(&sender.octets());
-    frame[18..24].copy_from_slice(&target_mac);
-    frame[24..28].copy_from_slice(&target.octets());
-    frame
-}
-
-/// Returns the sender's MAC address if this ARP packet claims `ip`.
-fn owner(frame: &[u8], ip: Ipv4Addr) -> Option<[u8; 6]> {
-    let claims = frame.len() >= 28 && frame[..6] == ARP_ETHERNET_IPV4 && frame[14..18] == ip.octets();
-    claims.then(|| frame[8..14].try_into().ok()).flatten()
-}
-
-/// Builds an unsolicited neighbour advertisement to all nodes, with the override flag and our link-layer address. A
-/// router must set the router flag, or hosts drop it as their gateway (RFC 4861, 7.2.5).
-fn advertisement(mac: [u8; 6], ip: Ipv6Addr, router: bool) -> [u8; 72] {
-    let all_nodes = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
-    let mut packet = [0; 72];
-    packet[0] = 0x60; // IP version 6
-    packet[5] = 32; // payload bytes
-    packet[6] = NEXT_HEADER_ICMPV6;
-    packet[7] = 255; // hop limit: proves that it comes from this link
-    packet[8..24].copy_from_slice(&ip.octets());
-    packet[24..40].copy_from_slice(&all_nodes.octets());
-    packet[40] = 136; // neighbour advertisement
-    packet[44] = if router { ROUTER | OVERRIDE } else { OVERRIDE };
-    packet[48..64].copy_from_slice(&ip.octets());
-    packet[64..66].copy_from_slice(&[2, 1]); // target link-layer address, 8 bytes
-    packet[66..72].copy_from_slice(&mac);
-    let sum = icmp6_checksum(&packet[8..40], &packet[40..]);
-    packet[42..44].copy_from_slice(&sum.to_be_bytes());
+fn arp_packet(
+    operation: ArpOperation,
+    sender_mac: Mac,
+    sender_ip: Ipv4Addr,
+    target_mac: Mac,
+    target_ip: Ipv4Addr,
+) -> [u8; ARP_BYTES] {
+    let mut packet = [0; ARP_BYTES];
+    packet[..ARP_ETHERNET_IPV4.len()].copy_from_slice(&ARP_ETHERNET_IPV4);
+    packet[ARP_OPERATION].copy_from_slice(&(operation as u16).to_be_bytes());
+    packet[ARP_SENDER_MAC].copy_from_slice(&sender_mac);
+    packet[ARP_SENDER_IP].copy_from_slice(&sender_ip.octets());
+    packet[ARP_TARGET_MAC].copy_from_slice(&target_mac);
+    packet[ARP_TARGET_IP].copy_from_slice(&target_ip.octets());
     packet
 }
 
-fn icmp6_checksum(addresses: &[u8], payload: &[u8]) -> u16 {
-    let words = |bytes: &[u8]| -> u32 {
-        bytes.chunks(2).map(|c| u32::from(u16::from_be_bytes([c[0], *c.get(1).unwrap_or(&0)]))).sum()
-    };
-    let mut sum = words(addresses) + payload.len() as u32 + u32::from(NEXT_HEADER_ICMPV6) + words(payload);
+/// Returns the sender's MAC address if this ARP packet claims `ip`.
+fn owner(packet: &[u8], ip: Ipv4Addr) -> Option<Mac> {
+    let is_arp = packet.len() >= ARP_BYTES && packet.starts_with(&ARP_ETHERNET_IPV4);
+    if is_arp && packet[ARP_SENDER_IP] == ip.octets() { packet[ARP_SENDER_MAC].try_into().ok() } else { None }
+}
+
+/// Builds an IPv6 packet with an unsolicited neighbour advertisement to all nodes (RFC 4861, 4.4).
+fn advertisement(mac: Mac, ip: Ipv6Addr, is_router: bool) -> [u8; IPV6_HEADER_BYTES + ADVERTISEMENT_BYTES] {
+    let mut packet = [0_u8; IPV6_HEADER_BYTES + ADVERTISEMENT_BYTES];
+    let (header, message) = packet.split_at_mut(IPV6_HEADER_BYTES);
+
+    header[0] = 0x60; // IP version 6
+    header[5] = ADVERTISEMENT_BYTES as u8; // payload length
+    header[6] = NEXT_HEADER_ICMPV6;
+    header[7] = 255; // hop limit: proves that the packet comes from this link
+    header[8..24].copy_from_slice(&ip.octets()); // source
+    header[24..40].copy_from_slice(&ALL_NODES.octets()); // destination
+
+    message[0] = 136; // type: neighbour advertisement
+    // A router must set the router flag, or hosts drop it as their gateway (RFC 4861, 7.2.5).
+    message[4] = if is_router { ROUTER | OVERRIDE } else { OVERRIDE };
+    message[8..24].copy_from_slice(&ip.octets()); // target
+    message[24..26].copy_from_slice(&[2, 1]); // option: target link-layer address, one unit of 8 bytes
+    message[26..32].copy_from_slice(&mac);
+    let checksum = icmp6_checksum(&header[IPV6_ADDRESSES], message);
+    message[2..4].copy_from_slice(&checksum.to_be_bytes());
+    packet
+}
+
+/// The Internet checksum of `message` and its pseudo-header (RFC 4443, 2.3). `addresses` are the source and destination.
+fn icmp6_checksum(addresses: &[u8], message: &[u8]) -> u16 {
+    let pseudo_header = sum_words(addresses) + message.len() as u32 + u32::from(NEXT_HEADER_ICMPV6);
+    let mut sum = pseudo_header + sum_words(message);
     while sum > 0xffff {
         sum = (sum & 0xffff) + (sum >> 16);
     }
     !(sum as u16)
 }
 
+/// Sums big-endian 16-bit words. An odd last byte is padded with zero.
+fn sum_words(bytes: &[u8]) -> u32 {
+    bytes.chunks(2).map(|word| u32::from(u16::from_be_bytes([word[0], *word.get(1).unwrap_or(&0)]))).sum()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const MAC: [u8; 6] = [2, 0, 0, 0, 0, 9];
+    const MAC: Mac = [2, 0, 0, 0, 0, 9];
 
     #[test]
     fn the_owner_is_read_from_an_arp_packet() {
         let ip = Ipv4Addr::new(10, 77, 0, 200);
-        let frame = arp(Arp::Request, MAC, ip, BROADCAST, ip);
-        assert_eq!(owner(&frame, ip), Some(MAC));
-        assert_eq!(owner(&frame, Ipv4Addr::new(10, 77, 0, 201)), None);
-        let probe = arp(Arp::Request, MAC, Ipv4Addr::UNSPECIFIED, [0; 6], ip);
+        let announcement = arp_packet(ArpOperation::Request, MAC, ip, BROADCAST, ip);
+        assert_eq!(owner(&announcement, ip), Some(MAC));
+        assert_eq!(owner(&announcement, Ipv4Addr::new(10, 77, 0, 201)), None);
+        assert_eq!(owner(&announcement[..20], ip), None, "the packet is truncated");
+        let probe = arp_packet(ArpOperation::Request, MAC, Ipv4Addr::UNSPECIFIED, UNKNOWN_MAC, ip);
         assert_eq!(owner(&probe, ip), None, "a probe claims nothing");
-        assert_eq!(owner(&frame[..20], ip), None);
     }
 
     #[test]
     fn advertisement_has_its_flags_and_checksum() {
-        for (router, flags) in [(false, 0x20), (true, 0xa0)] {
-            let packet = advertisement(MAC, "fd00:77::200".parse().unwrap(), router);
+        for (is_router, flags) in [(false, 0x20), (true, 0xa0)] {
+            let packet = advertisement(MAC, "fd00:77::200".parse().unwrap(), is_router);
+            let (header, message) = packet.split_at(IPV6_HEADER_BYTES);
             // Summing a packet with its checksum in place gives zero.
-            assert_eq!(icmp6_checksum(&packet[8..40], &packet[40..]), 0);
-            assert_eq!((packet[44], &packet[66..]), (flags, &MAC[..]));
+            assert_eq!(icmp6_checksum(&header[IPV6_ADDRESSES], message), 0);
+            assert_eq!(message[4], flags);
+            assert!(message.ends_with(&MAC));
         }
     }
 }

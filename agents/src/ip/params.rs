@@ -34,7 +34,14 @@ pub const NAMES: &[&str] = &[
 
 /// The kernel's limit of an interface name or label, without the terminating zero.
 const LABEL_CHARS_MAX: usize = 15;
+/// The longest IPv4 prefix whose network has a broadcast address.
+const BROADCAST_PREFIX_MAX: u8 = 30;
+const DEFAULT_ARP_INTERVAL_MS: u32 = 200;
+const DEFAULT_ARP_COUNT: u32 = 5;
+/// The values of `arp_sender` that are accepted. None of these programs is run.
+const ARP_SENDERS: &[&str] = &["send_arp", "ipoibarping", "iputils_arping", "libnet_arping"];
 
+/// The parameter `broadcast`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Broadcast {
     /// Host bits set (`+`).
@@ -44,17 +51,45 @@ pub enum Broadcast {
     Address(Ipv4Addr),
 }
 
+impl Broadcast {
+    fn read(env: &Env) -> Result<Self, Failure> {
+        match env.get("broadcast") {
+            None | Some("+") => Ok(Broadcast::Ones),
+            Some("-") => Ok(Broadcast::Zeroes),
+            Some(text) => text.parse().map(Broadcast::Address).map_err(|_| {
+                Failure::configured(format!("broadcast={text} is neither an address nor + nor -"))
+            }),
+        }
+    }
+
+    /// The broadcast address for `ip`. IPv6 has none, and /31 and /32 have only an explicit one.
+    pub fn address(self, ip: IpAddr, prefix: u8) -> Option<Ipv4Addr> {
+        let IpAddr::V4(ip) = ip else { return None };
+        let host_bits = u32::MAX.checked_shr(u32::from(prefix)).unwrap_or(0);
+        match self {
+            Broadcast::Address(address) => Some(address),
+            _ if prefix > BROADCAST_PREFIX_MAX => None,
+            Broadcast::Ones => Some(Ipv4Addr::from(u32::from(ip) | host_bits)),
+            Broadcast::Zeroes => Some(Ipv4Addr::from(u32::from(ip) & !host_bits)),
+        }
+    }
+}
+
+/// The validated parameters, which the metadata describe. A field names its parameter where the names differ.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Params {
     pub ip: IpAddr,
     pub nic: Option<String>,
+    /// `iflabel`, without the name of the interface.
     pub label: Option<String>,
+    /// `cidr_netmask`.
     pub prefix: Option<u8>,
     pub broadcast: Broadcast,
     pub lvs_support: bool,
     pub arp_interval_ms: u32,
     pub arp_count: u32,
     pub arp_count_refresh: u32,
+    /// `arp_bg`.
     pub arp_background: bool,
     pub flush_routes: bool,
     /// `run_arping`.
@@ -87,10 +122,8 @@ impl AddressLocation {
         } else {
             ip
         };
-        let nic = env.get("nic").map(|n| match n.split_once(':') {
-            Some((base, _)) => base.to_owned(),
-            None => n.to_owned(),
-        });
+        // The legacy form `NAME:LABEL` also carries the label.
+        let nic = env.get("nic").map(|nic| nic.split_once(':').map_or(nic, |(name, _)| name).to_owned());
         Ok(AddressLocation { ip, nic })
     }
 }
@@ -99,35 +132,19 @@ impl Params {
     pub fn read(env: &Env) -> Result<Self, Failure> {
         let AddressLocation { ip, nic } = AddressLocation::read(env)?;
         refuse_unsupported(env, ip)?;
-        let prefix = match env.get("cidr_netmask").or_else(|| env.get("netmask")) {
-            None => None,
-            Some(text) => Some(prefix(text, ip)?),
-        };
-        if let IpAddr::V6(a) = ip
-            && a.is_unicast_link_local()
-            && nic.is_none()
-        {
+        let netmask = env.get("cidr_netmask").or_else(|| env.get("netmask"));
+        let prefix = netmask.map(|text| parse_prefix(text, ip)).transpose()?;
+        if matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local()) && nic.is_none() {
             return Err(Failure::configured(format!("the link-local address {ip} needs the parameter nic")));
         }
-        let label = label(env, nic.as_deref())?;
-        let broadcast = match env.get("broadcast") {
-            None | Some("+") => Broadcast::Ones,
-            Some("-") => Broadcast::Zeroes,
-            Some(text) => Broadcast::Address(text.parse().map_err(|_| {
-                Failure::configured(format!("broadcast={text} is neither an address nor + nor -"))
-            })?),
-        };
-        let arp_interval_ms = env.number("arp_interval", 200)?;
-        let arp_count = env.number("arp_count", 5)?;
+        let label = read_label(env, nic.as_deref())?;
+        let broadcast = Broadcast::read(env)?;
+        let arp_interval_ms = env.number("arp_interval", DEFAULT_ARP_INTERVAL_MS)?;
+        let arp_count = env.number("arp_count", DEFAULT_ARP_COUNT)?;
         if arp_interval_ms == 0 || arp_count == 0 {
             return Err(Failure::configured("arp_interval and arp_count must be greater than 0"));
         }
-        let preferred_s = match env.get("preferred_lft") {
-            None | Some("forever") => None,
-            Some(text) => Some(text.parse().map_err(|_| {
-                Failure::configured(format!("preferred_lft={text} is neither seconds nor forever"))
-            })?),
-        };
+        let preferred_s = read_preferred_lifetime(env)?;
         Ok(Params {
             ip,
             nic,
@@ -148,15 +165,14 @@ impl Params {
     }
 }
 
-/// The broadcast address that goes with an address; none on /31 and /32 and for IPv6.
-pub fn broadcast(rule: Broadcast, ip: IpAddr, prefix: u8) -> Option<Ipv4Addr> {
-    let IpAddr::V4(ip) = ip else { return None };
-    let host = u32::MAX.checked_shr(u32::from(prefix)).unwrap_or(0);
-    match rule {
-        Broadcast::Address(a) => Some(a),
-        _ if prefix > 30 => None,
-        Broadcast::Ones => Some(Ipv4Addr::from(u32::from(ip) | host)),
-        Broadcast::Zeroes => Some(Ipv4Addr::from(u32::from(ip) & !host)),
+/// Reads `preferred_lft` in seconds; `None` means forever.
+fn read_preferred_lifetime(env: &Env) -> Result<Option<u32>, Failure> {
+    match env.get("preferred_lft") {
+        None | Some("forever") => Ok(None),
+        Some(text) => text
+            .parse()
+            .map(Some)
+            .map_err(|_| Failure::configured(format!("preferred_lft={text} is neither seconds nor forever"))),
     }
 }
 
@@ -179,15 +195,17 @@ fn refuse_unsupported(env: &Env, ip: IpAddr) -> Result<(), Failure> {
     if ip.is_ipv6() && env.flag("lvs_support", false) {
         return Err(Failure::configured("lvs_support is for IPv4 only"));
     }
-    const SENDERS: &[&str] = &["send_arp", "ipoibarping", "iputils_arping", "libnet_arping"];
     if let Some(sender) = env.get("arp_sender")
-        && !SENDERS.contains(&sender)
+        && !ARP_SENDERS.contains(&sender)
     {
-        return Err(Failure::configured(format!("arp_sender={sender} is none of {}", SENDERS.join(", "))));
+        return Err(Failure::configured(format!(
+            "arp_sender={sender} is none of {}",
+            ARP_SENDERS.join(", ")
+        )));
     }
     match env.get("send_arp_opts") {
         // The agent sends both requests and replies in any case.
-        None | Some("-A") | Some("-U") => Ok(()),
+        None | Some("-A" | "-U") => Ok(()),
         Some(options) => Err(Failure::configured(format!(
             "send_arp_opts={options}: this agent sends the packets itself and knows only -A and -U"
         ))),
@@ -195,16 +213,14 @@ fn refuse_unsupported(env: &Env, ip: IpAddr) -> Result<(), Failure> {
 }
 
 /// Parses a prefix length such as `24`, or the dotted netmask of old configurations.
-fn prefix(text: &str, ip: IpAddr) -> Result<u8, Failure> {
+fn parse_prefix(text: &str, ip: IpAddr) -> Result<u8, Failure> {
     let max = if ip.is_ipv4() { 32 } else { 128 };
     let invalid = || Failure::configured(format!("cidr_netmask={text} is not a number of 0 to {max}"));
     if let (IpAddr::V4(_), Ok(mask)) = (ip, text.parse::<Ipv4Addr>()) {
         let mask = u32::from(mask);
         let ones = mask.leading_ones();
-        return match mask.checked_shl(ones).unwrap_or(0) {
-            0 => Ok(ones as u8),
-            _ => Err(invalid()),
-        };
+        let is_contiguous = mask.count_ones() == ones;
+        return if is_contiguous { Ok(ones as u8) } else { Err(invalid()) };
     }
     match text.parse::<u8>() {
         Ok(prefix) if prefix <= max => Ok(prefix),
@@ -214,8 +230,8 @@ fn prefix(text: &str, ip: IpAddr) -> Result<u8, Failure> {
 
 /// Returns the label from the legacy form `nic=NAME:LABEL`, or else from `iflabel`. Its length is checked here if the
 /// interface is already known.
-fn label(env: &Env, nic: Option<&str>) -> Result<Option<String>, Failure> {
-    let legacy = env.get("nic").and_then(|n| n.split_once(':')).map(|(_, label)| label);
+fn read_label(env: &Env, nic: Option<&str>) -> Result<Option<String>, Failure> {
+    let legacy = env.get("nic").and_then(|nic| nic.split_once(':')).map(|(_, label)| label);
     let Some(label) = legacy.or_else(|| env.get("iflabel")) else {
         return Ok(None);
     };
@@ -225,6 +241,7 @@ fn label(env: &Env, nic: Option<&str>) -> Result<Option<String>, Failure> {
     Ok(Some(label.to_owned()))
 }
 
+/// The label as the kernel stores it, `NIC:LABEL`. Fails if that is too long.
 pub fn full_label(nic: &str, label: &str) -> Result<String, Failure> {
     let full = format!("{nic}:{label}");
     if full.len() > LABEL_CHARS_MAX {
@@ -235,10 +252,11 @@ pub fn full_label(nic: &str, label: &str) -> Result<String, Failure> {
     Ok(full)
 }
 
-fn offset_address(ip: IpAddr, clone: u32) -> IpAddr {
+/// Adds the number of a clone instance to an address.
+fn offset_address(ip: IpAddr, instance: u32) -> IpAddr {
     match ip {
-        IpAddr::V4(a) => IpAddr::V4(Ipv4Addr::from(u32::from(a).wrapping_add(clone))),
-        IpAddr::V6(a) => IpAddr::V6(Ipv6Addr::from(u128::from(a).wrapping_add(u128::from(clone)))),
+        IpAddr::V4(ip) => IpAddr::V4(Ipv4Addr::from(u32::from(ip).wrapping_add(instance))),
+        IpAddr::V6(ip) => IpAddr::V6(Ipv6Addr::from(u128::from(ip).wrapping_add(u128::from(instance)))),
     }
 }
 
@@ -248,20 +266,34 @@ mod tests {
     use crate::ocf::Exit;
 
     fn read(pairs: &[(&str, &str)]) -> Result<Params, Failure> {
-        let vars = pairs.iter().map(|(a, b)| (format!("OCF_RESKEY_{a}").into(), b.into()));
-        Params::read(&Env::from_vars(vars).unwrap())
+        Params::read(&Env::from_parameters(pairs))
     }
 
     #[test]
-    fn good_parameters() {
-        let p =
+    fn a_dotted_netmask_and_a_label_in_nic_are_understood() {
+        let params =
             read(&[("ip", "10.77.0.200"), ("cidr_netmask", "255.255.255.0"), ("nic", "eth0:web")]).unwrap();
-        assert_eq!(p.prefix, Some(24));
-        assert_eq!((p.nic.as_deref(), p.label.as_deref()), (Some("eth0"), Some("web")));
-        assert_eq!((p.arp_count, p.arp_interval_ms), (5, 200));
-        assert_eq!(broadcast(p.broadcast, p.ip, 24), Some(Ipv4Addr::new(10, 77, 0, 255)));
-        assert_eq!(broadcast(Broadcast::Zeroes, p.ip, 24), Some(Ipv4Addr::new(10, 77, 0, 0)));
-        assert_eq!(broadcast(p.broadcast, p.ip, 32), None);
+        assert_eq!(params.prefix, Some(24));
+        assert_eq!((params.nic.as_deref(), params.label.as_deref()), (Some("eth0"), Some("web")));
+    }
+
+    #[test]
+    fn announcements_and_the_broadcast_address_have_defaults() {
+        let params = read(&[("ip", "10.77.0.200")]).unwrap();
+        assert_eq!((params.arp_count, params.arp_interval_ms), (5, 200));
+        assert_eq!(params.broadcast, Broadcast::Ones);
+    }
+
+    #[test]
+    fn the_broadcast_address_follows_from_the_prefix() {
+        let ip: IpAddr = "10.77.0.200".parse().unwrap();
+        assert_eq!(Broadcast::Ones.address(ip, 24), Some(Ipv4Addr::new(10, 77, 0, 255)));
+        assert_eq!(Broadcast::Zeroes.address(ip, 24), Some(Ipv4Addr::new(10, 77, 0, 0)));
+        assert_eq!(Broadcast::Ones.address(ip, 32), None);
+    }
+
+    #[test]
+    fn a_unique_clone_adds_its_instance_number_to_the_address() {
         let clone = read(&[
             ("ip", "10.0.0.255"),
             ("unique_clone_address", "true"),

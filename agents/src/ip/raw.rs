@@ -1,4 +1,4 @@
-//! Packet sockets: the only unsafe code of the agents.
+//! Packet sockets and the other system calls that `std` lacks. This is the only unsafe code of the agents.
 //!
 //! `std` and `rustix` have no `sockaddr_ll`, which is needed to choose a packet socket's interface. Each unsafe block
 //! is a single call whose arguments outlive it.
@@ -6,40 +6,56 @@
 
 use std::io;
 use std::mem;
-use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
+use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
+use std::time::Duration;
+
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
+/// An Ethernet address.
+pub type Mac = [u8; 6];
+
+/// The first descriptor after stdin, stdout and stderr.
+const FIRST_NON_STANDARD_FD: u32 = 3;
+/// A packet socket with this protocol receives nothing.
+const NO_PROTOCOL: u16 = 0;
 
 /// Closes every descriptor above stderr. Call it only at the very start of a process, before any object owns a
 /// descriptor.
 pub fn close_inherited() {
     // SAFETY: a plain system call; by the contract above no live object owns these descriptors.
     unsafe {
-        libc::syscall(libc::SYS_close_range, 3_u32, u32::MAX, 0_u32);
+        libc::syscall(libc::SYS_close_range, FIRST_NON_STANDARD_FD, u32::MAX, 0_u32);
     }
 }
 
-/// Borrows the descriptor of a type that lacks `AsFd`, for the duration of `f`.
-pub fn with_fd<T>(fd: RawFd, f: impl FnOnce(BorrowedFd<'_>) -> T) -> T {
-    // SAFETY: the caller's borrow of the owner lasts for this whole call.
-    f(unsafe { BorrowedFd::borrow_raw(fd) })
+/// Returns whether `socket` became readable within `timeout`. `None` waits without a limit.
+pub fn wait_readable(socket: &impl AsFd, timeout: Option<Duration>) -> bool {
+    let mut fds = [PollFd::new(socket, PollFlags::IN)];
+    let timeout = timeout.map(|timeout| Timespec {
+        tv_sec: timeout.as_secs() as i64,
+        tv_nsec: i64::from(timeout.subsec_nanos()),
+    });
+    matches!(poll(&mut fds, timeout.as_ref()), Ok(ready) if ready > 0)
 }
 
 /// A datagram packet socket: the kernel writes and strips the link header.
 pub struct PacketSocket {
     fd: OwnedFd,
-    index: u32,
+    link_index: u32,
+    /// The Ethernet type of the packets that are sent.
     protocol: u16,
 }
 
 impl PacketSocket {
     /// Opens a socket for sending only. `protocol` is the Ethernet type of sent packets, such as 0x0806 for ARP. The
     /// socket itself has no protocol, because the kernel takes 10 ms to bind one that can receive.
-    pub fn sender(index: u32, protocol: u16) -> io::Result<Self> {
-        Self::open(index, protocol, 0)
+    pub fn sender(link_index: u32, protocol: u16) -> io::Result<Self> {
+        Self::open(link_index, protocol, NO_PROTOCOL)
     }
 
     /// Opens a socket that also receives packets of `protocol`.
-    pub fn receiver(index: u32, protocol: u16) -> io::Result<Self> {
-        let socket = Self::open(index, protocol, protocol)?;
+    pub fn receiver(link_index: u32, protocol: u16) -> io::Result<Self> {
+        let socket = Self::open(link_index, protocol, protocol)?;
         let address = socket.address([0; 6]);
         // SAFETY: `address` is a valid sockaddr_ll of the given size and outlives the call.
         let bound = unsafe {
@@ -55,24 +71,20 @@ impl PacketSocket {
         Ok(socket)
     }
 
-    fn open(index: u32, protocol: u16, receives: u16) -> io::Result<Self> {
-        // SAFETY: a plain system call; nothing else owns the returned descriptor.
-        let fd = unsafe {
-            let fd = libc::socket(
-                libc::AF_PACKET,
-                libc::SOCK_DGRAM | libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK,
-                i32::from(receives.to_be()),
-            );
-            if fd < 0 {
-                return Err(io::Error::last_os_error());
-            }
-            OwnedFd::from_raw_fd(fd)
-        };
-        Ok(PacketSocket { fd, index, protocol })
+    fn open(link_index: u32, protocol: u16, received_protocol: u16) -> io::Result<Self> {
+        let kind = libc::SOCK_DGRAM | libc::SOCK_CLOEXEC | libc::SOCK_NONBLOCK;
+        // SAFETY: a plain system call without pointers.
+        let fd = unsafe { libc::socket(libc::AF_PACKET, kind, i32::from(received_protocol.to_be())) };
+        if fd < 0 {
+            return Err(io::Error::last_os_error());
+        }
+        // SAFETY: the descriptor is open, and nothing else owns it.
+        let fd = unsafe { OwnedFd::from_raw_fd(fd) };
+        Ok(PacketSocket { fd, link_index, protocol })
     }
 
-    pub fn send(&self, to: [u8; 6], payload: &[u8]) -> io::Result<()> {
-        let address = self.address(to);
+    pub fn send(&self, destination: Mac, payload: &[u8]) -> io::Result<()> {
+        let address = self.address(destination);
         // SAFETY: payload and address are valid for their lengths and outlive the call.
         let sent = unsafe {
             libc::sendto(
@@ -103,14 +115,14 @@ impl PacketSocket {
         &self.fd
     }
 
-    fn address(&self, mac: [u8; 6]) -> libc::sockaddr_ll {
+    fn address(&self, mac: Mac) -> libc::sockaddr_ll {
         // SAFETY: sockaddr_ll is plain data for which all zeroes is a valid value.
         let mut address: libc::sockaddr_ll = unsafe { mem::zeroed() };
         address.sll_family = libc::AF_PACKET as u16;
         address.sll_protocol = self.protocol.to_be();
-        address.sll_ifindex = self.index as i32;
-        address.sll_halen = 6;
-        address.sll_addr[..6].copy_from_slice(&mac);
+        address.sll_ifindex = self.link_index as i32;
+        address.sll_halen = mac.len() as u8;
+        address.sll_addr[..mac.len()].copy_from_slice(&mac);
         address
     }
 }
