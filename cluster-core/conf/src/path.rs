@@ -1,5 +1,6 @@
 //! Reads and sets values by a dotted path, such as `totem.token` or `nodelist.node.ring0_addr`.
 
+use crate::parse::is_key;
 use crate::{Conf, Section};
 
 impl Conf {
@@ -18,11 +19,8 @@ impl Conf {
 
     /// Changes or adds the single value that matches the path. An empty `value` removes it.
     pub fn set_value(&mut self, path: &str, value: &str) -> Result<(), String> {
-        let Some((sections, key)) = path
-            .rsplit_once('.')
-            .filter(|(sections, key)| !key.is_empty() && sections.split('.').all(|name| !name.is_empty()))
-        else {
-            return Err(format!("'{path}' is no value; write it with its section, as totem.token"));
+        let Some((sections, key)) = split_path(path) else {
+            return Err(format!("'{path}' is not an option; write it with its section, as totem.token"));
         };
         if !Section::can_hold(value) || !is_key(key) {
             return Err(format!("'{key}: {value}' cannot stand in corosync.conf"));
@@ -37,9 +35,10 @@ impl Conf {
         match matching.as_mut_slice() {
             [] => Err(format!("corosync.conf has no section '{sections}'")),
             [section] => {
-                match value {
-                    "" => _ = section.remove(key),
-                    value => section.set(key, value),
+                if value.is_empty() {
+                    section.remove(key);
+                } else {
+                    section.set(key, value);
                 }
                 Ok(())
             }
@@ -51,8 +50,9 @@ impl Conf {
     }
 }
 
-fn is_key(key: &str) -> bool {
-    key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+/// Splits a path into its sections and its key; `None` without a section, or with an empty name.
+fn split_path(path: &str) -> Option<(&str, &str)> {
+    if path.split('.').any(str::is_empty) { None } else { path.rsplit_once('.') }
 }
 
 #[cfg(test)]
@@ -77,13 +77,24 @@ mod tests {
         let mut conf = Conf::parse(TEXT).unwrap();
         conf.set_value("totem.token", "2000").unwrap();
         conf.set_value("totem.interface.linknumber", "1").unwrap();
-        let text = TEXT.replace("linknumber: 0", "linknumber: 1");
-        assert_eq!(
-            conf.to_text().replace("    token: 2000\n", ""),
-            text.replace("    linknumber: 1", "        linknumber: 1")
-        );
+        // Edited lines get the standard indentation.
+        let expected = TEXT
+            .replace("version: 2\n", "version: 2\n    token: 2000\n")
+            .replace("    linknumber: 0", "        linknumber: 1");
+        assert_eq!(conf.to_text(), expected);
+    }
+
+    #[test]
+    fn an_empty_value_removes_the_option() {
+        let mut conf = Conf::parse(TEXT).unwrap();
+        conf.set_value("totem.token", "2000").unwrap();
         conf.set_value("totem.token", "").unwrap();
         assert!(conf.values("totem.token").is_empty());
+    }
+
+    #[test]
+    fn a_refused_change_gives_its_reason_and_changes_nothing() {
+        let mut conf = Conf::parse(TEXT).unwrap();
         for (path, value, reason) in [
             ("totem", "1", "with its section"),
             ("totem.", "1", "with its section"),

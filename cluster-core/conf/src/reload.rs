@@ -1,5 +1,6 @@
 //! Determines which changes of corosync.conf a running cluster can reload, and which need a restart.
 
+use crate::discovery::FOUND;
 use crate::{Conf, Settings};
 use std::collections::BTreeMap;
 
@@ -9,15 +10,20 @@ pub fn needs_stop(before: &Settings, after: &Settings) -> Vec<String> {
     if before.cluster_name != after.cluster_name {
         changes.push("the name of the cluster".to_owned());
     }
-    if (before.crypto.cipher == "none") != (after.crypto.cipher == "none") {
+    if before.crypto.encrypts() != after.crypto.encrypts() {
         changes.push("whether links are encrypted".to_owned());
     }
-    let names: BTreeMap<u32, &str> = before.nodes.iter().map(|node| (node.id, node.name.as_str())).collect();
+    let old_names: BTreeMap<u32, &str> =
+        before.nodes.iter().map(|node| (node.id, node.name.as_str())).collect();
     for node in &after.nodes {
-        if names.get(&node.id).is_some_and(|name| *name != node.name) {
-            changes.push(format!("the name of the node with the number {}", node.id));
-        } else if !names.contains_key(&node.id) && names.values().any(|name| *name == node.name) {
-            changes.push(format!("the number of the node '{}'", node.name));
+        match old_names.get(&node.id) {
+            Some(old_name) if *old_name != node.name => {
+                changes.push(format!("the name of the node with the number {}", node.id));
+            }
+            None if old_names.values().any(|old_name| *old_name == node.name) => {
+                changes.push(format!("the number of the node '{}'", node.name));
+            }
+            _ => {}
         }
     }
     changes
@@ -29,9 +35,10 @@ impl Conf {
         self.get("totem", "config_version").and_then(|version| version.parse().ok()).unwrap_or(0)
     }
 
-    /// Makes this file newer than one with `version`. A discovered nodelist becomes an ordinary one.
+    /// Makes this file the successor of one whose `config_version` is `version`. A discovered nodelist becomes an
+    /// ordinary one.
     pub fn succeed(&mut self, version: u64) {
-        self.remove("nodelist", crate::discovery::FOUND);
+        self.remove("nodelist", FOUND);
         self.set("totem", "config_version", &(version + 1).to_string());
     }
 }
@@ -40,9 +47,28 @@ impl Conf {
 mod tests {
     use super::*;
 
-    const CONF: &str = "totem {\n    version: 2\n    cluster_name: c\n    crypto_cipher: aes256\n    crypto_hash: sha256\n}\n\n\
-        nodelist {\n    node {\n        ring0_addr: 192.0.2.1\n        name: n1\n        nodeid: 1\n    }\n\n    \
-        node {\n        ring0_addr: 192.0.2.2\n        name: n2\n        nodeid: 2\n    }\n}\n";
+    const CONF: &str = "\
+totem {
+    version: 2
+    cluster_name: c
+    crypto_cipher: aes256
+    crypto_hash: sha256
+}
+
+nodelist {
+    node {
+        ring0_addr: 192.0.2.1
+        name: n1
+        nodeid: 1
+    }
+
+    node {
+        ring0_addr: 192.0.2.2
+        name: n2
+        nodeid: 2
+    }
+}
+";
 
     fn changes_after(edit: impl FnOnce(&mut Conf)) -> String {
         let before = Conf::parse(CONF).unwrap();
@@ -61,17 +87,16 @@ mod tests {
             "whether links are encrypted"
         );
         assert_eq!(changes_after(|conf| conf.set("totem", "cluster_name", "d")), "the name of the cluster");
-        let second = |key: &'static str, value: &'static str| {
-            move |conf: &mut Conf| {
-                let lists = conf.root_mut().sections_mut("nodelist");
-                if let Some(node) = lists.flat_map(|list| list.sections_mut("node")).nth(1) {
-                    node.set(key, value);
-                }
-            }
+    }
+
+    #[test]
+    fn a_node_may_change_its_address_but_not_its_name_or_id() {
+        let set_on_n2 = |key: &str, value: &str| {
+            changes_after(|conf| conf.node_entries_mut().nth(1).unwrap().set(key, value))
         };
-        assert_eq!(changes_after(second("ring0_addr", "192.0.2.9")), "");
-        assert_eq!(changes_after(second("name", "n9")), "the name of the node with the number 2");
-        assert_eq!(changes_after(second("nodeid", "9")), "the number of the node 'n2'");
+        assert_eq!(set_on_n2("ring0_addr", "192.0.2.9"), "");
+        assert_eq!(set_on_n2("name", "n9"), "the name of the node with the number 2");
+        assert_eq!(set_on_n2("nodeid", "9"), "the number of the node 'n2'");
     }
 
     #[test]

@@ -2,6 +2,9 @@
 
 use thiserror::Error;
 
+/// The line of something that is not in the file. Real lines count from 1.
+pub(crate) const NO_LINE: usize = 0;
+
 /// A syntax error in corosync.conf.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[error("corosync.conf line {line}: {message}")]
@@ -44,7 +47,19 @@ pub(crate) enum Item {
     Other(String),
 }
 
+/// A view of a `key: value` line.
+#[derive(Clone, Copy)]
+pub(crate) struct Pair<'a> {
+    pub key: &'a str,
+    pub value: &'a str,
+    pub line: usize,
+}
+
 impl Item {
+    fn has_key(&self, wanted_key: &str) -> bool {
+        matches!(self, Item::Pair { key, .. } if key == wanted_key)
+    }
+
     fn is_blank_line(&self) -> bool {
         matches!(self, Item::Other(text) if text.trim().is_empty())
     }
@@ -55,6 +70,7 @@ impl Conf {
         Conf::default()
     }
 
+    /// The nameless section that contains the top-level sections.
     pub fn root(&self) -> &Section {
         &self.root
     }
@@ -65,57 +81,35 @@ impl Conf {
 
     /// A value of a top-level section. If the section or key is repeated, the last value applies.
     pub fn get(&self, section: &str, key: &str) -> Option<&str> {
-        self.root.sections(section).filter_map(|s| s.get(key)).last()
+        self.pair(section, key).map(|pair| pair.value)
+    }
+
+    /// Like [`get`](Self::get), but with the line.
+    pub(crate) fn pair(&self, section: &str, key: &str) -> Option<Pair<'_>> {
+        self.root.sections(section).filter_map(|section| section.pair(key)).last()
     }
 
     /// Sets a value in the top-level section where it takes effect, and creates the section if needed.
     pub fn set(&mut self, section: &str, key: &str, value: &str) {
-        let with_key = self.root.sections(section).filter(|s| s.get(key).is_some()).count();
-        let total = self.root.sections(section).count();
-        if total == 0 {
+        if self.root.sections(section).next().is_none() {
             self.root.add_section(section);
         }
         // Use the last section that has the key, or else the last section.
-        let mut remaining = if with_key > 0 { with_key } else { total.max(1) };
-        for s in self.root.sections_mut(section) {
-            if with_key == 0 || s.get(key).is_some() {
-                remaining -= 1;
-                if remaining == 0 {
-                    return s.set(key, value);
-                }
-            }
+        let is_new_key = self.get(section, key).is_none();
+        let candidates =
+            self.root.sections_mut(section).filter(|section| is_new_key || section.get(key).is_some());
+        if let Some(effective) = candidates.last() {
+            effective.set(key, value);
         }
     }
 
-    /// Removes a key from all top level sections of that name.
+    /// Removes a key from all top-level sections of that name, and returns whether any had it.
     pub fn remove(&mut self, section: &str, key: &str) -> bool {
         let mut removed = false;
-        for s in self.root.sections_mut(section) {
-            removed |= s.remove(key);
+        for section in self.root.sections_mut(section) {
+            removed |= section.remove(key);
         }
         removed
-    }
-
-    /// Serializes the file. Lines that were not edited are written as they were read.
-    pub fn to_text(&self) -> String {
-        let mut out = String::new();
-        self.root.write_preserving_layout(&mut out, 0);
-        if self.unterminated {
-            out.pop();
-        }
-        out
-    }
-
-    /// The file in pcs's layout: values before sections, four spaces, no comments.
-    pub fn canonical(&self) -> String {
-        let mut out = String::new();
-        self.root.write_canonical(&mut out, 0);
-        out
-    }
-
-    /// Serializes an edited file: in pcs's layout, unless the file has comments, which are then preserved.
-    pub fn tidy(&self) -> String {
-        if self.root.has_comments() { self.to_text() } else { self.canonical() }
     }
 }
 
@@ -135,41 +129,49 @@ impl Section {
 
     /// Whether the section has nothing but comments and empty lines.
     pub fn is_empty(&self) -> bool {
-        self.items.iter().all(|i| matches!(i, Item::Other(_)))
+        self.items.iter().all(|item| matches!(item, Item::Other(_)))
     }
 
     /// The value of a key. The last of several duplicates applies, as in Corosync.
     pub fn get(&self, key: &str) -> Option<&str> {
-        self.pairs().rev().find(|(k, _)| *k == key).map(|(_, v)| v)
+        self.pair(key).map(|pair| pair.value)
     }
 
+    /// Like [`get`](Self::get), but with the line.
+    pub(crate) fn pair(&self, key: &str) -> Option<Pair<'_>> {
+        self.pairs_with_lines().rfind(|pair| pair.key == key)
+    }
+
+    /// The keys and values of this section, without those of its subsections, in the order of the file.
     pub fn pairs(&self) -> impl DoubleEndedIterator<Item = (&str, &str)> {
-        self.pairs_with_lines().map(|(k, v, _)| (k, v))
+        self.pairs_with_lines().map(|pair| (pair.key, pair.value))
     }
 
-    pub(crate) fn pairs_with_lines(&self) -> impl DoubleEndedIterator<Item = (&str, &str, usize)> {
-        self.items.iter().filter_map(|i| match i {
-            Item::Pair { key, value, line, .. } => Some((key.as_str(), value.as_str(), *line)),
+    pub(crate) fn pairs_with_lines(&self) -> impl DoubleEndedIterator<Item = Pair<'_>> {
+        self.items.iter().filter_map(|item| match item {
+            Item::Pair { key, value, line, .. } => Some(Pair { key, value, line: *line }),
             _ => None,
         })
     }
 
+    /// The direct subsections of this name.
     pub fn sections<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Section> + use<'a> {
         let name = name.to_owned();
-        self.all_sections().filter(move |s| s.name == name)
+        self.all_sections().filter(move |section| section.name == name)
     }
 
+    /// The direct subsections, whatever their names.
     pub fn all_sections(&self) -> impl Iterator<Item = &Section> {
-        self.items.iter().filter_map(|i| match i {
-            Item::Section(s) => Some(s),
+        self.items.iter().filter_map(|item| match item {
+            Item::Section(section) => Some(section),
             _ => None,
         })
     }
 
     pub fn sections_mut<'a>(&'a mut self, name: &str) -> impl Iterator<Item = &'a mut Section> + use<'a> {
         let name = name.to_owned();
-        self.items.iter_mut().filter_map(move |i| match i {
-            Item::Section(s) if s.name == name => Some(s),
+        self.items.iter_mut().filter_map(move |item| match item {
+            Item::Section(section) if section.name == name => Some(section),
             _ => None,
         })
     }
@@ -178,26 +180,24 @@ impl Section {
     pub fn set(&mut self, key: &str, value: &str) {
         let key = sanitize(key);
         let value = sanitize(value);
-        let is_key = |i: &Item| matches!(i, Item::Pair { key: k, .. } if *k == key);
-        match self.items.iter().rposition(is_key) {
-            Some(last) => {
-                if let Item::Pair { value: old, raw, .. } = &mut self.items[last]
-                    && *old != value
-                {
-                    *old = value;
-                    *raw = None;
-                }
-                let mut index = 0;
-                self.items.retain(|i| {
-                    index += 1;
-                    index > last || !is_key(i)
-                });
-            }
-            None => {
-                let at = self.items.iter().rposition(|i| matches!(i, Item::Pair { .. })).map_or(0, |i| i + 1);
-                self.items.insert(at, Item::Pair { key, value, raw: None, line: 0 });
-            }
+        let Some(effective) = self.items.iter().rposition(|item| item.has_key(&key)) else {
+            let last_pair = self.items.iter().rposition(|item| matches!(item, Item::Pair { .. }));
+            let position = last_pair.map_or(0, |index| index + 1);
+            self.items.insert(position, Item::Pair { key, value, raw: None, line: NO_LINE });
+            return;
+        };
+        if let Item::Pair { value: old_value, raw, .. } = &mut self.items[effective]
+            && *old_value != value
+        {
+            *old_value = value;
+            *raw = None;
         }
+        let mut index = 0;
+        self.items.retain(|item| {
+            let is_duplicate = index < effective && item.has_key(&key);
+            index += 1;
+            !is_duplicate
+        });
     }
 
     /// Whether the text can be written as a value. The format has no quoting.
@@ -205,13 +205,14 @@ impl Section {
         !value.contains(is_unwritable) && comment_at(value).is_none()
     }
 
-    /// Removes all lines with this key.
+    /// Removes all lines with this key, and returns whether there was one.
     pub fn remove(&mut self, key: &str) -> bool {
         let before = self.items.len();
-        self.items.retain(|i| !matches!(i, Item::Pair { key: k, .. } if k == key));
+        self.items.retain(|item| !item.has_key(key));
         self.items.len() < before
     }
 
+    /// Appends an empty section, and returns it for further edits.
     pub fn add_section(&mut self, name: &str) -> &mut Section {
         self.push_section(Section::new(&sanitize(name)))
     }
@@ -219,12 +220,12 @@ impl Section {
     /// Appends a section, and returns it for further edits.
     pub fn push_section(&mut self, section: Section) -> &mut Section {
         // In pcs's layout an empty line precedes a section, unless it is the first item.
-        if self.items.last().is_some_and(|i| !i.is_blank_line()) {
+        if self.items.last().is_some_and(|item| !item.is_blank_line()) {
             self.items.push(Item::Other(String::new()));
         }
         self.items.push(Item::Section(section));
         match self.items.last_mut() {
-            Some(Item::Section(s)) => s,
+            Some(Item::Section(section)) => section,
             _ => unreachable!("the last item is the section"),
         }
     }
@@ -235,7 +236,7 @@ impl Section {
         let mut index = 0;
         while index < self.items.len() {
             match &self.items[index] {
-                Item::Section(s) if s.name == name && should_remove(s) => {
+                Item::Section(section) if section.name == name && should_remove(section) => {
                     self.items.remove(index);
                     removed += 1;
                     // Also remove the empty line that preceded the section.
@@ -252,73 +253,13 @@ impl Section {
         }
         removed
     }
-
-    fn has_comments(&self) -> bool {
-        self.items.iter().any(|item| match item {
-            Item::Other(text) => !text.trim().is_empty(),
-            Item::Section(section) => section.has_comments(),
-            Item::Pair { raw, .. } => raw.as_deref().is_some_and(|raw| comment_at(raw).is_some()),
-        })
-    }
-
-    fn write_preserving_layout(&self, out: &mut String, depth: usize) {
-        let indent = "    ".repeat(depth);
-        for item in &self.items {
-            match item {
-                Item::Other(text) => {
-                    out.push_str(text);
-                    out.push('\n');
-                }
-                Item::Pair { raw: Some(raw), .. } => {
-                    out.push_str(raw);
-                    out.push('\n');
-                }
-                Item::Pair { key, value, .. } => {
-                    out.push_str(&format!("{indent}{key}: {value}\n"));
-                }
-                Item::Section(s) => {
-                    match &s.open {
-                        Some(open) => out.push_str(open),
-                        None => out.push_str(&format!("{indent}{} {{", s.name)),
-                    }
-                    out.push('\n');
-                    s.write_preserving_layout(out, depth + 1);
-                    match &s.close {
-                        Some(close) => out.push_str(close),
-                        None => out.push_str(&format!("{indent}}}")),
-                    }
-                    out.push('\n');
-                }
-            }
-        }
-    }
-
-    fn write_canonical(&self, out: &mut String, depth: usize) {
-        let indent = "    ".repeat(depth);
-        let mut first = true;
-        for (key, value) in self.pairs() {
-            out.push_str(&format!("{indent}{key}: {value}\n"));
-            first = false;
-        }
-        for section in self.all_sections() {
-            if !first {
-                out.push('\n');
-            }
-            first = false;
-            out.push_str(&format!("{indent}{} {{\n", section.name));
-            section.write_canonical(out, depth + 1);
-            out.push_str(&format!("{indent}}}\n"));
-        }
-    }
 }
 
-/// The offset of a comment in a line, which may follow a value or a brace.
+/// The offset of a comment in a line. A `#` begins one at the start of the line, and after white space or a brace.
 pub(crate) fn comment_at(text: &str) -> Option<usize> {
-    let mut before = ' ';
-    text.char_indices().find_map(|(at, c)| {
-        let begins = c == '#' && (before.is_whitespace() || matches!(before, '{' | '}'));
-        before = c;
-        begins.then_some(at)
+    text.match_indices('#').map(|(offset, _)| offset).find(|&offset| {
+        let previous = text[..offset].chars().next_back();
+        previous.is_none_or(|c| c.is_whitespace() || matches!(c, '{' | '}'))
     })
 }
 

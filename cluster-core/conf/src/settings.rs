@@ -2,8 +2,14 @@
 //!
 //! Invalid values are treated as absent; [`crate::Conf::check`] reports them.
 
+use crate::nodelist::{read_nodes, total_votes};
 use crate::{Conf, Section, defaults};
-use std::net::IpAddr;
+use std::str::FromStr;
+
+/// The cipher and the hash that `secauth` selects, and that a new cluster gets.
+pub(crate) const SECURE_CIPHER: &str = "aes256";
+pub(crate) const SECURE_HASH: &str = "sha256";
+const DEFAULT_LINK_PRIORITY: u8 = 1;
 
 /// The names of syslog's levels, indexed by their numbers.
 const SYSLOG_LEVELS: [&str; 8] = ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug"];
@@ -12,9 +18,7 @@ const LEVEL_DEBUG: u8 = 7;
 const FACILITY_DAEMON: u8 = 3;
 /// `local0` to `local7` have consecutive numbers.
 const FACILITY_LOCAL0: u8 = 16;
-
-const FNV_OFFSET_BASIS: u32 = 0x811c_9dc5;
-const FNV_PRIME: u32 = 0x0100_0193;
+const LOCAL_FACILITIES: u8 = 8;
 
 /// The value of `totem.transport`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -44,6 +48,7 @@ impl Transport {
     }
 }
 
+/// The protection of the traffic between nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Crypto {
     /// `none`, `aes256`, `aes192`, `aes128`
@@ -56,6 +61,10 @@ impl Crypto {
     /// Whether traffic is neither authenticated nor encrypted.
     pub fn is_none(&self) -> bool {
         self.cipher == "none" && self.hash == "none"
+    }
+
+    pub(crate) fn encrypts(&self) -> bool {
+        self.cipher != "none"
     }
 }
 
@@ -72,10 +81,11 @@ pub struct Node {
 
 impl Node {
     pub fn address(&self, link: u8) -> Option<&str> {
-        self.addresses.iter().find(|(l, _)| *l == link).map(|(_, a)| a.as_str())
+        self.addresses.iter().find(|(number, _)| *number == link).map(|(_, address)| address.as_str())
     }
 }
 
+/// A network path between the nodes, with the options of its `interface` section.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Link {
     pub number: u8,
@@ -103,13 +113,14 @@ pub struct Device {
     pub algorithm: Option<String>,
 }
 
+/// The section `quorum`. Fields have the names of its options.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Quorum {
     /// `corosync_votequorum`; without it there is no quorum service and every partition has quorum.
     pub provider: Option<String>,
     /// The `expected_votes` option, or else the sum of the nodes' votes.
     pub expected_votes: u32,
-    /// As written; `auto_tie_breaker` overrides it.
+    /// Always false with more than two nodes. It is not cleared by `auto_tie_breaker`, which overrides it.
     pub two_node: bool,
     /// Defaults to true with `two_node`.
     pub wait_for_all: bool,
@@ -121,6 +132,7 @@ pub struct Quorum {
     pub device: Option<Device>,
 }
 
+/// The section `logging`. Fields have the names of its options.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Logging {
     pub to_logfile: bool,
@@ -172,29 +184,29 @@ pub(crate) fn parse_bool(text: &str) -> Option<bool> {
 
 impl Settings {
     pub fn node(&self, name: &str) -> Option<&Node> {
-        self.nodes.iter().find(|n| n.name == name)
+        self.nodes.iter().find(|node| node.name == name)
     }
 
     pub fn node_by_id(&self, id: u32) -> Option<&Node> {
-        self.nodes.iter().find(|n| n.id == id)
+        self.nodes.iter().find(|node| node.id == id)
     }
 
     pub fn link(&self, number: u8) -> Option<&Link> {
-        self.links.iter().find(|l| l.number == number)
+        self.links.iter().find(|link| link.number == number)
     }
 }
 
 impl Conf {
     /// The `key` option, unless `keyfile` is set, which takes precedence.
     pub fn inline_key(&self) -> Option<&str> {
-        let totem = |key: &str| self.get("totem", key).filter(|value| !value.is_empty());
-        totem("key").filter(|_| totem("keyfile").is_none())
+        let totem = Options { conf: self, section: "totem" };
+        totem.text("key").filter(|_| totem.text("keyfile").is_none())
     }
 
     /// The further wait for a silent node after `token`. An absent or zero `consensus` means 1.2 times the token.
     pub fn consensus_ms(&self) -> u64 {
-        let configured =
-            self.get("totem", "consensus").and_then(|value| value.parse::<u32>().ok()).filter(|ms| *ms > 0);
+        let totem = Options { conf: self, section: "totem" };
+        let configured = totem.number::<u32>("consensus").filter(|ms| *ms > 0);
         configured.map_or_else(|| self.settings().token_ms.saturating_mul(6) / 5, u64::from)
     }
 
@@ -205,183 +217,171 @@ impl Conf {
 
     /// Reads all settings, with defaults for those that are missing or invalid.
     pub fn settings(&self) -> Settings {
-        let totem = |key: &str| self.get("totem", key).filter(|v| !v.is_empty());
-        let number = |key: &str| totem(key).and_then(|v| v.parse::<u64>().ok());
-        let nodes = nodes(self);
-        let token_base_ms = number("token").unwrap_or(defaults::TOKEN_MS);
-        let token_coefficient_ms = number("token_coefficient").unwrap_or(defaults::TOKEN_COEFFICIENT_MS);
+        let totem = Options { conf: self, section: "totem" };
+        let nodes = read_nodes(self);
+        let token_base_ms: u64 = totem.number("token").unwrap_or(defaults::TOKEN_MS);
+        let token_coefficient_ms: u64 =
+            totem.number("token_coefficient").unwrap_or(defaults::TOKEN_COEFFICIENT_MS);
         let nodes_beyond_two = (nodes.len() as u64).saturating_sub(2);
         let token_ms = token_base_ms.saturating_add(nodes_beyond_two.saturating_mul(token_coefficient_ms));
-        let transport = totem("transport").and_then(Transport::parse).unwrap_or_default();
-        let secauth = totem("secauth").and_then(parse_bool).unwrap_or(false);
-        let crypto = |key: &str, secure: &str| {
-            let default = if secauth { secure } else { "none" };
-            totem(key).unwrap_or(default).to_owned()
-        };
-        let default_ip = if transport == Transport::Udp { "ipv4" } else { "ipv6-4" };
+        let transport = totem.text("transport").and_then(Transport::parse).unwrap_or_default();
+        let default_ip_version = if transport == Transport::Udp { "ipv4" } else { "ipv6-4" };
         Settings {
-            cluster_name: totem("cluster_name").map(str::to_owned),
-            cluster_uuid: totem("cluster_uuid").map(str::to_owned),
+            cluster_name: totem.text("cluster_name").map(str::to_owned),
+            cluster_uuid: totem.text("cluster_uuid").map(str::to_owned),
             transport,
             token_ms,
             token_base_ms,
             token_coefficient_ms,
-            crypto: Crypto {
-                cipher: crypto("crypto_cipher", "aes256"),
-                hash: crypto("crypto_hash", "sha256"),
-            },
-            keyfile: totem("keyfile").unwrap_or(defaults::KEYFILE).to_owned(),
-            config_version: number("config_version").unwrap_or(0),
-            ip_version: totem("ip_version").unwrap_or(default_ip).to_owned(),
-            link_mode: totem("link_mode").unwrap_or("passive").to_owned(),
-            links: links(self, &nodes),
-            quorum: quorum(self, &nodes),
+            crypto: read_crypto(totem),
+            keyfile: totem.text("keyfile").unwrap_or(defaults::KEYFILE).to_owned(),
+            config_version: self.config_version(),
+            ip_version: totem.text("ip_version").unwrap_or(default_ip_version).to_owned(),
+            link_mode: totem.text("link_mode").unwrap_or("passive").to_owned(),
+            links: read_links(self, &nodes),
+            quorum: read_quorum(self, &nodes),
             nodes,
-            logging: logging(self),
+            logging: read_logging(self),
         }
     }
 }
 
-/// The link number of an address key; `ring0_addr` is link 0.
-pub(crate) fn link_of_key(key: &str) -> Option<u8> {
-    let number = key.strip_prefix("ring")?.strip_suffix("_addr")?;
-    number.parse().ok().filter(|n| *n < defaults::LINKS && number.len() == 1)
+/// The options of a top-level section. An empty or invalid value counts as absent.
+#[derive(Clone, Copy)]
+struct Options<'a> {
+    conf: &'a Conf,
+    section: &'static str,
 }
 
-fn nodes(conf: &Conf) -> Vec<Node> {
-    let lists = conf.root().sections("nodelist");
-    let mut nodes: Vec<Node> = lists
-        .flat_map(|list| list.sections("node"))
-        .filter_map(|section| {
-            let mut addresses: Vec<(u8, String)> = Vec::new();
-            for (key, value) in section.pairs() {
-                if let Some(link) = link_of_key(key).filter(|_| !value.is_empty()) {
-                    addresses.retain(|(l, _)| *l != link);
-                    addresses.push((link, value.to_owned()));
-                }
-            }
-            addresses.sort();
-            let first = addresses.first().map(|(_, a)| a.as_str());
-            let name = section.get("name").filter(|n| !n.is_empty()).or(first)?.to_owned();
-            let id = node_id(conf, section)?;
-            let votes = section.get("quorum_votes").and_then(|v| v.parse().ok()).unwrap_or(1);
-            Some(Node { id, name, addresses, votes })
-        })
-        .collect();
-    nodes.sort_by_key(|n| n.id);
-    nodes
-}
-
-/// The `nodeid` of an entry of the nodelist. The transports other than knet derive a missing one from `ring0_addr`.
-pub(crate) fn node_id(conf: &Conf, node: &Section) -> Option<u32> {
-    if let Some(configured) = node.get("nodeid") {
-        return configured.parse().ok().filter(|id| *id > 0);
+impl<'a> Options<'a> {
+    fn text(self, key: &str) -> Option<&'a str> {
+        self.conf.get(self.section, key).filter(|value| !value.is_empty())
     }
-    conf.get("totem", "transport")
-        .and_then(Transport::parse)
-        .filter(|transport| *transport != Transport::Knet)?;
-    let address = node.get("ring0_addr").filter(|address| !address.is_empty())?;
-    let id = match address.parse() {
-        Ok(IpAddr::V4(address)) => conf.id_of_address(address),
-        Ok(IpAddr::V6(_)) => return None,
-        // FNV-1a of the name, not its address: all nodes must get the same ID, whatever their resolvers return.
-        Err(_) => {
-            let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(FNV_PRIME);
-            address.bytes().fold(FNV_OFFSET_BASIS, step) & !(1 << 31)
-        }
-    };
-    (id > 0).then_some(id)
+
+    fn flag(self, key: &str) -> Option<bool> {
+        parse_bool(self.text(key)?)
+    }
+
+    fn number<T: FromStr>(self, key: &str) -> Option<T> {
+        self.text(key)?.parse().ok()
+    }
+}
+
+fn read_crypto(totem: Options<'_>) -> Crypto {
+    let secauth = totem.flag("secauth").unwrap_or(false);
+    let (default_cipher, default_hash) =
+        if secauth { (SECURE_CIPHER, SECURE_HASH) } else { ("none", "none") };
+    Crypto {
+        cipher: totem.text("crypto_cipher").unwrap_or(default_cipher).to_owned(),
+        hash: totem.text("crypto_hash").unwrap_or(default_hash).to_owned(),
+    }
 }
 
 pub(crate) fn interfaces(conf: &Conf) -> impl Iterator<Item = &Section> {
-    conf.root().sections("totem").flat_map(|t| t.sections("interface"))
+    conf.root().sections("totem").flat_map(|totem| totem.sections("interface"))
 }
 
 /// The link number of an `interface` section, 0 by default. `ringnumber` is the option's former name.
 pub(crate) fn link_number(interface: &Section) -> Option<u8> {
     match interface.get("linknumber").or_else(|| interface.get("ringnumber")) {
         None => Some(0),
-        Some(text) => text.parse().ok().filter(|n| *n < defaults::LINKS),
+        Some(text) => text.parse().ok().filter(|number| *number < defaults::LINKS),
     }
 }
 
-fn links(conf: &Conf, nodes: &[Node]) -> Vec<Link> {
-    let used = |link: u8| nodes.iter().any(|n| n.address(link).is_some());
+pub(crate) fn default_port(link: u8) -> u16 {
+    defaults::PORT + u16::from(link)
+}
+
+fn read_links(conf: &Conf, nodes: &[Node]) -> Vec<Link> {
     (0..defaults::LINKS)
-        .filter(|number| used(*number))
-        .map(|number| {
-            let mut link = Link { number, port: defaults::PORT + u16::from(number), priority: 1 };
-            for interface in interfaces(conf).filter(|i| link_number(i) == Some(number)) {
-                let port = interface.get("mcastport").and_then(|p| p.parse().ok());
-                link.port = port.filter(|p| *p > 0).unwrap_or(link.port);
-                let priority = interface.get("knet_link_priority").and_then(|p| p.parse().ok());
-                link.priority = priority.unwrap_or(link.priority);
-            }
-            link
-        })
+        .filter(|number| nodes.iter().any(|node| node.address(*number).is_some()))
+        .map(|number| read_link(conf, number))
         .collect()
 }
 
-fn quorum(conf: &Conf, nodes: &[Node]) -> Quorum {
-    let get = |key: &str| conf.get("quorum", key).filter(|v| !v.is_empty());
-    let flag = |key: &str| get(key).and_then(parse_bool);
-    let votes = nodes.iter().fold(0u32, |sum, n| sum.saturating_add(n.votes));
-    let configured = get("expected_votes").and_then(|v| v.parse().ok()).filter(|v| *v > 0);
-    // `two_node` is ignored with more than two nodes.
-    let two_node = flag("two_node").unwrap_or(false) && nodes.len() <= 2;
-    let breaker = get("auto_tie_breaker_node").unwrap_or("lowest");
-    let tie_breaker = match breaker {
-        "highest" => TieBreaker::Highest,
-        "lowest" => TieBreaker::Lowest,
-        list => TieBreaker::Nodes(list.split_whitespace().filter_map(|n| n.parse().ok()).collect()),
-    };
-    let device = conf.root().sections("quorum").flat_map(|q| q.sections("device")).last().map(|device| {
-        let model = device.get("model").unwrap_or("").to_owned();
-        let model_option = |key: &str| {
-            let sections = device.sections(&model);
-            sections.filter_map(|m| m.get(key)).last().map(str::to_owned)
-        };
-        Device {
-            votes: device.get("votes").and_then(|v| v.parse().ok()),
-            host: model_option("host"),
-            algorithm: model_option("algorithm"),
-            model,
+/// If a link has several `interface` sections, the last valid value of each option applies.
+fn read_link(conf: &Conf, number: u8) -> Link {
+    let mut link = Link { number, port: default_port(number), priority: DEFAULT_LINK_PRIORITY };
+    for interface in interfaces(conf).filter(|interface| link_number(interface) == Some(number)) {
+        if let Some(Ok(port @ 1..)) = interface.get("mcastport").map(str::parse::<u16>) {
+            link.port = port;
         }
-    });
+        if let Some(Ok(priority)) = interface.get("knet_link_priority").map(str::parse::<u8>) {
+            link.priority = priority;
+        }
+    }
+    link
+}
+
+fn read_quorum(conf: &Conf, nodes: &[Node]) -> Quorum {
+    let quorum = Options { conf, section: "quorum" };
+    let configured_votes = quorum.number::<u32>("expected_votes").filter(|votes| *votes > 0);
+    let two_node = quorum.flag("two_node").unwrap_or(false) && nodes.len() <= 2;
+    let tie_breaker = match quorum.text("auto_tie_breaker_node") {
+        None | Some("lowest") => TieBreaker::Lowest,
+        Some("highest") => TieBreaker::Highest,
+        Some(ids) => TieBreaker::Nodes(ids.split_whitespace().filter_map(|id| id.parse().ok()).collect()),
+    };
     Quorum {
-        provider: get("provider").map(str::to_owned),
-        expected_votes: configured.unwrap_or(votes),
+        provider: quorum.text("provider").map(str::to_owned),
+        expected_votes: configured_votes.unwrap_or_else(|| total_votes(nodes)),
         two_node,
-        wait_for_all: flag("wait_for_all").unwrap_or(two_node),
-        last_man_standing: flag("last_man_standing").unwrap_or(false),
-        last_man_standing_window_ms: get("last_man_standing_window")
-            .and_then(|v| v.parse().ok())
+        wait_for_all: quorum.flag("wait_for_all").unwrap_or(two_node),
+        last_man_standing: quorum.flag("last_man_standing").unwrap_or(false),
+        last_man_standing_window_ms: quorum
+            .number("last_man_standing_window")
             .unwrap_or(defaults::LAST_MAN_STANDING_WINDOW_MS),
-        auto_tie_breaker: flag("auto_tie_breaker").unwrap_or(false).then_some(tie_breaker),
-        allow_downscale: flag("allow_downscale").unwrap_or(false),
-        device,
+        auto_tie_breaker: quorum.flag("auto_tie_breaker").unwrap_or(false).then_some(tie_breaker),
+        allow_downscale: quorum.flag("allow_downscale").unwrap_or(false),
+        device: device_section(conf).map(read_device),
     }
 }
 
-fn logging(conf: &Conf) -> Logging {
-    let get = |key: &str| conf.get("logging", key).filter(|v| !v.is_empty());
-    let flag = |key: &str, default| get(key).and_then(parse_bool).unwrap_or(default);
-    let debug = matches!(get("debug"), Some("on" | "trace"));
+/// The section `quorum.device`; the last one if there are several.
+pub(crate) fn device_section(conf: &Conf) -> Option<&Section> {
+    conf.root().sections("quorum").flat_map(|quorum| quorum.sections("device")).last()
+}
+
+fn read_device(device: &Section) -> Device {
+    let model = device.get("model").unwrap_or_default();
+    // A model's options are in a subsection of its name.
+    let model_option =
+        |key: &str| device.sections(model).filter_map(|section| section.get(key)).last().map(str::to_owned);
+    Device {
+        model: model.to_owned(),
+        votes: device.get("votes").and_then(|votes| votes.parse().ok()),
+        host: model_option("host"),
+        algorithm: model_option("algorithm"),
+    }
+}
+
+fn read_logging(conf: &Conf) -> Logging {
+    let logging = Options { conf, section: "logging" };
+    let debug = matches!(logging.text("debug"), Some("on" | "trace"));
     let level = |key: &str| {
-        let configured = (0..).zip(SYSLOG_LEVELS).find(|(_, name)| get(key) == Some(name));
-        if debug { LEVEL_DEBUG } else { configured.map_or(LEVEL_INFO, |(level, _)| level) }
+        if debug { LEVEL_DEBUG } else { logging.text(key).and_then(parse_level).unwrap_or(LEVEL_INFO) }
     };
-    let local = get("syslog_facility").and_then(|name| name.strip_prefix("local")?.parse::<u8>().ok());
     Logging {
-        syslog_facility: local
-            .filter(|number| *number < 8)
-            .map_or(FACILITY_DAEMON, |number| FACILITY_LOCAL0 + number),
+        syslog_facility: logging
+            .text("syslog_facility")
+            .and_then(parse_local_facility)
+            .unwrap_or(FACILITY_DAEMON),
         syslog_priority: level("syslog_priority"),
         logfile_priority: level("logfile_priority"),
-        to_logfile: flag("to_logfile", false),
-        logfile: get("logfile").map(str::to_owned),
-        to_syslog: flag("to_syslog", true),
-        to_stderr: flag("to_stderr", true),
+        to_logfile: logging.flag("to_logfile").unwrap_or(false),
+        logfile: logging.text("logfile").map(str::to_owned),
+        to_syslog: logging.flag("to_syslog").unwrap_or(true),
+        to_stderr: logging.flag("to_stderr").unwrap_or(true),
         debug,
     }
+}
+
+fn parse_level(name: &str) -> Option<u8> {
+    SYSLOG_LEVELS.iter().position(|level| *level == name).map(|number| number as u8)
+}
+
+fn parse_local_facility(name: &str) -> Option<u8> {
+    let number: u8 = name.strip_prefix("local")?.parse().ok()?;
+    if number < LOCAL_FACILITIES { Some(FACILITY_LOCAL0 + number) } else { None }
 }

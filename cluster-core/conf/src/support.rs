@@ -1,5 +1,6 @@
 //! Finds the options in a file that have no effect on the embedded engine, from the table in `rhapsody-options`.
 
+use crate::section::Pair;
 use crate::settings::{interfaces, link_number, parse_bool};
 use crate::{Conf, Problem, Section, Settings, Severity};
 use rhapsody_options::{Setting, Support, corosync_option};
@@ -28,8 +29,7 @@ impl Ignored {
             Some(setting) => format!("`{name}` is not supported. {}", setting.note),
         };
         let severity = if self.affects_safety { Severity::Error } else { Severity::Warning };
-        let line = (self.line > 0).then_some(self.line);
-        Problem { severity, line, message: message.trim_end_matches('.').to_owned() }
+        Problem::new(severity, self.line, message.trim_end_matches('.').to_owned())
     }
 }
 
@@ -38,39 +38,54 @@ impl Conf {
     /// valid for Corosync.
     pub fn ignored(&self) -> Vec<Ignored> {
         let settings = self.settings();
-        let listed_votes: u64 = settings.nodes.iter().map(|node| u64::from(node.votes)).sum();
-        // If fewer votes are expected than are listed, a restart without tracking would forget that the cluster has
-        // grown.
-        let needs_tracking = u64::from(settings.quorum.expected_votes) < listed_votes;
-        // Nodes send corosync.conf to each other, so a key in the file needs encrypted links.
-        let exposes_key =
-            self.inline_key().is_some() && settings.crypto.cipher == "none" && !settings.crypto.is_none();
         let mut ignored: Vec<Ignored> = Vec::new();
-        for (path, value, line) in options(self.root(), "") {
+        for (path, pair) in pairs_by_path(self.root(), "") {
             let setting = corosync_option(&path);
-            let is_ignored = setting.is_none_or(|setting| match setting.support {
-                Support::Honoured => match setting.name {
-                    "quorum.two_node" => {
-                        settings.quorum.two_node && settings.quorum.auto_tie_breaker.is_some()
-                    }
-                    "totem.key" => exposes_key,
-                    _ => false,
-                },
-                Support::Harmless => false,
-                Support::Unsupported | Support::Unsafe => !is_neutral(setting, value),
-            });
-            let affects_safety = setting.is_some_and(|setting| match setting.name {
-                "quorum.expected_votes_tracking" | "quorum.allow_downscale" => needs_tracking,
-                "totem.key" => exposes_key,
-                _ => setting.support == Support::Unsafe,
-            });
+            if setting.is_some_and(|setting| !self.is_ignored(&settings, setting, pair.value)) {
+                continue;
+            }
             let path = setting.map_or(path, |setting| setting.name.to_owned());
-            if is_ignored && ignored.iter().all(|earlier| earlier.path != path) {
-                ignored.push(Ignored { path, line, setting, affects_safety });
+            if ignored.iter().all(|earlier| earlier.path != path) {
+                let affects_safety =
+                    setting.is_some_and(|setting| self.is_unsafe_to_ignore(&settings, setting));
+                ignored.push(Ignored { path, line: pair.line, setting, affects_safety });
             }
         }
         ignored.extend(self.link_without_addresses(&settings));
         ignored
+    }
+
+    /// Whether `value` asks for an effect that the option does not have in this file.
+    fn is_ignored(&self, settings: &Settings, setting: &Setting, value: &str) -> bool {
+        match setting.support {
+            Support::Honoured => match setting.name {
+                // `auto_tie_breaker` overrides `two_node`.
+                "quorum.two_node" => settings.quorum.two_node && settings.quorum.auto_tie_breaker.is_some(),
+                "totem.key" => self.exposes_key(settings),
+                _ => false,
+            },
+            Support::Harmless => false,
+            Support::Unsupported | Support::Unsafe => !is_neutral(setting, value),
+        }
+    }
+
+    fn is_unsafe_to_ignore(&self, settings: &Settings, setting: &Setting) -> bool {
+        match setting.name {
+            // If fewer votes are expected than are listed, a restart without tracking would forget that the cluster has
+            // grown.
+            "quorum.expected_votes_tracking" | "quorum.allow_downscale" => {
+                let listed_votes: u64 = settings.nodes.iter().map(|node| u64::from(node.votes)).sum();
+                u64::from(settings.quorum.expected_votes) < listed_votes
+            }
+            "totem.key" => self.exposes_key(settings),
+            _ => setting.support == Support::Unsafe,
+        }
+    }
+
+    /// Whether a key in this file authenticates links that are not encrypted. Nodes send corosync.conf to each other, so
+    /// the key would be readable on the network.
+    fn exposes_key(&self, settings: &Settings) -> bool {
+        self.inline_key().is_some() && !settings.crypto.encrypts() && !settings.crypto.is_none()
     }
 
     /// Finds an interface whose link has no addresses in the nodelist. Corosync 2 took a ring's addresses from
@@ -79,19 +94,18 @@ impl Conf {
         const PATH: &str = "totem.interface.bindnetaddr";
         let is_unused = |link| !settings.nodes.is_empty() && settings.link(link).is_none();
         let unused = interfaces(self).filter(|interface| link_number(interface).is_some_and(is_unused));
-        let (_, _, line) =
-            unused.flat_map(Section::pairs_with_lines).find(|(key, ..)| *key == "bindnetaddr")?;
+        let line = unused.flat_map(Section::pairs_with_lines).find(|pair| pair.key == "bindnetaddr")?.line;
         Some(Ignored { path: PATH.to_owned(), line, setting: corosync_option(PATH), affects_safety: false })
     }
 
     /// The first problem that forbids a start, unless the earlier file `before` already had it.
     pub fn unsafe_since(&self, before: &Conf) -> Option<Problem> {
         let ignored_before = before.ignored();
-        let is_new =
-            |new: &Ignored| !ignored_before.iter().any(|old| old.affects_safety && old.path == new.path);
-        let option =
-            self.ignored().iter().find(|new| new.affects_safety && is_new(new)).map(Ignored::problem);
-        option.or_else(|| self.witness_problem().filter(|_| before.witness_problem().is_none()))
+        let was_unsafe = |path: &str| ignored_before.iter().any(|old| old.affects_safety && old.path == path);
+        match self.ignored().into_iter().find(|option| option.affects_safety && !was_unsafe(&option.path)) {
+            Some(option) => Some(option.problem()),
+            None => self.witness_problem().filter(|_| before.witness_problem().is_none()),
+        }
     }
 }
 
@@ -107,12 +121,14 @@ fn is_neutral(setting: &Setting, value: &str) -> bool {
     })
 }
 
-/// Path, value and line of every option below a section. The parser bounds the depth.
-fn options<'a>(section: &'a Section, prefix: &str) -> Vec<(String, &'a str, usize)> {
-    let direct = section.pairs_with_lines().map(|(key, value, line)| (format!("{prefix}{key}"), value, line));
-    let nested =
-        section.all_sections().flat_map(|inner| options(inner, &format!("{prefix}{}.", inner.name())));
-    direct.chain(nested).collect()
+/// Every option below a section, with its dotted path. The parser bounds the depth of the recursion.
+fn pairs_by_path<'a>(section: &'a Section, prefix: &str) -> Vec<(String, Pair<'a>)> {
+    let mut pairs: Vec<_> =
+        section.pairs_with_lines().map(|pair| (format!("{prefix}{}", pair.key), pair)).collect();
+    for subsection in section.all_sections() {
+        pairs.extend(pairs_by_path(subsection, &format!("{prefix}{}.", subsection.name())));
+    }
+    pairs
 }
 
 #[cfg(test)]
@@ -131,17 +147,20 @@ mod tests {
         Conf::parse(&format!("{NODES}{open}{key}: {value}\n{close}")).unwrap()
     }
 
+    /// The path of each ignored option, and whether it affects safety.
+    fn ignored_paths(conf: &Conf) -> Vec<(String, bool)> {
+        conf.ignored().into_iter().map(|option| (option.path, option.affects_safety)).collect()
+    }
+
     #[test]
     fn every_option_is_accepted_reported_or_refused_as_the_table_says() {
         for setting in COROSYNC {
             let conf = with_option(setting.name, "7");
-            let found: Vec<_> =
-                conf.ignored().into_iter().map(|found| (found.path, found.affects_safety)).collect();
             let expected = match setting.support {
                 Support::Honoured | Support::Harmless => vec![],
                 support => vec![(setting.name.to_owned(), support == Support::Unsafe)],
             };
-            assert_eq!(found, expected);
+            assert_eq!(ignored_paths(&conf), expected);
             // One option alone is an incomplete quorum device.
             let is_refused = setting.support == Support::Unsafe || setting.name.starts_with("quorum.device.");
             assert_eq!(conf.unsafe_since(&Conf::new()).is_some(), is_refused);
@@ -154,19 +173,20 @@ mod tests {
 
     #[test]
     fn a_misspelled_option_is_named_with_its_line() {
-        let found = with_option("quorum.wait_for_al", "1").ignored();
+        let ignored = with_option("quorum.wait_for_al", "1").ignored();
         assert_eq!(
-            found[0].problem().to_string(),
+            ignored[0].problem().to_string(),
             "corosync.conf line 14: the option `quorum.wait_for_al` is not known"
         );
     }
 
     #[test]
     fn a_key_in_the_file_needs_encrypted_links() {
-        let is_refused = |more: &str| {
-            let conf =
-                Conf::parse(&format!("totem {{\nkey: sixteen-characters\ncrypto_hash: sha256\n{more}\n}}\n"))
-                    .unwrap();
+        let is_refused = |option: &str| {
+            let conf = Conf::parse(&format!(
+                "totem {{\nkey: sixteen-characters\ncrypto_hash: sha256\n{option}\n}}\n"
+            ))
+            .unwrap();
             assert_eq!(conf.file_mode(), 0o600);
             conf.unsafe_since(&Conf::new()).is_some()
         };
@@ -175,18 +195,16 @@ mod tests {
 
     #[test]
     fn combinations_decide_for_some_quorum_options() {
-        let found = |quorum: &str| -> Vec<(String, bool)> {
-            let conf = Conf::parse(&format!("{NODES}quorum {{\n{quorum}\n}}\n")).unwrap();
-            conf.ignored().into_iter().map(|found| (found.path, found.affects_safety)).collect()
-        };
-        assert_eq!(found("two_node: 1\nauto_tie_breaker: 1"), [("quorum.two_node".to_owned(), false)]);
-        assert_eq!(found("two_node: 0\nauto_tie_breaker: 1"), []);
-        assert_eq!(found("allow_downscale: 1"), [("quorum.allow_downscale".to_owned(), false)]);
+        let ignored =
+            |quorum: &str| ignored_paths(&Conf::parse(&format!("{NODES}quorum {{\n{quorum}\n}}\n")).unwrap());
+        assert_eq!(ignored("two_node: 1\nauto_tie_breaker: 1"), [("quorum.two_node".to_owned(), false)]);
+        assert_eq!(ignored("two_node: 0\nauto_tie_breaker: 1"), []);
+        assert_eq!(ignored("allow_downscale: 1"), [("quorum.allow_downscale".to_owned(), false)]);
         assert_eq!(
-            found("allow_downscale: 1\nexpected_votes: 1"),
+            ignored("allow_downscale: 1\nexpected_votes: 1"),
             [("quorum.allow_downscale".to_owned(), true)]
         );
-        assert_eq!(found("expected_votes_tracking: 0\nexpected_votes: 1"), []);
+        assert_eq!(ignored("expected_votes_tracking: 0\nexpected_votes: 1"), []);
     }
 
     #[test]

@@ -3,37 +3,37 @@
 //! Such nodes use their host names, which the other nodes cannot know in advance. They exchange the names through
 //! node discovery (see [`Found`]), and the file in force lists the nodes whose names are known.
 
-use crate::discovery::FOUND;
-use crate::settings::node_id;
+use crate::discovery::{DEFAULT_TTL, FOUND};
+use crate::nodelist::node_id;
 use crate::{Callers, Conf, Found, Node, Search, Section, Transport, defaults};
 use std::net::Ipv4Addr;
 
 impl Conf {
-    /// The discovery settings for the listed addresses; `None` if the file gives every node a name.
+    /// The discovery settings for the listed addresses. `None` if the file gives every node a name, or if the first link
+    /// of a node has no IPv4 address.
     pub(crate) fn name_search(&self) -> Option<Search> {
-        let entries = || self.root().sections("nodelist").flat_map(|list| list.sections("node"));
-        if entries().all(|node| node.get("name").is_some()) {
+        if self.node_entries().all(|entry| entry.get("name").is_some()) {
             return None;
         }
-        let members: Option<Vec<Ipv4Addr>> =
-            entries().map(|node| node.get("ring0_addr")?.parse().ok()).collect();
-        let members = members?;
+        let members = self.node_entries().map(ipv4_address).collect::<Option<Vec<_>>>()?;
+        let network = *members.first()?;
         let port = self.settings().link(0).map_or(defaults::PORT, |link| link.port);
-        Some(Search { link: 0, network: *members.first()?, port, ttl: 1, callers: Callers::Members(members) })
+        Some(Search { link: 0, network, port, ttl: DEFAULT_TTL, callers: Callers::Members(members) })
     }
 
     /// This file with the names and IDs of the nodes that were discovered. The other entries stay as they are.
     pub(crate) fn with_names(&self, found: &Found) -> Conf {
         let settings = self.settings();
         let mut conf = self.clone();
-        for node in conf.root_mut().sections_mut("nodelist").flat_map(|list| list.sections_mut("node")) {
+        for node in conf.node_entries_mut() {
             if let Some(discovered) = self.discovered_node(found, node) {
                 node.set("name", &discovered.name);
                 node.set("nodeid", &discovered.id.to_string());
             }
         }
         conf.set("totem", "config_version", &(settings.config_version + found.version).to_string());
-        if settings.crypto.cipher != "none" {
+        // Only knet can encrypt.
+        if settings.crypto.encrypts() {
             conf.set("totem", "transport", Transport::Knet.as_str());
         }
         conf
@@ -57,14 +57,20 @@ impl Conf {
         // The missing entries still count, or each node would have quorum before it has met the others.
         if conf.settings().nodes.len() < settings.nodes.len() {
             conf.set("quorum", "expected_votes", &settings.quorum.expected_votes.to_string());
+            // The node that breaks a tie may be among the missing entries.
             conf.remove("quorum", "auto_tie_breaker_node");
             conf.remove("quorum", "auto_tie_breaker");
+            // `two_node` must not take effect only because entries or the tie breaker are missing.
             if !settings.quorum.two_node || settings.quorum.auto_tie_breaker.is_some() {
                 conf.remove("quorum", "two_node");
             }
         }
         conf
     }
+}
+
+fn ipv4_address(entry: &Section) -> Option<Ipv4Addr> {
+    entry.get("ring0_addr")?.parse().ok()
 }
 
 #[cfg(test)]
@@ -75,7 +81,8 @@ mod tests {
     fn file(transport: &str, entries: &[&str]) -> Conf {
         let nodes: String = entries.iter().map(|entry| format!("node {{\n{entry}\n}}\n")).collect();
         let text = format!(
-            "totem {{\nversion: 2\ntransport: {transport}\nclear_node_high_bit: yes\n}}\nnodelist {{\n{nodes}}}\n\
+            "totem {{\nversion: 2\ntransport: {transport}\nclear_node_high_bit: yes\n}}\n\
+             nodelist {{\n{nodes}}}\n\
              quorum {{\nprovider: corosync_votequorum\ntwo_node: 1\n}}\n"
         );
         Conf::parse(&text).unwrap()
@@ -93,8 +100,13 @@ mod tests {
         assert_eq!(settings.node("a").unwrap().id, 0x4000_0201);
         // The id is stored in the CIB, so its derivation must never change.
         assert_eq!(settings.node("b.example").unwrap().id, 1_756_508_549);
+    }
+
+    #[test]
+    fn knet_ipv6_and_colliding_addresses_need_explicit_ids() {
         assert!(!is_valid(&file("knet", &["ring0_addr: 192.0.2.1\nname: a"])));
         assert!(!is_valid(&file("udpu", &["ring0_addr: fd00::1\nname: a"])));
+        // These addresses differ only in the high bit.
         assert!(!is_valid(&file(
             "udpu",
             &["ring0_addr: 192.0.2.1\nname: a", "ring0_addr: 64.0.2.1\nname: b"]

@@ -1,12 +1,16 @@
 //! Reads the section `quorum.device`, which configures the witness, and derives the timeouts that depend on it.
 
-use crate::settings::parse_bool;
-use crate::{Conf, Problem, Section, Severity, TieBreaker};
+use crate::nodelist::total_votes;
+use crate::settings::{device_section, parse_bool};
+use crate::{Conf, Problem, Section, Settings, Severity, TieBreaker};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 /// The heartbeat intervals that corosync-qnetd accepts. The shortest is our default.
 const HEARTBEAT_RANGE_MS: RangeInclusive<u64> = 1000..=120_000;
 const TIMEOUT_RANGE_MS: RangeInclusive<u64> = 1..=u32::MAX as u64;
+const PORT_RANGE: RangeInclusive<u64> = 1..=u16::MAX as u64;
+const VOTES_RANGE: RangeInclusive<u64> = 0..=u16::MAX as u64;
 /// The time allowed for the witness's decision and the view that follows it.
 const DECISION_MS: u64 = 500;
 /// The limit of `exec_*` commands in the heuristics.
@@ -19,12 +23,16 @@ const DEFAULT_SYNC_TIMEOUT_MS: u64 = 30_000;
 /// corosync-qdevice's default for `timeout`. Only the defaults of the heuristics are derived from it.
 const QDEVICE_TIMEOUT_MS: u64 = 10_000;
 
+/// How the witness chooses the partition that gets its votes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Algorithm {
+    /// `ffsplit`: one vote by default, which decides an even split.
     FiftyFiftySplit,
+    /// `lms`: by default enough votes to give a single remaining node quorum.
     LastManStanding,
 }
 
+/// Whether the connection to the witness uses TLS.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tls {
     Off,
@@ -84,27 +92,23 @@ impl Witness {
 impl Conf {
     /// `None` without a quorum device, or with one that has a [problem](Conf::witness_problem).
     pub fn witness(&self) -> Option<Witness> {
-        read(self, self.device()?).ok()
+        read_witness(self, device_section(self)?).ok()
     }
 
     /// The reason why the embedded engine cannot use the configured quorum device.
     pub fn witness_problem(&self) -> Option<Problem> {
-        let device = self.device()?;
-        let message = format!("the quorum device cannot be used: {}", read(self, device).err()?);
-        Some(Problem {
-            severity: Severity::Error,
-            line: Some(device.line()).filter(|line| *line > 0),
-            message,
-        })
-    }
-
-    fn device(&self) -> Option<&Section> {
-        self.root().sections("quorum").flat_map(|quorum| quorum.sections("device")).last()
+        let device = device_section(self)?;
+        let reason = read_witness(self, device).err()?;
+        Some(Problem::new(
+            Severity::Error,
+            device.line(),
+            format!("the quorum device cannot be used: {reason}"),
+        ))
     }
 }
 
-/// The options of all sections of one name.
-struct Options<'a>(std::collections::BTreeMap<&'a str, &'a str>);
+/// The options of all sections of one name. Empty values are left out, and the last of several duplicates applies.
+struct Options<'a>(BTreeMap<&'a str, &'a str>);
 
 impl<'a> Options<'a> {
     fn collect_from(sections: impl IntoIterator<Item = &'a Section>) -> Self {
@@ -130,101 +134,153 @@ impl<'a> Options<'a> {
     }
 }
 
-fn read(conf: &Conf, section: &Section) -> Result<Witness, String> {
+/// Reads the section `quorum.device`, and fails with its first problem.
+fn read_witness(conf: &Conf, section: &Section) -> Result<Witness, String> {
     let settings = conf.settings();
-    let (device, net) = (Options::collect_from([section]), Options::collect_from(section.sections("net")));
+    let device = Options::collect_from([section]);
+    let net = Options::collect_from(section.sections("net"));
     device.get("model", "`net`", |model| (model == "net").then_some(()))?.ok_or("`model` is missing")?;
     let host = net.0.get("host").ok_or("`host` is missing in its section `net`")?;
+    check_cluster(&settings)?;
+
+    let algorithm =
+        net.get("algorithm", "`ffsplit` or `lms`", parse_algorithm)?.unwrap_or(Algorithm::FiftyFiftySplit);
+    let tls = net.get("tls", "`on`, `off` or `required`", parse_tls)?;
+    let tie_breaker = net.get("tie_breaker", "`lowest`, `highest` or a node ID", parse_tie_breaker)?;
+    let ip_version = net.get("force_ip_version", "0, 4 or 6", parse_ip_version)?;
+    let timeout_ms = device.number("timeout", TIMEOUT_RANGE_MS)?;
+    let sync_timeout_ms = device.number("sync_timeout", TIMEOUT_RANGE_MS)?.unwrap_or(DEFAULT_SYNC_TIMEOUT_MS);
+    let port = net.number("port", PORT_RANGE)?;
+    let votes = device.number("votes", VOTES_RANGE)?;
+    let keep_active = net.get("keep_active_partition_tie_breaker", "`on` or `off`", parse_bool)?;
+    let connect_timeout_ms = net.number("connect_timeout", HEARTBEAT_RANGE_MS)?;
+    let heuristics = read_heuristics(section, timeout_ms.unwrap_or(QDEVICE_TIMEOUT_MS), sync_timeout_ms)?;
+
+    let votes_max = total_votes(&settings.nodes).saturating_sub(1);
+    let default_votes = match algorithm {
+        Algorithm::FiftyFiftySplit => 1,
+        Algorithm::LastManStanding => votes_max,
+    };
+    Ok(Witness {
+        host: (*host).to_owned(),
+        port: port.map_or(DEFAULT_PORT, |port| port as u16),
+        ip_version: ip_version.filter(|version| *version != 0),
+        tls: tls.unwrap_or(Tls::On),
+        votes: votes.map_or(default_votes, |votes| votes as u32).min(votes_max),
+        algorithm,
+        tie_breaker: tie_breaker.unwrap_or_default(),
+        keep_active: keep_active.unwrap_or(true),
+        heartbeat_ms: timeout_ms.map_or(*HEARTBEAT_RANGE_MS.start(), heartbeat_for_lease),
+        connect_timeout_ms: connect_timeout_ms.unwrap_or(DEFAULT_CONNECT_TIMEOUT_MS),
+        heuristics,
+    })
+}
+
+/// Checks that the rest of the file allows a quorum device.
+fn check_cluster(settings: &Settings) -> Result<(), String> {
     let quorum = &settings.quorum;
-    for (is_violated, text) in [
+    let rules = [
         (settings.cluster_name.is_none(), "it needs `cluster_name`"),
         (settings.nodes.is_empty(), "it needs a nodelist"),
         (quorum.provider.is_none(), "it needs `provider: corosync_votequorum`"),
         (quorum.two_node, "it conflicts with `two_node`; remove one of the two"),
         (quorum.last_man_standing, "it conflicts with `last_man_standing`; remove one of the two"),
         (quorum.auto_tie_breaker.is_some(), "it conflicts with `auto_tie_breaker`; remove one of the two"),
-    ] {
-        if is_violated {
-            return Err(text.to_owned());
-        }
+    ];
+    match rules.into_iter().find(|(is_violated, _)| *is_violated) {
+        Some((_, reason)) => Err(reason.to_owned()),
+        None => Ok(()),
     }
-    let algorithm = net.get("algorithm", "`ffsplit` or `lms`", |name| match name {
+}
+
+fn parse_algorithm(value: &str) -> Option<Algorithm> {
+    match value {
         "ffsplit" => Some(Algorithm::FiftyFiftySplit),
         "lms" => Some(Algorithm::LastManStanding),
         _ => None,
-    })?;
-    let algorithm = algorithm.unwrap_or(Algorithm::FiftyFiftySplit);
-    let tls = net.get("tls", "`on`, `off` or `required`", |value| match value {
+    }
+}
+
+fn parse_tls(value: &str) -> Option<Tls> {
+    match value {
         "required" => Some(Tls::Required),
-        _ => parse_bool(value).map(|on| if on { Tls::On } else { Tls::Off }),
-    })?;
-    let tie_breaker = net.get("tie_breaker", "`lowest`, `highest` or a node ID", |value| match value {
+        _ => parse_bool(value).map(|is_on| if is_on { Tls::On } else { Tls::Off }),
+    }
+}
+
+fn parse_tie_breaker(value: &str) -> Option<TieBreaker> {
+    match value {
         "lowest" => Some(TieBreaker::Lowest),
         "highest" => Some(TieBreaker::Highest),
         id => id.parse().ok().filter(|id| *id > 0).map(|id| TieBreaker::Nodes(vec![id])),
-    })?;
-    let ip_version = net
-        .get("force_ip_version", "0, 4 or 6", |value| value.parse().ok().filter(|v| [0, 4, 6].contains(v)))?;
-    let votes_max =
-        settings.nodes.iter().fold(0u32, |sum, node| sum.saturating_add(node.votes)).saturating_sub(1);
-    let default_votes = if algorithm == Algorithm::FiftyFiftySplit { 1 } else { votes_max };
-    let timeout = device.number("timeout", TIMEOUT_RANGE_MS)?;
-    let sync_timeout = device.number("sync_timeout", TIMEOUT_RANGE_MS)?.unwrap_or(DEFAULT_SYNC_TIMEOUT_MS);
-    // The inverse of `Witness::lease_ms`, so that the lease equals `timeout`.
-    let heartbeat =
-        |timeout: u64| (timeout * 4 / 5).clamp(*HEARTBEAT_RANGE_MS.start(), *HEARTBEAT_RANGE_MS.end());
-    Ok(Witness {
-        host: (*host).to_owned(),
-        port: net.number("port", 1..=65_535)?.map_or(DEFAULT_PORT, |port| port as u16),
-        ip_version: ip_version.filter(|version| *version != 0),
-        tls: tls.unwrap_or(Tls::On),
-        votes: device.number("votes", 0..=65_535)?.map_or(default_votes, |votes| votes as u32).min(votes_max),
-        algorithm,
-        tie_breaker: tie_breaker.unwrap_or_default(),
-        keep_active: net
-            .get("keep_active_partition_tie_breaker", "`on` or `off`", parse_bool)?
-            .unwrap_or(true),
-        heartbeat_ms: heartbeat(timeout.unwrap_or(0)),
-        connect_timeout_ms: net
-            .number("connect_timeout", HEARTBEAT_RANGE_MS)?
-            .unwrap_or(DEFAULT_CONNECT_TIMEOUT_MS),
-        heuristics: heuristics(section, timeout.unwrap_or(QDEVICE_TIMEOUT_MS), sync_timeout)?,
-    })
+    }
 }
 
-fn heuristics(device: &Section, timeout: u64, sync_timeout: u64) -> Result<Option<Heuristics>, String> {
+/// 0 means either version.
+fn parse_ip_version(value: &str) -> Option<u8> {
+    value.parse::<u8>().ok().filter(|version| matches!(version, 0 | 4 | 6))
+}
+
+/// The inverse of [`Witness::lease_ms`], as far as corosync-qnetd accepts the result.
+fn heartbeat_for_lease(lease_ms: u64) -> u64 {
+    (lease_ms * 4 / 5).clamp(*HEARTBEAT_RANGE_MS.start(), *HEARTBEAT_RANGE_MS.end())
+}
+
+/// When the heuristics run.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum HeuristicsMode {
+    Off,
+    /// Only after a membership change.
+    Sync,
+    /// Also at a regular interval.
+    On,
+}
+
+fn parse_mode(value: &str) -> Option<HeuristicsMode> {
+    match value {
+        "sync" => Some(HeuristicsMode::Sync),
+        _ => parse_bool(value).map(|is_on| if is_on { HeuristicsMode::On } else { HeuristicsMode::Off }),
+    }
+}
+
+/// Reads the subsection `heuristics`. Its default times are derived from the device's `timeout` and `sync_timeout`.
+fn read_heuristics(
+    device: &Section,
+    timeout_ms: u64,
+    sync_timeout_ms: u64,
+) -> Result<Option<Heuristics>, String> {
     let options = Options::collect_from(device.sections("heuristics"));
-    // `sync` runs the heuristics only after membership changes; `on` also runs them regularly.
-    let mode =
-        |mode: &str| if mode == "sync" { Some((true, false)) } else { parse_bool(mode).map(|on| (on, on)) };
-    let (is_on, is_regular) = options.get("mode", "`on`, `sync` or `off`", mode)?.unwrap_or_default();
-    let commands = options.0.iter().filter(|(key, _)| key.starts_with("exec_"));
-    let heuristics = Heuristics {
-        commands: commands.map(|(_, command)| (*command).to_owned()).collect(),
-        sync_timeout_ms: options.number("sync_timeout", TIMEOUT_RANGE_MS)?.unwrap_or(sync_timeout / 2),
-        timeout_ms: options.number("timeout", TIMEOUT_RANGE_MS)?.unwrap_or(timeout / 2),
-        interval_ms: is_regular.then_some(
-            options
-                .number("interval", TIMEOUT_RANGE_MS)?
-                .unwrap_or(3 * timeout)
-                .max(HEURISTICS_INTERVAL_MIN_MS),
-        ),
-    };
-    if heuristics.commands.len() > COMMANDS_MAX {
+    let mode = options.get("mode", "`on`, `sync` or `off`", parse_mode)?.unwrap_or(HeuristicsMode::Off);
+    let sync_run_ms = options.number("sync_timeout", TIMEOUT_RANGE_MS)?.unwrap_or(sync_timeout_ms / 2);
+    let regular_run_ms = options.number("timeout", TIMEOUT_RANGE_MS)?.unwrap_or(timeout_ms / 2);
+    let interval_ms = options.number("interval", TIMEOUT_RANGE_MS)?.unwrap_or(3 * timeout_ms);
+    let exec_options = options.0.iter().filter(|(key, _)| key.starts_with("exec_"));
+    let commands: Vec<String> = exec_options.map(|(_, command)| (*command).to_owned()).collect();
+    if commands.len() > COMMANDS_MAX {
         return Err(format!("it has more than {COMMANDS_MAX} heuristics"));
     }
-    Ok(Some(heuristics).filter(|heuristics| is_on && !heuristics.commands.is_empty()))
+    if mode == HeuristicsMode::Off || commands.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(Heuristics {
+        commands,
+        sync_timeout_ms: sync_run_ms,
+        timeout_ms: regular_run_ms,
+        interval_ms: (mode == HeuristicsMode::On).then_some(interval_ms.max(HEURISTICS_INTERVAL_MIN_MS)),
+    }))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// A file with a quorum device, and further lines for the sections `quorum`, `device` and `net`.
     fn conf(nodes: u32, [quorum, device, net]: [&str; 3]) -> Conf {
         let node = |id| format!("node {{\nnodeid: {id}\nring0_addr: n{id}\n}}\n");
         let nodes: Vec<String> = (1..=nodes).map(node).collect();
         let text = format!(
-            "totem {{\ncluster_name: c\n}}\nnodelist {{\n{}}}\nquorum {{\nprovider: corosync_votequorum\n{quorum}\n\
+            "totem {{\ncluster_name: c\n}}\nnodelist {{\n{}}}\n\
+             quorum {{\nprovider: corosync_votequorum\n{quorum}\n\
              device {{\nmodel: net\n{device}\nnet {{\nhost: q\n{net}\n}}\n}}\n}}\n",
             nodes.concat()
         );
