@@ -15,6 +15,8 @@ pub struct ParseError {
 }
 
 impl ParseError {
+    /// An error at a byte offset of `source`. If the line has typographic characters, such as curly quotes, the
+    /// message gets a hint about them.
     pub(crate) fn at(source: &str, offset: usize, message: impl Into<String>) -> Self {
         let mut end = offset.min(source.len());
         while !source.is_char_boundary(end) {

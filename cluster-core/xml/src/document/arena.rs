@@ -6,10 +6,13 @@ use smol_str::SmolStr;
 
 /// The index that stands for no node or attribute.
 pub(crate) const NONE: u32 = u32::MAX;
+/// The filler in the `name` of a node that is not an element.
+const UNNAMED: u32 = 0;
 
 /// A range of the document's string. 32 bits bound a document to 4 GiB.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Span {
+    /// The offset of the first byte.
     pub off: u32,
     pub len: u32,
 }
@@ -38,8 +41,10 @@ pub(crate) enum Kind {
 /// An element, comment or processing instruction. Its links are indices into the arenas, or [`NONE`].
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Node {
+    /// An id from [`Names`]. It is meaningful only for elements.
     pub name: u32,
     pub parent: u32,
+    /// The previous and the next sibling.
     pub prev: u32,
     pub next: u32,
     /// The first and the last child.
@@ -60,6 +65,7 @@ pub(crate) struct Node {
 }
 
 impl Node {
+    /// A node without links, attributes or text.
     pub fn new(kind: Kind, name: u32) -> Node {
         Node {
             name,
@@ -76,11 +82,22 @@ impl Node {
             explicit_end: false,
         }
     }
+
+    /// A comment or processing instruction without links.
+    pub fn with_content(kind: Kind, content: Span) -> Node {
+        Node { tail: content, ..Node::new(kind, UNNAMED) }
+    }
+
+    /// An unused slot, followed by `next` in the free list.
+    pub fn free(next: u32) -> Node {
+        Node { next, ..Node::new(Kind::Free, UNNAMED) }
+    }
 }
 
 /// An attribute, linked to the next one of its element.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Attr {
+    /// An id from [`Names`], or [`NONE`] in an unused slot.
     pub name: u32,
     pub next: u32,
     pub value: Span,
@@ -88,37 +105,39 @@ pub(crate) struct Attr {
 
 /// The source text of constructs that the writer would otherwise normalize: CDATA, references, line endings, `</a >`.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Raw {
+pub(crate) struct Spellings {
     /// The source of each text, keyed by the offset of the decoded text.
     pub texts: FxHashMap<u32, Span>,
     /// The source of end tags, keyed by the node's index.
-    pub ends: FxHashMap<u32, Span>,
+    pub end_tags: FxHashMap<u32, Span>,
 }
 
-/// Element and attribute names, each stored once.
+/// Element and attribute names. Each is stored once, and is referred to by a numeric id.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Names {
-    list: Vec<SmolStr>,
-    map: FxHashMap<SmolStr, u32>,
+    by_id: Vec<SmolStr>,
+    ids: FxHashMap<SmolStr, u32>,
 }
 
 impl Names {
+    /// The id of a name, which is added if it is new.
     pub fn intern(&mut self, name: &str) -> u32 {
-        if let Some(&id) = self.map.get(name) {
+        if let Some(&id) = self.ids.get(name) {
             return id;
         }
-        let id = self.list.len() as u32;
+        let id = self.by_id.len() as u32;
         let name = SmolStr::new(name);
-        self.list.push(name.clone());
-        self.map.insert(name, id);
+        self.by_id.push(name.clone());
+        self.ids.insert(name, id);
         id
     }
 
     pub fn get(&self, id: u32) -> &str {
-        self.list.get(id as usize).map_or("", SmolStr::as_str)
+        self.by_id.get(id as usize).map_or("", SmolStr::as_str)
     }
 
-    pub fn find(&self, name: &str) -> Option<u32> {
-        self.map.get(name).copied()
+    /// The id of a name, or `None` if the document has never used it.
+    pub fn id_of(&self, name: &str) -> Option<u32> {
+        self.ids.get(name).copied()
     }
 }

@@ -9,22 +9,27 @@ mod edit;
 mod index;
 mod links;
 mod read;
+mod slots;
 mod tag;
+mod text;
+mod walk;
 
-pub(crate) use arena::{Attr, Kind, NONE, Names, Node, Raw, Span};
+pub(crate) use arena::{Attr, Kind, NONE, Names, Node, Span, Spellings};
 pub(crate) use index::Index;
-pub use read::{Children, Descendants};
 use smol_str::SmolStr;
+pub use walk::{Children, Descendants};
 
 /// A handle into one [`Document`]. It is invalid in any other document, and after its element is removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Element(pub(crate) u32);
 
+/// The index of the root element, which is always the first node.
 const ROOT: u32 = 0;
 
 /// An XML document that can be edited, and that preserves the formatting of its source.
 #[derive(Debug, Clone)]
 pub struct Document {
+    /// The source, followed by the texts that were decoded or added later. Every [`Span`] points into it.
     pub(crate) text: String,
     pub(crate) nodes: Vec<Node>,
     pub(crate) attrs: Vec<Attr>,
@@ -34,7 +39,7 @@ pub struct Document {
     pub(crate) epilog: SmolStr,
     /// The line ending of the first line, which is also used for added lines.
     pub(crate) line_end: &'static str,
-    pub(crate) raw: Raw,
+    pub(crate) spellings: Spellings,
     /// The heads of the free lists in `nodes` and `attrs`.
     pub(crate) free_nodes: u32,
     pub(crate) free_attrs: u32,
@@ -45,7 +50,7 @@ pub struct Document {
 }
 
 impl Document {
-    /// A document of one empty element.
+    /// A document whose only element is an empty one with the name `root`.
     pub fn new(root: &str) -> Document {
         let mut names = Names::default();
         let name = names.intern(root);
@@ -57,7 +62,7 @@ impl Document {
             prolog: SmolStr::default(),
             epilog: SmolStr::new("\n"),
             line_end: "\n",
-            raw: Raw::default(),
+            spellings: Spellings::default(),
             free_nodes: NONE,
             free_attrs: NONE,
             garbage: 0,
@@ -88,6 +93,7 @@ impl Document {
         node
     }
 
+    /// Borrows a node for an edit, which increases the revision.
     pub(crate) fn node_mut(&mut self, e: Element) -> &mut Node {
         self.revision += 1;
         let node = &mut self.nodes[e.0 as usize];
@@ -96,10 +102,11 @@ impl Document {
     }
 
     /// The source of a text, if the writer would spell it differently.
-    pub(crate) fn source(&self, text: Span) -> Option<&str> {
-        self.raw.texts.get(&text.off).filter(|_| text.len > 0).map(|source| self.span(*source))
+    pub(crate) fn source_spelling(&self, text: Span) -> Option<&str> {
+        self.spellings.texts.get(&text.off).filter(|_| text.len > 0).map(|source| self.span(*source))
     }
 
+    /// The text that a span covers. It is empty for [`Span::AUTO`].
     pub(crate) fn span(&self, span: Span) -> &str {
         let from = span.off as usize;
         self.text.get(from..from + span.len as usize).unwrap_or("")

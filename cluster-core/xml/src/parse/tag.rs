@@ -1,113 +1,119 @@
 //! Parses start tags and their attributes.
 
 use super::decode::TextKind;
-use super::{Fail, MAX_ATTRIBUTES, Parser, span};
+use super::{Failure, MAX_ATTRIBUTES, Parser, span};
 use crate::document::{Attr, Kind, NONE, Node, Span};
 
+pub(super) struct StartTag {
+    /// The element with its attributes. It is not linked into the tree yet.
+    pub node: Node,
+    /// The tag ends with `/>`, so no content and no end tag follow.
+    pub is_self_closing: bool,
+}
+
 impl Parser<'_> {
-    /// Parses a start tag. Returns its node, and whether the tag ends with `/>`.
-    pub(super) fn start_tag(&mut self) -> Result<(Node, bool), Fail> {
+    pub(super) fn start_tag(&mut self) -> Result<StartTag, Failure> {
         let from = self.pos;
-        self.pos += 1;
+        self.pos += "<".len();
         let name = self.name()?;
-        let element_name = self.names.intern(name);
-        let mut node = Node::new(Kind::Element, element_name);
-        let mut last = NONE;
+        let name_id = self.names.intern(name);
+        let mut node = Node::new(Kind::Element, name_id);
+        node.attrs = self.attributes(name_id)?;
+        node.tag = self.source_since(from);
+        self.remember_attributes(name_id, node.attrs);
+        let is_self_closing = self.eat(b'/');
+        self.expect(b'>', "`>` is expected here")?;
+        Ok(StartTag { node, is_self_closing })
+    }
+
+    /// Parses the attributes up to `>` or `/`, and appends them to `attrs` as a linked list. Returns the index of the
+    /// first, or `NONE`.
+    fn attributes(&mut self, element_name: u32) -> Result<u32, Failure> {
         let first = self.attrs.len();
         let mut predicted = self.last_attrs_by_name.get(element_name as usize).copied().unwrap_or(NONE);
-        loop {
-            let spaced = self.skip_space();
-            match self.peek() {
-                Some(b'>') => {
-                    node.tag = span(from, self.pos - from);
-                    self.pos += 1;
-                    self.remember_attributes(element_name, node.attrs);
-                    return Ok((node, false));
-                }
-                Some(b'/') => {
-                    node.tag = span(from, self.pos - from);
-                    self.pos += 1;
-                    self.remember_attributes(element_name, node.attrs);
-                    if self.peek() != Some(b'>') {
-                        return self.fail("`>` is expected here");
-                    }
-                    self.pos += 1;
-                    return Ok((node, true));
-                }
-                None => return self.fail("the document ends inside of a tag"),
-                Some(_) if !spaced => return self.fail("white space, `>` or `/>` is expected here"),
-                Some(_) => {}
-            }
-            let at = self.pos;
-            let name = match self.take_predicted_name(predicted) {
-                // While the predictions hold, the names are those of an earlier element, so they need no check for
-                // duplicates.
-                Some((name, next)) => {
-                    predicted = next;
-                    name
+        while self.skip_to_attribute()? {
+            // While the predictions hold, the names are those of an earlier element, so they need no check for
+            // duplicates.
+            let name = match self.eat_predicted_name(predicted) {
+                Some(attr) => {
+                    predicted = attr.next;
+                    attr.name
                 }
                 None => {
                     predicted = NONE;
-                    let raw_name = self.name()?;
-                    let name = self.names.intern(raw_name);
-                    if self.attrs[first..].iter().any(|a| a.name == name) {
-                        return Err((at, format!("the attribute `{raw_name}` is there twice")));
-                    }
-                    name
+                    self.unique_attr_name(first)?
                 }
             };
-            if self.attrs.len() - first == MAX_ATTRIBUTES {
+            let index = self.attrs.len();
+            if index - first == MAX_ATTRIBUTES {
                 return self.fail(format!("more than {MAX_ATTRIBUTES} attributes"));
             }
             self.skip_space();
-            if self.peek() != Some(b'=') {
-                return self.fail("`=` is expected here");
-            }
-            self.pos += 1;
+            self.expect(b'=', "`=` is expected here")?;
             self.skip_space();
             let value = self.attr_value()?;
-            let index = self.attrs.len() as u32;
-            self.attrs.push(Attr { name, next: NONE, value });
-            if last == NONE {
-                node.attrs = index;
-            } else {
-                self.attrs[last as usize].next = index;
+            if index > first {
+                self.attrs[index - 1].next = index as u32;
             }
-            last = index;
+            self.attrs.push(Attr { name, next: NONE, value });
+        }
+        Ok(if self.attrs.len() > first { first as u32 } else { NONE })
+    }
+
+    /// Skips white space in a tag. Returns `true` if an attribute follows, and `false` at the end of the tag.
+    #[inline]
+    fn skip_to_attribute(&mut self) -> Result<bool, Failure> {
+        let has_space = self.skip_space();
+        match self.peek() {
+            Some(b'>' | b'/') => Ok(false),
+            Some(_) if has_space => Ok(true),
+            Some(_) => self.fail("white space, `>` or `/>` is expected here"),
+            None => self.fail("the document ends inside of a tag"),
         }
     }
 
-    /// Consumes the predicted attribute name if it is next in the source. Returns the name and the next prediction.
-    fn take_predicted_name(&mut self, predicted: u32) -> Option<(u32, u32)> {
-        let attr = self.attrs.get(predicted as usize)?;
+    /// Consumes the name of the attribute with the index `predicted` if it is next, and returns that attribute.
+    fn eat_predicted_name(&mut self, predicted: u32) -> Option<Attr> {
+        let attr = *self.attrs.get(predicted as usize)?;
         let name = self.names.get(attr.name).as_bytes();
         let rest = self.src.as_bytes().get(self.pos..)?;
-        let is_next = rest.get(name.len()) == Some(&b'=') && rest.starts_with(name);
-        is_next.then(|| {
-            self.pos += name.len();
-            (attr.name, attr.next)
-        })
+        if rest.get(name.len()) != Some(&b'=') || !rest.starts_with(name) {
+            return None;
+        }
+        self.pos += name.len();
+        Some(attr)
+    }
+
+    /// Parses and interns an attribute's name. It must differ from those in the tag so far, which begin at the index
+    /// `first`.
+    fn unique_attr_name(&mut self, first: usize) -> Result<u32, Failure> {
+        let offset = self.pos;
+        let name = self.name()?;
+        let name_id = self.names.intern(name);
+        if self.attrs[first..].iter().any(|attr| attr.name == name_id) {
+            return Err(Failure { offset, message: format!("the attribute `{name}` is there twice") });
+        }
+        Ok(name_id)
     }
 
     /// Stores an element's first attribute as the prediction for the next element of this name.
-    fn remember_attributes(&mut self, name: u32, attrs: u32) {
-        let at = name as usize;
+    fn remember_attributes(&mut self, element_name: u32, first_attr: u32) {
+        let at = element_name as usize;
         if at >= self.last_attrs_by_name.len() {
             self.last_attrs_by_name.resize(at + 1, NONE);
         }
-        self.last_attrs_by_name[at] = attrs;
+        self.last_attrs_by_name[at] = first_attr;
     }
 
-    fn attr_value(&mut self) -> Result<Span, Fail> {
-        let quote = match self.peek() {
-            Some(q @ (b'"' | b'\'')) => q,
-            _ => return self.fail("a quoted value is expected here"),
+    /// Parses a value with its quotes. Its span points into the source, unless it needs decoding.
+    fn attr_value(&mut self) -> Result<Span, Failure> {
+        let Some(quote @ (b'"' | b'\'')) = self.peek() else {
+            return self.fail("a quoted value is expected here");
         };
         self.pos += 1;
         let from = self.pos;
         let bytes = self.rest().as_bytes();
-        // A plain value needs no decoding, so its span can point into the source.
-        let mut plain = true;
+        let mut needs_decoding = false;
         let mut len = 0;
         loop {
             while bytes.get(len).is_some_and(|b| PLAIN[*b as usize]) {
@@ -120,20 +126,19 @@ impl Parser<'_> {
                     self.pos += len;
                     return self.fail("`<` in a value must be written as `&lt;`");
                 }
-                Some(b'&' | b'\t' | b'\n' | b'\r') => plain = false,
+                Some(b'&' | b'\t' | b'\n' | b'\r') => needs_decoding = true,
                 // This is the other kind of quote, which is an ordinary character here.
                 Some(_) => {}
             }
             len += 1;
         }
         self.pos = from + len + 1;
-        if plain {
+        if !needs_decoding {
             return Ok(if len == 0 { Span::EMPTY } else { span(from, len) });
         }
-        let off = self.extra.len();
+        let decoded_from = self.decoded.len();
         self.decode(from, len, TextKind::AttributeValue)?;
-        let len = self.extra.len() - off;
-        Ok(if len == 0 { Span::EMPTY } else { span(self.src.len() + off, len) })
+        Ok(self.decoded_since(decoded_from))
     }
 }
 

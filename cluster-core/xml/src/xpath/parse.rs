@@ -1,6 +1,7 @@
-//! Parses an XPath expression into steps.
+//! A recursive-descent parser for XPath expressions.
 
-use super::{Axis, Comparison, Step, Test, Value, Xpath, XpathError};
+use super::ast::{Axis, Comparison, Operator, Predicate, Property, Separator, Step};
+use super::{Xpath, XpathError};
 
 const AXES: [(&str, Axis); 9] = [
     ("child::", Axis::Child),
@@ -13,264 +14,298 @@ const AXES: [(&str, Axis); 9] = [
     ("following-sibling::", Axis::FollowingSibling),
     ("preceding-sibling::", Axis::PrecedingSibling),
 ];
+const INFIX_OPERATORS: [(&str, Operator); 2] = [("!=", Operator::NotEqual), ("=", Operator::Equal)];
+const STRING_FUNCTIONS: [(&str, Operator); 2] =
+    [("contains(", Operator::Contains), ("starts-with(", Operator::StartsWith)];
+
 /// The maximum nesting of paths within predicates. Each level multiplies the work.
 const PATHS_DEEP_MAX: usize = 2;
 /// The maximum nesting of conditions, which bounds the parser's recursion.
 const CONDITION_DEPTH_MAX: usize = 32;
 
 impl Xpath {
+    /// Parses an expression. Any syntax outside the [supported part](crate::xpath) of XPath is an error.
     pub fn parse(path: &str) -> Result<Xpath, XpathError> {
-        let mut parser = Parser { path, pos: 0, depth: 0, path_depth: 0, only_descends: true };
+        let mut parser =
+            Parser { source: path, pos: 0, condition_depth: 0, path_depth: 0, only_descends: true };
         let mut paths = vec![parser.absolute_path()?];
         while parser.eat("|") {
             paths.push(parser.absolute_path()?);
         }
         parser.skip_space();
         if parser.pos < path.len() {
-            return parser.fail("something unexpected");
+            return parser.fail("unexpected text");
         }
         Ok(Xpath { paths, only_descends: parser.only_descends })
     }
 }
 
 struct Parser<'a> {
-    path: &'a str,
+    source: &'a str,
+    /// The offset of the next byte to read.
     pos: usize,
-    depth: usize,
+    /// The number of conditions that enclose the position.
+    condition_depth: usize,
+    /// The number of paths within predicates that enclose the position.
     path_depth: usize,
+    /// [`Xpath::only_descends`], for the part that has been parsed.
     only_descends: bool,
 }
 
+/// A path such as `a/b` or `a/b/@id`.
+struct Path {
+    steps: Vec<Step>,
+    attribute: Option<String>,
+}
+
+/// The left side of a comparison, or the first argument of a function.
+struct Operand {
+    path: Vec<Step>,
+    /// `None` if the path ends in an element.
+    property: Option<Property>,
+}
+
+// The grammar.
+impl Parser<'_> {
+    fn absolute_path(&mut self) -> Result<Vec<Step>, XpathError> {
+        let is_parenthesized = self.eat("(");
+        let Some(separator) = self.eat_separator() else {
+            return self.fail("only absolute paths are supported, `/` or `//` is expected");
+        };
+        let Path { mut steps, attribute } = self.path(separator)?;
+        // Only elements can be selected, so `a/@id` is read as `a[@id]`.
+        if let Some(name) = attribute {
+            let Some(last_step) = steps.last_mut() else {
+                return self.fail("the document has no attributes");
+            };
+            let property = Property::Attribute(name);
+            last_step.predicates.push(Predicate::Has { path: Vec::new(), property, comparison: None });
+        }
+        if is_parenthesized {
+            self.expect(")", "`)` is expected")?;
+        }
+        Ok(steps)
+    }
+
+    /// Parses the rest of a path. `separator` is the one before its first step.
+    fn path(&mut self, mut separator: Separator) -> Result<Path, XpathError> {
+        let mut steps = Vec::new();
+        while !self.eat("@") {
+            steps.push(self.step(separator)?);
+            match self.eat_separator() {
+                Some(next) => separator = next,
+                None => return Ok(Path { steps, attribute: None }),
+            }
+        }
+        // `//@id` is read as `/descendant-or-self::*/@id`.
+        if separator == Separator::DoubleSlash {
+            let axis = Axis::DescendantOrSelf;
+            steps.push(Step { separator: Separator::Slash, axis, name: None, predicates: Vec::new() });
+        }
+        Ok(Path { steps, attribute: Some(self.name()?) })
+    }
+
+    fn step(&mut self, separator: Separator) -> Result<Step, XpathError> {
+        let (axis, name) = if self.eat("..") {
+            (Axis::Parent, None)
+        } else if self.eat(".") {
+            (Axis::Itself, None)
+        } else {
+            let axis = self.eat_one_of(&AXES).unwrap_or(Axis::Child);
+            (axis, if self.eat("*") { None } else { Some(self.name()?) })
+        };
+        self.only_descends &= axis == Axis::Child;
+        let mut predicates = Vec::new();
+        while self.eat("[") {
+            predicates.push(self.or_expression()?);
+            self.expect("]", "`]` is expected")?;
+        }
+        Ok(Step { separator, axis, name, predicates })
+    }
+
+    fn or_expression(&mut self) -> Result<Predicate, XpathError> {
+        let mut operands = vec![self.and_expression()?];
+        while self.eat_keyword("or") {
+            operands.push(self.and_expression()?);
+        }
+        Ok(if operands.len() == 1 { operands.remove(0) } else { Predicate::Any(operands) })
+    }
+
+    fn and_expression(&mut self) -> Result<Predicate, XpathError> {
+        let mut operands = vec![self.bounded_condition()?];
+        while self.eat_keyword("and") {
+            operands.push(self.bounded_condition()?);
+        }
+        Ok(if operands.len() == 1 { operands.remove(0) } else { Predicate::All(operands) })
+    }
+
+    /// Parses a condition, unless that would exceed [`CONDITION_DEPTH_MAX`].
+    fn bounded_condition(&mut self) -> Result<Predicate, XpathError> {
+        if self.condition_depth == CONDITION_DEPTH_MAX {
+            return self.fail("nested too deep");
+        }
+        self.condition_depth += 1;
+        let condition = self.condition();
+        self.condition_depth -= 1;
+        condition
+    }
+
+    /// Parses one operand of `and`.
+    fn condition(&mut self) -> Result<Predicate, XpathError> {
+        if self.eat("(") {
+            self.rest_of_parentheses()
+        } else if self.eat("last()") {
+            Ok(Predicate::Last)
+        } else if self.eat_keyword("not") {
+            self.expect("(", "`(` is expected")?;
+            Ok(Predicate::Not(Box::new(self.rest_of_parentheses()?)))
+        } else if let Some(operator) = self.eat_one_of(&STRING_FUNCTIONS) {
+            self.string_function(operator)
+        } else if self.eat("position()") {
+            self.expect("=", "`=` is expected")?;
+            self.position()
+        } else if self.rest().starts_with(|c: char| c.is_ascii_digit()) {
+            self.position()
+        } else {
+            self.existence_or_comparison()
+        }
+    }
+
+    /// Parses the expression after a `(`, and the closing `)`.
+    fn rest_of_parentheses(&mut self) -> Result<Predicate, XpathError> {
+        let predicate = self.or_expression()?;
+        self.expect(")", "`)` is expected")?;
+        Ok(predicate)
+    }
+
+    fn position(&mut self) -> Result<Predicate, XpathError> {
+        match self.name()?.parse() {
+            Ok(position) => Ok(Predicate::Position(position)),
+            Err(_) => self.fail("a whole number is expected"),
+        }
+    }
+
+    /// Parses a condition such as `a/b`, `@id` or `@id='x'`.
+    fn existence_or_comparison(&mut self) -> Result<Predicate, XpathError> {
+        let Operand { path, property } = self.operand()?;
+        let Some(property) = property else {
+            // Every element has a name, so this tests only that the path leads to an element.
+            return Ok(Predicate::Has { path, property: Property::Name, comparison: None });
+        };
+        let comparison = match self.eat_one_of(&INFIX_OPERATORS) {
+            Some(operator) => Some(Comparison { operator, literal: self.literal()? }),
+            None => None,
+        };
+        Ok(Predicate::Has { path, property, comparison })
+    }
+
+    /// Parses the arguments of `contains` or `starts-with`. Paths are refused, because XPath would test only their
+    /// first match.
+    fn string_function(&mut self, operator: Operator) -> Result<Predicate, XpathError> {
+        let Operand { path, property } = self.operand()?;
+        let Some(property) = property.filter(|_| path.is_empty()) else {
+            return self.fail("an attribute of the element or `name()` is expected");
+        };
+        self.expect(",", "`,` is expected")?;
+        let literal = self.literal()?;
+        self.expect(")", "`)` is expected")?;
+        // Every text contains the empty string, even the value of a missing attribute.
+        if literal.is_empty() {
+            return Ok(Predicate::All(Vec::new()));
+        }
+        Ok(Predicate::Has { path, property, comparison: Some(Comparison { operator, literal }) })
+    }
+
+    fn operand(&mut self) -> Result<Operand, XpathError> {
+        if self.eat("name()") || self.eat("local-name()") {
+            return Ok(Operand { path: Vec::new(), property: Some(Property::Name) });
+        }
+        // An attribute of the element itself needs no path, so it is allowed at any depth.
+        if self.path_depth == PATHS_DEEP_MAX && !self.rest().starts_with('@') {
+            return self.fail("nested too deep");
+        }
+        self.path_depth += 1;
+        let Path { steps, attribute } = self.path(Separator::Slash)?;
+        self.path_depth -= 1;
+        self.only_descends &= steps.is_empty();
+        Ok(Operand { path: steps, property: attribute.map(Property::Attribute) })
+    }
+}
+
+// The tokens. Each method that consumes one skips the white space before it, even if the token is not there.
 impl<'a> Parser<'a> {
-    fn fail<T>(&self, message: &'static str) -> Result<T, XpathError> {
-        Err(XpathError { path: self.path.to_owned(), position: self.pos + 1, message })
+    /// Parses a name or a number. A name may have a namespace prefix, but no axis.
+    fn name(&mut self) -> Result<String, XpathError> {
+        self.skip_space();
+        let rest = self.rest();
+        let is_name_char = |c: char| c.is_alphanumeric() || matches!(c, '_' | '-' | '.' | ':');
+        let name = &rest[..rest.find(|c| !is_name_char(c)).unwrap_or(rest.len())];
+        if name.is_empty() || name.starts_with(['-', '.', ':']) || name.ends_with(':') || name.contains("::")
+        {
+            return self.fail("a name is expected");
+        }
+        self.pos += name.len();
+        Ok(name.to_owned())
     }
 
-    fn rest(&self) -> &'a str {
-        &self.path[self.pos..]
+    /// Parses a text in single or double quotes.
+    fn literal(&mut self) -> Result<String, XpathError> {
+        self.skip_space();
+        let mut chars = self.rest().chars();
+        let Some(quote @ ('\'' | '"')) = chars.next() else {
+            return self.fail("a quoted text is expected");
+        };
+        let Some((text, rest)) = chars.as_str().split_once(quote) else {
+            return self.fail("the text does not end");
+        };
+        self.pos = self.source.len() - rest.len();
+        Ok(text.to_owned())
     }
 
-    fn skip_space(&mut self) {
-        self.pos += self.rest().len() - self.rest().trim_start().len();
-    }
-
-    /// Skips white space, and consumes `token` if it is next.
+    /// Consumes `token` if it is next, and returns whether it was.
     fn eat(&mut self, token: &str) -> bool {
         self.skip_space();
-        let found = self.rest().starts_with(token);
-        if found {
+        let is_next = self.rest().starts_with(token);
+        if is_next {
             self.pos += token.len();
         }
-        found
+        is_next
+    }
+
+    /// Like `eat`, but `keyword` must not be the start of a longer name.
+    fn eat_keyword(&mut self, keyword: &str) -> bool {
+        self.skip_space();
+        let continues_name = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_');
+        let is_next =
+            self.rest().strip_prefix(keyword).is_some_and(|after| !after.starts_with(continues_name));
+        if is_next {
+            self.pos += keyword.len();
+        }
+        is_next
+    }
+
+    /// Consumes the first token of the table that is next, and returns its meaning.
+    fn eat_one_of<T: Copy>(&mut self, table: &[(&str, T)]) -> Option<T> {
+        table.iter().find(|(token, _)| self.eat(token)).map(|(_, meaning)| *meaning)
+    }
+
+    fn eat_separator(&mut self) -> Option<Separator> {
+        self.eat_one_of(&[("//", Separator::DoubleSlash), ("/", Separator::Slash)])
     }
 
     fn expect(&mut self, token: &str, message: &'static str) -> Result<(), XpathError> {
         if self.eat(token) { Ok(()) } else { self.fail(message) }
     }
 
-    fn word(&mut self) -> Result<String, XpathError> {
-        self.skip_space();
-        let rest = self.rest();
-        let end = rest
-            .find(|c: char| !(c.is_alphanumeric() || matches!(c, '_' | '-' | '.' | ':')))
-            .unwrap_or(rest.len());
-        let word = &rest[..end];
-        if word.is_empty() || word.starts_with(['-', '.', ':']) || word.ends_with(':') || word.contains("::")
-        {
-            return self.fail("a name is expected");
-        }
-        self.pos += end;
-        Ok(word.to_owned())
+    fn skip_space(&mut self) {
+        self.pos += self.rest().len() - self.rest().trim_start().len();
     }
 
-    fn absolute_path(&mut self) -> Result<Vec<Step>, XpathError> {
-        let is_enclosed = self.eat("(");
-        let Some(deep) = self.slashes() else {
-            return self.fail("only absolute paths are known, `/` or `//` is expected");
-        };
-        let (mut steps, attribute) = self.steps(deep)?;
-        if let Some(name) = attribute {
-            let tests = vec![Test::Has(Vec::new(), Value::Attribute(name), None)];
-            match steps.last_mut() {
-                Some(last) => last.tests.extend(tests),
-                None => return self.fail("the document has no attributes"),
-            }
-        }
-        if is_enclosed {
-            self.expect(")", "`)` is expected")?;
-        }
-        Ok(steps)
+    fn rest(&self) -> &'a str {
+        &self.source[self.pos..]
     }
 
-    /// Consumes `/` or `//`, and returns whether it was `//`.
-    fn slashes(&mut self) -> Option<bool> {
-        self.eat("//").then_some(true).or_else(|| self.eat("/").then_some(false))
-    }
-
-    /// Parses steps, and the trailing attribute name if there is one.
-    fn steps(&mut self, mut deep: bool) -> Result<(Vec<Step>, Option<String>), XpathError> {
-        let mut steps = Vec::new();
-        loop {
-            if self.eat("@") {
-                if deep {
-                    steps.push(Step {
-                        deep: false,
-                        axis: Axis::DescendantOrSelf,
-                        name: None,
-                        tests: Vec::new(),
-                    });
-                }
-                return Ok((steps, Some(self.word()?)));
-            }
-            steps.push(self.step(deep)?);
-            match self.slashes() {
-                Some(next) => deep = next,
-                None => return Ok((steps, None)),
-            }
-        }
-    }
-
-    fn step(&mut self, deep: bool) -> Result<Step, XpathError> {
-        let (axis, name) = if self.eat("..") {
-            (Axis::Parent, None)
-        } else if self.eat(".") {
-            (Axis::Itself, None)
-        } else {
-            let axis = AXES.iter().find(|(word, _)| self.eat(word)).map_or(Axis::Child, |(_, axis)| *axis);
-            (axis, if self.eat("*") { None } else { Some(self.word()?) })
-        };
-        self.only_descends &= axis == Axis::Child;
-        let mut tests = Vec::new();
-        while self.eat("[") {
-            tests.push(self.or_expression()?);
-            self.expect("]", "`]` is expected")?;
-        }
-        Ok(Step { deep, axis, name, tests })
-    }
-
-    fn or_expression(&mut self) -> Result<Test, XpathError> {
-        let mut tests = vec![self.and_expression()?];
-        while self.keyword("or") {
-            tests.push(self.and_expression()?);
-        }
-        Ok(if tests.len() == 1 { tests.remove(0) } else { Test::Any(tests) })
-    }
-
-    fn and_expression(&mut self) -> Result<Test, XpathError> {
-        let mut tests = vec![self.condition()?];
-        while self.keyword("and") {
-            tests.push(self.condition()?);
-        }
-        Ok(if tests.len() == 1 { tests.remove(0) } else { Test::All(tests) })
-    }
-
-    /// Like `eat`, but `word` must not be the start of a longer name.
-    fn keyword(&mut self, word: &str) -> bool {
-        self.skip_space();
-        let follows = self.rest().strip_prefix(word);
-        let found =
-            follows.is_some_and(|r| !r.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '-' | '_')));
-        if found {
-            self.pos += word.len();
-        }
-        found
-    }
-
-    /// Parses one operand of `and`, within the limit of nesting.
-    fn condition(&mut self) -> Result<Test, XpathError> {
-        if self.depth == CONDITION_DEPTH_MAX {
-            return self.fail("nested too deep");
-        }
-        self.depth += 1;
-        let test = self.unbounded_condition();
-        self.depth -= 1;
-        test
-    }
-
-    fn unbounded_condition(&mut self) -> Result<Test, XpathError> {
-        if self.eat("(") {
-            let test = self.or_expression()?;
-            return self.expect(")", "`)` is expected").map(|()| test);
-        }
-        if self.eat("last()") {
-            return Ok(Test::Last);
-        }
-        if self.keyword("not") {
-            self.expect("(", "`(` is expected")?;
-            let test = Test::Not(Box::new(self.or_expression()?));
-            return self.expect(")", "`)` is expected").map(|()| test);
-        }
-        for (function, comparison) in
-            [("contains(", Comparison::Contains), ("starts-with(", Comparison::StartsWith)]
-        {
-            if self.eat(function) {
-                return self.string_function(comparison);
-            }
-        }
-        let has_position = self.eat("position()");
-        if has_position {
-            self.expect("=", "`=` is expected")?;
-        }
-        self.skip_space();
-        if has_position || self.rest().starts_with(|c: char| c.is_ascii_digit()) {
-            return self
-                .word()?
-                .parse()
-                .map(Test::Position)
-                .or_else(|_| self.fail("a whole number is expected"));
-        }
-        let (path, value) = self.value()?;
-        let Some(value) = value else { return Ok(Test::Has(path, Value::Name, None)) };
-        let comparison =
-            self.eat("!=").then_some(Comparison::IsNot).or_else(|| self.eat("=").then_some(Comparison::Is));
-        let expected =
-            comparison.map(|comparison| self.literal().map(|text| (comparison, text))).transpose()?;
-        Ok(Test::Has(path, value, expected))
-    }
-
-    /// Parses the arguments of `contains` or `starts-with`. Paths are refused, because XPath would test only their
-    /// first match.
-    fn string_function(&mut self, comparison: Comparison) -> Result<Test, XpathError> {
-        let (path, value) = self.value()?;
-        let Some(value) = value.filter(|_| path.is_empty()) else {
-            return self.fail("an attribute of the element or `name()` is expected");
-        };
-        self.expect(",", "`,` is expected")?;
-        let text = self.literal()?;
-        self.expect(")", "`)` is expected")?;
-        // Every text contains the empty string, even the value of a missing attribute.
-        Ok(if text.is_empty() {
-            Test::All(Vec::new())
-        } else {
-            Test::Has(path, value, Some((comparison, text)))
-        })
-    }
-
-    /// Parses a relative path, and the name or attribute that is tested at its end.
-    fn value(&mut self) -> Result<(Vec<Step>, Option<Value>), XpathError> {
-        if self.eat("name()") || self.eat("local-name()") {
-            return Ok((Vec::new(), Some(Value::Name)));
-        }
-        if self.path_depth == PATHS_DEEP_MAX && !self.rest().starts_with('@') {
-            return self.fail("nested too deep");
-        }
-        self.path_depth += 1;
-        let (path, attribute) = self.steps(false)?;
-        self.path_depth -= 1;
-        self.only_descends &= path.is_empty();
-        Ok((path, attribute.map(Value::Attribute)))
-    }
-
-    fn literal(&mut self) -> Result<String, XpathError> {
-        self.skip_space();
-        let rest = self.rest();
-        let Some(quote) = rest.chars().next().filter(|c| matches!(c, '\'' | '"')) else {
-            return self.fail("a quoted text is expected");
-        };
-        let Some(end) = rest[1..].find(quote) else {
-            return self.fail("the text does not end");
-        };
-        self.pos += end + 2;
-        Ok(rest[1..=end].to_owned())
+    fn fail<T>(&self, message: &'static str) -> Result<T, XpathError> {
+        Err(XpathError { path: self.source.to_owned(), position: self.pos + 1, message })
     }
 }
