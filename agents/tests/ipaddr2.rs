@@ -209,6 +209,24 @@ fn refusals_have_the_right_code_and_say_why() {
 }
 
 #[test]
+fn a_stop_succeeds_without_its_namespace_but_not_if_it_cannot_enter_it() {
+    let Some(wire) = Wire::new("namespace") else { return };
+    let script = "mount -t tmpfs none /run && mkdir /run/netns && touch /run/netns/stale && \
+                  ln -s /proc/self/ns/net /run/netns/closed && \
+                  exec setpriv --bounding-set -sys_admin \"$0\" ocf:rhapsody:IPaddr2 stop";
+    for (namespace, code) in [("missing", 0), ("stale", 0), ("closed", 4)] {
+        let mut command = wire.inside(&wire.a, "unshare");
+        command.args(["--mount", "sh", "-c", script, env!("CARGO_BIN_EXE_rhapsody-agent")]);
+        let out = command
+            .env("OCF_RESKEY_ip", VIP)
+            .env("OCF_RESKEY_network_namespace", namespace)
+            .output()
+            .unwrap();
+        assert_eq!(out.status.code(), Some(code), "{namespace}: {}", text(&out.stderr));
+    }
+}
+
+#[test]
 fn a_taken_address_is_noticed() {
     let Some(wire) = Wire::new("taken") else { return };
     wire.ip(&wire.b, "addr add 10.9.0.200/24 dev eth0");

@@ -95,7 +95,9 @@ impl Options {
             Some((spelling, value)) => (spelling, Some(value)),
             None => (arg, None),
         };
-        let Some(flag) = FLAGS.iter().find(|flag| spelling == flag.short || spelling == flag.long) else {
+        let Some(flag) =
+            FLAGS.iter().find(|flag| !spelling.is_empty() && [flag.short, flag.long].contains(&spelling))
+        else {
             return Err(format!("unknown option {arg}; see --help"));
         };
         let value = attached_value.or_else(|| remaining.next().map(String::as_str));
@@ -111,6 +113,12 @@ impl Options {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_empty_argument_is_no_flag() {
+        let error = Options::read(&["=x".to_owned()], std::io::empty()).err().unwrap();
+        assert!(error.starts_with("unknown option"), "{error}");
+    }
 
     #[test]
     fn stdin_and_arguments_give_the_same_options() {

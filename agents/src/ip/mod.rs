@@ -80,8 +80,12 @@ fn stop(env: &Env) -> Outcome {
     let Ok(location) = AddressLocation::read(env) else {
         return Ok(Exit::Success);
     };
-    if enter_namespace(env).is_err() {
-        return Ok(Exit::Success); // the address has disappeared with its namespace
+    match enter_namespace(env) {
+        // The namespace does not exist, and so neither does the address.
+        Err(failure) if matches!(failure.exit, Exit::Installed | Exit::Configured) => {
+            return Ok(Exit::Success);
+        }
+        entered => entered?,
     }
     let ip = location.ip;
     let mut netlink = open_netlink()?;
@@ -231,13 +235,15 @@ fn enter_namespace(env: &Env) -> Result<(), Failure> {
         return Err(Failure::configured(format!("network_namespace={name} is not a name")));
     }
     let path = format!("/run/netns/{name}");
-    let file = std::fs::File::open(&path).map_err(|error| {
-        Failure::new(Exit::Installed, format!("there is no network namespace {name} ({path}: {error})"))
-    })?;
-    let context = format!("cannot enter network namespace {name}");
-    move_into_link_name_space(file.as_fd(), Some(LinkNameSpaceType::Network))
-        .map_err(io::Error::from)
-        .map_err(io_failure(&context))
+    let entered = std::fs::File::open(&path)
+        .and_then(|file| Ok(move_into_link_name_space(file.as_fd(), Some(LinkNameSpaceType::Network))?));
+    entered.map_err(|error| match error.kind() {
+        // `InvalidInput` is the error for a file on which no namespace is mounted.
+        io::ErrorKind::NotFound | io::ErrorKind::InvalidFilename | io::ErrorKind::InvalidInput => {
+            Failure::new(Exit::Installed, format!("there is no network namespace {name} ({path}: {error})"))
+        }
+        _ => io_failure(&format!("cannot enter network namespace {name}"))(error),
+    })
 }
 
 /// Returns a function for `map_err` that turns a system error into a failure with the fitting exit code.
