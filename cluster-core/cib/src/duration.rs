@@ -48,14 +48,16 @@ fn parse(text: &str) -> Option<Parsed> {
         return None;
     }
     let (fraction, rest) = split_leading(rest, |c| c.is_ascii_digit() || c == '.');
-    let unit_name = rest.trim_start().to_ascii_lowercase();
-    let unit_name = if unit_name.is_empty() { "s" } else { &unit_name };
-    let unit = UNITS.iter().find(|unit| unit_name.starts_with(unit.names[0]))?;
+    let unit_name = Some(rest.trim_start()).filter(|name| !name.is_empty()).unwrap_or("s");
+    let begins_with =
+        |prefix: &str| unit_name.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix));
+    let unit = UNITS.iter().find(|unit| begins_with(unit.names[0]))?;
     let ms = u128::from(digits.parse().unwrap_or(u64::MAX)) * u128::from(unit.length_us) / 1000;
     Some(Parsed {
         // Clamp the result so that it also fits into an `i64`.
         ms: ms.min(i64::MAX as u128) as u64,
-        is_exact: fraction.bytes().all(|b| matches!(b, b'.' | b'0')) && unit.names.contains(&unit_name),
+        is_exact: fraction.bytes().all(|b| matches!(b, b'.' | b'0'))
+            && unit.names.iter().any(|name| name.eq_ignore_ascii_case(unit_name)),
     })
 }
 

@@ -256,12 +256,14 @@ fn time_problem(value: &str) -> Option<String> {
             _ => format!("is {seconds}s, because an M before the T means months; {ADVICE}"),
         });
     }
-    match (duration::parse_exact_ms(value), duration::parse_ms(value)) {
-        (Some(_), _) => None,
-        (None, Some(ms)) if ms.is_multiple_of(1000) => Some(format!("is read as {}s; {ADVICE}", ms / 1000)),
-        (None, Some(ms)) => Some(format!("is read as {ms}ms; {ADVICE}")),
-        (None, None) => Some(format!("cannot be read; {ADVICE}")),
+    if duration::parse_exact_ms(value).is_some() {
+        return None;
     }
+    Some(match duration::parse_ms(value) {
+        Some(ms) if ms.is_multiple_of(1000) => format!("is read as {}s; {ADVICE}", ms / 1000),
+        Some(ms) => format!("is read as {ms}ms; {ADVICE}"),
+        None => format!("cannot be read; {ADVICE}"),
+    })
 }
 
 /// The known name that differs only by case, by `_` for `-`, by up to two typos, or by a missing first word.

@@ -5,6 +5,7 @@
 //! `#` comments, where a wrong guess changes no value.
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use memchr::{memchr, memchr_iter};
 use std::ops::Range;
 
 /// The error message for binary input.
@@ -34,7 +35,7 @@ pub fn text(mut bytes: Vec<u8>) -> Result<String, String> {
         }
         String::from_utf8(bytes).or_else(|error| decode_with_legacy_comments(error.as_bytes()))?
     };
-    if text.contains('\0') {
+    if memchr(0, text.as_bytes()).is_some() {
         return Err(NO_TEXT.to_owned());
     }
     // A file that was converted more than once has several marks.
@@ -165,7 +166,7 @@ fn ends_in_comment(line: &str) -> bool {
 
 /// Replaces each bare CR with LF. CR CR LF, which a repeated conversion leaves, counts as one line end.
 fn without_bare_cr(text: String) -> String {
-    if text.match_indices('\r').all(|(at, _)| text[at + 1..].starts_with('\n')) {
+    if memchr_iter(b'\r', text.as_bytes()).all(|at| text[at + 1..].starts_with('\n')) {
         return text;
     }
     let text = text.replace("\r\r\n", "\r\n");

@@ -3,6 +3,7 @@
 //! Input past its limit is an error, never a truncated text: callers apply all of a file or nothing.
 
 use crate::decode;
+use memchr::memchr;
 use std::fs::File;
 use std::io::{self, BufRead, Error, ErrorKind, Read};
 use std::path::Path;
@@ -10,7 +11,7 @@ use std::path::Path;
 const CIB_BYTES_MAX: u64 = 512 << 20;
 const COMMANDS_BYTES_MAX: u64 = 64 << 20;
 const SETTINGS_BYTES_MAX: u64 = 1 << 20;
-const CHUNK_BYTES: usize = 64 << 10;
+const CHUNK_BYTES: u64 = 256 << 10;
 
 /// The kind of input, which decides its size limit and whether CRLF is preserved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -113,21 +114,20 @@ fn read_bounded(
     content: Content,
 ) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::with_capacity(size_hint);
-    let mut chunk = vec![0; CHUNK_BYTES];
     loop {
-        let received = match from.read(&mut chunk) {
-            Ok(0) => return Ok(bytes),
-            Ok(received) => &chunk[..received],
-            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
-            Err(error) => return Err(error),
-        };
-        if (bytes.len() + received.len()) as u64 > bytes_max {
+        let chunk_start = bytes.len();
+        let received = from.by_ref().take(CHUNK_BYTES).read_to_end(&mut bytes)?;
+        if bytes.len() as u64 > bytes_max {
             return Err(too_large(bytes_max));
         }
-        bytes.extend_from_slice(received);
         // Stops at the first block of a disk image or of /dev/zero instead of reading up to the limit.
-        if content == Content::Text && received.contains(&0) && decode::is_binary(&bytes) {
+        if content == Content::Text && memchr(0, &bytes[chunk_start..]).is_some() && decode::is_binary(&bytes)
+        {
             return Err(Error::new(ErrorKind::InvalidData, decode::NO_TEXT));
+        }
+        // A terminal would wait for more input if it were read again after its end.
+        if (received as u64) < CHUNK_BYTES {
+            return Ok(bytes);
         }
     }
 }

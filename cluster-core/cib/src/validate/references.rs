@@ -5,6 +5,7 @@ use crate::cib::RESOURCE_ELEMENTS;
 use crate::ids;
 use rhapsody_xml::{Document, Element};
 use rustc_hash::{FxHashMap, FxHashSet};
+use std::cell::OnceCell;
 use std::collections::HashSet;
 
 /// Reports dangling references. The checker must already have collected the ids.
@@ -60,37 +61,47 @@ fn reference_attributes(element: &str) -> &'static [(&'static str, Target)] {
     }
 }
 
-/// Everything in a configuration that a reference can name.
-#[derive(Default)]
+/// Everything in a configuration that a reference can name. The two large tables are built on first use, because most
+/// configurations need neither.
 struct Definitions<'a> {
-    by_name_and_id: FxHashMap<(&'a str, &'a str), Element>,
+    cib: &'a Document,
+    configuration: Element,
     /// The ids of resources, templates and tags.
     resource_ids: FxHashSet<&'a str>,
     node_names: FxHashSet<&'a str>,
-    ids_and_guest_names: HashSet<String>,
+    by_name_and_id: OnceCell<FxHashMap<(&'a str, &'a str), Element>>,
+    ids_and_guest_names: OnceCell<HashSet<String>>,
 }
 
 impl<'a> Definitions<'a> {
     fn collect(cib: &'a Document, configuration: Element) -> Definitions<'a> {
-        let mut definitions = Definitions { ids_and_guest_names: ids::taken(cib), ..Definitions::default() };
-        definitions.ids_and_guest_names.extend(guest_names(cib).map(str::to_owned));
+        let (mut resource_ids, mut node_names) = (FxHashSet::default(), FxHashSet::default());
         for e in cib.descendants(configuration) {
-            let name = cib.name(e);
-            if let Some(id) = cib.attr(e, "id") {
-                if RESOURCE_ELEMENTS.contains(&name) || name == "tag" {
-                    definitions.resource_ids.insert(id);
+            match cib.name(e) {
+                "node" => node_names.extend(cib.attr(e, "uname")),
+                name if name == "tag" || RESOURCE_ELEMENTS.contains(&name) => {
+                    resource_ids.extend(cib.attr(e, "id"))
                 }
-                definitions.by_name_and_id.insert((name, id), e);
-            }
-            if name == "node" {
-                definitions.node_names.extend(cib.attr(e, "uname"));
+                _ => {}
             }
         }
-        definitions
+        let (by_name_and_id, ids_and_guest_names) = Default::default();
+        Definitions { cib, configuration, resource_ids, node_names, by_name_and_id, ids_and_guest_names }
     }
 
     fn element(&self, name: &str, id: &str) -> Option<Element> {
-        self.by_name_and_id.get(&(name, id)).copied()
+        let cib = self.cib;
+        let entry = |e| Some(((cib.name(e), cib.attr(e, "id")?), e));
+        let table = self
+            .by_name_and_id
+            .get_or_init(|| cib.descendants(self.configuration).filter_map(entry).collect());
+        table.get(&(name, id)).copied()
+    }
+
+    fn is_id_or_guest_name(&self, name: &str) -> bool {
+        let collect =
+            || ids::taken(self.cib).into_iter().chain(guest_names(self.cib).map(str::to_owned)).collect();
+        self.ids_and_guest_names.get_or_init(collect).contains(name)
     }
 }
 
@@ -120,7 +131,7 @@ fn check_reference(checker: &mut Checker, definitions: &Definitions, e: Element,
 fn check_tag_member(checker: &mut Checker, definitions: &Definitions, member: Element) {
     let cib = checker.cib;
     if let Some(id) = cib.attr(member, "id")
-        && !definitions.ids_and_guest_names.contains(id)
+        && !definitions.is_id_or_guest_name(id)
     {
         let tag = cib.parent(member).unwrap_or(member);
         checker.warn(tag, format!("there is no element `{}`", truncated(id)));
@@ -141,7 +152,7 @@ fn check_fencing_level(checker: &mut Checker, definitions: &Definitions, level: 
     if let Some(target) = cib.attr(level, "target")
         && !definitions.node_names.is_empty()
         && !definitions.node_names.contains(target)
-        && !definitions.ids_and_guest_names.contains(target)
+        && !definitions.is_id_or_guest_name(target)
     {
         checker.warn(level, format!("there is no node `{}`", truncated(target)));
     }

@@ -62,6 +62,10 @@ impl Checker<'_> {
     }
 
     pub(super) fn check_no_text(&mut self, e: Element) {
+        if !self.cib.has_text(e) {
+            return;
+        }
+        // White space beyond XML's own is accepted too.
         let text = self.cib.text(e);
         if !text.trim().is_empty() {
             self.error(e, format!("the text `{}` is not allowed here", truncated(text.trim())));
