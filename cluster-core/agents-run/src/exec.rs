@@ -8,15 +8,14 @@
 //!
 //! The only convention of agents that this module knows is the line `ocf-exit-reason:...` on stderr.
 
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open};
+use crate::capture::Capture;
+use crate::child;
+use crate::running::Running;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::io::{self, Read, Write};
-use std::os::fd::AsFd;
+use std::io;
 use std::path::PathBuf;
-use std::process::{self, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// A program with its input and its limits.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,34 +117,16 @@ pub fn run_announced(command: &Command, started: impl FnOnce(u32)) -> Finished {
     let started_at = Instant::now();
     let mut stdout = Capture::beginning(command.stdout_bytes_max);
     let mut stderr = Capture::end(command.stderr_bytes_max);
-    let end = match spawn(command) {
+    let end = match child::spawn(command) {
         Ok(child) => {
-            started(child.id());
-            let group = Pid::from_child(&child);
-            supervise(child, command, started_at, &mut stdout, &mut stderr).unwrap_or_else(|error| {
-                // The caller may retry, and two calls must not overlap.
-                let _ = kill_process_group(group, Signal::KILL);
-                End::NotStarted(format!("lost sight of it: {error}"))
-            })
+            started(child.pid.as_raw_nonzero().get().unsigned_abs());
+            Running::new(child, command, &mut stdout, &mut stderr).wait(started_at)
         }
         Err(error) => not_started(command, &error),
     };
-    Finished {
-        end,
-        cut: stdout.cut || stderr.cut,
-        stdout: stdout.text(),
-        stderr: stderr.text(),
-        elapsed_ms: started_at.elapsed().as_millis() as u64,
-    }
-}
-
-fn spawn(command: &Command) -> io::Result<process::Child> {
-    let mut prepared = process::Command::new(&command.program);
-    prepared.args(&command.args).env_clear().envs(&command.env).current_dir("/");
-    prepared.stdin(if command.stdin.is_some() { Stdio::piped() } else { Stdio::null() });
-    prepared.stdout(Stdio::piped()).stderr(Stdio::piped());
-    crate::child::reset_state(&mut prepared);
-    prepared.spawn()
+    let ((stdout, is_stdout_cut), (stderr, is_stderr_cut)) = (stdout.finish(), stderr.finish());
+    let elapsed_ms = started_at.elapsed().as_millis() as u64;
+    Finished { end, stdout, stderr, cut: is_stdout_cut || is_stderr_cut, elapsed_ms }
 }
 
 fn not_started(command: &Command, error: &io::Error) -> End {
@@ -163,196 +144,6 @@ fn not_started(command: &Command, error: &io::Error) -> End {
             End::Denied(format!("{}: not a program", command.program.display()))
         }
         _ => End::NotStarted(text),
-    }
-}
-
-/// The last signal that was sent to the process group after the timeout.
-#[derive(Clone, Copy, PartialEq)]
-enum Sent {
-    Nothing,
-    Terminate,
-    Kill,
-}
-
-/// Feeds stdin, collects the output and enforces the timeout, until the child has exited.
-fn supervise(
-    mut child: process::Child,
-    command: &Command,
-    started_at: Instant,
-    stdout: &mut Capture,
-    stderr: &mut Capture,
-) -> io::Result<End> {
-    let group = Pid::from_child(&child);
-    let pidfd = pidfd_open(group, PidfdFlags::empty())?;
-    let mut input = child.stdin.take();
-    let mut unwritten = command.stdin.as_deref().unwrap_or("").as_bytes();
-    let mut out = child.stdout.take();
-    let mut err = child.stderr.take();
-    if let Some(pipe) = &input {
-        rustix::io::ioctl_fionbio(pipe, true)?;
-    }
-    for pipe in [out.as_ref().map(|p| p.as_fd()), err.as_ref().map(|p| p.as_fd())].into_iter().flatten() {
-        rustix::io::ioctl_fionbio(pipe, true)?;
-    }
-    let mut sent = Sent::Nothing;
-    let mut deadline = started_at.checked_add(Duration::from_millis(command.timeout_ms));
-    loop {
-        let mut poll_fds = vec![PollFd::new(&pidfd, PollFlags::IN)];
-        // The position of stdin, stdout and stderr in `poll_fds`, or `usize::MAX` for a closed stream.
-        let mut poll_index = [usize::MAX; 3];
-        let streams: [(Option<rustix::fd::BorrowedFd<'_>>, PollFlags); 3] = [
-            (input.as_ref().map(|p| p.as_fd()), PollFlags::OUT),
-            (out.as_ref().map(|p| p.as_fd()), PollFlags::IN),
-            (err.as_ref().map(|p| p.as_fd()), PollFlags::IN),
-        ];
-        for (slot, (stream, flags)) in streams.into_iter().enumerate() {
-            if let Some(fd) = stream {
-                poll_index[slot] = poll_fds.len();
-                poll_fds.push(PollFd::from_borrowed_fd(fd, flags));
-            }
-        }
-        let remaining = deadline.map(|at| at.saturating_duration_since(Instant::now()).min(WAIT_MAX));
-        let timespec = remaining.map(|remaining| Timespec {
-            tv_sec: remaining.as_secs() as i64,
-            tv_nsec: i64::from(remaining.subsec_nanos()),
-        });
-        match poll(&mut poll_fds, timespec.as_ref()) {
-            Ok(_) | Err(rustix::io::Errno::INTR) => {}
-            Err(error) => return Err(error.into()),
-        }
-        let ready: Vec<bool> = poll_fds.iter().map(|wait| !wait.revents().is_empty()).collect();
-        let is_ready = |slot: usize| ready.get(poll_index[slot]).copied().unwrap_or(false);
-        let (can_write, read_out, read_err) = (is_ready(0), is_ready(1), is_ready(2));
-        if can_write && !write_stdin(&mut input, &mut unwritten) {
-            input = None;
-        }
-        if read_out && !stdout.fill(&mut out, READ_BYTES_MAX) {
-            out = None;
-        }
-        if read_err && !stderr.fill(&mut err, READ_BYTES_MAX) {
-            err = None;
-        }
-        if ready[0] {
-            // Reads what the program wrote before its exit, without waiting for output from its daemons.
-            stdout.fill(&mut out, LAST_READ_BYTES_MAX);
-            stderr.fill(&mut err, LAST_READ_BYTES_MAX);
-            if sent != Sent::Nothing {
-                // The child is not reaped yet, so the id of its group cannot have been reused.
-                let _ = kill_process_group(group, Signal::KILL);
-            }
-            let status = child.wait()?;
-            return Ok(match (sent, status.code()) {
-                (Sent::Nothing, Some(code)) => End::Exited(code),
-                (Sent::Nothing, None) => {
-                    End::Signaled(std::os::unix::process::ExitStatusExt::signal(&status).unwrap_or(0))
-                }
-                _ => End::TimedOut,
-            });
-        }
-        if deadline.is_some_and(|at| Instant::now() >= at) {
-            let (signal, next) = match sent {
-                Sent::Nothing => (Signal::TERM, Sent::Terminate),
-                Sent::Terminate => (Signal::KILL, Sent::Kill),
-                // It is stuck in the kernel, as on a hung mount. It will die when the call returns, and is not
-                // awaited.
-                Sent::Kill => {
-                    return Ok(End::TimedOut);
-                }
-            };
-            let _ = kill_process_group(group, signal);
-            // A stopped process would not handle SIGTERM.
-            let _ = kill_process_group(group, Signal::CONT);
-            sent = next;
-            deadline = Some(Instant::now() + Duration::from_millis(command.grace_ms));
-        }
-    }
-}
-
-/// The longest single `poll`. Its timeout does not count the time for which this process is stopped, but the agent's
-/// must.
-const WAIT_MAX: Duration = Duration::from_millis(500);
-/// The limit for one read from a stream, before the other streams and the deadline are checked.
-const READ_BYTES_MAX: usize = 256 << 10;
-/// The limit for the last read after the exit. A pipe holds 64 KiB by default, and can be raised to 1 MiB.
-const LAST_READ_BYTES_MAX: usize = 1 << 20;
-
-/// Writes as much as the pipe accepts. Returns false if all is written, or the reader has closed it.
-fn write_stdin(input: &mut Option<process::ChildStdin>, unwritten: &mut &[u8]) -> bool {
-    let Some(pipe) = input else { return false };
-    while !unwritten.is_empty() {
-        match pipe.write(unwritten) {
-            Ok(0) => return false,
-            Ok(n) => *unwritten = &unwritten[n..],
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return true,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(_) => return false,
-        }
-    }
-    false
-}
-
-/// The kept part of one stream.
-struct Capture {
-    bytes: Vec<u8>,
-    bytes_max: usize,
-    from_end: bool,
-    cut: bool,
-}
-
-impl Capture {
-    fn beginning(bytes_max: usize) -> Capture {
-        Capture { bytes: Vec::new(), bytes_max, from_end: false, cut: false }
-    }
-
-    fn end(bytes_max: usize) -> Capture {
-        Capture { bytes: Vec::new(), bytes_max, from_end: true, cut: false }
-    }
-
-    fn append(&mut self, chunk: &[u8]) {
-        if self.from_end {
-            self.bytes.extend_from_slice(chunk);
-            // The excess is dropped in large pieces, so that a flood does not move the buffer at each read.
-            if self.bytes.len() > self.bytes_max.saturating_mul(2).max(8192) {
-                self.drop_excess();
-            }
-        } else {
-            let room = self.bytes_max - self.bytes.len().min(self.bytes_max);
-            self.cut |= room < chunk.len();
-            self.bytes.extend_from_slice(&chunk[..room.min(chunk.len())]);
-        }
-    }
-
-    fn drop_excess(&mut self) {
-        let excess = self.bytes.len().saturating_sub(self.bytes_max);
-        self.cut |= excess > 0;
-        self.bytes.drain(..excess);
-    }
-
-    /// Reads at most `bytes_max` of the available data. Returns false at the end of the stream.
-    fn fill(&mut self, pipe: &mut Option<impl Read>, bytes_max: usize) -> bool {
-        let Some(pipe) = pipe else { return false };
-        let mut chunk = [0; 16 << 10];
-        let mut seen = 0;
-        while seen < bytes_max {
-            match pipe.read(&mut chunk) {
-                Ok(0) => return false,
-                Ok(n) => {
-                    seen += n;
-                    self.append(&chunk[..n]);
-                }
-                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return error.kind() == io::ErrorKind::WouldBlock,
-            }
-        }
-        true
-    }
-
-    fn text(mut self) -> String {
-        if self.from_end {
-            self.drop_excess();
-        }
-        String::from_utf8(self.bytes)
-            .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
     }
 }
 

@@ -1,6 +1,8 @@
 //! Tests the limits and the process state of a run, with shell scripts.
 
 use super::*;
+use rustix::process::{Pid, Signal};
+use std::time::Duration;
 
 fn sh(script: &str) -> Command {
     let mut command = Command::new("/bin/sh").arg("-c").arg(script).timeout_ms(10_000);
@@ -123,4 +125,20 @@ fn a_program_that_cannot_be_run_has_a_reason() {
     std::fs::write(&path, "#!/no/such/interpreter\n").unwrap();
     std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
     assert!(matches!(run(&Command::new(&path)).end, End::Missing(t) if t.contains("interpreter")));
+}
+
+#[test]
+fn a_bare_name_is_searched_in_the_commands_path_and_needs_no_interpreter_line() {
+    let temp = tempfile::tempdir().unwrap();
+    // Another process writes the script, so that no concurrent test's child holds it open for writing.
+    let script = temp.path().join("agent");
+    run(&sh(&format!("echo 'echo \"$1\" \"$PWD\"' > {0} && chmod +x {0}", script.display())));
+    let command = Command::new("agent").arg("two words");
+    assert!(matches!(run(&command).end, End::Missing(_)));
+    assert_eq!(run(&command.env("PATH", temp.path().to_string_lossy())).stdout, "two words /\n");
+}
+
+#[test]
+fn a_zero_byte_in_the_environment_is_refused() {
+    assert!(matches!(run(&sh("true").env("NAME", "a\0b")).end, End::NotStarted(_)));
 }

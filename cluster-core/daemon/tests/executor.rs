@@ -313,3 +313,65 @@ fn operations_run_also_where_run_is_full() {
     assert_eq!(result["finished"]["end"], json!({"exited": 7}), "{result}");
     assert_eq!(result["finished"]["stdout"], "hello\n");
 }
+
+/// Runs an operation that prints the pid of its supervisor, and returns that pid.
+fn supervisor_of_next_run(node: &mut Connection, id: u64, padding: &str) -> u32 {
+    node.run(id, &format!("echo $PPID; : {padding}"), 5_000);
+    node.finished(id)["finished"]["stdout"].as_str().unwrap().trim().parse().unwrap()
+}
+
+/// Returns a supervisor that has run two operations, and has just become idle. A stalled test may need several tries.
+fn reused_supervisor(node: &mut Connection) -> u32 {
+    let mut ids = 100..;
+    until(|| {
+        let [first, second] = [(); 2].map(|()| supervisor_of_next_run(node, ids.next().unwrap(), ""));
+        (first == second).then_some(first)
+    })
+}
+
+#[test]
+fn a_supervisor_is_reused_and_ends_when_idle() {
+    let mut fixture = Fixture::new();
+    let mut node = fixture.start_executor();
+    let supervisor = reused_supervisor(&mut node);
+    until(|| start_time(supervisor).is_none().then_some(()));
+}
+
+#[test]
+fn a_large_job_or_the_death_of_an_idle_supervisor_leads_to_a_new_one() {
+    let mut fixture = Fixture::new();
+    let mut node = fixture.start_executor();
+    let idle = reused_supervisor(&mut node);
+    let second = supervisor_of_next_run(&mut node, 1, &"x".repeat(100_000));
+    assert_ne!(second, idle);
+    Command::new("kill").args(["-9", &second.to_string()]).status().unwrap();
+    until(|| start_time(second).is_none().then_some(()));
+    assert_ne!(supervisor_of_next_run(&mut node, 2, ""), second);
+}
+
+#[test]
+fn an_operation_of_a_reused_supervisor_survives_the_executor() {
+    let mut fixture = Fixture::new();
+    let mut node = fixture.start_executor();
+    reused_supervisor(&mut node);
+    let go = fixture.root.path().join("go");
+    node.run(1, &format!("until [ -e {} ]; do sleep 0.05; done; exit 7", go.display()), 20_000);
+    pid_in(&fixture.operation_file("1.pid"), 1);
+    fixture.kill_executor();
+    let mut node = fixture.start_executor();
+    assert_eq!(node.greeting["operations"][0]["result"], Value::Null);
+    fs::write(&go, "").unwrap();
+    assert_eq!(node.finished(1)["finished"]["end"], json!({"exited": 7}));
+}
+
+#[test]
+fn an_agent_has_the_default_oom_score_and_leaves_its_supervisors_alone() {
+    let mut fixture = Fixture::new();
+    let mut node = fixture.start_executor();
+    // Unlike the executor's own score, a higher one needs no privilege.
+    fs::write(format!("/proc/{}/oom_score_adj", fixture.executors[0].id()), "100").unwrap();
+    node.run(1, "cat /proc/self/oom_score_adj /proc/$PPID/oom_score_adj", 5_000);
+    let scores = node.finished(1)["finished"]["stdout"].clone();
+    assert!(scores.as_str().unwrap().ends_with("\n100\n"), "{scores}");
+    assert!(scores.as_str().unwrap().starts_with("0\n"), "{scores}");
+}

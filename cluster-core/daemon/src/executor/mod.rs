@@ -1,6 +1,6 @@
 //! The executor: a small, long-lived process that supervises agents and the node process.
 //!
-//! It has one thread and one poll loop, because every operation is forked from it (see [`supervised`]). It makes no
+//! It has one thread and one poll loop, because it forks each [`supervisor`]. It makes no
 //! decisions about resources. For the next node process it keeps opaque values, and the results that were not
 //! acknowledged. If the executor dies, the node process starts a successor, which adopts the node process and all
 //! operations.
@@ -9,9 +9,11 @@ mod follow;
 mod link;
 pub mod lock;
 mod node_supervision;
+mod operation_files;
 pub mod protocol;
 mod remembered;
 mod supervised;
+mod supervisor;
 
 use crate::{log, sys};
 use anyhow::Context;
@@ -24,7 +26,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Signal, WaitStatus};
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
-use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::os::fd::{BorrowedFd, OwnedFd};
 use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -82,6 +84,7 @@ struct Executor {
     has_started_once: bool,
     /// The operations that are running or not yet acknowledged, by id.
     operations: BTreeMap<u64, Supervised>,
+    idle_supervisors: supervisor::Pool,
     remembered: Remembered,
     /// SIGTERM or SIGINT has arrived.
     terminate: bool,
@@ -148,6 +151,7 @@ impl Executor {
         Ok(Executor {
             program: std::env::current_exe().context("cannot find my own program")?,
             remembered: Remembered::load(directory.join("remember")),
+            idle_supervisors: supervisor::Pool::new(&directory),
             directory,
             listener,
             signals,
@@ -169,9 +173,9 @@ impl Executor {
     /// Takes over the operations and the node process of an earlier executor of this boot.
     fn adopt(&mut self) {
         for operation in Supervised::adopt_all(&self.directory) {
-            let state = if operation.result.is_some() { " (finished)" } else { "" };
-            log::info(format!("adopted {}{state}", operation.label));
-            self.operations.insert(operation.id, operation);
+            let state = if operation.result().is_some() { " (finished)" } else { "" };
+            log::info(format!("adopted {}{state}", operation.description.label));
+            self.operations.insert(operation.description.id, operation);
         }
         let node = fs::read_to_string(self.options.paths.run().join("node.pid"))
             .ok()
@@ -208,6 +212,7 @@ impl Executor {
         for id in self.ended_operations() {
             self.report_result(id);
         }
+        self.idle_supervisors.end_idle(now);
         for operation in self.operations.values_mut() {
             if operation.kill_at.is_some_and(|at| now >= at) {
                 operation.cancel(GRACE);
@@ -293,7 +298,7 @@ impl Executor {
             ToExecutor::Run(run) => self.start_operation(*run),
             ToExecutor::Acknowledge { id } => {
                 // The acknowledgement of a running operation is ignored, because it would lose the result.
-                if self.operations.get(&id).is_some_and(|operation| operation.result.is_some())
+                if self.operations.get(&id).is_some_and(|operation| operation.result().is_some())
                     && let Some(operation) = self.operations.remove(&id)
                 {
                     operation.remove_files();
@@ -332,7 +337,7 @@ impl Executor {
         if self.operations.contains_key(&id) {
             // The node process repeats a request if it cannot tell whether it arrived. The operation must not run
             // twice.
-            if self.operations[&id].result.is_some() {
+            if self.operations[&id].result().is_some() {
                 self.report_result(id);
             }
             return;
@@ -340,9 +345,9 @@ impl Executor {
         let operation = if self.operations.len() >= OPERATIONS_MAX {
             Supervised::refused(&self.directory, run, "too many operations at once")
         } else {
-            Supervised::start(&self.directory, run)
+            Supervised::start(&self.directory, run, &mut self.idle_supervisors)
         };
-        let is_finished = operation.result.is_some();
+        let is_finished = operation.result().is_some();
         self.operations.insert(id, operation);
         if is_finished {
             self.report_result(id);
@@ -350,18 +355,15 @@ impl Executor {
     }
 
     fn ended_operations(&self) -> Vec<u64> {
-        let ended =
-            |operation: &&Supervised| operation.watch.as_ref().is_some_and(|fd| is_readable(fd.as_fd()));
-        self.operations.values().filter(ended).map(|operation| operation.id).collect()
+        let has_ended = |operation: &&Supervised| operation.watch().is_some_and(is_readable);
+        self.operations.values().filter(has_ended).map(|operation| operation.description.id).collect()
     }
 
     /// Sends the result of an operation that has ended to the node process.
     fn report_result(&mut self, id: u64) {
         let Some(operation) = self.operations.get_mut(&id) else { return };
-        if operation.result.is_none() {
-            operation.collect();
-        }
-        if let Some(result) = operation.result.clone() {
+        operation.collect(&mut self.idle_supervisors);
+        if let Some(result) = operation.result().cloned() {
             self.send(&ToNode::Finished { id, result: Box::new(result) });
         }
     }
@@ -386,8 +388,8 @@ impl Executor {
             poll_fds.push(PollFd::new(&link.stream, PollFlags::IN | out));
         }
         poll_fds.extend(self.node.iter().map(|node| PollFd::new(&node.watch, PollFlags::IN)));
-        let supervisors = self.operations.values().filter_map(|operation| operation.watch.as_ref());
-        poll_fds.extend(supervisors.map(|watch| PollFd::new(watch, PollFlags::IN)));
+        let supervisors = self.operations.values().filter_map(Supervised::watch);
+        poll_fds.extend(supervisors.map(|watch| PollFd::from_borrowed_fd(watch, PollFlags::IN)));
         let timeout = self.deadline().map(|at| timespec(at.saturating_duration_since(Instant::now())));
         match poll(&mut poll_fds, timeout.as_ref()) {
             Ok(_) | Err(rustix::io::Errno::INTR) => Ok(()),
@@ -398,6 +400,7 @@ impl Executor {
     fn deadline(&self) -> Option<Instant> {
         [self.connect_by, self.restart_at, self.leaving.as_ref().map(|leaving| leaving.deadline)]
             .into_iter()
+            .chain([self.idle_supervisors.deadline()])
             .chain(self.operations.values().map(|operation| operation.kill_at))
             .flatten()
             .min()
@@ -405,7 +408,8 @@ impl Executor {
 }
 
 fn to_known_operation(operation: &Supervised) -> KnownOperation {
-    KnownOperation { id: operation.id, tag: operation.tag.clone(), result: operation.result.clone() }
+    let description = &operation.description;
+    KnownOperation { id: description.id, tag: description.tag.clone(), result: operation.result().cloned() }
 }
 
 fn is_readable(fd: BorrowedFd<'_>) -> bool {

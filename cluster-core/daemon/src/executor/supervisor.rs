@@ -1,0 +1,175 @@
+//! Supervisors: small processes, forked from the executor without exec, that each run one agent at a time.
+//!
+//! A supervisor enforces the timeout, reads the output and records the result in the [`OperationFiles`]. It finishes
+//! that even if the executor dies. A fork and an exit cost more than a short agent, so a supervisor then waits for
+//! another job on its socket. It exits when the executor closes that socket or dies. A successor of the executor can
+//! therefore simply wait for its exit.
+
+use super::operation_files::OperationFiles;
+use super::protocol::OperationResult;
+use crate::{clock, sys};
+use anyhow::Context;
+use rhapsody_agents_run::exec;
+use rhapsody_host::Process;
+use rustix::fs::{MemfdFlags, memfd_create};
+use rustix::net::{
+    AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
+    SendAncillaryMessage, SendFlags, SocketFlags, SocketType, recv, recvmsg, send, sendmsg, socketpair,
+};
+use serde::{Deserialize, Serialize};
+use std::fs::File;
+use std::io::{IoSlice, IoSliceMut, Read, Seek, Write};
+use std::mem::MaybeUninit;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+/// A larger job is not sent over a socket, but inherited by a new supervisor.
+const JOB_BYTES_MAX: usize = 32 << 10;
+/// A supervisor is ended after this time without a job, so that a quiet node does not pay for its memory.
+const IDLE_TIMEOUT: Duration = Duration::from_millis(500);
+/// A supervisor's message that it has recorded the result, and accepts another job.
+const READY: [u8; 1] = [1];
+
+/// The work for a supervisor. It comes with the locked `run` file.
+#[derive(Serialize, Deserialize)]
+pub struct Job {
+    pub id: u64,
+    pub command: exec::Command,
+}
+
+/// The executor's handle of a supervisor that it has forked.
+pub struct Supervisor {
+    socket: OwnedFd,
+    /// Holds the result if the `done` file cannot be written, as on a full /run.
+    result_memfd: File,
+}
+
+/// The supervisors that have no job.
+pub struct Pool {
+    /// The directory of the operations' files.
+    directory: PathBuf,
+    /// Each with the time at which it is ended, the earliest first.
+    idle: Vec<(Supervisor, Instant)>,
+}
+
+impl Pool {
+    pub fn new(directory: &Path) -> Pool {
+        Pool { directory: directory.to_owned(), idle: Vec::new() }
+    }
+
+    /// Gives the job to an idle supervisor, or else to a new one.
+    pub fn assign(&mut self, job: Job, lock: File) -> anyhow::Result<Supervisor> {
+        let packet = serde_json::to_vec(&job)?;
+        // A packet arrives whole or not at all, so the job cannot run twice after a failed send.
+        if packet.len() <= JOB_BYTES_MAX
+            && let Some((supervisor, _)) = self.idle.pop()
+            && supervisor.send_job(&packet, &lock).is_ok()
+        {
+            return Ok(supervisor);
+        }
+        Supervisor::fork(&self.directory, job, lock)
+    }
+
+    /// Takes back a supervisor whose job has ended, unless it has exited.
+    pub fn release(&mut self, supervisor: Supervisor) {
+        let received = recv(&supervisor.socket, &mut [0; READY.len()], RecvFlags::DONTWAIT);
+        if received.is_ok_and(|(length, _)| length == READY.len()) {
+            self.idle.push((supervisor, Instant::now() + IDLE_TIMEOUT));
+        }
+    }
+
+    /// When [`end_idle`](Self::end_idle) has work to do.
+    pub fn deadline(&self) -> Option<Instant> {
+        self.idle.first().map(|(_, ends_at)| *ends_at)
+    }
+
+    pub fn end_idle(&mut self, now: Instant) {
+        self.idle.retain(|(_, ends_at)| now < *ends_at);
+    }
+}
+
+impl Supervisor {
+    fn fork(directory: &Path, job: Job, lock: File) -> anyhow::Result<Supervisor> {
+        let (socket, child_socket) =
+            socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, SocketFlags::CLOEXEC, None)?;
+        let result_memfd = File::from(memfd_create("result", MemfdFlags::CLOEXEC).context("no memory")?);
+        let inherited_fds = [lock.as_raw_fd(), child_socket.as_raw_fd(), result_memfd.as_raw_fd()];
+        match sys::fork_single_threaded(inherited_fds).context("cannot fork")? {
+            sys::Forked::Parent => Ok(Supervisor { socket, result_memfd }),
+            sys::Forked::Child => {
+                serve(directory, (job, lock.into()), &child_socket, &result_memfd);
+                sys::exit_now(0)
+            }
+        }
+    }
+
+    fn send_job(&self, packet: &[u8], lock: &File) -> rustix::io::Result<usize> {
+        let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+        let (fds, mut control) = ([lock.as_fd()], SendAncillaryBuffer::new(&mut space));
+        control.push(SendAncillaryMessage::ScmRights(&fds));
+        sendmsg(
+            &self.socket,
+            &[IoSlice::new(packet)],
+            &mut control,
+            SendFlags::DONTWAIT | SendFlags::NOSIGNAL,
+        )
+    }
+
+    /// Becomes readable when the supervisor has finished its job, or has died.
+    pub fn watch(&self) -> BorrowedFd<'_> {
+        self.socket.as_fd()
+    }
+
+    /// The result that the supervisor could not write to its file.
+    pub fn result_in_memory(&self) -> Option<OperationResult> {
+        let (mut file, mut bytes) = (&self.result_memfd, Vec::new());
+        file.rewind().and_then(|()| file.read_to_end(&mut bytes)).ok()?;
+        serde_json::from_slice(&bytes).ok()
+    }
+}
+
+/// The body of a supervisor process. Each job comes with its lock.
+fn serve(directory: &Path, first: (Job, OwnedFd), socket: &OwnedFd, mut result_memfd: &File) {
+    let this_process = Process::current();
+    let mut buffer = vec![0; JOB_BYTES_MAX];
+    let mut next = Some(first);
+    while let Some((job, lock)) = next {
+        let files = OperationFiles::new(directory, job.id);
+        let result = run_agent(&job.command, this_process, &files);
+        let Ok(json) = serde_json::to_vec(&result) else { return };
+        if files.write_result(&json).is_err() {
+            // The supervisor exits, so that this is never taken for the result of a later job.
+            let _ = result_memfd.write_all(&json);
+            return;
+        }
+        drop(lock);
+        // After any other end, a child that is stuck in the kernel may be left.
+        let is_reusable = matches!(result.finished.end, exec::End::Exited(_));
+        if !is_reusable || send(socket, &READY, SendFlags::NOSIGNAL).is_err() {
+            return;
+        }
+        next = receive_job(socket, &mut buffer);
+    }
+}
+
+fn run_agent(command: &exec::Command, supervisor: Process, files: &OperationFiles) -> OperationResult {
+    let write_agent = files.write_supervisor(supervisor);
+    let (started_mono_ms, started_wall_ms) = (clock::mono_ms(), clock::wall_ms());
+    let finished = exec::run_announced(command, |pid| {
+        if let Some(agent) = Process::of(pid) {
+            write_agent(agent);
+        }
+    });
+    OperationResult { finished, started_mono_ms, started_wall_ms, lost: false, refused: false }
+}
+
+/// Waits for the next job and its lock. `None` if the executor has closed the socket.
+fn receive_job(socket: &OwnedFd, buffer: &mut [u8]) -> Option<(Job, OwnedFd)> {
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = RecvAncillaryBuffer::new(&mut space);
+    let receive = || recvmsg(socket, &mut [IoSliceMut::new(buffer)], &mut control, RecvFlags::CMSG_CLOEXEC);
+    let length = rustix::io::retry_on_intr(receive).ok()?.bytes;
+    let RecvAncillaryMessage::ScmRights(mut fds) = control.drain().next()? else { return None };
+    Some((serde_json::from_slice(&buffer[..length]).ok()?, fds.next()?))
+}
