@@ -12,9 +12,9 @@ use crate::transport::Transport;
 use crate::watchdog::Watchdog;
 use crate::{Config, NodeId, Peer, controller};
 
-/// Node n1 of a cluster of `nodes`.
-pub fn config(nodes: u32) -> Config {
-    let nodes = (1..=nodes).map(|id| Peer { id, name: format!("n{id}"), votes: 1 }).collect();
+/// The configuration of n1, in a cluster of the nodes n1, n2 and so on.
+pub fn config(node_count: u32) -> Config {
+    let nodes = (1..=node_count).map(|id| Peer { id, name: format!("n{id}"), votes: 1 }).collect();
     Config {
         id: 1,
         cluster_name: "test".into(),
@@ -28,6 +28,7 @@ pub fn config(nodes: u32) -> Config {
     }
 }
 
+/// The components whose state the one under test reads.
 pub struct Fixture {
     pub env: Env,
     pub replica: Replica,
@@ -41,7 +42,7 @@ pub struct Fixture {
 }
 
 impl Fixture {
-    /// Node n1 of three, as the DC of a view of `members`.
+    /// Node n1 of three, as the DC of a view of `members`. `configuration` is the content of the CIB's `<configuration>`.
     pub fn new(configuration: &str, members: &[NodeId]) -> Fixture {
         let config = config(3);
         Fixture {

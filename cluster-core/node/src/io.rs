@@ -46,11 +46,11 @@ pub enum Input {
     Scheduled { request: u64, transition: Result<Box<Runner>, String> },
     /// The result of an [`Output::Persist`]. `Ok` means that the file and its directory are synced.
     Persisted { seq: u64, result: Result<(), String> },
-    /// An [`Output::Execute`] ended.
+    /// The result of an [`Output::Execute`].
     Executed(Executed),
     /// Something has happened that may have changed the state of a resource here, such as the exit of its process.
     ServiceEvent { resource: String, reason: String },
-    /// An [`Output::Fence`] ended.
+    /// The result of an [`Output::Fence`], whatever its action was.
     Fenced { id: u64, result: FenceResult },
     /// An agent's metadata about its parameters. It must precede the first result of an operation for which
     /// [`needs_agent`](crate::needs_agent) is true. Without it, a resource cannot be reloaded.
@@ -61,7 +61,7 @@ pub enum Input {
     Abandoned { id: u64 },
     /// A client requests that this node's corosync.conf, which the daemon has read, be put in force.
     Reload { id: u64, corosync: Box<CorosyncConf> },
-    /// A discovered nodelist, which is in force at once.
+    /// A corosync.conf whose nodelist the daemon has discovered. It is in force at once.
     Found(Box<CorosyncConf>),
 }
 
@@ -92,33 +92,29 @@ pub struct Start {
 #[derive(Debug, Clone)]
 pub enum Output {
     /// A datagram of at most [`DATAGRAM_MAX`] bytes. It may be lost, duplicated or reordered.
-    Datagram {
-        to: NodeId,
-        bytes: Vec<u8>,
-    },
+    Datagram { to: NodeId, bytes: Vec<u8> },
+    /// An action on the connection to the witness, or a run of the heuristics.
     Witness(rhapsody_witness::client::Output),
     /// Give this to the heartbeat ([`crate::Heartbeat::advertise`]).
     Advertise(Beacon),
-    /// Render this CIB and run the scheduler on it, off the event loop. `now` is in seconds since 1970.
+    /// Render this CIB and run the scheduler on it, off the event loop.
     Schedule {
+        /// The number to return in [`Input::Scheduled`].
         request: u64,
+        /// The scheduler's input.
         picture: Box<CibSnapshot>,
+        /// The node's state that is needed to turn the scheduler's transition into a [`Runner`].
         basis: Box<Basis>,
+        /// The time for date rules, in seconds since 1970.
         now: i64,
     },
-    /// Drop this off the event loop, because freeing a large one is slow.
+    /// Drop this finished transition off the event loop, because freeing a large one is slow.
     Spent(Box<Runner>),
-    /// Write this document to disk as a whole. It supersedes an unfinished earlier write, which may then be answered
-    /// together with this one.
-    Persist {
-        seq: u64,
-        document: Document,
-    },
+    /// Write this document to disk as a whole. It supersedes an unfinished earlier write, whose
+    /// [`Input::Persisted`] may then be given together with this one's.
+    Persist { seq: u64, document: Document },
     /// Store a configuration that lost a merge beside the history, and list it. `origin` describes where it came from.
-    KeepLoser {
-        origin: String,
-        document: Document,
-    },
+    KeepLoser { origin: String, document: Document },
     /// Run one agent operation, once. Directly before the exec, refuse it as [`OpStatus::NotExecuted`] if
     /// `exec_before_ms` has passed.
     Execute(Box<Operation>),
@@ -132,15 +128,9 @@ pub enum Output {
     Fence(Box<FenceRequest>),
     /// Save a value in the executor until the executor ends or the machine reboots; `None` deletes it. Keys that begin
     /// with [`KEPT`] also survive a clean shutdown of the node.
-    Remember {
-        key: String,
-        value: Option<Vec<u8>>,
-    },
+    Remember { key: String, value: Option<Vec<u8>> },
     /// The response to the [`Input::Request`] with this id.
-    Reply {
-        id: u64,
-        response: Response,
-    },
+    Reply { id: u64, response: Response },
     /// A journal entry. The daemon assigns its `number` (0 here), stores it, and feeds the `Events` streams.
     Event(Event),
     /// This corosync.conf is in force now: store it, and configure the heartbeat and the links by it.
@@ -176,7 +166,9 @@ pub struct Document {
     pub xml: String,
     /// The node's own metadata. The daemon treats it as opaque, and stores it in the same file.
     pub meta: Vec<u8>,
+    /// The `admin_epoch` of the CIB in `xml`.
     pub admin_epoch: u64,
+    /// The `epoch` of the CIB in `xml`.
     pub epoch: u64,
 }
 
@@ -184,19 +176,22 @@ pub struct Document {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operation {
     pub id: OperationId,
-    /// `id` is the history's name and `OCF_RESOURCE_INSTANCE`: `redis` on every node for an anonymous
+    /// The resource's `id` is the history's name and `OCF_RESOURCE_INSTANCE`: `redis` on every node for an anonymous
     /// clone, `redis:1` for a unique instance.
     pub resource: ActionResource,
     /// `start`, `stop`, `monitor`, `promote`, `demote`, `notify`, `migrate_to`, `reload-agent`, ...
     pub task: String,
+    /// 0 unless the operation is recurring. Each run is a call of its own.
     pub interval_ms: u64,
+    /// After this time, kill the agent and report [`OpStatus::Timeout`].
     pub timeout_ms: u64,
     /// The graph's attributes: parameters by their own names, `CRM_meta_*`, `crm_feature_set`.
     pub params: BTreeMap<String, String>,
     /// The name of this node (`OCF_RESKEY_CRM_meta_on_node`).
     pub node: String,
-    /// The incarnation and view in which the operation was requested, for the journal.
+    /// The incarnation that requested the operation, for the journal.
     pub incarnation: Incarnation,
+    /// The number of the view in which it was requested, for the journal.
     pub view: u64,
     /// On the monotonic clock. Start and promote must not be executed later than this.
     pub exec_before_ms: u64,
@@ -225,7 +220,9 @@ pub struct Executed {
     /// The last lines that the agent wrote to stderr, without exit reasons.
     #[serde(default)]
     pub stderr: String,
+    /// How long the agent ran.
     pub exec_ms: u64,
+    /// How long the operation waited before the agent started.
     pub queue_ms: u64,
 }
 
@@ -249,6 +246,7 @@ pub enum OpStatus {
 /// One call of a fence agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FenceRequest {
+    /// The number to return in [`Input::Fenced`].
     pub id: u64,
     /// The stonith resource.
     pub device: String,
@@ -270,17 +268,11 @@ pub struct FenceRequest {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FenceResult {
     /// The exit code was 0. `stdout` is used for `list` and `metadata`.
-    Ok {
-        stdout: String,
-    },
+    Ok { stdout: String },
     /// The exit code was not 0. For `status`, 2 means that the machine is off.
-    Failed {
-        rc: i32,
-        reason: String,
-    },
+    Failed { rc: i32, reason: String },
+    /// The agent was killed at its timeout.
     Timeout,
     /// The agent did not run, because it is missing or it was too late to start it.
-    NotRun {
-        reason: String,
-    },
+    NotRun { reason: String },
 }

@@ -25,16 +25,17 @@ impl Env {
 
     /// The event for another member's operation. Notifications and uneventful monitors are too many to log everywhere.
     pub fn peer_event(&self, view: u64, entry: &Entry) -> Option<Output> {
-        let changes = |task: &Task| task.is_recorded() && *task != Task::Monitor;
+        let changes_state = |task: &Task| task.is_recorded() && *task != Task::Monitor;
         match entry {
-            Entry::Intent(intent) if intent.node != self.me() && changes(&intent.task) => {
+            Entry::Intent(intent) if intent.node != self.me() && changes_state(&intent.task) => {
                 Some(self.operation_start_event(view, intent, &intent.task, intent.interval_ms))
             }
             Entry::Outcome(outcome) if outcome.node != self.me() && outcome.recorded => {
-                // An unrequested result is a monitor's, or restores the history after a refused operation.
+                // A result without an intent is either a changed result of a recurring monitor, which is logged, or it
+                // restores the history after a refused operation.
                 let record = &outcome.record;
                 let is_logged = if outcome.answers {
-                    outcome.failed || changes(&record.task)
+                    outcome.failed || changes_state(&record.task)
                 } else {
                     record.interval_ms > 0
                 };
@@ -44,6 +45,8 @@ impl Env {
         }
     }
 
+    /// The event for the start of an operation. `task` and `interval_ms` differ from the intent's if a probe runs to
+    /// determine the operation's lost result.
     pub fn operation_start_event(&self, view: u64, intent: &Intent, task: &Task, interval_ms: u64) -> Output {
         let node = self.name(intent.node);
         let text = format!("{} on {node}", intent.key);
@@ -57,6 +60,7 @@ impl Env {
         self.event_of(intent.node, text, data)
     }
 
+    /// The event for the end of an operation.
     pub fn operation_event(&self, outcome: &Outcome) -> Output {
         let (record, node) = (&outcome.record, self.name(outcome.node));
         let text = format!("{} on {node}: rc {} after {} ms", record.key, record.rc, record.exec_ms);
@@ -76,15 +80,14 @@ impl Env {
         self.event_of(outcome.node, text, data)
     }
 
-    pub fn transition_event(&self, dc: NodeId, number: u32, actions: usize, ended: bool) -> Output {
-        let transition = Some(number);
-        let (text, data) = if ended {
-            let text = format!("transition {number} is complete, {actions} left over");
-            (text, EventData::TransitionEnded { transition, left_over: Some(actions) })
-        } else {
-            let text = format!("transition {number}: {actions} actions");
-            (text, EventData::TransitionStarted { transition, actions: Some(actions) })
-        };
-        self.event_of(dc, text, data)
+    pub fn transition_start_event(&self, dc: NodeId, number: u32, actions: usize) -> Output {
+        let data = EventData::TransitionStarted { transition: Some(number), actions: Some(actions) };
+        self.event_of(dc, format!("transition {number}: {actions} actions"), data)
+    }
+
+    /// `left_over` is the number of actions that were not carried out.
+    pub fn transition_end_event(&self, dc: NodeId, number: u32, left_over: usize) -> Output {
+        let data = EventData::TransitionEnded { transition: Some(number), left_over: Some(left_over) };
+        self.event_of(dc, format!("transition {number} is complete, {left_over} left over"), data)
     }
 }

@@ -5,6 +5,11 @@ use rhapsody_transition::Action;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
+/// The history's key for the last operation that is neither recurring nor a migration.
+pub(crate) const LAST_SLOT: &str = "last_0";
+/// The history's key for the last operation that has failed.
+pub(crate) const LAST_FAILURE_SLOT: &str = "last_failure_0";
+
 macro_rules! tasks {
     ($($variant:ident = $name:literal,)*) => {
         /// The task of an action in a transition.
@@ -80,7 +85,7 @@ impl Task {
         if interval_ms > 0 || self.is_migration() {
             format!("{self}_{interval_ms}")
         } else {
-            "last_0".to_owned()
+            LAST_SLOT.to_owned()
         }
     }
 }

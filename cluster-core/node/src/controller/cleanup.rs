@@ -233,14 +233,14 @@ impl Reads<'_> {
 /// Whether the resource of `old` was found by a probe of a configured one with the same agent and parameters. Without
 /// parameters, an agent identifies a resource only by its name.
 fn is_found_by_another_name(cib: &Cib, state: &NodeState, old: &History) -> bool {
-    let Some(last) = old.ops.get("last_0").filter(|op| op.digest != digest_of(&BTreeMap::new(), 0)) else {
+    let Some(last) = old.last_op().filter(|op| op.digest != digest_of(&BTreeMap::new(), 0)) else {
         return false;
     };
     state.resources.iter().any(|(id, new)| {
         let has_found =
             |op: &OpRecord| op.task == Task::Monitor && op.rc.is_active() && op.digest == last.digest;
         (&new.class, &new.provider, &new.agent) == (&old.class, &old.provider, &old.agent)
-            && new.ops.get("last_0").is_some_and(has_found)
+            && new.last_op().is_some_and(has_found)
             && is_configured(cib, id)
     })
 }

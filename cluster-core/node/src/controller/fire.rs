@@ -7,7 +7,7 @@ use crate::bugs::planted;
 use crate::context::Emitted;
 use crate::coverage::cover;
 use crate::fencing::wire::FenceAction;
-use crate::ocf::Task;
+use crate::ocf::{LAST_FAILURE_SLOT, Task};
 use crate::replica::entry::{Entry, Intent};
 use crate::resources::primitive;
 use crate::resources::settings::requires_fencing;
@@ -23,8 +23,6 @@ const SHUTDOWN_WAIT_MS: u64 = 5_000;
 pub(super) const MESSAGES_PER_STEP: usize = 256;
 /// A safeguard for the loop in which each confirmed action may make others ready.
 const ROUNDS_MAX: usize = 100_000;
-/// The slot of a history that holds its last failure.
-const LAST_FAILURE_SLOT: &str = "last_failure_0";
 
 impl Controller {
     /// Initiates the ready actions, and those that become ready by that, until all have to wait.

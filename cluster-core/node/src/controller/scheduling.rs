@@ -220,7 +220,12 @@ impl Controller {
         for member in cx.other_members() {
             cx.send(member, Message::Transition { number, actions, ended });
         }
-        cx.output(cx.transition_event(cx.me(), number, actions, ended));
+        let event = if ended {
+            cx.transition_end_event(cx.me(), number, actions)
+        } else {
+            cx.transition_start_event(cx.me(), number, actions)
+        };
+        cx.output(event);
     }
 }
 

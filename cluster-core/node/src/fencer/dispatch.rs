@@ -177,7 +177,7 @@ impl Reads<'_> {
     /// Whether the last start or probe of the device on this node has succeeded.
     pub(super) fn device_runs_on(&self, device: &str, node: NodeId) -> bool {
         let history = self.state_of(node).and_then(|state| state.resources.get(device));
-        let last = history.and_then(|history| history.ops.get("last_0"));
+        let last = history.and_then(|history| history.last_op());
         last.is_some_and(|op| {
             matches!(op.task, Task::Start | Task::Monitor)
                 && op.status == ExecStatus::Done

@@ -1,7 +1,8 @@
 //! Carries out fencing operations.
 //!
-//! The DC *owns* an [`operation`] and steps through its levels ([`escalation`]). For each device it chooses a member
-//! ([`dispatch`]), which runs the agent ([`delegate`]). So a device that only one member reaches can fence for all.
+//! The DC *owns* an [`operation`] and steps through its levels ([`progress`], [`escalation`]). For each device it
+//! chooses a member ([`dispatch`]), which runs the agent ([`delegate`]). So a device that only one member reaches can
+//! fence for all.
 //!
 //! An operation is about one incarnation of its target. Only an `off` or `reboot` that a device or an administrator has
 //! confirmed counts as fencing (invariant S6 in protocol.md), and is submitted until a view has sequenced it.
@@ -16,12 +17,14 @@ mod operation;
 mod partial_level;
 mod permits;
 mod power;
+mod progress;
 mod reset;
 mod sbd;
 mod two_node;
 mod unfencing;
 
 use crate::context::{ComponentContext, extends};
+use crate::coverage::cover;
 use crate::fencing::DIGESTS;
 use crate::fencing::wire::{Call, End, FenceAction};
 use crate::invariant::{Checked, ensure};
@@ -324,6 +327,13 @@ impl Fencer {
 }
 
 impl Reads<'_> {
+    /// How much longer a target that was never seen gets to boot (`dc-deadtime`).
+    fn boot_wait_ms(&self, target: &str) -> u64 {
+        let until = self.id_of(target).map_or(0, |id| self.awaited_until(id));
+        cover!(BootingNodeAwaited, until > self.now.mono_ms);
+        until.saturating_sub(self.now.mono_ms)
+    }
+
     /// `fencing-timeout`, the timeout for devices that have none of their own.
     fn fencing_timeout_ms(&self) -> u64 {
         let positive = |text: &str| duration::parse_ms(text).filter(|ms| *ms > 0);

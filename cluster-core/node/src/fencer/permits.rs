@@ -9,9 +9,17 @@ use crate::resources::base;
 use crate::{Incarnation, NodeId};
 use std::collections::{BTreeMap, VecDeque};
 
+/// How long a validation waits for its grant. It is not worth waiting for a start.
+const PROBE_GRANT_TIMEOUT_MS: u64 = 3_000;
+/// How long a query waits for its grants. It must outlast the device's monitor.
+const QUERY_GRANT_TIMEOUT_MS: u64 = 30_000;
+/// An administrator's call waits as long as it may run, and at least this long.
+const MANUAL_GRANT_TIMEOUT_MIN_MS: u64 = 60_000;
+
 #[derive(Default)]
 pub(super) struct Permits {
     requests: BTreeMap<u64, Request>,
+    /// The decisions that clients have yet to receive.
     events: VecDeque<PermitEvent>,
 }
 
@@ -30,7 +38,7 @@ struct Request {
     resource: String,
     kind: PermitKind,
     timeout_ms: u64,
-    /// Until when it waits for its grants.
+    /// Until when the request waits for its grants; `None` before the first [`Permits::advance`].
     deadline: Option<u64>,
     /// The grantors are asked one at a time and in ascending order, so that two requests cannot wait for each other.
     grantors: Vec<NodeId>,
@@ -49,24 +57,33 @@ pub(super) enum State {
     Released,
 }
 
-/// How long a request waits for its grants. A query must outlast the device's monitor, while a validation is not worth
-/// waiting for a start.
-fn grant_timeout_ms(kind: PermitKind, timeout_ms: u64) -> u64 {
-    match kind {
-        PermitKind::Probe => 3_000,
-        PermitKind::Query => 30_000,
-        PermitKind::Manual => timeout_ms.max(60_000),
+impl Request {
+    fn is_waiting(&self) -> bool {
+        matches!(self.state, State::NotSent | State::AwaitingGrant)
+    }
+
+    fn grant_timeout_ms(&self) -> u64 {
+        match self.kind {
+            PermitKind::Probe => PROBE_GRANT_TIMEOUT_MS,
+            PermitKind::Query => QUERY_GRANT_TIMEOUT_MS,
+            PermitKind::Manual => self.timeout_ms.max(MANUAL_GRANT_TIMEOUT_MIN_MS),
+        }
     }
 }
 
 impl Permits {
     pub fn add(&mut self, id: u64, requester: Requester, resource: &str, kind: PermitKind, timeout_ms: u64) {
-        let (resource, state) = (base(resource).to_owned(), State::NotSent);
-        let (deadline, grantors, contacted) = Default::default();
-        self.requests.insert(
-            id,
-            Request { requester, resource, kind, timeout_ms, deadline, grantors, contacted, state },
-        );
+        let request = Request {
+            requester,
+            resource: base(resource).to_owned(),
+            kind,
+            timeout_ms,
+            deadline: None,
+            grantors: Vec::new(),
+            contacted: 0,
+            state: State::NotSent,
+        };
+        self.requests.insert(id, request);
     }
 
     pub fn state(&self, id: u64) -> State {
@@ -75,22 +92,22 @@ impl Permits {
 
     /// Whether the permit was granted without asking `node`, although the device is started there.
     pub fn bypasses(&self, cx: &Reads, id: u64, node: NodeId) -> bool {
-        self.requests
-            .get(&id)
-            .is_some_and(|r| !r.grantors.contains(&node) && cx.device_runs_on(&r.resource, node))
+        let Some(request) = self.requests.get(&id) else { return false };
+        !request.grantors.contains(&node) && cx.device_runs_on(&request.resource, node)
     }
 
     pub fn is_held_by_client(&self, device: &str) -> bool {
-        let is_held = |request: &Request| matches!(request.state, State::Granted | State::Denied);
-        self.requests.values().any(|r| r.requester == Requester::Client && r.resource == device && is_held(r))
+        self.requests.values().any(|request| {
+            request.requester == Requester::Client
+                && request.resource == device
+                && matches!(request.state, State::Granted | State::Denied)
+        })
     }
 
-    /// Releases the power check's permits, except those that it still needs.
-    pub fn retain_own(&mut self, is_needed: impl Fn(u64, &str) -> bool) {
-        for (id, request) in
-            self.requests.iter_mut().filter(|(_, request)| request.requester != Requester::Client)
-        {
-            if !is_needed(*id, &request.resource) {
+    /// Releases the power check's permits, except those for whose id and device `is_needed` returns true.
+    pub fn release_power_permits(&mut self, is_needed: impl Fn(u64, &str) -> bool) {
+        for (&id, request) in &mut self.requests {
+            if request.requester != Requester::Client && !is_needed(id, &request.resource) {
                 request.state = State::Released;
             }
         }
@@ -108,17 +125,22 @@ impl Permits {
 
     /// Denies the matching queries. Requests that have not contacted a grantor yet keep waiting.
     fn deny_queries(&mut self, reason: &str, applies: impl Fn(&Request) -> bool) {
-        let queries =
-            self.requests.iter().filter(|(_, r)| r.kind == PermitKind::Query && r.state != State::NotSent);
-        for id in queries.filter(|(_, request)| applies(request)).map(|(id, _)| *id).collect::<Vec<_>>() {
+        let is_denied = |request: &Request| {
+            request.kind == PermitKind::Query && request.state != State::NotSent && applies(request)
+        };
+        let denied: Vec<u64> =
+            self.requests.iter().filter(|(_, request)| is_denied(request)).map(|(id, _)| *id).collect();
+        for id in denied {
             self.decide(id, Err(reason.to_owned()));
         }
     }
 
+    /// Contacts the next grantor, or grants the permit if none is left.
     fn request_next_grant(&mut self, cx: &mut Context, id: u64) {
         let Some(request) = self.requests.get_mut(&id) else { return };
         let Some(&grantor) = request.grantors.get(request.contacted) else { return self.decide(id, Ok(())) };
-        (request.contacted, request.state) = (request.contacted + 1, State::AwaitingGrant);
+        request.contacted += 1;
+        request.state = State::AwaitingGrant;
         cover!(PermitOfAnotherMember, grantor != cx.me());
         let (resource, kind, timeout_ms) = (request.resource.clone(), request.kind, request.timeout_ms);
         cx.emit(Effect::RequestPermit { grantor, id, resource, kind, timeout_ms });
@@ -128,52 +150,60 @@ impl Permits {
         if let Entry::Intent(intent) = entry
             && intent.resource.class == "stonith"
         {
-            self.deny_queries("the device is being started or stopped", |r| {
-                r.resource == base(&intent.resource.id)
+            self.deny_queries("the device is being started or stopped", |request| {
+                request.resource == base(&intent.resource.id)
             });
         }
     }
 
     pub fn on_view(&mut self, cx: &Reads) {
-        self.deny_queries("the members have changed", |r| r.grantors.iter().any(|node| *node != cx.me()));
+        self.deny_queries("the members have changed", |request| {
+            request.grantors.iter().any(|node| *node != cx.me())
+        });
     }
 
     /// Releases finished permits, denies those that must yield or have timed out, and sends new requests.
     pub fn advance(&mut self, cx: &mut Context, is_fencing: bool) {
-        self.requests.retain(|&id, request| {
-            let is_released = request.state == State::Released;
-            for grantor in request.grantors[..request.contacted].iter().filter(|_| is_released) {
-                cx.emit(Effect::Permit(*grantor, PermitMessage::Release { id }));
-            }
-            !is_released
-        });
+        self.remove_released(cx);
         self.deny_queries("a node is being fenced", |_| is_fencing);
         self.deny_queries("the node on which the device is started misses heartbeats", |request| {
             request.grantors.iter().any(|node| *node != cx.me() && !cx.is_responsive(*node))
         });
-        let now = cx.now.mono_ms;
         for id in self.requests.keys().copied().collect::<Vec<_>>() {
-            let is_waiting =
-                |request: &&mut Request| matches!(request.state, State::NotSent | State::AwaitingGrant);
-            let Some(request) = self.requests.get_mut(&id).filter(is_waiting) else { continue };
-            if now
-                >= *request
-                    .deadline
-                    .get_or_insert(now.saturating_add(grant_timeout_ms(request.kind, request.timeout_ms)))
-            {
-                self.decide(id, Err("the cluster is using it".to_owned()));
-            } else if request.state == State::NotSent
-                && let Some(grantors) = cx.grantors(request, is_fencing)
-            {
-                request.grantors = grantors;
-                self.request_next_grant(cx, id);
+            self.advance_request(cx, id, is_fencing);
+        }
+    }
+
+    /// Drops the released requests, and informs the grantors that were contacted for them.
+    fn remove_released(&mut self, cx: &mut Context) {
+        self.requests.retain(|&id, request| {
+            if request.state != State::Released {
+                return true;
             }
+            for &grantor in &request.grantors[..request.contacted] {
+                cx.emit(Effect::Permit(grantor, PermitMessage::Release { id }));
+            }
+            false
+        });
+    }
+
+    /// Denies a waiting request that has timed out, or sends it as soon as its grantors are known.
+    fn advance_request(&mut self, cx: &mut Context, id: u64, is_fencing: bool) {
+        let Some(request) = self.requests.get_mut(&id).filter(|request| request.is_waiting()) else { return };
+        let (now, grant_timeout_ms) = (cx.now.mono_ms, request.grant_timeout_ms());
+        let deadline = *request.deadline.get_or_insert(now.saturating_add(grant_timeout_ms));
+        if now >= deadline {
+            self.decide(id, Err("the cluster is using it".to_owned()));
+        } else if request.state == State::NotSent
+            && let Some(grantors) = cx.grantors(request, is_fencing)
+        {
+            request.grantors = grantors;
+            self.request_next_grant(cx, id);
         }
     }
 
     pub fn deadline(&self) -> Option<u64> {
-        let waiting =
-            self.requests.values().filter(|r| matches!(r.state, State::NotSent | State::AwaitingGrant));
+        let waiting = self.requests.values().filter(|request| request.is_waiting());
         waiting.filter_map(|request| request.deadline).min()
     }
 
@@ -183,6 +213,7 @@ impl Permits {
 }
 
 impl Fencer {
+    /// Adds a client's request, and returns the id that its [`PermitEvent`]s will have.
     pub fn request_permit(
         &mut self,
         incarnation: Incarnation,
@@ -234,9 +265,10 @@ impl Reads<'_> {
         if grantors.is_empty() {
             grantors.push(view.dc);
         }
-        let count = grantors.len();
+        // Only an urgent query may proceed without the grant of a silent member.
+        let needed_count = grantors.len();
         grantors.retain(|node| *node == self.me() || self.is_responsive(*node));
-        (is_urgent || grantors.len() == count).then_some(grantors)
+        (is_urgent || grantors.len() == needed_count).then_some(grantors)
     }
 
     fn has_pending_operation(&self, device: &str) -> bool {

@@ -1,8 +1,8 @@
 //! The delegate's wait for a target that resets itself.
 //!
-//! This wait is all that the watchdog device does. It also follows a poison pill, because a target that has lost its
-//! disks keeps running while it has quorum. Where both sides of a split have quorum, it keeps running while all nodes
-//! answer it.
+//! Fencing with the watchdog device consists only of this wait. The wait also follows a poison pill, because a target
+//! that has lost its disks keeps running while it has quorum. If the configuration gives both sides of a split quorum,
+//! such a target keeps running only while all nodes confirm its lease.
 
 use super::{Context, Effect, Reads};
 use crate::NodeId;
@@ -15,11 +15,12 @@ use crate::wire::Message;
 use rhapsody_cib::sbd;
 use rhapsody_watchdog::timing;
 
-/// After this many waits, a call fails whose target is still a member or whose delegate has no quorum.
+/// A call fails after this multiple of the wait, if the target is still a member or the delegate has no quorum.
 const WAITS_MAX: u64 = 3;
 
 pub(super) struct ResetWait {
     target: NodeId,
+    /// When the wait began.
     since: u64,
     /// From when a pill is certain to have been read; `None` if there is none.
     pill_read_at: Option<u64>,
@@ -28,6 +29,7 @@ pub(super) struct ResetWait {
 }
 
 impl ResetWait {
+    /// The wait for a call of the watchdog device, or the result of a call that the device cannot serve.
     pub fn for_watchdog(cx: &Reads, call: &Call, device: &Device) -> Result<ResetWait, End> {
         let is_covered = call.action.is_off_or_reboot() && !device.excludes(&call.target);
         let target = cx.id_of(&call.target).filter(|_| is_covered).ok_or(End::Foreign)?;
@@ -42,9 +44,10 @@ impl ResetWait {
         let target =
             cx.id_of(&call.target).filter(|_| sbd::is_sbd(agent) && call.action.is_off_or_reboot())?;
         let (now, timeout_s) = (cx.now.mono_ms, cx.watchdog_of(target)?.timeout_s);
-        // An agent may return at once when it finds an earlier pill.
-        let slept_ms = Some(timing::msgwait_ms(timeout_s)).filter(|msgwait_ms| took_ms >= *msgwait_ms);
-        let pill_read_at = Some(now + timing::pill_wait_ms(timeout_s) - slept_ms.unwrap_or(0));
+        // The agent normally sleeps for `msgwait` after writing, but may return at once when it finds an earlier pill.
+        let msgwait_ms = timing::msgwait_ms(timeout_s);
+        let slept_ms = if took_ms >= msgwait_ms { msgwait_ms } else { 0 };
+        let pill_read_at = Some(now + timing::pill_wait_ms(timeout_s) - slept_ms);
         Some(ResetWait { target, since: now, pill_read_at, ordered_in: None })
     }
 
@@ -56,8 +59,9 @@ impl ResetWait {
             return Some(End::NotNow);
         }
         let state = cx.state_of(self.target);
-        if state.is_some_and(|s| s.born > call.incarnation || (s.fenced && s.incarnation >= call.incarnation))
-        {
+        let has_rebooted = state.is_some_and(|state| state.born > call.incarnation);
+        let is_fenced = state.is_some_and(|state| state.fenced && state.incarnation >= call.incarnation);
+        if has_rebooted || is_fenced {
             return Some(End::Done);
         }
         if self.pill_read_at.is_some_and(|at| now < at) {
@@ -88,14 +92,7 @@ impl ResetWait {
         let name = &call.target;
         let armed =
             cx.watchdog_of(self.target).ok_or_else(|| format!("{name} has announced no armed watchdog"))?;
-        // The timeout may have been raised on all nodes since an unseen target announced its own.
-        let local_watchdog = cx.watchdog_of(cx.me()).filter(|_| cx.state_of(self.target).is_none());
-        let computed_ms =
-            cx.computed_wait_ms(armed.timeout_s.max(local_watchdog.map_or(0, |local| local.timeout_s)));
-        // If the power check was wrong, the target counts the witness's vote until it notices the loss itself.
-        let is_early =
-            cx.config.corosync.quorum.device.is_some() && cx.net().powered_off.contains_key(&self.target);
-        let computed_ms = computed_ms + if is_early { cx.lost_after_ms() } else { 0 };
+        let computed_ms = self.wait_for_timeout_ms(cx, armed.timeout_s);
         if self.pill_read_at.is_some() {
             return Ok(computed_ms);
         }
@@ -118,6 +115,18 @@ impl ResetWait {
         Ok(configured_ms.max(computed_ms + if is_detached { ABSENCE_MS } else { 0 }))
     }
 
+    /// The wait that follows from the watchdog timeout that the target has announced.
+    fn wait_for_timeout_ms(&self, cx: &Reads, announced_s: u32) -> u64 {
+        // The timeout may have been raised on all nodes since an unseen target announced its own.
+        let local_watchdog = cx.watchdog_of(cx.me()).filter(|_| cx.state_of(self.target).is_none());
+        let timeout_s = announced_s.max(local_watchdog.map_or(0, |local| local.timeout_s));
+        // If the power check was wrong, the target counts the witness's vote until it notices the loss itself.
+        let may_count_witness =
+            cx.config.corosync.quorum.device.is_some() && cx.net().powered_off.contains_key(&self.target);
+        cx.computed_wait_ms(timeout_s) + if may_count_witness { cx.lost_after_ms() } else { 0 }
+    }
+
+    /// Orders the target to reset itself, once in each view.
     fn order_reset(&mut self, cx: &mut Context) {
         let Some(view) = cx.view_id().filter(|view| self.ordered_in != Some(*view)) else { return };
         self.ordered_in = Some(view);
@@ -132,7 +141,7 @@ impl ResetWait {
 /// For how long no node outside of the view can have renewed its lease.
 fn unconfirmed_for_ms(cx: &Reads) -> u64 {
     match cx.shared_quorum(cx.cib()) {
-        // A renewal needs the answer of this node too.
+        // Both sides may have quorum, so a renewal needs the confirmation of every node, including this one.
         Some(_) => cx.view().map_or(0, |_| cx.now.mono_ms - cx.installed_at()),
         None => cx.watchdog.quorate_for_ms(cx),
     }

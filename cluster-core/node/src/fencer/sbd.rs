@@ -1,14 +1,15 @@
 //! Refuses sbd fence devices whose disk the target does not read; see [`rhapsody_cib::sbd`].
 
+use crate::local::keys;
 use crate::membership::Cluster;
 use crate::{Cib, FenceRequest, NodeId, Start};
 use rhapsody_cib::sbd::{self, ADVICE, DISKS_ATTRIBUTE};
 use std::collections::BTreeSet;
 
 impl Start {
-    /// The disks that sbd reads here. They are part of the node's state from its first view on.
+    /// Sets the disks that sbd reads on this node. They are part of the node's state from its first view on.
     pub fn set_sbd_disks(&mut self, disks: Option<&str>) {
-        let key = format!("attribute/{DISKS_ATTRIBUTE}");
+        let key = keys::attribute(DISKS_ATTRIBUTE);
         match disks {
             Some(disks) => self.remembered.insert(key, disks.as_bytes().to_vec()),
             None => self.remembered.remove(&key),
@@ -17,7 +18,8 @@ impl Start {
 }
 
 impl Cluster<'_> {
-    /// Why `next` must be refused: it adds an sbd device, or gives one other disks, that a member does not read.
+    /// Why the configuration `next` must be refused: it has a new or changed sbd device whose disks a member does not
+    /// read.
     pub fn adds_unread_sbd_device(&self, next: &Cib) -> Option<String> {
         let mut devices = sbd::devices(next);
         if !devices.is_empty() {
@@ -25,14 +27,18 @@ impl Cluster<'_> {
             devices.retain(|device| !existing.contains(device));
         }
         let members = self.view()?.ids();
-        devices.iter().find_map(|device| {
-            let unread = members.iter().filter(|id| !self.receives_pills(device, **id, **id));
-            let names: Vec<String> = unread.map(|id| self.name(*id)).collect();
-            (!names.is_empty()).then(|| {
-                let (id, names) = (&device.id, names.join(", "));
-                format!("the fence device '{id}' would fence nothing: sbd does not read its disk on {names}. {ADVICE}")
-            })
-        })
+        for device in &devices {
+            let non_readers = members.iter().filter(|id| !self.receives_pills(device, **id, **id));
+            let names: Vec<String> = non_readers.map(|id| self.name(*id)).collect();
+            if !names.is_empty() {
+                return Some(format!(
+                    "the fence device '{}' would fence nothing: sbd does not read its disk on {}. {ADVICE}",
+                    device.id,
+                    names.join(", ")
+                ));
+            }
+        }
+        None
     }
 
     /// Why this call of a fence agent must fail without being run: its success would not mean that the target is down.
@@ -42,29 +48,33 @@ impl Cluster<'_> {
         let parameters = request.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let device = sbd::Device::new(&request.device, &request.agent, parameters)?;
         // A node that has left or was never seen has no attributes, so it is assumed to be set up like this one.
-        let is_known = |id: &NodeId| self.state_of(*id).is_some_and(|state| !state.attributes.is_empty());
-        let reader = self.id_of(target).filter(is_known).unwrap_or(self.me());
-        let id = self.id_of(target).unwrap_or(reader);
-        let slot =
-            ["plug", "port"].iter().find_map(|name| request.params.get(*name)).map_or(target, String::as_str);
-        match self.watchdog_of(id) {
-            None if self.watchdog_of(reader).is_some() => {
+        let has_attributes =
+            |id: &NodeId| self.state_of(*id).is_some_and(|state| !state.attributes.is_empty());
+        let reference_node = self.id_of(target).filter(has_attributes).unwrap_or(self.me());
+        let target_id = self.id_of(target).unwrap_or(reference_node);
+        let slot = written_slot(request).unwrap_or(target);
+        match self.watchdog_of(target_id) {
+            None if self.watchdog_of(reference_node).is_some() => {
                 Some(format!("{target} has announced no armed watchdog"))
             }
-            Some(_) if self.has_shut_down(id) => {
+            Some(_) if self.has_shut_down(target_id) => {
                 Some(format!("{target} has shut down, and reads no sbd disk"))
             }
             Some(armed) if !armed.slot.eq_ignore_ascii_case(slot) => {
                 Some(format!("{target} reads the sbd slot '{}', not '{slot}'; set pcmk_host_map", armed.slot))
             }
-            _ => (!self.receives_pills(&device, id, reader))
-                .then(|| format!("sbd does not read the disk of '{}' on {}", device.id, self.name(reader))),
+            _ if self.receives_pills(&device, target_id, reference_node) => None,
+            _ => Some(format!(
+                "sbd does not read the disk of '{}' on {}",
+                device.id,
+                self.name(reference_node)
+            )),
         }
     }
 
-    /// Whether the target reads the pills that the device writes. The disk paths are taken from the node `reader`.
-    fn receives_pills(&self, device: &sbd::Device, target: NodeId, reader: NodeId) -> bool {
-        let paths = self.sbd_disks(reader);
+    /// Whether the target reads the pills that the device writes, if it has the disks of `reference_node`.
+    fn receives_pills(&self, device: &sbd::Device, target: NodeId, reference_node: NodeId) -> bool {
+        let paths = self.sbd_disks(reference_node);
         let Some(armed) = self.watchdog_of(target) else { return device.is_read_by(paths) };
         if device.disks.is_empty() {
             return !armed.is_diskless();
@@ -74,6 +84,7 @@ impl Cluster<'_> {
         armed.receives(written.len(), shared)
     }
 
+    /// Whether the node was a member and has left cleanly, without detaching from its resources.
     pub(super) fn has_shut_down(&self, id: NodeId) -> bool {
         self.state_of(id)
             .is_some_and(|state| state.born > 0 && !state.member && !state.expected && !state.detached)
@@ -82,6 +93,11 @@ impl Cluster<'_> {
     fn sbd_disks(&self, id: NodeId) -> Option<&str> {
         self.state_of(id)?.attributes.get(DISKS_ATTRIBUTE).map(String::as_str)
     }
+}
+
+/// The slot that the agent will write to, if the call's parameters name one.
+fn written_slot(request: &FenceRequest) -> Option<&str> {
+    request.params.get("plug").or_else(|| request.params.get("port")).map(String::as_str)
 }
 
 #[cfg(test)]
@@ -131,13 +147,14 @@ mod tests {
             timeout_ms: 1000,
             exec_before_ms: 0,
         };
-        let (without, with) = (node_reading(DEVICE, None).node, node_reading(DEVICE, Some("/dev/a")).node);
+        let without_disk = node_reading(DEVICE, None).node;
+        let with_disk = node_reading(DEVICE, Some("/dev/a")).node;
         for target in ["n1", "never-seen"] {
-            assert!(without.sbd_refusal(&request("fence_sbd", "reboot", target)).is_some());
-            assert!(without.sbd_refusal(&request("external/sbd", "off", target)).is_some());
-            assert_eq!(with.sbd_refusal(&request("fence_sbd", "reboot", target)), None);
+            assert!(without_disk.sbd_refusal(&request("fence_sbd", "reboot", target)).is_some());
+            assert!(without_disk.sbd_refusal(&request("external/sbd", "off", target)).is_some());
+            assert_eq!(with_disk.sbd_refusal(&request("fence_sbd", "reboot", target)), None);
         }
-        assert_eq!(without.sbd_refusal(&request("fence_sbd", "status", "n1")), None);
-        assert_eq!(without.sbd_refusal(&request("fence_xvm", "reboot", "n1")), None);
+        assert_eq!(without_disk.sbd_refusal(&request("fence_sbd", "status", "n1")), None);
+        assert_eq!(without_disk.sbd_refusal(&request("fence_xvm", "reboot", "n1")), None);
     }
 }

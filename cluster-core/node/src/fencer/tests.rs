@@ -11,6 +11,9 @@ use crate::{FenceResult, Input};
 use rhapsody_protocol::{FenceAction, Request, Response};
 use rhapsody_transition::{ActionId, ActionKind};
 
+/// Makes the device cover every node, so that no `list` or `status` precedes the action.
+const COVERS_ALL: (&str, &str) = ("pcmk_host_check", "none");
+
 /// A node with one device, whose agent offers `actions`.
 fn with_device(params: &[(&str, &str)], actions: &[&str]) -> SingleNode {
     let mut single = awaiting_metadata(params);
@@ -23,7 +26,8 @@ fn awaiting_metadata(params: &[(&str, &str)]) -> SingleNode {
         |(name, value): &(&str, &str)| format!("<nvpair id='f-{name}' name='{name}' value='{value}'/>");
     let params: String = params.iter().map(nvpair).collect();
     SingleNode::new(&format!(
-        "<crm_config/><nodes><node id='1' uname='n1'/></nodes><resources><primitive id='f' class='stonith' type='fence_x'>\
+        "<crm_config/><nodes><node id='1' uname='n1'/></nodes>\
+         <resources><primitive id='f' class='stonith' type='fence_x'>\
          <instance_attributes id='f-i'>{params}</instance_attributes></primitive></resources><constraints/>"
     ))
 }
@@ -34,6 +38,7 @@ fn return_metadata(single: &mut SingleNode, actions: &[&str]) {
     finish_agent(single, ok(&format!("<resource-agent><actions>{actions}</actions></resource-agent>")));
 }
 
+/// The actions of the agents that are running, oldest first.
 fn calls(single: &SingleNode) -> Vec<&str> {
     single.fences.iter().map(|request| request.action.as_str()).collect()
 }
@@ -52,16 +57,16 @@ fn busy() -> FenceResult {
     FenceResult::Failed { rc: 1, reason: "busy".to_owned() }
 }
 
+/// Requests the action on n1, as a client.
 fn fence(single: &mut SingleNode, action: FenceAction) {
-    single.handle(Input::Request {
-        id: 900 + single.fences.len() as u64,
-        request: Request::Fence { node: "n1".into(), action },
-    });
+    const FIRST_REQUEST_ID: u64 = 900;
+    let id = FIRST_REQUEST_ID + single.fences.len() as u64;
+    single.handle(Input::Request { id, request: Request::Fence { node: "n1".into(), action } });
 }
 
 #[test]
 fn slow_metadata_is_requested_again_and_delays_no_call() {
-    let mut single = awaiting_metadata(&[("pcmk_host_check", "none")]);
+    let mut single = awaiting_metadata(&[COVERS_ALL]);
     let first_timeout_ms = single.fences[0].timeout_ms;
     finish_agent(&mut single, FenceResult::Timeout);
     fence(&mut single, FenceAction::On);
@@ -73,7 +78,7 @@ fn slow_metadata_is_requested_again_and_delays_no_call() {
 
 #[test]
 fn busy_device_is_retried_after_a_second() {
-    let mut single = with_device(&[("pcmk_host_check", "none")], &["on", "off", "reboot"]);
+    let mut single = with_device(&[COVERS_ALL], &["on", "off", "reboot"]);
     fence(&mut single, FenceAction::On);
     assert_eq!(calls(&single), ["on"]);
     finish_agent(&mut single, busy());
@@ -88,7 +93,7 @@ fn busy_device_is_retried_after_a_second() {
 
 #[test]
 fn a_slow_failure_is_not_tried_again() {
-    let mut single = with_device(&[("pcmk_host_check", "none"), ("pcmk_on_timeout", "10s")], &["on"]);
+    let mut single = with_device(&[COVERS_ALL, ("pcmk_on_timeout", "10s")], &["on"]);
     fence(&mut single, FenceAction::On);
     assert_eq!(single.fences[0].timeout_ms, 10_000);
     single.advance(7500);
@@ -99,33 +104,34 @@ fn a_slow_failure_is_not_tried_again() {
 
 #[test]
 fn device_obeys_its_action_limit() {
-    for (limit, want) in [("1", &["on"][..]), ("2", &["on", "off"])] {
-        let params = [("pcmk_host_check", "none"), ("pcmk_action_limit", limit)];
+    for (limit, running) in [("1", &["on"][..]), ("2", &["on", "off"])] {
+        let params = [COVERS_ALL, ("pcmk_action_limit", limit)];
         let mut single = with_device(&params, &["on", "off"]);
         fence(&mut single, FenceAction::On);
         fence(&mut single, FenceAction::Off);
-        assert_eq!(calls(&single), want);
+        assert_eq!(calls(&single), running);
         finish_agent(&mut single, ok(""));
         assert_eq!(calls(&single), ["off"]);
     }
 }
 
 #[test]
-fn list_or_status_decides_whether_the_device_covers_the_target() {
-    let actions = ["on", "list", "status"];
-    let mut single = with_device(&[], &actions);
+fn a_device_is_not_used_for_a_target_that_it_does_not_list() {
+    let mut single = with_device(&[], &["on", "list", "status"]);
     fence(&mut single, FenceAction::On);
     assert_eq!(calls(&single), ["list"]);
     finish_agent(&mut single, ok("n2,\nn3,\n"));
-    assert!(
-        calls(&single).is_empty() && matches!(single.replies[..], [Response::Error(_)]),
-        "n1 is not in the list"
-    );
-    // If `list` fails, `status` decides. Both on and off show that the device knows the target.
-    let mut single = with_device(&[("pcmk_list_retries", "1")], &actions);
+    assert!(calls(&single).is_empty());
+    assert!(matches!(single.replies[..], [Response::Error(_)]), "{:?}", single.replies);
+}
+
+#[test]
+fn status_decides_whether_the_device_covers_the_target_if_list_fails() {
+    let mut single = with_device(&[("pcmk_list_retries", "1")], &["on", "list", "status"]);
     fence(&mut single, FenceAction::On);
     finish_agent(&mut single, busy());
     assert_eq!(calls(&single), ["status"]);
+    // Exit code 2 means "off", which shows as well as "on" that the device knows the target.
     finish_agent(&mut single, FenceResult::Failed { rc: 2, reason: String::new() });
     assert_eq!(calls(&single), ["on"]);
     finish_agent(&mut single, ok(""));
@@ -134,7 +140,7 @@ fn list_or_status_decides_whether_the_device_covers_the_target() {
 
 #[test]
 fn an_agent_without_reboot_switches_off() {
-    let mut single = with_device(&[("pcmk_host_check", "none")], &["on", "off"]);
+    let mut single = with_device(&[COVERS_ALL], &["on", "off"]);
     fence(&mut single, FenceAction::Reboot);
     assert_eq!(calls(&single), ["off"]);
 }
@@ -142,9 +148,11 @@ fn an_agent_without_reboot_switches_off() {
 /// The target is a remote node, or is not in corosync.conf. The actions that depend on its fencing still run.
 #[test]
 fn node_outside_the_nodelist_can_be_fenced() {
-    let mut single = with_device(&[("pcmk_host_check", "none")], &["on", "off", "reboot"]);
+    let mut single = with_device(&[COVERS_ALL], &["on", "off", "reboot"]);
     let mut stonith = action(1, "stonith", "r9", "CRM_meta_stonith_action=off");
-    (stonith.kind, stonith.node, stonith.resource) = (ActionKind::Cluster, Some("r9".into()), None);
+    stonith.kind = ActionKind::Cluster;
+    stonith.node = Some("r9".into());
+    stonith.resource = None;
     let mut start = action(2, "start", "d", "");
     start.inputs = vec![ActionId(1)];
     single.run_transition(vec![stonith, start]);
@@ -156,7 +164,7 @@ fn node_outside_the_nodelist_can_be_fenced() {
 
 #[test]
 fn device_is_retried_as_configured() {
-    let mut single = with_device(&[("pcmk_host_check", "none"), ("pcmk_off_retries", "4")], &["off"]);
+    let mut single = with_device(&[COVERS_ALL, ("pcmk_off_retries", "4")], &["off"]);
     fence(&mut single, FenceAction::Off);
     for _ in 0..4 {
         assert_eq!(calls(&single), ["off"]);
@@ -168,7 +176,7 @@ fn device_is_retried_as_configured() {
 
 #[test]
 fn password_in_a_device_error_is_scrubbed() {
-    let params = [("pcmk_host_check", "none"), ("pcmk_off_retries", "1"), ("passwd", "tiger")];
+    let params = [COVERS_ALL, ("pcmk_off_retries", "1"), ("passwd", "tiger")];
     let mut single = with_device(&params, &["on", "off", "reboot"]);
     fence(&mut single, FenceAction::Off);
     finish_agent(&mut single, FenceResult::Failed { rc: 1, reason: "no login with tiger".to_owned() });
@@ -200,29 +208,28 @@ fn list_and_status_are_retried_as_configured() {
             }
             finish_agent(&mut single, if succeeds { ok("n1,\n") } else { busy() });
             single.advance(1000);
-            assert_eq!(
-                (calls(&single) == ["on"], single.replies.is_empty()),
-                (succeeds, succeeds),
-                "{action}"
-            );
+            assert_eq!(calls(&single) == ["on"], succeeds, "{action}");
+            assert_eq!(single.replies.is_empty(), succeeds, "{action}");
         }
     }
 }
 
 #[test]
 fn monitors_count_in_the_action_limit() {
-    for limit in ["1", "2"] {
+    for (limit, must_wait) in [("1", true), ("2", false)] {
         let mut single = with_device(&[("pcmk_action_limit", limit)], &["on", "list"]);
         let mut monitor = action(1, "monitor 3000", "f", "");
         monitor.resource.as_mut().unwrap().class = "stonith".into();
         single.run_transition(vec![monitor]);
         fence(&mut single, FenceAction::On);
-        assert_eq!((single.executing.len(), calls(&single).is_empty()), (1, limit == "1"));
+        assert_eq!(single.executing.len(), 1);
+        assert_eq!(calls(&single).is_empty(), must_wait, "`list` beside the monitor, limit {limit}");
         single.finish_last(0);
         assert_eq!(calls(&single), ["list"]);
         finish_agent(&mut single, ok("n1,\n"));
         single.advance(4000);
-        assert_eq!((calls(&single), single.executing.is_empty()), (vec!["on"], limit == "1"));
+        assert_eq!(calls(&single), ["on"]);
+        assert_eq!(single.executing.is_empty(), must_wait, "the next monitor beside `on`, limit {limit}");
         finish_agent(&mut single, ok(""));
         assert_eq!(single.executing.len(), 1);
     }

@@ -15,7 +15,6 @@
 //! A node that is shutting down yields, because nothing would run if it won. It leaves without fencing when it has
 //! nothing to stop. If its stops depend on the fencing, the peer gets all its slots first.
 
-use super::operation::FenceOperation;
 use super::{Context, Fencer, Reads};
 use crate::coverage::cover;
 use crate::fencing::devices;
@@ -23,6 +22,7 @@ use crate::fencing::topology::levels;
 use crate::fencing::wire::FenceAction;
 use crate::heartbeat::{interval_ms, silent_after_ms};
 use crate::ocf::{OcfCode, Task};
+use crate::replica::status::OpRecord;
 use crate::{NodeId, Start, kept};
 
 /// The time for starting the agent and cutting the power, in addition to the device's latency.
@@ -31,6 +31,14 @@ const POWER_OFF_MS: u64 = 1_000;
 const PILL_MS: u64 = 1_500;
 /// How late in its slot fencing may start, plus one heartbeat. A view change and the scheduler come first.
 const LATE_MS: u64 = 200;
+/// The slots that a node which is shutting down leaves to its peer. The peer waits at most two, and fences within
+/// the third.
+const YIELD_SLOTS: u64 = 4;
+/// The slots that a process which started after the split leaves to its peer. The two nodes' numbers differ, because both
+/// may have restarted.
+const RESTART_SLOTS_LOWER_ID: u64 = 4;
+const RESTART_SLOTS_HIGHER_ID: u64 = 8;
+/// The key under which the latency is saved for the next node process.
 const LATENCY_KEY: &str = "device_latency";
 
 /// The latency of the devices that both nodes knew last. A process that starts during a split has none of its peer's
@@ -42,21 +50,31 @@ pub(super) struct Latency {
     is_inherited: bool,
 }
 
+/// The bounds of a device's delay, from `pcmk_delay_base` and `pcmk_delay_max`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct DelayRange {
+    shortest_ms: u64,
+    longest_ms: u64,
+}
+
 impl Fencer {
+    /// Takes over the latency that the previous node process has saved.
     pub fn restore(&mut self, start: &Start) {
         if let Some(remembered_ms) = start.remembered.get(LATENCY_KEY).and_then(|bytes| kept::read(bytes)) {
             self.latency = Latency { remembered_ms, is_inherited: true };
         }
     }
 
+    /// Saves the devices' latency while the peer is a member, and so knows the same value.
     pub(super) fn remember_latency(&mut self, cx: &mut Context) {
         if !cx.two_node_peer().is_some_and(|id| cx.is_member(id)) {
             return;
         }
-        let latency = Latency { remembered_ms: cx.device_latency_ms(), is_inherited: false };
-        if std::mem::replace(&mut self.latency, latency).remembered_ms != self.latency.remembered_ms {
-            cx.remember(LATENCY_KEY, Some(kept::write(&self.latency.remembered_ms)));
+        let remembered_ms = cx.device_latency_ms();
+        if remembered_ms != self.latency.remembered_ms {
+            cx.remember(LATENCY_KEY, Some(kept::write(&remembered_ms)));
         }
+        self.latency = Latency { remembered_ms, is_inherited: false };
     }
 
     /// How long this node waits before it fences the target. `priority_delay_ms` is the scheduler's
@@ -72,10 +90,10 @@ impl Fencer {
         }
         // With equal priorities, the scheduler delays neither node.
         let uses_priorities = cx.options().duration_ms("priority-fencing-delay") > 0;
-        let slots_to_wait =
-            slots_to_wait(me < peer, uses_priorities || cx.active_resources(me) >= cx.active_resources(peer));
-        cover!(RaceDelaysFencing, slots_to_wait > 0);
-        (self.race_began(cx, peer) + slot_ms * slots_to_wait).saturating_sub(cx.now.mono_ms)
+        let may_go_first = uses_priorities || cx.active_resources(me) >= cx.active_resources(peer);
+        let slots = slots_to_wait(me, peer, may_go_first);
+        cover!(RaceDelaysFencing, slots > 0);
+        (self.race_began(cx, peer) + slot_ms * slots).saturating_sub(cx.now.mono_ms)
     }
 
     /// The earliest start for fencing that is ready at the time `at`.
@@ -84,24 +102,15 @@ impl Fencer {
             return at;
         };
         let (slot_ms, began) = (self.slot_ms(cx), self.race_began(cx, peer));
-        let slot_from = |origin: u64| {
-            let first = origin + if cx.me() < peer { 0 } else { slot_ms };
-            match at.checked_sub(first).map(|since| since % (2 * slot_ms)) {
-                None => first,
-                Some(late) if late <= cx.race_late_ms() => at,
-                Some(late) => at - late + 2 * slot_ms,
+        let own_offset_ms = if cx.me() < peer { 0 } else { slot_ms };
+        if cx.was_just_found_off(peer) {
+            let early = cx.start_in_slot(cx.early_slots_begin(began, slot_ms) + own_offset_ms, slot_ms, at);
+            if early + slot_ms <= began {
+                cover!(RaceUsesEarlySlot);
+                return early;
             }
-        };
-        // The early slots begin when the device's answer is expected.
-        let latency_ms = slot_ms.saturating_sub(cx.race_late_ms() + POWER_OFF_MS) / 2;
-        let response_at =
-            began.saturating_sub(cx.lost_after_ms()) + silent_after_ms(cx.token_ms(), 1) + latency_ms;
-        let early = cx
-            .was_just_found_off(peer)
-            .then(|| slot_from(response_at))
-            .filter(|slot| slot + slot_ms <= began);
-        cover!(RaceUsesEarlySlot, early.is_some());
-        early.unwrap_or_else(|| slot_from(began))
+        }
+        cx.start_in_slot(began + own_offset_ms, slot_ms, at)
     }
 
     /// The start of this node's next time slot, for fencing that has been delayed; now if there is no race.
@@ -123,21 +132,20 @@ impl Fencer {
             Some((last_heard, in_touch)) => last_heard.min(in_touch) + cx.lost_after_ms(),
             // This process started after the split. The peer gets the first slots, even if it has restarted too.
             None if cx.quorum_memory().met.contains(&peer) => {
-                cx.installed_at()
-                    + cx.net().consensus_ms
-                    + self.slot_ms(cx) * if cx.me() < peer { 4 } else { 8 }
+                let slots = if cx.me() < peer { RESTART_SLOTS_LOWER_ID } else { RESTART_SLOTS_HIGHER_ID };
+                cx.installed_at() + cx.net().consensus_ms + self.slot_ms(cx) * slots
             }
             None => cx.installed_at(),
         }
     }
 
-    /// The length is fixed during a split, because only one node knows of later device starts.
+    /// Fixes the slots' length for the duration of a split, because only one node knows of later device starts.
     pub(super) fn update_slot_length(&mut self, cx: &Reads) {
         let is_apart = cx.two_node_peer().is_some_and(|id| !cx.is_member(id));
         self.slot_ms = is_apart.then(|| self.slot_ms(cx));
     }
 
-    /// Called before a shutdown stops the devices, which the peer may not learn of.
+    /// Fixes the slots' length before a shutdown stops the devices, which the peer may not learn of.
     pub fn freeze_slot_length(&mut self, cx: &Reads) {
         self.slot_ms = Some(self.slot_ms(cx));
     }
@@ -147,6 +155,7 @@ impl Fencer {
             return slot_ms;
         }
         let Latency { remembered_ms, is_inherited } = self.latency;
+        // The mark is for an inherited value that matters: one that is over a second above what this process knows.
         cover!(RaceInheritsLatency, is_inherited && remembered_ms > cx.device_latency_ms() + 1000);
         let latency_ms = if is_inherited { remembered_ms } else { cx.device_latency_ms() };
         let reads_disks = |id: &NodeId| cx.watchdog_of(*id).is_some_and(|armed| !armed.is_diskless());
@@ -169,35 +178,21 @@ impl Fencer {
         let delay = delays.max().unwrap_or(0).saturating_add(priority_delay_ms);
         (self.race_began(cx, peer) + YIELD_SLOTS * self.slot_ms(cx)).saturating_add(delay)
     }
-
-    /// Whether no client waits for any operation, and no device has acted for one.
-    pub fn may_drop_all(&self) -> bool {
-        self.operations.iter().all(FenceOperation::may_be_dropped)
-    }
 }
 
-fn slots_to_wait(has_lower_id: bool, has_at_least_as_many: bool) -> u64 {
-    match (has_lower_id, has_at_least_as_many) {
+/// The number of slots that the node `me` lets pass. `may_go_first` is false if it runs fewer resources than its peer.
+fn slots_to_wait(me: NodeId, peer: NodeId, may_go_first: bool) -> u64 {
+    match (me < peer, may_go_first) {
         (false, _) => 1,
         (true, true) => 0,
         (true, false) => 2,
     }
 }
 
-/// The peer waits at most two slots, and fences within the third.
-const YIELD_SLOTS: u64 = 4;
-
 impl Reads<'_> {
     /// The racing peer, if this node is shutting down and so lets it win.
     pub fn yields_to_peer(&self) -> Option<NodeId> {
         self.racing_peer().filter(|_| self.local.is_leaving())
-    }
-
-    /// How much longer a target that was never seen gets to boot (`dc-deadtime`).
-    pub(super) fn boot_wait_ms(&self, target: &str) -> u64 {
-        let until = self.id_of(target).map_or(0, |id| self.awaited_until(id));
-        cover!(BootingNodeAwaited, until > self.now.mono_ms);
-        until.saturating_sub(self.now.mono_ms)
     }
 
     /// The peer of a two-node cluster, if it may be fencing this node now.
@@ -209,39 +204,66 @@ impl Reads<'_> {
 
     /// The target, if it is the racing peer and no device delays separate the two.
     fn slotted_peer(&self, target: &str) -> Option<NodeId> {
-        let cib = self.cib();
-        let peer = self.racing_peer().filter(|id| self.id_of(target) == Some(*id));
-        let has_own_delays = || {
-            // Only the first device is certain to be used.
-            let delay_range = |node: &str, fenced_by: &str| {
-                let candidates = devices::devices(cib, fenced_by, self.wall_s());
-                let mut members = levels(cib, &candidates, node, FenceAction::Reboot).into_iter().flatten();
-                let first = members.find_map(|member| candidates.iter().find(|d| d.id == member.device));
-                let device = first.filter(|device| device.has_delay())?;
-                Some((device.delay_ms(node, 0), device.longest_delay_ms(node)))
-            };
-            let me = self.name(self.me());
-            cover!(
-                EqualDelaysUseTimeSlots,
-                delay_range(target, &me).is_some_and(|range| delay_range(&me, target) == Some(range))
-            );
-            match (delay_range(target, &me), delay_range(&me, target)) {
-                // Equal fixed delays separate nothing. An explicit 0 turns the slots off.
-                (Some((least, most)), ours) if ours == Some((least, most)) && least == most => most == 0,
-                (theirs, ours) => theirs.or(ours).is_some(),
+        self.racing_peer().filter(|id| self.id_of(target) == Some(*id) && !self.delays_replace_slots(target))
+    }
+
+    /// Whether the delays that are configured on the devices decide the race against this peer.
+    fn delays_replace_slots(&self, peer: &str) -> bool {
+        let me = self.name(self.me());
+        let (before_peer, before_me) =
+            (self.first_device_delay(peer, &me), self.first_device_delay(&me, peer));
+        cover!(EqualDelaysUseTimeSlots, before_peer.is_some() && before_peer == before_me);
+        match before_peer {
+            // Equal fixed delays separate nothing. An explicit 0 turns the slots off.
+            Some(range) if before_me == Some(range) && range.shortest_ms == range.longest_ms => {
+                range.longest_ms == 0
             }
-        };
-        peer.filter(|_| !has_own_delays())
+            _ => before_peer.is_some() || before_me.is_some(),
+        }
+    }
+
+    /// The delay, if one is set, of the first device with which `fenced_by` reboots `target`. Only that device is certain
+    /// to be used.
+    fn first_device_delay(&self, target: &str, fenced_by: &str) -> Option<DelayRange> {
+        let candidates = devices::devices(self.cib(), fenced_by, self.wall_s());
+        let mut members = levels(self.cib(), &candidates, target, FenceAction::Reboot).into_iter().flatten();
+        let first = members.find_map(|member| candidates.iter().find(|device| device.id == member.device));
+        let device = first.filter(|device| device.has_delay())?;
+        Some(DelayRange {
+            shortest_ms: device.delay_ms(target, 0),
+            longest_ms: device.longest_delay_ms(target),
+        })
+    }
+
+    /// The earliest start at or after `at`, for a node that has every second slot from the time `first_slot` on.
+    fn start_in_slot(&self, first_slot: u64, slot_ms: u64, at: u64) -> u64 {
+        let period_ms = 2 * slot_ms;
+        match at.checked_sub(first_slot).map(|since| since % period_ms) {
+            None => first_slot,
+            Some(late_ms) if late_ms <= self.race_late_ms() => at,
+            Some(late_ms) => at - late_ms + period_ms,
+        }
+    }
+
+    /// The early slots begin when the device is expected to respond to the power check.
+    fn early_slots_begin(&self, race_began: u64, slot_ms: u64) -> u64 {
+        let last_contact = race_began.saturating_sub(self.lost_after_ms());
+        let peers = 1;
+        // Derived from the slot's length, on which both nodes agree.
+        let latency_ms = slot_ms.saturating_sub(self.race_late_ms() + POWER_OFF_MS) / 2;
+        last_contact + silent_after_ms(self.token_ms(), peers) + latency_ms
     }
 
     /// The duration of a device's start, which also queries it, is the estimate of its latency.
     fn device_latency_ms(&self) -> u64 {
-        let nodes = self.status().nodes.values();
-        let devices = nodes.flat_map(|state| state.resources.values()).filter(|h| h.class == "stonith");
-        let starts = devices
-            .filter_map(|h| h.ops.get("last_0"))
-            .filter(|op| op.task == Task::Start && op.rc == OcfCode::Success);
-        starts.map(|op| op.exec_ms).max().unwrap_or(0)
+        let histories = self.status().nodes.values().flat_map(|state| state.resources.values());
+        histories
+            .filter(|history| history.class == "stonith")
+            .filter_map(|history| history.last_op())
+            .filter(|op| op.task == Task::Start && op.rc == OcfCode::Success)
+            .map(|op| op.exec_ms)
+            .max()
+            .unwrap_or(0)
     }
 
     /// How late in its slot a fencing may still start.
@@ -249,13 +271,12 @@ impl Reads<'_> {
         LATE_MS + interval_ms(self.token_ms())
     }
 
+    /// The number of resources that run on the node, without fence devices.
     fn active_resources(&self, node: NodeId) -> usize {
         let Some(state) = self.state_of(node) else { return 0 };
-        let active = state.resources.values().filter(|h| h.class != "stonith").filter(|h| {
-            let last = h.ops.get("last_0");
-            last.is_some_and(|op| op.task != Task::Stop && op.rc.is_active() && !op.is_pending())
-        });
-        active.count()
+        let is_active = |op: &OpRecord| op.task != Task::Stop && op.rc.is_active() && !op.is_pending();
+        let services = state.resources.values().filter(|history| history.class != "stonith");
+        services.filter(|history| history.last_op().is_some_and(is_active)).count()
     }
 }
 
@@ -265,8 +286,10 @@ mod tests {
 
     #[test]
     fn the_nodes_use_different_slots_even_if_they_disagree_about_resources() {
-        for (one, other) in [(false, false), (false, true), (true, false), (true, true)] {
-            assert_ne!(slots_to_wait(true, one), slots_to_wait(false, other));
+        for n1_may_go_first in [false, true] {
+            for n2_may_go_first in [false, true] {
+                assert_ne!(slots_to_wait(1, 2, n1_may_go_first), slots_to_wait(2, 1, n2_may_go_first));
+            }
         }
     }
 }

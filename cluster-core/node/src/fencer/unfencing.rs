@@ -2,13 +2,13 @@
 //!
 //! Starts wait for probes on all nodes, and probes wait for unfencing, so one node without its storage would keep every
 //! service down. After a failure or a timeout, the scheduler sees that node as unfenced and in standby, and unfencing
-//! is retried outside of transitions.
+//! is retried outside of transitions. The node attribute [`UNFENCING_FAILED`], the *marker*, records that state.
 //!
 //! An agent may need the storage even to probe. An error or a timeout there counts as "not running", rather than
 //! causing a stop that cannot work. The resource is probed again after unfencing.
 
 use super::operation::{FenceOperation, FenceOrder};
-use super::{Context, Fencer, Reads};
+use super::{Context, Fencer, Reads, failures_key};
 use crate::NodeId;
 use crate::coverage::cover;
 use crate::fencing::wire::FenceAction;
@@ -20,50 +20,62 @@ use rhapsody_protocol::EventData;
 
 /// How long transitions wait for unfencing.
 const TIMEOUT_MS: u64 = 10_000;
+/// Separates the [`DIGESTS`] in the marker's value.
+const DIGEST_SEPARATOR: &str = "|";
+
+/// The [`UNFENCING_FAILED`] attribute that a node gets if its unfencing fails.
+struct Marker {
+    node: NodeId,
+    value: String,
+}
 
 /// For a member whose unfencing has failed: the digest attributes to set when it succeeds.
 fn pending_digests(state: &NodeState) -> Option<Vec<(String, Option<String>)>> {
-    let values = state.attributes.get(UNFENCING_FAILED).filter(|_| state.member)?.split('|');
+    let values = state.attributes.get(UNFENCING_FAILED).filter(|_| state.member)?.split(DIGEST_SEPARATOR);
     let values = values.map(|value| (!value.is_empty()).then(|| value.to_owned()));
     Some(DIGESTS.iter().map(|(name, _)| (*name).to_owned()).zip(values).collect())
 }
 
+/// Whether the history has only probes that found the resource stopped, and no shutdown lock.
+fn was_only_probed_as_stopped(history: &History) -> bool {
+    history.shutdown_lock.is_none()
+        && history
+            .ops
+            .values()
+            .all(|op| op.task == Task::Monitor && op.interval_ms == 0 && op.rc == OcfCode::NotRunning)
+}
+
 impl Fencer {
     pub(super) fn on_unfencing_failed(&mut self, cx: &mut Context, op: &FenceOperation) {
-        if let Some((id, value)) = cx.unfencing_marker(op) {
-            self.set_unfencing_marker(cx, id, Some(value));
+        if let Some(marker) = cx.unfencing_marker(op) {
+            self.set_unfencing_marker(cx, marker.node, Some(marker.value));
         }
     }
 
-    /// The unfencings that transitions wait for: the node, its marker, and the end of the wait.
-    fn awaited_unfencings(&self, cx: &Reads) -> impl Iterator<Item = (NodeId, String, u64)> {
+    /// The unfencings that transitions wait for, each as the end of the wait and the marker to set then.
+    fn awaited_unfencings(&self, cx: &Reads) -> impl Iterator<Item = (u64, Marker)> {
         let open = self.operations.iter().filter(|op| !op.escalation.has_succeeded() && !op.obsolete);
         open.filter_map(|op| {
-            let (id, value) = cx.unfencing_marker(op)?;
-            (!cx.unfencing_has_failed(id)).then_some((id, value, op.since + TIMEOUT_MS))
+            let marker = cx.unfencing_marker(op)?;
+            (!cx.unfencing_has_failed(marker.node)).then_some((op.since + TIMEOUT_MS, marker))
         })
     }
 
     pub(super) fn unfencing_deadline(&self, cx: &Reads) -> Option<u64> {
-        self.awaited_unfencings(cx).map(|(_, _, at)| at).filter(|at| *at > cx.now.mono_ms).min()
+        self.awaited_unfencings(cx).map(|(until, _)| until).filter(|until| *until > cx.now.mono_ms).min()
     }
 
     /// Clears the marker and the unreliable probe results of a node that is unfenced, or does not need to be.
     pub(super) fn clear_failed_unfencing(&mut self, cx: &mut Context, id: NodeId) {
-        self.failures.remove(&(cx.name(id), false));
-        let found_only_stopped = |history: &History| {
-            history.shutdown_lock.is_none()
-                && history
-                    .ops
-                    .values()
-                    .all(|op| op.task == Task::Monitor && op.interval_ms == 0 && op.rc == OcfCode::NotRunning)
-        };
-        let state = cx.state_of(id).filter(|state| pending_digests(state).is_some());
-        let probed = state
+        self.failures.remove(&failures_key(&cx.name(id), FenceAction::On));
+        let marked_state = cx.state_of(id).filter(|state| pending_digests(state).is_some());
+        let unreliable: Vec<String> = marked_state
             .iter()
             .flat_map(|state| &state.resources)
-            .filter(|(_, history)| found_only_stopped(history));
-        for resource in probed.map(|(resource, _)| resource.clone()).collect::<Vec<_>>() {
+            .filter(|(_, history)| was_only_probed_as_stopped(history))
+            .map(|(resource, _)| resource.clone())
+            .collect();
+        for resource in unreliable {
             cx.submit(Entry::Forget { node: id, resource, slot: None, transition_key: None });
         }
         self.set_unfencing_marker(cx, id, None);
@@ -83,16 +95,22 @@ impl Fencer {
             return;
         }
         let now = cx.now.mono_ms;
-        if let Some((id, value, _)) = { self.awaited_unfencings(cx).find(|(_, _, at)| now >= *at) } {
-            let node = cx.name(id);
+        let overdue = self.awaited_unfencings(cx).find(|(until, _)| now >= *until);
+        if let Some((_, marker)) = overdue {
+            let node = cx.name(marker.node);
             let text = format!("{node} is not unfenced yet: the other nodes continue without it");
             cx.event(text, EventData::UnfencingSlow { node, action: "on".to_owned() });
-            return self.set_unfencing_marker(cx, id, Some(value));
+            self.set_unfencing_marker(cx, marker.node, Some(marker.value));
+        } else {
+            self.retry_failed_unfencings(cx);
         }
-        let nodes = cx.status().nodes.iter();
-        for (id, attributes) in
-            nodes.filter_map(|(id, state)| Some((*id, pending_digests(state)?))).collect::<Vec<_>>()
-        {
+    }
+
+    /// Tries again to unfence each marked member, or clears its marker if the configuration needs no unfencing any more.
+    fn retry_failed_unfencings(&mut self, cx: &mut Context) {
+        let marked: Vec<_> =
+            cx.status().nodes.iter().filter_map(|(id, state)| Some((*id, pending_digests(state)?))).collect();
+        for (id, attributes) in marked {
             let target = cx.name(id);
             let devices = cx.own_devices();
             if !cx.options().fencing_enabled() || !devices.iter().any(|device| device.unfences) {
@@ -100,30 +118,34 @@ impl Fencer {
             } else if !self.has_operation_on(&target)
                 && !self.is_backing_off(&target, FenceAction::On, cx.now.mono_ms)
             {
-                let reason = "it gets no resources before".to_owned();
-                self.begin_fencing(
-                    cx,
-                    FenceOrder {
-                        for_transition: true,
-                        attributes,
-                        reason,
-                        ..FenceOrder::new(&target, FenceAction::On)
-                    },
-                );
+                let order = FenceOrder {
+                    for_transition: true,
+                    attributes,
+                    reason: "it gets no resources before".to_owned(),
+                    ..FenceOrder::new(&target, FenceAction::On)
+                };
+                self.begin_fencing(cx, order);
             }
         }
     }
 }
 
 impl Reads<'_> {
-    /// The target, and the value for its [`UNFENCING_FAILED`] attribute.
-    fn unfencing_marker(&self, op: &FenceOperation) -> Option<(NodeId, String)> {
-        let is_needed = op.for_transition && op.action == FenceAction::On;
-        let is_there =
-            |id: &NodeId| self.view().is_some_and(|view| view.members.get(id) == Some(&op.incarnation));
-        let id = self.id_of(&op.target).filter(|id| is_needed && is_there(id))?;
-        let latest = |name| op.attributes.iter().rfind(|(wanted, _)| wanted == name)?.1.as_deref();
-        Some((id, DIGESTS.map(|(name, _)| latest(name).unwrap_or_default()).join("|")))
+    /// The marker for the target, if the operation is a transition's unfencing of a current member.
+    fn unfencing_marker(&self, op: &FenceOperation) -> Option<Marker> {
+        if !op.for_transition || op.action != FenceAction::On {
+            return None;
+        }
+        let node = self.id_of(&op.target)?;
+        if self.view()?.members.get(&node) != Some(&op.incarnation) {
+            return None;
+        }
+        // An operation that serves several orders has the attributes of each; the latest count.
+        let digests = DIGESTS.map(|(digest_name, _)| {
+            let latest = op.attributes.iter().rfind(|(name, _)| name == digest_name);
+            latest.and_then(|(_, value)| value.as_deref()).unwrap_or_default()
+        });
+        Some(Marker { node, value: digests.join(DIGEST_SEPARATOR) })
     }
 
     pub(super) fn unfencing_has_failed(&self, id: NodeId) -> bool {
@@ -138,7 +160,10 @@ impl Reads<'_> {
         }
         for state in status.nodes.values_mut() {
             let Some(digests) = pending_digests(state) else { continue };
-            digests.iter().for_each(|(name, value)| state.set_attribute(name, value.as_deref()));
+            for (name, value) in &digests {
+                state.set_attribute(name, value.as_deref());
+            }
+            // The value is the time of the unfencing. To the scheduler, only 0 means that there was none.
             state.set_attribute(UNFENCED, Some("1"));
             cover!(FailedUnfencingMeansStandby);
             state.set_attribute("standby", Some("on"));

@@ -1,4 +1,4 @@
-//! The messages and node attributes of fencing. It has no state; that is in `fencer`.
+//! The messages and node attributes of fencing. The state of fencing is in `fencer`.
 
 pub mod wire;
 
@@ -7,7 +7,8 @@ pub(crate) use rhapsody_fencing::{agents, bans, devices, topology};
 /// The attribute with the time at which a node was unfenced.
 pub(crate) const UNFENCED: &str = "#node-unfenced";
 
-/// The attributes with the devices' digests at that time, each with its name in the action.
+/// The attributes with the devices' digests at the time of unfencing. Each is paired with the meta attribute of the
+/// transition's action that has its value.
 pub(crate) const DIGESTS: [(&str, &str); 2] =
     [("#digests-all", "digests_all"), ("#digests-secure", "digests_secure")];
 

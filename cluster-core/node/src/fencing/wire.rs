@@ -16,9 +16,11 @@ pub struct Call {
     pub id: u64,
     /// A delegate in another view refuses the call.
     pub view: ViewId,
+    /// The id of the stonith resource.
     pub device: String,
     #[serde(rename = "word")]
     pub action: FenceAction,
+    /// The name of the node to fence.
     pub target: String,
     /// The incarnation of the target that is to be fenced.
     #[serde(rename = "life")]

@@ -21,11 +21,14 @@ use std::fmt;
 use tree::Tree;
 
 /// The protocol versions that this build supports: at least its own and the one before. Version 2 added the quorum
-/// device.
+/// device, and version 3 the power check.
 pub const SPEAKS: Versions = Versions(1, 3);
 
 /// The protocol before versions were negotiated. It is recognised, but not supported.
 pub(crate) const VERSION_0: Versions = Versions(0, 0);
+
+/// The initial size of an encoding's buffer, so that a short message needs only one allocation.
+const INITIAL_BUFFER_BYTES: usize = 256;
 
 /// The oldest and the newest version that a node understands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,15 +43,16 @@ impl Default for Versions {
 
 impl fmt::Display for Versions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0 == self.1 { write!(f, "{}", self.0) } else { write!(f, "{} to {}", self.0, self.1) }
+        let Versions(oldest, newest) = self;
+        if oldest == newest { write!(f, "{oldest}") } else { write!(f, "{oldest} to {newest}") }
     }
 }
 
 impl Versions {
     /// The newest version that both support.
     pub fn common(self, other: Versions) -> Option<u16> {
-        let newest = self.1.min(other.1);
-        (newest >= self.0.max(other.0)).then_some(newest)
+        let (oldest, newest) = (self.0.max(other.0), self.1.min(other.1));
+        (oldest <= newest).then_some(newest)
     }
 }
 
@@ -58,8 +62,8 @@ impl Versions {
 /// Encodes a value as MessagePack with named fields.
 pub fn write<T: Serialize>(value: &T) -> Vec<u8> {
     let value: &dyn erased_serde::Serialize = value;
+    let mut bytes = Vec::with_capacity(INITIAL_BUFFER_BYTES);
     // This cannot fail: it writes plain data to memory, and all lengths are known.
-    let mut bytes = Vec::with_capacity(256);
     rmp_serde::encode::write_named(&mut bytes, value).map(|()| bytes).unwrap_or_default()
 }
 
@@ -71,12 +75,21 @@ pub fn read<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
 /// Imitates a later version by adding an unknown field to the outermost struct.
 #[cfg(debug_assertions)]
 pub fn with_more(bytes: &[u8]) -> Vec<u8> {
+    // The first byte of a short MessagePack map has the number of entries, and that of a short string its length.
+    const EMPTY_MAP: u8 = 0x80;
+    const LONGEST_SHORT_MAP: u8 = 0x8f;
+    const STRING_LENGTH_MASK: u8 = 0x1f;
+
     let mut bytes = bytes.to_vec();
-    // A map with one entry is an enum variant. Skip its name to reach its fields.
-    let at = if bytes.first() == Some(&0x81) { 2 + usize::from(bytes[1] & 0x1f) } else { 0 };
-    if let Some(fields) = bytes.get_mut(at).filter(|fields| (0x80..0x8f).contains(&**fields)) {
-        *fields += 1;
-        bytes.extend([write(&"later"), write(&("a", 1, Some(Versions::default())))].concat());
+    // A map with one entry is an enum variant. Its fields follow the map's header, and the name with its header.
+    let is_variant = bytes.first() == Some(&(EMPTY_MAP + 1));
+    let fields_at = if is_variant { 2 + usize::from(bytes[1] & STRING_LENGTH_MASK) } else { 0 };
+    if let Some(header) = bytes.get_mut(fields_at)
+        && (EMPTY_MAP..LONGEST_SHORT_MAP).contains(&*header)
+    {
+        *header += 1;
+        bytes.extend(write(&"later"));
+        bytes.extend(write(&("a", 1, Some(Versions::default()))));
     }
     bytes
 }
@@ -121,29 +134,44 @@ mod tests {
         name: String,
     }
 
+    fn old_move() -> Old {
+        Old::Move { x: 7, part: Part { name: "a".into() } }
+    }
+
     #[test]
-    fn neighbouring_versions_understand_each_other() {
-        let old = Old::Move { x: 7, part: Part { name: "a".into() } };
-        let part = |tags: &[&str]| NewPart {
-            tags: tags.iter().map(|tag| (*tag).to_owned()).collect(),
-            name: "a".into(),
-        };
-        let new = New::Move { part: part(&["x"]), speed: Some(3), x: 7 };
-        assert_eq!(read::<Old>(&write(&new)), Some(old));
-        let old = write(&Old::Move { x: 7, part: Part { name: "a".into() } });
-        assert_eq!(read(&old), Some(New::Move { part: part(&[]), speed: None, x: 7 }));
+    fn an_older_version_skips_unknown_fields() {
+        let part = NewPart { tags: vec!["x".into()], name: "a".into() };
+        assert_eq!(read(&write(&New::Move { part, speed: Some(3), x: 7 })), Some(old_move()));
+    }
+
+    #[test]
+    fn a_newer_version_uses_defaults_for_missing_fields() {
+        let part = NewPart { tags: Vec::new(), name: "a".into() };
+        assert_eq!(read(&write(&old_move())), Some(New::Move { part, speed: None, x: 7 }));
+    }
+
+    #[test]
+    fn variants_are_matched_by_name() {
         assert_eq!(read(&write(&New::Stay)), Some(Old::Stay));
         assert_eq!(read::<Old>(&write(&New::Jump("high".into()))), None);
+    }
+
+    #[test]
+    fn bytes_that_are_not_messagepack_are_refused() {
         assert_eq!(read::<Old>(b"\xc1 not ours"), None);
     }
 
     #[test]
     fn the_newest_common_version_is_chosen() {
-        let common = |a: (u16, u16), b: (u16, u16)| Versions(a.0, a.1).common(Versions(b.0, b.1));
-        assert_eq!(common((1, 2), (2, 3)), Some(2));
-        assert_eq!(common((1, 4), (2, 3)), Some(3));
-        assert_eq!(common((1, 1), (2, 3)), None);
-        assert_eq!(common((4, 5), (2, 3)), None);
-        assert_eq!((Versions(1, 1).to_string(), Versions(1, 2).to_string()), ("1".into(), "1 to 2".into()));
+        assert_eq!(Versions(1, 2).common(Versions(2, 3)), Some(2));
+        assert_eq!(Versions(1, 4).common(Versions(2, 3)), Some(3));
+        assert_eq!(Versions(1, 1).common(Versions(2, 3)), None);
+        assert_eq!(Versions(4, 5).common(Versions(2, 3)), None);
+    }
+
+    #[test]
+    fn versions_are_shown_as_one_number_or_a_range() {
+        assert_eq!(Versions(1, 1).to_string(), "1");
+        assert_eq!(Versions(1, 2).to_string(), "1 to 2");
     }
 }

@@ -9,6 +9,7 @@ use serde::de::{self, Deserialize, DeserializeSeed, Deserializer, Error as _, In
 use std::borrow::Cow;
 use std::fmt;
 
+/// A value of JSON or MessagePack. Text and bytes borrow from the input where the format allows that.
 #[derive(Debug)]
 pub enum Tree<'de> {
     Null,
@@ -23,12 +24,12 @@ pub enum Tree<'de> {
 }
 
 impl<'de> Tree<'de> {
-    fn mismatch<T>(&self, wanted: &str) -> Result<T, Error> {
-        Err(Error::custom(format_args!("{self:?} is no {wanted}")))
+    fn mismatch<T>(&self, expected: &str) -> Result<T, Error> {
+        Err(Error::custom(format_args!("{self:?} is no {expected}")))
     }
 
     /// Also accepts text, because JSON writes a number as a string where it is the key of an object.
-    fn unsigned(self) -> Result<u64, Error> {
+    fn into_u64(self) -> Result<u64, Error> {
         match &self {
             Tree::Unsigned(number) => Ok(*number),
             Tree::Text(text) => text.parse().or_else(|_| self.mismatch("number")),
@@ -36,7 +37,7 @@ impl<'de> Tree<'de> {
         }
     }
 
-    fn signed(self) -> Result<i64, Error> {
+    fn into_i64(self) -> Result<i64, Error> {
         match &self {
             Tree::Signed(number) => Ok(*number),
             Tree::Unsigned(number) => i64::try_from(*number).or_else(|_| self.mismatch("number so small")),
@@ -45,14 +46,14 @@ impl<'de> Tree<'de> {
         }
     }
 
-    fn list(self) -> Result<SeqDeserializer<std::vec::IntoIter<Tree<'de>>, Error>, Error> {
+    fn into_items(self) -> Result<Items<'de>, Error> {
         match self {
             Tree::List(items) => Ok(SeqDeserializer::new(items.into_iter())),
             other => other.mismatch("list"),
         }
     }
 
-    fn map(self) -> Result<Entries<'de>, Error> {
+    fn into_entries(self) -> Result<Entries<'de>, Error> {
         match self {
             Tree::Map(entries) => Ok(MapDeserializer::new(entries.into_iter())),
             other => other.mismatch("map"),
@@ -60,6 +61,7 @@ impl<'de> Tree<'de> {
     }
 }
 
+type Items<'de> = SeqDeserializer<std::vec::IntoIter<Tree<'de>>, Error>;
 type Entries<'de> = MapDeserializer<'de, std::vec::IntoIter<(Tree<'de>, Tree<'de>)>, Error>;
 
 impl<'de> IntoDeserializer<'de, Error> for Tree<'de> {
@@ -70,10 +72,11 @@ impl<'de> IntoDeserializer<'de, Error> for Tree<'de> {
     }
 }
 
-macro_rules! numbers {
-    ($($method:ident $take:ident $visit:ident),*) => {
+/// Implements methods for integers, each from its name, the conversion of the tree, and the visitor's method.
+macro_rules! deserialize_integers {
+    ($($method:ident $convert:ident $visit:ident),*) => {
         $(fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-            visitor.$visit(self.$take()?)
+            visitor.$visit(self.$convert()?)
         })*
     };
 }
@@ -81,11 +84,11 @@ macro_rules! numbers {
 impl<'de> Deserializer<'de> for Tree<'de> {
     type Error = Error;
 
-    numbers!(
-        deserialize_u8 unsigned visit_u64, deserialize_u16 unsigned visit_u64,
-        deserialize_u32 unsigned visit_u64, deserialize_u64 unsigned visit_u64,
-        deserialize_i8 signed visit_i64, deserialize_i16 signed visit_i64,
-        deserialize_i32 signed visit_i64, deserialize_i64 signed visit_i64
+    deserialize_integers!(
+        deserialize_u8 into_u64 visit_u64, deserialize_u16 into_u64 visit_u64,
+        deserialize_u32 into_u64 visit_u64, deserialize_u64 into_u64 visit_u64,
+        deserialize_i8 into_i64 visit_i64, deserialize_i16 into_i64 visit_i64,
+        deserialize_i32 into_i64 visit_i64, deserialize_i64 into_i64 visit_i64
     );
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -97,8 +100,8 @@ impl<'de> Deserializer<'de> for Tree<'de> {
             Tree::Float(number) => visitor.visit_f64(number),
             Tree::Text(text) => visitor.visit_str(&text),
             Tree::Bytes(bytes) => visitor.visit_bytes(&bytes),
-            Tree::List(_) => visitor.visit_seq(self.list()?),
-            Tree::Map(_) => visitor.visit_map(self.map()?),
+            Tree::List(_) => visitor.visit_seq(self.into_items()?),
+            Tree::Map(_) => visitor.visit_map(self.into_entries()?),
         }
     }
 
@@ -135,7 +138,7 @@ impl<'de> Deserializer<'de> for Tree<'de> {
         match self {
             Tree::Bytes(bytes) => visitor.visit_byte_buf(bytes.into_owned()),
             // JSON can only represent bytes as a list of numbers.
-            other => visitor.visit_seq(other.list()?),
+            other => visitor.visit_seq(other.into_items()?),
         }
     }
 
@@ -151,11 +154,11 @@ impl<'de> Deserializer<'de> for Tree<'de> {
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(self.list()?)
+        visitor.visit_seq(self.into_items()?)
     }
 
     fn deserialize_tuple<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(self.list()?)
+        visitor.visit_seq(self.into_items()?)
     }
 
     fn deserialize_tuple_struct<V: Visitor<'de>>(
@@ -164,25 +167,25 @@ impl<'de> Deserializer<'de> for Tree<'de> {
         _: usize,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        visitor.visit_seq(self.list()?)
+        visitor.visit_seq(self.into_items()?)
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_map(self.map()?)
+        visitor.visit_map(self.into_entries()?)
     }
 
     fn deserialize_struct<V: Visitor<'de>>(self, _: &str, _: &[&str], visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_map(self.map()?)
+        visitor.visit_map(self.into_entries()?)
     }
 
     /// A variant is either its name, or a map with one entry from its name to its content.
     fn deserialize_enum<V: Visitor<'de>>(self, _: &str, _: &[&str], visitor: V) -> Result<V::Value, Error> {
         match self {
             Tree::Text(_) => visitor.visit_enum(Variant { name: self, content: Tree::Null }),
-            Tree::Map(mut entries) if entries.len() == 1 => match entries.pop() {
-                Some((name, content)) => visitor.visit_enum(Variant { name, content }),
-                None => Tree::Null.mismatch("variant"),
-            },
+            Tree::Map(mut entries) if entries.len() == 1 => {
+                let (name, content) = entries.remove(0);
+                visitor.visit_enum(Variant { name, content })
+            }
             other => other.mismatch("variant"),
         }
     }
@@ -220,11 +223,11 @@ impl<'de> de::VariantAccess<'de> for Tree<'de> {
     }
 
     fn tuple_variant<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(self.list()?)
+        visitor.visit_seq(self.into_items()?)
     }
 
     fn struct_variant<V: Visitor<'de>>(self, _: &[&str], visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_map(self.map()?)
+        visitor.visit_map(self.into_entries()?)
     }
 }
 
@@ -236,11 +239,14 @@ impl<'de> Deserialize<'de> for Tree<'de> {
 
 struct TreeVisitor;
 
-/// The capacity to reserve. The encoded length is untrusted, so it is capped at the size of a large struct.
+/// The length that an input claims is untrusted, so no more is reserved than a large struct has fields.
+const INITIAL_CAPACITY_MAX: usize = 32;
+
 fn initial_capacity(claimed: Option<usize>) -> usize {
-    claimed.unwrap_or(0).min(32)
+    claimed.unwrap_or(0).min(INITIAL_CAPACITY_MAX)
 }
 
+/// Implements a visitor's methods, each from its name, the type of the value, and a function that makes the tree.
 macro_rules! visit_scalars {
     ($($method:ident($kind:ty) $tree:expr;)*) => {
         $(fn $method<E: de::Error>(self, value: $kind) -> Result<Tree<'de>, E> {

@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The state that a node advertises about itself in each heartbeat.
+///
+/// The fields have names of one letter on the wire, and default values are left out, so that many rows fit a datagram.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Beacon {
     #[serde(rename = "i")]
@@ -24,6 +26,7 @@ pub struct Beacon {
     /// The DC of its view.
     #[serde(rename = "d", default, skip_serializing_if = "format::is_default")]
     pub dc: NodeId,
+    /// Its view has quorum.
     #[serde(rename = "q", default, skip_serializing_if = "format::is_default")]
     pub quorate: bool,
     /// Version of its corosync.conf.
@@ -47,7 +50,8 @@ pub struct Beacon {
     /// Peers that advertise an outdated incarnation, with the highest known one.
     #[serde(rename = "o", default, skip_serializing_if = "format::is_default")]
     pub later_lives: BTreeMap<NodeId, Incarnation>,
-    /// Its disk lacks the view's number, or the view's change of tie breaker or `last_man_standing` set.
+    /// The node has yet to persist the view's number, or the view's change of the tie breaker or of the
+    /// `last_man_standing` set.
     #[serde(rename = "n", default, skip_serializing_if = "format::is_default")]
     pub owes_note: bool,
     /// The node knows that it is declared fenced, and joins no view until it has stopped everything.
@@ -56,7 +60,7 @@ pub struct Beacon {
     /// How long the node can wait for a silent peer beyond `token`. The failure detector fills it in.
     #[serde(rename = "t", default, skip_serializing_if = "format::is_default")]
     pub consensus_ms: u64,
-    /// Silent members that its power check has found off.
+    /// The silent members that the node's power check has found off, each with its incarnation.
     #[serde(rename = "x", default, skip_serializing_if = "format::is_default")]
     pub powered_off: BTreeMap<NodeId, Incarnation>,
 }

@@ -1,205 +1,227 @@
 //! Tests of failure detection in meshes with cut links, stalls and mixed versions.
 
 use super::*;
-use crate::config::CorosyncConf;
 use crate::format::Versions;
-use crate::{Peer, QuorumConfig};
+use crate::{DATAGRAM_MAX, Input, Node, Now, Output, Peer};
+use std::ops::Range;
 
-fn config(id: NodeId, n: u32) -> Config {
-    Config {
-        id,
-        cluster_name: "t".into(),
-        incarnation: 1,
-        corosync: CorosyncConf {
-            nodes: (1..=n).map(|id| Peer { id, name: format!("n{id}"), votes: 1 }).collect(),
-            token_ms: 1000,
-            quorum: QuorumConfig::default(),
-            ..CorosyncConf::default()
-        },
-        version: String::new(),
-        have_watchdog: false,
-        speaks: crate::format::SPEAKS,
-        cores: 8,
-        bug: None,
-    }
+const TOKEN_MS: u64 = 1000;
+
+fn config(id: NodeId, node_count: u32) -> Config {
+    let nodes = (1..=node_count).map(|id| Peer { id, name: format!("n{id}"), votes: 1 }).collect();
+    let corosync = CorosyncConf { nodes, token_ms: TOKEN_MS, ..CorosyncConf::default() };
+    Config { id, corosync, ..crate::fixture::config(node_count) }
 }
 
-/// Runs a mesh; `cut(from, to, at)` drops a heartbeat.
-fn run(mesh: &mut [Heartbeat], from_ms: u64, to_ms: u64, cut: impl Fn(NodeId, NodeId, u64) -> bool) {
-    for now in from_ms..to_ms {
-        for i in 0..mesh.len() {
-            if now < mesh[i].deadline() {
-                continue;
-            }
-            let id = mesh[i].id;
-            for (to, bytes) in mesh[i].poll(now) {
-                if !cut(id, to, now) {
-                    mesh[to as usize - 1].receive(now, id, &bytes);
+/// The failure detectors of the nodes 1, 2 and so on.
+struct Mesh(Vec<Heartbeat>);
+
+/// One heartbeat on its way.
+struct Packet {
+    from: NodeId,
+    to: NodeId,
+    at: u64,
+}
+
+impl Mesh {
+    fn new(node_count: u32) -> Mesh {
+        Mesh((1..=node_count).map(|id| Heartbeat::new(&config(id, node_count))).collect())
+    }
+
+    /// A mesh that has run without faults until this time.
+    fn running_until(node_count: u32, until_ms: u64) -> Mesh {
+        let mut mesh = Mesh::new(node_count);
+        mesh.run(0..until_ms);
+        mesh
+    }
+
+    fn node(&mut self, id: NodeId) -> &mut Heartbeat {
+        &mut self.0[id as usize - 1]
+    }
+
+    /// The node's report, which must have changed.
+    fn report(&mut self, id: NodeId, now_ms: u64) -> Connectivity {
+        self.node(id).changed(now_ms).unwrap()
+    }
+
+    fn connection_counts(&self) -> Vec<usize> {
+        self.0.iter().map(|node| node.own_row.hears.len()).collect()
+    }
+
+    fn run(&mut self, period: Range<u64>) {
+        self.run_dropping(period, |_| false);
+    }
+
+    fn run_dropping(&mut self, period: Range<u64>, is_dropped: impl Fn(Packet) -> bool) {
+        for at in period {
+            for from in 1..=self.0.len() as NodeId {
+                if at < self.node(from).deadline() {
+                    continue;
                 }
+                for (to, bytes) in self.node(from).poll(at) {
+                    if !is_dropped(Packet { from, to, at }) {
+                        self.node(to).receive(at, from, &bytes);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Runs one node while all others are dead.
+    fn run_alone(&mut self, id: NodeId, period: Range<u64>) {
+        for at in period {
+            if at >= self.node(id).deadline() {
+                self.node(id).poll(at);
             }
         }
     }
 }
 
-fn mesh(n: u32) -> Vec<Heartbeat> {
-    (1..=n).map(|id| Heartbeat::new(&config(id, n))).collect()
-}
-
 #[test]
 fn nodes_connect_after_one_heartbeat() {
-    let mut m = mesh(3);
-    run(&mut m, 0, 300, |_, _, _| false);
-    let c = m[0].changed(300).unwrap();
-    for (id, row) in &c.rows {
+    let mut mesh = Mesh::running_until(3, 300);
+    for (id, row) in &mesh.report(1, 300).rows {
         assert_eq!(row.hears.len(), 2, "node {id}");
     }
-    assert!(m[0].changed(300).is_none());
+    assert!(mesh.node(1).changed(300).is_none());
 }
 
 #[test]
 fn a_silent_peer_is_lost_shortly_before_token_ends() {
-    let mut m = mesh(2);
-    run(&mut m, 0, 300, |_, _, _| false);
-    m[0].changed(300);
-    run(&mut m, 300, 1120, |from, _, _| from == 2);
-    assert!(m[0].changed(1120).is_none_or(|c| c.rows[&1].hears.contains(&2)));
-    run(&mut m, 1120, 1300, |from, _, _| from == 2);
-    let c = m[0].changed(1300).unwrap();
-    assert!(c.rows[&1].hears.is_empty());
+    let mut mesh = Mesh::running_until(2, 300);
+    mesh.node(1).changed(300);
+    mesh.run_dropping(300..1120, |packet| packet.from == 2);
+    assert!(mesh.node(1).changed(1120).is_none_or(|net| net.rows[&1].hears.contains(&2)));
+    mesh.run_dropping(1120..1300, |packet| packet.from == 2);
+    assert!(mesh.report(1, 1300).rows[&1].hears.is_empty());
     // Node 2 still receives node 1's heartbeats, and reports that.
-    assert!(m[1].changed(1300).unwrap().rows[&2].hears.contains(&1));
+    assert!(mesh.report(2, 1300).rows[&2].hears.contains(&1));
 }
 
 #[test]
 fn a_report_of_power_off_counts_only_while_that_incarnation_is_silent() {
     for (incarnation, is_silent, is_lost) in [(1, true, true), (1, false, false), (0, true, false)] {
-        let mut m = mesh(3);
-        run(&mut m, 0, 300, |_, _, _| false);
-        m[1].advertise(Beacon { powered_off: [(3, incarnation)].into(), ..Beacon::first(&config(2, 3)) });
-        run(&mut m, 300, 700, |from, _, _| from == 3 && is_silent);
-        let net = m[0].changed(700).unwrap();
+        let mut mesh = Mesh::running_until(3, 300);
+        let powered_off = [(3, incarnation)].into();
+        mesh.node(2).advertise(Beacon { powered_off, ..Beacon::first(&config(2, 3)) });
+        mesh.run_dropping(300..700, |packet| packet.from == 3 && is_silent);
+        let net = mesh.report(1, 700);
         assert_eq!(net.powered_off.get(&3), is_lost.then_some(&2));
         assert_eq!(net.rows[&1].hears.contains(&3), !is_lost);
         assert_eq!(net.silent.contains_key(&3), is_silent && !is_lost);
-        run(&mut m, 700, 950, |_, _, _| false);
-        assert!(m[0].own.hears.contains(&3));
+        mesh.run(700..950);
+        assert!(mesh.node(1).own_row.hears.contains(&3));
     }
 }
 
 #[test]
 fn incompatible_peer_is_known_but_disconnected() {
-    let mut m = mesh(3);
-    m[2] = Heartbeat::new(&Config { speaks: Versions(90, 91), ..config(3, 3) });
-    run(&mut m, 0, 300, |_, _, _| false);
+    let mut mesh = Mesh::new(3);
+    *mesh.node(3) = Heartbeat::new(&Config { speaks: Versions(90, 91), ..config(3, 3) });
+    mesh.run(0..300);
     // Its data packets do not connect it either.
-    m[0].heard(300, 3);
-    let c = m[0].changed(300).unwrap();
-    assert_eq!(c.rows[&1].hears, BTreeSet::from([2]));
-    assert_eq!(c.rows[&3].beacon.speaks, Versions(90, 91));
-    assert!(m[2].changed(300).unwrap().rows[&3].hears.is_empty());
+    mesh.node(1).heard(300, 3);
+    let net = mesh.report(1, 300);
+    assert_eq!(net.rows[&1].hears, BTreeSet::from([2]));
+    assert_eq!(net.rows[&3].beacon.speaks, Versions(90, 91));
+    assert!(mesh.report(3, 300).rows[&3].hears.is_empty());
 }
 
 #[test]
 fn a_one_way_cut_is_seen_by_third_nodes() {
-    let mut m = mesh(3);
-    run(&mut m, 0, 300, |_, _, _| false);
-    run(&mut m, 300, 2000, |from, to, _| (from, to) == (1, 2));
-    let c = m[2].changed(2000).unwrap();
-    assert!(c.rows[&1].hears.contains(&2));
-    assert!(!c.rows[&2].hears.contains(&1));
+    let mut mesh = Mesh::running_until(3, 300);
+    mesh.run_dropping(300..2000, |packet| packet.from == 1 && packet.to == 2);
+    let net = mesh.report(3, 2000);
+    assert!(net.rows[&1].hears.contains(&2));
+    assert!(!net.rows[&2].hears.contains(&1));
 }
 
 #[test]
 fn rows_travel_through_a_third_node() {
-    let mut m = mesh(3);
-    run(&mut m, 0, 3000, |from, to, _| from + to == 3);
-    let c = m[0].changed(3000).unwrap();
-    assert_eq!(c.rows[&2].hears, BTreeSet::from([3]));
+    let mut mesh = Mesh::new(3);
+    mesh.run_dropping(0..3000, |packet| packet.from != 3 && packet.to != 3);
+    assert_eq!(mesh.report(1, 3000).rows[&2].hears, BTreeSet::from([3]));
 }
 
 #[test]
 fn a_stalled_node_does_not_suspect_its_peers() {
-    let mut m = mesh(2);
-    run(&mut m, 0, 300, |_, _, _| false);
-    m[0].changed(300);
+    let mut mesh = Mesh::running_until(2, 300);
+    mesh.node(1).changed(300);
     // Node 1 is paused for five seconds; its peer's heartbeats are lost meanwhile.
-    m[0].poll(5300);
-    let c = m[0].changed(5300).unwrap();
-    assert!(c.rows[&1].hears.contains(&2));
-    assert!(c.late_ms >= 4900, "{}", c.late_ms);
+    mesh.node(1).poll(5300);
+    let net = mesh.report(1, 5300);
+    assert!(net.rows[&1].hears.contains(&2));
+    assert!(net.late_ms >= 4900, "{}", net.late_ms);
 }
 
 #[test]
 fn local_stall_does_not_hide_a_lost_peer() {
-    let mut m = mesh(2);
-    run(&mut m, 0, 300, |_, _, _| false);
+    let mut mesh = Mesh::running_until(2, 300);
     // Node 2 is dead from here on; node 1 stalls for less than token.
-    run(&mut m[..1], 300, 700, |_, _, _| true);
-    m[0].poll(1500);
-    assert!(m[0].changed(1500).unwrap().rows[&1].hears.contains(&2), "its heartbeats may be queued");
-    run(&mut m[..1], 1500, 1500 + grace_ms(1000) + 1, |_, _, _| true);
-    assert!(m[0].changed(1900).unwrap().rows[&1].hears.is_empty());
+    mesh.run_alone(1, 300..700);
+    mesh.node(1).poll(1500);
+    assert!(mesh.report(1, 1500).rows[&1].hears.contains(&2), "its heartbeats may be queued");
+    mesh.run_alone(1, 1500..1500 + grace_ms(TOKEN_MS) + 1);
+    assert!(mesh.report(1, 1900).rows[&1].hears.is_empty());
 }
 
 #[test]
 fn a_lost_link_always_counts_again_after_half_a_token() {
-    let mut m = mesh(2);
-    run(&mut m, 0, 500, |_, _, _| false);
-    for from in (500..8500).step_by(2000) {
-        run(&mut m, from, from + 1100, |_, _, _| true);
-        run(&mut m, from + 1100, from + 1300, |_, _, _| false);
-        assert!(!m[0].peers[&2].is_connected, "{from}");
-        run(&mut m, from + 1300, from + 2000, |_, _, _| false);
-        assert!(m[0].peers[&2].is_connected, "{from}");
+    let mut mesh = Mesh::running_until(2, 500);
+    for cut_at in (500..8500).step_by(2000) {
+        mesh.run_dropping(cut_at..cut_at + 1100, |_| true);
+        mesh.run(cut_at + 1100..cut_at + 1300);
+        assert!(!mesh.node(1).peers[&2].is_connected, "{cut_at}");
+        mesh.run(cut_at + 1300..cut_at + 2000);
+        assert!(mesh.node(1).peers[&2].is_connected, "{cut_at}");
     }
 }
 
 #[test]
 fn garbage_is_ignored() {
-    let mut m = mesh(2);
-    m[0].receive(10, 2, b"");
-    m[0].receive(10, 2, &[1, 255, 255, 255, 255, 255]);
-    m[0].receive(10, 9, &[1, 0, 0]);
-    assert!(m[0].peers[&2].last_heard.is_none());
+    let mut heartbeat = Heartbeat::new(&config(1, 2));
+    heartbeat.receive(10, 2, b"");
+    heartbeat.receive(10, 2, &[1, 255, 255, 255, 255, 255]);
+    heartbeat.receive(10, 9, &[1, 0, 0]);
+    assert!(heartbeat.peers[&2].last_heard.is_none());
 }
 
 #[test]
 fn heartbeat_of_a_large_cluster_fits_a_datagram() {
-    let mut m = mesh(32);
-    run(&mut m, 0, 400, |_, _, _| false);
-    for (_, bytes) in m[5].poll(1000) {
-        assert!(bytes.len() <= crate::DATAGRAM_MAX);
+    let mut mesh = Mesh::running_until(32, 400);
+    for (_, bytes) in mesh.node(6).poll(1000) {
+        assert!(bytes.len() <= DATAGRAM_MAX);
     }
-    assert_eq!(m[7].changed(1000).unwrap().rows.len(), 32);
+    assert_eq!(mesh.report(8, 1000).rows.len(), 32);
 }
 
 #[test]
 fn relayed_new_incarnation_is_trusted_at_once() {
-    let mut m = mesh(3);
-    run(&mut m, 0, 300, |_, _, _| false);
-    run(&mut m, 300, 1200, |from, _, _| from == 3);
-    m[2] = Heartbeat::new(&Config { incarnation: 2, ..config(3, 3) });
-    run(&mut m, 1200, 1450, |from, to, at| (from, to) == (3, 1) && at < 1320);
-    assert!(m[0].changed(1450).unwrap().rows[&1].hears.contains(&3));
+    let mut mesh = Mesh::running_until(3, 300);
+    mesh.run_dropping(300..1200, |packet| packet.from == 3);
+    *mesh.node(3) = Heartbeat::new(&Config { incarnation: 2, ..config(3, 3) });
+    mesh.run_dropping(1200..1450, |packet| packet.from == 3 && packet.to == 1 && packet.at < 1320);
+    assert!(mesh.report(1, 1450).rows[&1].hears.contains(&3));
 }
 
 #[test]
 fn a_large_cluster_relays_only_rows_that_a_node_misses() {
-    let mut m = mesh(12);
-    run(&mut m, 0, 500, |_, _, _| false);
-    m[1].beat_now();
-    assert!(m[1].due(500).unwrap().rows.is_empty());
-    run(&mut m, 500, 3000, |from, to, _| (from, to) == (12, 1));
-    let rows = m[0].changed(3000).unwrap().rows;
-    assert!(!rows[&1].hears.contains(&12) && rows[&12].hears.len() == 11);
+    let mut mesh = Mesh::running_until(12, 500);
+    mesh.node(2).beat_now();
+    assert!(mesh.node(2).due(500).unwrap().rows.is_empty());
+    mesh.run_dropping(500..3000, |packet| packet.from == 12 && packet.to == 1);
+    let rows = mesh.report(1, 3000).rows;
+    assert!(!rows[&1].hears.contains(&12));
+    assert_eq!(rows[&12].hears.len(), 11);
 }
 
 #[test]
 fn version_0_peer_is_identified_but_disconnected() {
     // Ids [1, 3], one row: id 0, sequence 300, incarnation 70000, view (5, 3), DC 3, quorate, hears both.
     let packet = [2, 2, 1, 3, 1, 0, 0xac, 0x02, 0xf0, 0xa2, 0x04, 5, 3, 0, 3, 1, 1, 2, 0, 1];
-    for cut in 0..11 {
-        assert!(Beat::read(&packet[..cut]).is_none(), "{cut}");
+    let end_of_incarnation = 11;
+    for length in 0..end_of_incarnation {
+        assert!(Beat::read(&packet[..length]).is_none(), "{length}");
     }
     let mut heartbeat = Heartbeat::new(&config(1, 3));
     heartbeat.receive(10, 2, &packet);
@@ -210,26 +232,28 @@ fn version_0_peer_is_identified_but_disconnected() {
 
 #[test]
 fn no_cluster_is_formed_beside_a_node_of_version_0() {
-    let mut node = crate::Node::new(config(1, 3));
+    // No ids, one row: id 0, this sequence, incarnation 9, in no view.
+    let old_heartbeat = |sequence: u8| [2, 0, 1, 0, sequence, 9, 0, 0, 0, 0, 0, 1, 0];
+    let mut node = Node::new(config(1, 3));
     let mut heartbeat = Heartbeat::new(&config(1, 3));
     let mut refusals = Vec::new();
-    let now = |ms| crate::Now { mono_ms: ms, wall_ms: ms };
-    node.handle(now(0), crate::Input::Start(Box::default()));
+    let now = |ms| Now { mono_ms: ms, wall_ms: ms };
+    node.handle(now(0), Input::Start(Box::default()));
     for step in 1..120_u8 {
         let ms = u64::from(step) * 100;
         // The old node stops after six seconds.
         if step <= 60 {
-            heartbeat.receive(ms, 2, &[2, 0, 1, 0, step, 9, 0, 0, 0, 0, 0, 1, 0]);
+            heartbeat.receive(ms, 2, &old_heartbeat(step));
             assert!(node.view_id().is_none());
         }
         heartbeat.poll(ms);
-        node.handle(now(ms), heartbeat.changed(ms).map_or(crate::Input::Timer, crate::Input::Connectivity));
+        node.handle(now(ms), heartbeat.changed(ms).map_or(Input::Timer, Input::Connectivity));
         while let Some(output) = node.next_output() {
             match output {
-                crate::Output::Event(event) if event.code == "refused" => refusals.push(event.text),
-                crate::Output::Advertise(beacon) => heartbeat.advertise(beacon),
-                crate::Output::Persist { seq, .. } => {
-                    node.handle(now(ms), crate::Input::Persisted { seq, result: Ok(()) });
+                Output::Event(event) if event.code == "refused" => refusals.push(event.text),
+                Output::Advertise(beacon) => heartbeat.advertise(beacon),
+                Output::Persist { seq, .. } => {
+                    node.handle(now(ms), Input::Persisted { seq, result: Ok(()) });
                 }
                 _ => {}
             }
@@ -241,23 +265,29 @@ fn no_cluster_is_formed_beside_a_node_of_version_0() {
 
 #[test]
 fn all_nodes_wait_for_the_shortest_consensus() {
-    for (third, lost_after) in [(1200, 2300), (500, 1550), (0, 950)] {
-        let mut m = mesh(3);
-        m.iter_mut().zip([1200, 1200, third]).for_each(|(node, ms)| node.set_consensus(ms));
-        let cut = |from, to, at| at >= 500 && (from == 1 || to == 1);
-        run(&mut m, 0, 390 + lost_after, cut);
-        assert!(m.iter().all(|node| node.own.hears.len() == 2), "{third}");
-        run(&mut m, 390 + lost_after, 510 + lost_after, cut);
-        assert_eq!(m.iter().map(|node| node.own.hears.len()).collect::<Vec<_>>(), [0, 1, 1], "{third}");
+    let isolates_node_1 = |packet: Packet| packet.at >= 500 && (packet.from == 1 || packet.to == 1);
+    for (shortest_ms, timeout_ms) in [(1200, 2300), (500, 1550), (0, 950)] {
+        let mut mesh = Mesh::new(3);
+        for (id, consensus_ms) in [(1, 1200), (2, 1200), (3, shortest_ms)] {
+            mesh.node(id).set_consensus(consensus_ms);
+        }
+        // The last heartbeats get through between 400 and 500 ms.
+        let (too_early, late_enough) = (390 + timeout_ms, 510 + timeout_ms);
+        mesh.run_dropping(0..too_early, isolates_node_1);
+        assert_eq!(mesh.connection_counts(), [2, 2, 2], "{shortest_ms}");
+        mesh.run_dropping(too_early..late_enough, isolates_node_1);
+        assert_eq!(mesh.connection_counts(), [0, 1, 1], "{shortest_ms}");
     }
 }
 
 #[test]
 fn an_absent_node_limits_the_consensus_only_in_a_two_node_cluster() {
-    for (nodes, consensus_ms) in [(2, 0), (3, 1200)] {
-        let mut m = mesh(nodes);
-        m[1..].iter_mut().for_each(|node| node.set_consensus(1200));
-        run(&mut m, 0, 9000, |from, _, at| from == 1 && at > 500);
-        assert_eq!(m[1].changed(9000).unwrap().consensus_ms, consensus_ms);
+    for (node_count, consensus_ms) in [(2, 0), (3, 1200)] {
+        let mut mesh = Mesh::new(node_count);
+        for id in 2..=node_count {
+            mesh.node(id).set_consensus(1200);
+        }
+        mesh.run_dropping(0..9000, |packet| packet.from == 1 && packet.at > 500);
+        assert_eq!(mesh.report(2, 9000).consensus_ms, consensus_ms);
     }
 }

@@ -3,28 +3,40 @@
 use crate::config::CorosyncConf;
 use rhapsody_watchdog::{Announcement, timing};
 
-/// The silence that is tolerated without `consensus`, for example beside a node of protocol version 2.
+/// The most by which the time until a peer is lost differs from the configured one.
+const MARGIN_MAX_MS: u64 = 100;
+/// The number of heartbeats in one `token`, unless that would put their interval outside of the bounds below.
+const HEARTBEATS_PER_TOKEN: u64 = 10;
+const INTERVAL_MIN_MS: u64 = 10;
+const INTERVAL_MAX_MS: u64 = 500;
+/// The number of heartbeats that a peer may send after a local stall, before it is lost.
+const GRACE_HEARTBEATS: u64 = 3;
+/// Added to the time of those heartbeats, so that the last one need not be exactly on time.
+const GRACE_MARGIN_MS: u64 = 20;
+
+/// The silence that is tolerated without `consensus`, for example beside a node of protocol version 2. It is `token`
+/// less a margin of 5%.
 pub fn suspect_after_ms(token_ms: u64) -> u64 {
-    token_ms - (token_ms / 20).min(100)
+    token_ms - (token_ms / 20).min(MARGIN_MAX_MS)
 }
 
-/// After this much silence a peer is lost. Corosync keeps a node that pauses for `token` plus `consensus`. The margin
-/// is for the time between the last heartbeat and the start of the pause.
+/// After this much silence a peer is lost. Corosync keeps a node that pauses for `token` plus `consensus`. The margin,
+/// 10% of `consensus`, is for the time between the last heartbeat and the start of the pause.
 pub fn lost_after_ms(token_ms: u64, consensus_ms: u64) -> u64 {
     match consensus_ms {
         0 => suspect_after_ms(token_ms),
-        _ => token_ms + consensus_ms + (consensus_ms / 10).min(100),
+        _ => token_ms + consensus_ms + (consensus_ms / 10).min(MARGIN_MAX_MS),
     }
 }
 
 /// The least time that a peer gets to send a heartbeat after this machine has stalled.
 pub fn grace_ms(token_ms: u64) -> u64 {
-    3 * interval_ms(token_ms) + 20
+    GRACE_HEARTBEATS * interval_ms(token_ms) + GRACE_MARGIN_MS
 }
 
-/// The time between two heartbeats.
+/// The longest time between two heartbeats.
 pub fn interval_ms(token_ms: u64) -> u64 {
-    (token_ms / 10).clamp(10, 500)
+    (token_ms / HEARTBEATS_PER_TOKEN).clamp(INTERVAL_MIN_MS, INTERVAL_MAX_MS)
 }
 
 /// The part of `consensus` that this node can afford to wait. A diskless watchdog may go unfed from the moment that a

@@ -14,26 +14,40 @@ const RETRY_MS: u64 = 250;
 const SHORT_ONLY_MAX: u32 = 20;
 /// For how many minutes a silence is remembered.
 const RECENT_MINUTES: u64 = 10;
+const MINUTE_MS: u64 = 60_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Health {
     received_at: Option<u64>,
-    /// The longest silence that ended in each recent minute.
-    silences: VecDeque<(u64, u64)>,
+    /// One entry for each recent minute in which a packet arrived, oldest first.
+    silences: VecDeque<LongestSilence>,
     pinged_at: Option<u64>,
     /// Short pings that were answered since the last long one.
     short_only: u32,
 }
 
+/// The longest silence that ended in one minute of the monotonic clock.
+#[derive(Debug)]
+struct LongestSilence {
+    minute: u64,
+    length_ms: u64,
+}
+
+impl LongestSilence {
+    fn is_recent(&self, now: u64) -> bool {
+        self.minute + RECENT_MINUTES >= now / MINUTE_MS
+    }
+}
+
 impl Health {
     pub fn on_packet(&mut self, now: u64) {
-        let Some(before) = self.received_at.replace(now) else { return };
-        let (minute, silence_ms) = (now / 60_000, now.saturating_sub(before));
+        let Some(previous_at) = self.received_at.replace(now) else { return };
+        let (minute, length_ms) = (now / MINUTE_MS, now.saturating_sub(previous_at));
         match self.silences.back_mut() {
-            Some((last, longest)) if *last == minute => *longest = silence_ms.max(*longest),
+            Some(longest) if longest.minute == minute => longest.length_ms = longest.length_ms.max(length_ms),
             _ => {
-                self.silences.retain(|(old, _)| old + RECENT_MINUTES >= minute);
-                self.silences.push_back((minute, silence_ms));
+                self.silences.retain(|silence| silence.is_recent(now));
+                self.silences.push_back(LongestSilence { minute, length_ms });
             }
         }
     }
@@ -49,11 +63,10 @@ impl Health {
 
     /// The longest of the silences that have ended recently.
     pub fn longest_silence_ms(&self, now: u64) -> Option<u64> {
-        let recent = self.silences.iter().filter(|(minute, _)| minute + RECENT_MINUTES >= now / 60_000);
-        recent.map(|(_, ms)| *ms).max()
+        self.silences.iter().filter(|silence| silence.is_recent(now)).map(|silence| silence.length_ms).max()
     }
 
-    /// Returns true if a short and a long ping are to be sent now.
+    /// Returns true if a short and a long ping are to be sent now, and counts them as sent.
     pub fn take_ping(&mut self, now: u64) -> bool {
         let interval = if self.short_only > 0 { RETRY_MS } else { PING_INTERVAL_MS };
         let is_due = self.pinged_at.is_none_or(|at| now >= at + interval);
@@ -79,25 +92,31 @@ mod tests {
     #[test]
     fn a_silence_is_remembered_for_ten_minutes_unless_the_peer_restarted() {
         let mut link = Health::default();
-        [0, 100, 2100, 2200].into_iter().for_each(|at| link.on_packet(at));
+        for at in [0, 100, 2100, 2200] {
+            link.on_packet(at);
+        }
+        // The 28 s until the next packet do not count.
         link.peer_restarted();
-        (300..7000).for_each(|tenth| {
-            link.on_packet(tenth * 100);
-            assert_eq!(link.longest_silence_ms(tenth * 100), Some(if tenth < 6600 { 2000 } else { 100 }));
-        });
+        for now in (30_000..700_000).step_by(100) {
+            link.on_packet(now);
+            let longest_ms = if now < (RECENT_MINUTES + 1) * MINUTE_MS { 2000 } else { 100 };
+            assert_eq!(link.longest_silence_ms(now), Some(longest_ms));
+        }
     }
 
     #[test]
     fn only_a_link_that_answers_short_pings_alone_drops_long_datagrams() {
-        for (answers, drops) in [(&[false][..], true), (&[false, true], false), (&[], false)] {
+        const SHORT: bool = false;
+        const LONG: bool = true;
+        for (pongs, drops_long) in [(&[SHORT][..], true), (&[SHORT, LONG], false), (&[], false)] {
             let mut link = Health::default();
             for now in 0..6000 {
                 if link.take_ping(now) {
-                    answers.iter().for_each(|is_long| link.on_pong(*is_long));
+                    pongs.iter().for_each(|is_long| link.on_pong(*is_long));
                 }
             }
-            assert_eq!(link.drops_long(), drops);
-            link.on_pong(true);
+            assert_eq!(link.drops_long(), drops_long);
+            link.on_pong(LONG);
             assert!(!link.drops_long());
         }
     }

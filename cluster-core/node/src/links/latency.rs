@@ -9,18 +9,26 @@ pub(super) const PING_INTERVAL_MS: u64 = 2000;
 const WINDOW: u64 = 32;
 /// The length without padding: a tag, and the clock.
 const ECHO_BYTES: usize = 9;
+const PING_TAG: u8 = 0;
+const PONG_TAG: u8 = 1;
+/// The bit of the clock that marks a ping as padded to the longest datagram. A pong returns nothing but the clock.
+const LONG_BIT: u64 = 1;
 
 /// A ping or a pong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Echo {
     is_pong: bool,
-    /// A pong returns only the clock, so its lowest bit marks a ping that is padded to the longest datagram.
+    /// When the ping was sent, except for the [`LONG_BIT`].
     sent_us: u64,
 }
 
 impl Echo {
-    pub(super) fn ping(now_us: u64, is_long: bool) -> Echo {
-        Echo { is_pong: false, sent_us: (now_us & !1) | u64::from(is_long) }
+    pub(super) fn short_ping(now_us: u64) -> Echo {
+        Echo { is_pong: false, sent_us: now_us & !LONG_BIT }
+    }
+
+    pub(super) fn long_ping(now_us: u64) -> Echo {
+        Echo { is_pong: false, sent_us: now_us | LONG_BIT }
     }
 
     pub(super) fn reply(self) -> Echo {
@@ -33,7 +41,7 @@ impl Echo {
     }
 
     pub(super) fn is_long(self) -> bool {
-        self.sent_us & 1 == 1
+        self.sent_us & LONG_BIT != 0
     }
 
     /// The length of its encoding.
@@ -41,15 +49,24 @@ impl Echo {
         if self.is_long() && !self.is_pong { crate::DATAGRAM_MAX } else { ECHO_BYTES }
     }
 
+    /// The body of its packet, with the padding of a long ping.
     pub fn encode(self) -> Vec<u8> {
-        let mut body = [&[u8::from(self.is_pong)], &self.sent_us.to_be_bytes()[..]].concat();
+        let mut body = Vec::with_capacity(self.bytes());
+        body.push(if self.is_pong { PONG_TAG } else { PING_TAG });
+        body.extend(self.sent_us.to_be_bytes());
         body.resize(self.bytes(), 0);
         body
     }
 
+    /// `None` if the body is too short, or has an unknown tag.
     pub fn decode(body: &[u8]) -> Option<Echo> {
-        let (tag, rest) = body.split_first().filter(|(tag, _)| **tag <= 1)?;
-        Some(Echo { is_pong: *tag == 1, sent_us: u64::from_be_bytes(*rest.first_chunk()?) })
+        let (tag, clock) = body.split_first()?;
+        let is_pong = match *tag {
+            PING_TAG => false,
+            PONG_TAG => true,
+            _ => return None,
+        };
+        Some(Echo { is_pong, sent_us: u64::from_be_bytes(*clock.first_chunk()?) })
     }
 }
 
@@ -71,8 +88,14 @@ impl Latency {
         self.average_us = (self.average_us * (weight - 1) + round_trip_us) / weight;
     }
 
+    /// The number of samples, and the times in microseconds.
     pub fn to_json(self) -> Value {
-        json!({"samples": self.samples, "min_us": self.min_us, "max_us": self.max_us, "average_us": self.average_us})
+        json!({
+            "samples": self.samples,
+            "min_us": self.min_us,
+            "max_us": self.max_us,
+            "average_us": self.average_us,
+        })
     }
 }
 
@@ -82,7 +105,7 @@ mod tests {
 
     #[test]
     fn only_a_whole_echo_is_decoded() {
-        for echo in [Echo::ping(6, false), Echo::ping(u64::MAX, true).reply()] {
+        for echo in [Echo::short_ping(6), Echo::long_ping(u64::MAX).reply()] {
             let body = echo.encode();
             assert_eq!(Echo::decode(&body), Some(echo));
             assert!((0..body.len()).all(|length| Echo::decode(&body[..length]).is_none()));

@@ -22,6 +22,8 @@ use std::collections::BTreeMap;
 
 /// A set of links is a `u8` with one bit for each link.
 const LINKS_MAX: usize = 8;
+/// A link that misses this many heartbeats is no longer preferred.
+const MISSED_HEARTBEATS_MAX: u64 = 3;
 
 /// A peer, and the number of a link to it.
 pub type Link = (NodeId, usize);
@@ -32,27 +34,38 @@ pub struct PeerLinks {
     token_ms: u64,
     health: BTreeMap<Link, Health>,
     latency: BTreeMap<Link, Latency>,
-    /// For each peer, the links on which it last reported receiving this node's packets, and the time of that report.
-    peer_reports: BTreeMap<NodeId, (u8, u64)>,
+    peer_reports: BTreeMap<NodeId, PeerReport>,
+}
+
+/// A peer's latest report of the links on which it receives this node's packets.
+struct PeerReport {
+    links: u8,
+    received_at: u64,
 }
 
 impl PeerLinks {
     /// `consensus_ms` is this node's [usable](crate::heartbeat::usable_consensus_ms) one.
     pub fn new(config: &Config, consensus_ms: u64) -> PeerLinks {
-        PeerLinks::with(Heartbeat::new(config), config, consensus_ms)
+        PeerLinks::with_heartbeat(Heartbeat::new(config), config, consensus_ms)
     }
 
     /// For the [stand-in](crate::driver::StandIn) of a detached node.
     pub fn of_stand_in(config: &Config, consensus_ms: u64) -> PeerLinks {
-        PeerLinks::with(Heartbeat::of_stand_in(config), config, consensus_ms)
+        PeerLinks::with_heartbeat(Heartbeat::of_stand_in(config), config, consensus_ms)
     }
 
-    fn with(mut heartbeat: Heartbeat, config: &Config, consensus_ms: u64) -> PeerLinks {
+    fn with_heartbeat(mut heartbeat: Heartbeat, config: &Config, consensus_ms: u64) -> PeerLinks {
         heartbeat.set_consensus(consensus_ms);
-        let (health, latency, peer_reports) = Default::default();
-        PeerLinks { heartbeat, token_ms: config.corosync.token_ms, health, latency, peer_reports }
+        PeerLinks {
+            heartbeat,
+            token_ms: config.corosync.token_ms,
+            health: BTreeMap::new(),
+            latency: BTreeMap::new(),
+            peer_reports: BTreeMap::new(),
+        }
     }
 
+    /// Applies a new corosync.conf, and the usable `consensus` that follows from it.
     pub fn set_corosync_conf(&mut self, corosync: &CorosyncConf, consensus_ms: u64) {
         self.token_ms = corosync.token_ms;
         self.heartbeat.set_corosync_conf(corosync);
@@ -66,36 +79,41 @@ impl PeerLinks {
         self.latency.retain(|link, _| is_unchanged(*link));
     }
 
+    /// See [`Heartbeat::advertise`].
     pub fn advertise(&mut self, beacon: Beacon) {
         self.heartbeat.advertise(beacon);
     }
 
     /// A new incarnation of the peer has completed the handshake, and waits for a heartbeat.
     pub fn on_session(&mut self, peer: NodeId) {
-        self.health.range_mut((peer, 0)..=(peer, usize::MAX)).for_each(|(_, link)| link.peer_restarted());
+        for (_, health) in self.health.range_mut((peer, 0)..=(peer, usize::MAX)) {
+            health.peer_restarted();
+        }
         self.heartbeat.beat_now();
     }
 
     /// `heard_on` is the sender's [`heard_on`](Self::heard_on), and `heartbeat` is `None` if it cannot be read. Returns
     /// true if the routes may have changed.
     pub fn on_heartbeat(&mut self, now_ms: u64, link: Link, heard_on: u8, heartbeat: Option<&Beat>) -> bool {
-        let before = self.peer_reports.insert(link.0, (heard_on, now_ms));
+        let (peer, _) = link;
+        let previous = self.peer_reports.insert(peer, PeerReport { links: heard_on, received_at: now_ms });
         if let Some(heartbeat) = heartbeat.filter(|_| self.is_sign_of_life(link)) {
-            self.heartbeat.take(now_ms, link.0, heartbeat);
+            self.heartbeat.take(now_ms, peer, heartbeat);
         }
         self.health.entry(link).or_default().on_packet(now_ms);
-        before.is_none_or(|(links, _)| links != heard_on)
+        previous.is_none_or(|report| report.links != heard_on)
     }
 
     /// Data is a sign of life too, because it can crowd out heartbeats on a narrow link.
     pub fn on_data(&mut self, now_ms: u64, link: Link) {
+        let (peer, _) = link;
         if self.is_sign_of_life(link) {
-            self.heartbeat.heard(now_ms, link.0);
+            self.heartbeat.heard(now_ms, peer);
         }
         self.health.entry(link).or_default().on_packet(now_ms);
     }
 
-    /// Returns the reply, which goes back on the same link.
+    /// Handles a ping or a pong. For a ping it returns the pong, which goes back on the same link.
     pub fn on_echo(&mut self, now_us: u64, link: Link, echo: Echo) -> Option<Echo> {
         let Some(sent_us) = echo.returned_us() else { return Some(echo.reply()) };
         self.health.entry(link).or_default().on_pong(echo.is_long());
@@ -111,6 +129,7 @@ impl PeerLinks {
         self.heartbeat.due(now_ms)
     }
 
+    /// The nodes to which each heartbeat is sent.
     pub fn peers(&self) -> impl Iterator<Item = NodeId> {
         self.heartbeat.peers()
     }
@@ -118,9 +137,13 @@ impl PeerLinks {
     /// The pings that are due. They need no deadline of their own, because heartbeats are more frequent.
     pub fn next_pings(&mut self, now_us: u64) -> Vec<(Link, Echo)> {
         let (now_ms, fresh_ms) = (now_us / 1000, self.fresh_ms());
-        let alive = self.health.iter_mut().filter(|(_, health)| health.has_received_within(now_ms, fresh_ms));
-        let due = alive.filter_map(|(link, health)| health.take_ping(now_ms).then_some(*link));
-        due.flat_map(|link| [false, true].map(|is_long| (link, Echo::ping(now_us, is_long)))).collect()
+        let mut pings = Vec::new();
+        for (&link, health) in &mut self.health {
+            if health.has_received_within(now_ms, fresh_ms) && health.take_ping(now_ms) {
+                pings.extend([(link, Echo::short_ping(now_us)), (link, Echo::long_ping(now_us))]);
+            }
+        }
+        pings
     }
 
     /// The connectivity matrix, if it has changed. Call it after packets and heartbeats.
@@ -133,7 +156,7 @@ impl PeerLinks {
         self.heartbeat.deadline()
     }
 
-    /// The links on which this node receives the peer's packets.
+    /// The links on which this node receives the peer's packets, as a bit set.
     pub fn heard_on(&self, now_ms: u64, peer: NodeId) -> u8 {
         self.links_to(peer, |health| {
             health.has_received_within(now_ms, self.fresh_ms()) && !health.drops_long()
@@ -143,20 +166,22 @@ impl PeerLinks {
     /// The links on which the peer receives this node's packets, for [`Routing::choose`]. A link may be dead in one
     /// direction.
     pub fn working(&self, now_ms: u64, peer: NodeId) -> u8 {
-        let report =
-            self.peer_reports.get(&peer).filter(|(_, at)| now_ms.saturating_sub(*at) <= self.fresh_ms());
-        report.map_or(0, |(links, _)| *links) & !self.links_to(peer, Health::drops_long)
+        let is_fresh = |report: &&PeerReport| now_ms.saturating_sub(report.received_at) <= self.fresh_ms();
+        let reported = self.peer_reports.get(&peer).filter(is_fresh).map_or(0, |report| report.links);
+        reported & !self.links_to(peer, Health::drops_long)
     }
 
-    /// The links that work in both directions.
+    /// The links that work in both directions, as a bit set.
     pub fn up(&self, now_ms: u64, peer: NodeId) -> u8 {
-        self.peer_reports.get(&peer).map_or(0, |(links, _)| *links) & self.heard_on(now_ms, peer)
+        self.peer_reports.get(&peer).map_or(0, |report| report.links) & self.heard_on(now_ms, peer)
     }
 
+    /// The round-trip times of the links on which a ping was answered.
     pub fn latencies(&self) -> &BTreeMap<Link, Latency> {
         &self.latency
     }
 
+    /// Each link's longest recent gap between two packets.
     pub fn longest_silences_ms(&self, now_ms: u64) -> impl Iterator<Item = (Link, u64)> {
         self.health.iter().filter_map(move |(link, health)| Some((*link, health.longest_silence_ms(now_ms)?)))
     }
@@ -174,13 +199,14 @@ impl PeerLinks {
         !drops_long || planted!(CountsNarrowLinks)
     }
 
+    /// The bit set of the links to the peer whose health matches.
     fn links_to(&self, peer: NodeId, matches: impl Fn(&Health) -> bool) -> u8 {
         let links = self.health.range((peer, 0)..(peer, LINKS_MAX)).filter(|(_, health)| matches(health));
-        links.fold(0, |all, ((_, link), _)| all | 1 << link)
+        links.fold(0, |set, ((_, number), _)| set | (1 << number))
     }
 
-    /// A link that misses three heartbeats is no longer preferred.
+    /// For how long a packet shows that its link works.
     fn fresh_ms(&self) -> u64 {
-        3 * interval_ms(self.token_ms)
+        MISSED_HEARTBEATS_MAX * interval_ms(self.token_ms)
     }
 }

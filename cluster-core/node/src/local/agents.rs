@@ -9,9 +9,18 @@ use crate::replica::status::Listed;
 use rhapsody_cib::digest;
 use rhapsody_transition::ActionResource;
 
+/// The digests of a record that cover only some parameters, each with its list of names.
+#[derive(Default)]
+pub(super) struct Digests {
+    /// `op-restart-digest`: of the parameters that a reload cannot change.
+    pub restart: Option<Listed>,
+    /// `op-secure-digest`: of the parameters that are not secret.
+    pub secure: Option<Listed>,
+}
+
 /// The full name of a resource's agent, such as `ocf:heartbeat:IPaddr2`.
 pub fn agent_name(resource: &ActionResource) -> String {
-    let provider = resource.provider.as_deref().map(|p| format!("{p}:")).unwrap_or_default();
+    let provider = resource.provider.as_deref().map(|provider| format!("{provider}:")).unwrap_or_default();
     format!("{}:{provider}{}", resource.class, resource.agent)
 }
 
@@ -25,35 +34,39 @@ pub fn needs_agent(task: &str, interval_ms: u64) -> bool {
 }
 
 impl LocalOperations {
+    /// Stores an agent's metadata.
     pub fn handle_agent(&mut self, agent: Agent) {
         self.agents.insert(agent.name.clone(), agent);
     }
 
-    /// The `op-restart-digest` and the `op-secure-digest` for the record of this operation, each with its parameter
-    /// list.
-    pub(super) fn digests(&self, intent: &Intent) -> (Option<Listed>, Option<Listed>) {
+    /// The digests for the record of this operation. There are none without the agent's metadata.
+    pub(super) fn digests(&self, intent: &Intent) -> Digests {
         let is_compared = needs_agent(intent.task.as_str(), intent.interval_ms);
         let agent = self.agents.get(&agent_name(&intent.resource));
         let Some(agent) = agent.filter(|_| is_compared || intent.interval_ms > 0) else {
-            return (None, None);
+            return Digests::default();
         };
-        let digest_of = |keep: &dyn Fn(&String) -> bool| {
-            let is_digested = |name: &str| digest::in_op_digest(name, false);
-            let selected = intent.params.iter().filter(|(name, _)| is_digested(name) && keep(name));
-            digest::op_digest(selected.map(|(name, value)| (name.as_str(), value.as_str())))
-        };
-        // Pacemaker's history separates and surrounds the names with spaces.
-        let format_names = |names: &[String]| format!(" {} ", names.join(" "));
         let restart = agent.fixed.as_ref().filter(|_| is_compared).map(|fixed| Listed {
             names: format_names(fixed),
-            digest: digest_of(&|name| fixed.contains(name)),
+            digest: partial_digest(intent, |name| fixed.contains(name)),
         });
         cover!(RestartDigestRecorded, restart.is_some());
-        let secret = &agent.secret;
-        let secure = (!secret.is_empty()).then(|| Listed {
-            names: format_names(secret),
-            digest: digest_of(&|name| !secret.contains(name)),
+        let secure = (!agent.secret.is_empty()).then(|| Listed {
+            names: format_names(&agent.secret),
+            digest: partial_digest(intent, |name| !agent.secret.contains(name)),
         });
-        (restart, secure)
+        Digests { restart, secure }
     }
+}
+
+/// The digest of the selected parameters. Even for a recurring operation it leaves out the timeout.
+fn partial_digest(intent: &Intent, is_selected: impl Fn(&String) -> bool) -> String {
+    let selected =
+        intent.params.iter().filter(|(name, _)| digest::in_op_digest(name, false) && is_selected(name));
+    digest::op_digest(selected.map(|(name, value)| (name.as_str(), value.as_str())))
+}
+
+/// Pacemaker's history separates and surrounds the names with spaces.
+fn format_names(names: &[String]) -> String {
+    format!(" {} ", names.join(" "))
 }

@@ -18,7 +18,9 @@ const PERIOD_MS: u64 = 2000;
 /// A request for an early run.
 #[derive(Debug, Clone)]
 pub(crate) struct Trigger {
+    /// The earliest time of the run.
     pub at: u64,
+    /// The event that has caused it, for the log.
     pub reason: String,
 }
 
@@ -35,10 +37,11 @@ impl RateLimit {
         self.full_at.retain(|_, at| *at > now);
         let full_at = self.full_at.entry(resource.to_owned()).or_insert(now);
         let at = full_at.saturating_sub((BURST - 1) * PERIOD_MS).max(now);
-        deadline.is_none_or(|deadline| at < deadline).then(|| {
-            *full_at += PERIOD_MS;
-            at
-        })
+        if deadline.is_some_and(|deadline| at >= deadline) {
+            return None;
+        }
+        *full_at += PERIOD_MS;
+        Some(at)
     }
 }
 
@@ -50,11 +53,11 @@ impl LocalOperations {
             return;
         }
         self.suspect_stray(cx, resource, &reason);
-        let monitors = self.recurring.values_mut();
-        let monitors =
-            monitors.filter(|r| r.intent.resource.id == resource && r.intent.task == Task::Monitor);
+        let monitors = self.recurring.values_mut().filter(|recurring| {
+            recurring.intent.resource.id == resource && recurring.intent.task == Task::Monitor
+        });
         // The most frequent monitor is usually the cheapest. One with a `start-delay` may not have begun yet.
-        let monitor = monitors.min_by_key(|r| (r.intent.delay_ms(), r.intent.interval_ms));
+        let monitor = monitors.min_by_key(|monitor| (monitor.intent.delay_ms(), monitor.intent.interval_ms));
         if let Some(monitor) = monitor.filter(|monitor| monitor.trigger.is_none())
             && let Some(at) = self.early_monitors.take_token(resource, cx.now.mono_ms, monitor.due)
         {
@@ -72,6 +75,7 @@ impl LocalOperations {
 }
 
 impl Reads<'_> {
+    /// The value of a meta attribute for the resource, which may be inherited.
     pub(super) fn meta(&self, resource: &str, name: &str) -> Option<String> {
         meta(self.cib(), primitive(self.cib(), resource)?, name, self.wall_s())
     }

@@ -4,9 +4,11 @@
 //! running". `fencer::unfencing` has the resource probed again once the node is unfenced.
 
 use super::{LocalOperations, Reads};
-use crate::Cib;
+use crate::coverage::cover;
 use crate::fencing::{UNFENCED, UNFENCING_FAILED, devices};
+use crate::ocf::OcfCode;
 use crate::resources::base;
+use crate::{Cib, Executed, OpStatus};
 use rhapsody_cib::nvpair;
 use rhapsody_transition::ActionResource;
 
@@ -22,15 +24,26 @@ impl LocalOperations {
     }
 }
 
+/// Turns the error or the timeout of such a probe into "not running".
+pub(super) fn count_error_as_stopped(executed: &mut Executed) {
+    if executed.code().is_some_and(OcfCode::is_error) || executed.status == OpStatus::Timeout {
+        cover!(BlindProbeErrorIgnored);
+        executed.status = OpStatus::Done;
+        executed.rc = OcfCode::NotRunning.into();
+        executed.exit_reason = "it cannot be probed before this node is unfenced".to_owned();
+    }
+}
+
 /// Whether the resource has `requires=unfencing`, which is the default with an unfencing device. Rules are not
 /// evaluated, so any other value on the resource, its parents, its template or the defaults makes this false.
 fn needs_unfencing(cib: &Cib, id: &str) -> bool {
     let id = Some(base(id));
     let mut elements = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
     let Some(resource) = elements.find(|e| cib.attr(*e, "id") == id) else { return false };
-    let parents = std::iter::successors(Some(resource), |e| cib.parent(*e));
+    let with_parents = std::iter::successors(Some(resource), |e| cib.parent(*e));
+    let template = devices::kind(cib, resource);
     let defaults = cib.configuration().and_then(|root| cib.children_named(root, "rsc_defaults").next());
-    let owners = parents.chain([devices::kind(cib, resource)]).chain(defaults);
-    let blocks = owners.flat_map(|owner| cib.children_named(owner, "meta_attributes"));
-    blocks.filter_map(|block| nvpair::get(cib, block, "requires")).all(|value| value == "unfencing")
+    let owners = with_parents.chain([template]).chain(defaults);
+    let sets = owners.flat_map(|owner| cib.children_named(owner, "meta_attributes"));
+    sets.filter_map(|set| nvpair::get(cib, set, "requires")).all(|value| value == "unfencing")
 }

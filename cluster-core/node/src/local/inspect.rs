@@ -16,6 +16,7 @@ pub struct Tended {
     history: Option<Shared<History>>,
     /// The keys of its recurring monitors.
     pub(crate) monitors: Vec<String>,
+    /// Its start parameters, if it may be active.
     pub(crate) started_with: Option<BTreeMap<String, String>>,
 }
 
@@ -26,18 +27,19 @@ impl LocalOperations {
         for (id, history) in &self.state.resources {
             states.entry(id.clone()).or_default().history = Some(history.clone());
         }
-        for (id, key) in self.recurring.keys() {
-            states.entry(id.clone()).or_default().monitors.push(key.clone());
+        for key in self.recurring.keys() {
+            states.entry(key.resource.clone()).or_default().monitors.push(key.operation.clone());
         }
         for (id, started) in &self.started {
             states.entry(id.clone()).or_default().started_with = Some(started.params.clone());
         }
-        for job in self.running.values().chain(self.queues.values().flatten()) {
+        for job in self.jobs() {
             states.entry(job.intent.resource.id.clone()).or_default().is_busy = true;
         }
         states
     }
 
+    /// This node's operation history and transient attributes, which may be ahead of the view's copy.
     pub fn own_state(&self) -> &NodeState {
         &self.state
     }
@@ -64,8 +66,7 @@ impl LocalOperations {
 
     /// Whether any operation other than a recurring one is running or queued.
     pub fn is_busy(&self) -> bool {
-        let jobs = self.running.values().chain(self.queues.values().flatten());
-        jobs.into_iter().any(|job| job.intent.interval_ms == 0)
+        self.jobs().any(|job| job.intent.interval_ms == 0)
     }
 
     /// Whether no resource is active here, and no operation is running or queued.
@@ -79,12 +80,12 @@ impl LocalOperations {
     pub fn check_invariants(&self, cx: &Reads) -> Checked {
         let mut busy = BTreeSet::new();
         for (id, job) in &self.running {
-            ensure(*id == job.id && *id <= self.next_operation, "operation numbers are not reused")?;
+            ensure(*id == job.id && *id <= self.last_operation, "operation numbers are not reused")?;
             ensure(busy.insert(&job.intent.resource.id), "a resource runs one operation at a time")?;
         }
         ensure(self.queues.values().flatten().all(|job| !job.executed), "a queued operation has not run")?;
         ensure(
-            self.recurring.values().all(|r| r.intent.interval_ms > 0),
+            self.recurring.values().all(|recurring| recurring.intent.interval_ms > 0),
             "a recurring operation has an interval",
         )?;
         ensure(matches!(self.mode, Mode::Managed) || !cx.quorate(), "a quorate node stops nothing by itself")

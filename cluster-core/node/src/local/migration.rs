@@ -8,6 +8,12 @@ use crate::replica::entry::{Intent, Outcome};
 use crate::replica::migration::ARRIVING;
 use std::collections::BTreeSet;
 
+/// A resource that another node is migrating to this one.
+struct Arrival {
+    resource: String,
+    source: String,
+}
+
 impl LocalOperations {
     /// Records the arrival if the intent migrates a resource to this node.
     pub(super) fn expect_arrival(&mut self, cx: &mut Context, intent: &Intent) {
@@ -24,21 +30,7 @@ impl LocalOperations {
     /// Restores arrival records that were lost by a reboot, or by a stop that the source did not see. `at_rest` has the
     /// members without pending operations.
     pub fn catch_up_on_arrivals(&mut self, cx: &mut Context, at_rest: &BTreeSet<NodeId>) {
-        let (me, name) = (cx.me(), cx.name(cx.me()));
-        let mut arrivals = Vec::new();
-        let may_be_migrating = |id: &NodeId| *id != me && !at_rest.contains(id);
-        for (_, state) in cx.status().nodes.iter().filter(|(id, _)| may_be_migrating(id)) {
-            for (resource, migrate_to) in
-                state.pending().filter(|(_, migrate_to)| migrate_to.task == Task::MigrateTo)
-            {
-                let to_this_node = migrate_to
-                    .migration
-                    .as_ref()
-                    .filter(|(_, target)| *target == name && cx.sends(state, migrate_to));
-                arrivals.extend(to_this_node.map(|(source, _)| (resource.to_owned(), source.clone())));
-            }
-        }
-        for (resource, source) in arrivals {
+        for Arrival { resource, source } in cx.pending_arrivals(at_rest) {
             self.publish_arrival(cx, &resource, Some(source));
         }
     }
@@ -61,12 +53,33 @@ impl LocalOperations {
         }
     }
 
+    /// Sets the resource's [`ARRIVING`] attribute, or clears it without a source.
     fn publish_arrival(&mut self, cx: &mut Context, resource: &str, source: Option<String>) {
         self.publish_attribute(cx, &format!("{ARRIVING}{resource}"), source.as_deref());
     }
 }
 
 impl Reads<'_> {
+    /// The migrations to this node whose `migrate_to` may still be running on a node that is not `at_rest`.
+    fn pending_arrivals(&self, at_rest: &BTreeSet<NodeId>) -> Vec<Arrival> {
+        let own_name = self.name(self.me());
+        let sources =
+            self.status().nodes.iter().filter(|(id, _)| **id != self.me() && !at_rest.contains(*id));
+        let mut arrivals = Vec::new();
+        for (_, state) in sources {
+            for (resource, op) in state.pending() {
+                if op.task == Task::MigrateTo
+                    && let Some((source, target)) = &op.migration
+                    && *target == own_name
+                    && self.sends(state, op)
+                {
+                    arrivals.push(Arrival { resource: resource.clone(), source: source.clone() });
+                }
+            }
+        }
+        arrivals
+    }
+
     /// A `migrate_to` waits until its target has recorded the arrival. The intent may have reached only the source.
     pub(super) fn awaits_target(&self, job: &Job) -> bool {
         let intent = &job.intent;

@@ -7,14 +7,18 @@ pub(crate) mod agents;
 mod early_monitor;
 mod failed_unfencing;
 pub(crate) mod inspect;
+mod job;
+pub(crate) mod keys;
 mod migration;
 mod missing_agent;
 mod no_quorum;
+mod notifications;
 mod own_status;
 mod permits;
 mod queue;
 mod recover;
 mod recurring;
+mod refusal;
 mod reported_failure;
 mod restart;
 mod results;
@@ -24,7 +28,6 @@ mod stderr;
 mod strays;
 
 use crate::context::{ComponentContext, extends};
-use crate::coverage::cover;
 use crate::membership::Cluster;
 use crate::membership::view::View;
 use crate::ocf::Task;
@@ -33,15 +36,18 @@ use crate::replica::apply::pending_record;
 use crate::replica::entry::{Entry, Intent};
 use crate::replica::migration::ARRIVING;
 use crate::replica::status::{NodeState, OpRecord};
-use crate::{Config, NodeId, OperationId, Output};
+use crate::{Config, NodeId, OperationId};
+use job::{Job, Purpose};
 use no_quorum::LocalStop;
+use recurring::{Recurring, RecurringKey};
 use rhapsody_protocol::{EventData, REPORT_FAILURE};
-use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The timeout of a probe after a [failed unfencing](failed_unfencing). It is short, because starts on all nodes wait
 /// for the probe.
 const PROBE_TIMEOUT_WITHOUT_UNFENCING_MS: u64 = 3000;
+/// The attribute with the time at which this node was asked to shut down.
+const SHUTDOWN_ATTRIBUTE: &str = "shutdown";
 
 #[derive(Default)]
 pub(crate) struct LocalOperations {
@@ -49,14 +55,14 @@ pub(crate) struct LocalOperations {
     state: NodeState,
     /// Fail counts that the DC has yet to sequence. If the DC is lost first, this node brings them into the next view.
     uncounted: BTreeMap<String, String>,
-    next_operation: OperationId,
+    /// The number that was last given to a job, or [`Start::next_operation`](crate::Start::next_operation).
+    last_operation: OperationId,
     /// The last `call-id` that was assigned.
     call_id: u32,
     running: BTreeMap<OperationId, Job>,
     /// The waiting jobs, by resource. An anonymous clone has only one instance on a node.
     queues: BTreeMap<String, VecDeque<Job>>,
-    /// The recurring operations, by resource and operation key.
-    recurring: BTreeMap<(String, String), recurring::Recurring>,
+    recurring: BTreeMap<RecurringKey, Recurring>,
     early_monitors: early_monitor::RateLimit,
     /// The systemd units that have become active although their resources are stopped here.
     strays: BTreeMap<String, early_monitor::Trigger>,
@@ -110,43 +116,6 @@ pub(crate) enum Effect {
 
 pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 
-/// One operation, from its intent to its result.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Job {
-    id: OperationId,
-    intent: Intent,
-    purpose: Purpose,
-    /// The history entry to restore if it is not executed.
-    before: Option<OpRecord>,
-    queued_at: u64,
-    queued_wall_s: i64,
-    /// The job was handed to the executor.
-    executed: bool,
-    /// In a probe with the start parameters: the second probe, with the configured parameters, that may follow it.
-    #[serde(rename = "instead", default, skip_serializing_if = "Option::is_none")]
-    second_probe: Option<Box<Intent>>,
-    /// In that second probe: the result of the first.
-    #[serde(rename = "refused", default, skip_serializing_if = "Option::is_none")]
-    first_probe: Option<Box<started::FirstProbe>>,
-    /// A probe on a node whose unfencing failed. An error counts as "not running".
-    #[serde(rename = "blind", default, skip_serializing_if = "crate::format::is_default")]
-    lacks_unfencing: bool,
-    /// When to repeat a probe whose agent was missing.
-    #[serde(skip)]
-    retry_at: Option<u64>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Purpose {
-    /// The job carries out an intent.
-    Ordered,
-    /// A further run of a recurring operation, or a step of its [restart in place](restart).
-    Repeat,
-    /// A probe that determines a lost result.
-    #[serde(rename = "Look")]
-    Verification,
-}
-
 impl LocalOperations {
     pub fn new(config: &Config) -> LocalOperations {
         let incarnation = config.incarnation;
@@ -156,6 +125,7 @@ impl LocalOperations {
         }
     }
 
+    /// Handles an entry that the view has sequenced.
     pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
         let me = cx.me();
         match entry {
@@ -203,8 +173,7 @@ impl LocalOperations {
         if self.merge_repeated_notification(cx, intent) {
             return;
         }
-        let history = self.state.resources.get(&intent.resource.id);
-        let before = history.and_then(|h| h.ops.get(&intent.task.slot(intent.interval_ms))).cloned();
+        let before = self.record_in_slot_of(intent).cloned();
         let job = self.new_job(cx, intent.clone(), Purpose::Ordered, before);
         // Saved first, so that a crash cannot leave a pending entry without a job to end it.
         self.remember_job(cx, &job);
@@ -218,6 +187,12 @@ impl LocalOperations {
         self.enqueue_saved(cx, job);
     }
 
+    /// The entry that the history has in the slot of this intent.
+    fn record_in_slot_of(&self, intent: &Intent) -> Option<&OpRecord> {
+        self.state.resources.get(&intent.resource.id)?.ops.get(&intent.task.slot(intent.interval_ms))
+    }
+
+    /// Creates a job with the next operation number. It is neither saved nor queued yet.
     fn new_job(&mut self, cx: &Reads, mut intent: Intent, purpose: Purpose, before: Option<OpRecord>) -> Job {
         let lacks_unfencing = intent.task == Task::Monitor
             && intent.interval_ms == 0
@@ -225,9 +200,9 @@ impl LocalOperations {
         if lacks_unfencing {
             intent.timeout_ms = intent.timeout_ms.min(PROBE_TIMEOUT_WITHOUT_UNFENCING_MS);
         }
-        self.next_operation += 1;
+        self.last_operation += 1;
         Job {
-            id: self.next_operation,
+            id: self.last_operation,
             lacks_unfencing,
             intent,
             purpose,
@@ -252,7 +227,7 @@ impl LocalOperations {
         });
         // A delayed operation was scheduled for the previous members, and must not hold up the new transition.
         self.cancel_queued(cx, "the members have changed during its start-delay", |cx, job| {
-            job.delayed_until().is_some_and(|at| cx.now.mono_ms < at) && job.intent.task != Task::Stop
+            job.is_delayed(cx.now.mono_ms) && job.intent.task != Task::Stop
         });
         self.cancel_obsolete_notifications(cx, previous);
         self.revoke_remote_permits(cx);
@@ -260,41 +235,33 @@ impl LocalOperations {
         self.probe_removed(cx);
     }
 
-    /// An agent that is notified about a lost node may wait for it, and block the resource's other operations.
-    fn cancel_obsolete_notifications(&mut self, cx: &mut Context, previous: Option<&View>) {
-        let (Some(previous), Some(view)) = (previous, cx.view()) else { return };
-        let nodes = &cx.status().nodes;
-        let is_lost =
-            |id: &NodeId| !view.members.contains_key(id) && nodes.get(id).is_some_and(|state| state.expected);
-        let lost_names: Vec<String> =
-            previous.members.keys().filter(|id| is_lost(id)).map(|id| cx.name(*id)).collect();
-        if lost_names.is_empty() {
-            return;
-        }
-        let is_obsolete = |job: &Job| {
-            let lists_lost_node = |(name, nodes): (&String, &String)| {
-                let is_node_list = name.starts_with("CRM_meta_notify_") && name.ends_with("_uname");
-                let is_node_list =
-                    is_node_list && !name.ends_with("_all_uname") && !name.ends_with("_available_uname");
-                is_node_list
-                    && nodes.split_whitespace().any(|node| lost_names.iter().any(|lost| lost == node))
-            };
-            job.intent.task == Task::Notify && job.intent.params.iter().any(lists_lost_node)
-        };
-        let running: Vec<_> =
-            self.running.iter().filter(|(_, job)| is_obsolete(job)).map(|(id, _)| *id).collect();
-        for id in running {
-            cover!(ObsoleteNotificationCancelled);
-            cx.output(Output::Cancel(id));
-        }
-        self.cancel_queued(cx, "it is about a node that is gone", |_, job| is_obsolete(job));
+    /// Runs the timers that are due.
+    pub fn tick(&mut self, cx: &mut Context) {
+        self.queue_due_recurring(cx);
+        self.resume_delayed_queues(cx);
+        self.tick_strays(cx);
+        self.tick_local_stop(cx);
+        self.tick_permits(cx);
     }
 
+    pub fn deadline(&self, cx: &Reads) -> Option<u64> {
+        let delays = self.delays().map(|(_, until)| until);
+        let stray_checks = self.strays.values().map(|stray| stray.at);
+        delays
+            .chain(stray_checks)
+            .filter(|at| *at > cx.now.mono_ms)
+            .chain(self.recurring.values().filter_map(Recurring::next_run))
+            .chain(self.self_fence_deadline())
+            .chain(self.permits_deadline())
+            .min()
+    }
+
+    /// Sets the attribute that makes the DC stop this node's resources.
     pub fn begin_shutdown(&mut self, cx: &mut Context) {
         self.leaving = true;
         let value = cx.wall_s().to_string();
         cx.event("this node was asked to leave", EventData::Shutdown { node: cx.name(cx.me()) });
-        self.publish_attribute(cx, "shutdown", Some(&value));
+        self.publish_attribute(cx, SHUTDOWN_ATTRIBUTE, Some(&value));
     }
 }
 

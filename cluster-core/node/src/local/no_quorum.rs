@@ -4,7 +4,6 @@
 //! next view is installed within milliseconds, and its DC takes over.
 
 use super::{Context, LocalOperations, Mode, Reads};
-use crate::Output;
 use crate::ocf::Task;
 use crate::replica::entry::{Intent, Outcome};
 use crate::replica::render::Reader;
@@ -12,6 +11,7 @@ use crate::replica::snapshot::CibSnapshot;
 use crate::replica::status::NodeState;
 use crate::transition::basis::Basis;
 use crate::transition::runner::Runner;
+use crate::{Cib, Output};
 use rhapsody_cib::nvpair;
 use rhapsody_transition::{Action, ActionId};
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,6 +24,7 @@ const ROUNDS_MAX: usize = 1000;
 pub(crate) struct LocalStop {
     /// The number of the scheduler request; `None` until it is made.
     request: Option<u64>,
+    /// `None` until the scheduler has responded.
     runner: Option<Box<Runner>>,
     /// The running actions, by operation key.
     in_flight: BTreeMap<String, ActionId>,
@@ -52,6 +53,7 @@ impl LocalOperations {
         }
     }
 
+    /// Requests the transition of a local stop, advances it, or ends the local stop once a view is in force.
     pub(super) fn tick_local_stop(&mut self, cx: &mut Context) {
         let has_view = cx.view().is_some() && !cx.quorum_lost();
         let Some(stop) = self.mode.local_stop() else { return };
@@ -84,52 +86,50 @@ impl LocalOperations {
             state.resources.clear();
         }
         let mut own_state = NodeState { member: true, expected: true, ..self.state.clone() };
+        // A request to fence this node cannot be carried out from here.
         own_state.set_attribute("terminate", None);
         snapshot.status.nodes.insert(me, own_state);
         if self.is_declared_fenced() {
-            let cib = &mut snapshot.configuration;
-            let config = cib.crm_config_mut();
-            let set = cib.children_named(config, "cluster_property_set").next();
-            let set = set.unwrap_or_else(|| cib.append(config, "cluster_property_set"));
-            nvpair::set(cib, set, "stop-all-resources", "true");
-            // Otherwise the failure that this node was fenced for would make every stop wait for fencing.
-            for name in ["fencing-enabled", "stonith-enabled"] {
-                nvpair::set(cib, set, name, "false");
-            }
+            force_stop_of_all_resources(&mut snapshot.configuration);
         }
         CibSnapshot { quorate: false, dc: Some(me), ..snapshot }
     }
 
     fn advance_local_stop(&mut self, cx: &mut Context) {
         for _ in 0..ROUNDS_MAX {
-            let me = cx.name(cx.me());
-            let Some(stop) = self.mode.local_stop() else { return };
-            let Some(runner) = &mut stop.runner else { return };
+            let Some(runner) = self.mode.local_runner() else { return };
             let ready = runner.ready();
             if ready.is_empty() {
                 return;
             }
             for action in ready {
-                let is_local = action.node.as_deref() == Some(me.as_str());
-                let deactivates =
-                    matches!(Task::of(&action), Task::Stop | Task::Demote | Task::Notify | Task::Cancel);
-                if is_local && deactivates && action.resource.is_some() {
-                    self.fire_locally(cx, &action);
-                } else if let Some(runner) = self.mode.local_stop().and_then(|stop| stop.runner.as_mut()) {
-                    // Other stops and demotes count as done, so that the local ones can follow. Anything else is
-                    // skipped with its dependents.
-                    if matches!(Task::of(&action), Task::Stop | Task::Demote) {
-                        runner.confirm(action.id);
-                    } else {
-                        runner.fail(action.id);
-                    }
-                }
+                self.fire_or_skip(cx, &action);
             }
         }
     }
 
-    pub fn awaits_schedule(&mut self, request: u64) -> bool {
-        self.mode.local_stop().is_some_and(|stop| stop.request == Some(request))
+    /// Runs an action that deactivates a resource on this node. Other stops and demotes count as done, so that the local
+    /// ones can follow. Anything else is skipped with its dependents.
+    fn fire_or_skip(&mut self, cx: &mut Context, action: &Action) {
+        let task = Task::of(action);
+        let is_local = action.resource.is_some() && action.node == Some(cx.name(cx.me()));
+        if is_local && matches!(task, Task::Stop | Task::Demote | Task::Notify | Task::Cancel) {
+            self.fire_locally(cx, action);
+        } else if let Some(runner) = self.mode.local_runner() {
+            if matches!(task, Task::Stop | Task::Demote) {
+                runner.confirm(action.id);
+            } else {
+                runner.fail(action.id);
+            }
+        }
+    }
+
+    /// Whether this request to the scheduler was made for the current local stop.
+    pub fn awaits_schedule(&self, request: u64) -> bool {
+        match &self.mode {
+            Mode::Managed => false,
+            Mode::QuorumLost(stop) | Mode::DeclaredFenced { stop, .. } => stop.request == Some(request),
+        }
     }
 
     pub fn handle_schedule(&mut self, cx: &mut Context, runner: Box<Runner>) {
@@ -162,5 +162,21 @@ impl Mode {
             Mode::Managed => None,
             Mode::QuorumLost(stop) | Mode::DeclaredFenced { stop, .. } => Some(stop),
         }
+    }
+
+    fn local_runner(&mut self) -> Option<&mut Runner> {
+        self.local_stop()?.runner.as_deref_mut()
+    }
+}
+
+/// Sets the cluster properties with which the scheduler stops every resource, whatever `no-quorum-policy` is.
+fn force_stop_of_all_resources(cib: &mut Cib) {
+    let config = cib.crm_config_mut();
+    let set = cib.children_named(config, "cluster_property_set").next();
+    let set = set.unwrap_or_else(|| cib.append(config, "cluster_property_set"));
+    nvpair::set(cib, set, "stop-all-resources", "true");
+    // Otherwise the failure that this node was fenced for would make every stop wait for fencing.
+    for name in ["fencing-enabled", "stonith-enabled"] {
+        nvpair::set(cib, set, name, "false");
     }
 }

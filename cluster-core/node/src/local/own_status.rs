@@ -3,13 +3,14 @@
 use super::{Context, LocalOperations, Reads};
 use crate::bugs::planted;
 use crate::coverage::cover;
-use crate::ocf::{ExecStatus, Task};
+use crate::ocf::{ExecStatus, LAST_FAILURE_SLOT, LAST_SLOT, Task};
 use crate::replica::entry::{Entry, Outcome};
 use crate::replica::facts::Facts;
 use crate::replica::shared::Shared;
-use crate::replica::status::NodeState;
+use crate::replica::status::{History, NodeState, OpRecord};
 
 impl LocalOperations {
+    /// Sets an attribute here and saves it, without informing the other members.
     pub fn set_attribute(&mut self, cx: &mut Context, name: &str, value: Option<&str>) {
         self.state.set_attribute(name, value);
         self.uncounted.remove(name);
@@ -29,6 +30,7 @@ impl LocalOperations {
         self.state.facts = facts;
     }
 
+    /// Erases one slot of a resource's history. Without a slot it erases all, and ends the resource's monitors.
     pub(super) fn forget_history(&mut self, cx: &mut Context, resource: &str, slot: Option<&str>) {
         self.state.forget(resource, slot);
         self.remember_history(cx, resource);
@@ -45,12 +47,13 @@ impl LocalOperations {
     pub(super) fn forget_crossed_result(&mut self, cx: &mut Context, outcome: &Outcome) {
         let (node, resource, record) = (outcome.node, &outcome.resource.id, &outcome.record);
         let outcome_slot = record.task.slot(record.interval_ms);
-        let is_forgotten = self.state.resources.get(resource).is_none_or(|history| {
-            history
-                .ops
-                .iter()
-                .all(|(slot, op)| *slot != outcome_slot && op.task == Task::Monitor && op.interval_ms == 0)
-        });
+        // The probes that follow a refresh may have begun a new history.
+        let is_new_probe = |slot: &str, op: &OpRecord| {
+            slot != outcome_slot && op.task == Task::Monitor && op.interval_ms == 0
+        };
+        let history = self.state.resources.get(resource);
+        let is_forgotten =
+            history.is_none_or(|history| history.ops.iter().all(|(slot, op)| is_new_probe(slot, op)));
         if is_forgotten && outcome.recorded && outcome.incarnation == cx.config.incarnation {
             cx.submit(Entry::Forget { node, resource: resource.clone(), slot: None, transition_key: None });
         }
@@ -59,13 +62,14 @@ impl LocalOperations {
     /// Shares equal histories with the replica, so that the next view change has nothing to compare or free.
     pub(super) fn share_history(&mut self, cx: &Reads, resource: &str) {
         let replicated = cx.status().nodes.get(&cx.me()).and_then(|state| state.resources.get(resource));
-        if let Some(replicated) =
-            replicated.filter(|replicated| self.state.resources.get(resource) == Some(replicated))
+        if let Some(replicated) = replicated
+            && self.state.resources.get(resource) == Some(replicated)
         {
             self.state.resources.insert(resource.to_owned(), replicated.clone());
         }
     }
 
+    /// Submits the [unsent entries](Self::unsent_entries).
     pub fn resend_own_status(&mut self, cx: &mut Context) {
         for entry in self.unsent_entries(cx) {
             if planted!(cx.config, KeepsAttributes) && matches!(entry, Entry::Attribute { .. }) {
@@ -77,50 +81,25 @@ impl LocalOperations {
 
     /// The entries that bring the view's copy up to date with this node's changes during the view change.
     pub fn unsent_entries(&self, cx: &Reads) -> Vec<Entry> {
-        let me = cx.me();
-        let Some(replicated) = cx.state_of(me) else { return Vec::new() };
+        let Some(replicated) = cx.state_of(cx.me()) else { return Vec::new() };
         if replicated.facts == self.state.facts {
             return Vec::new();
         }
         let mut entries = self.unsent_attributes(cx, replicated);
-        for (id, history) in &self.state.resources {
-            let resource = history.resource(id);
-            let mut has_ended_monitors = false;
-            for (slot_name, record) in &history.ops {
-                let replicated_record = replicated.resources.get(id).and_then(|h| h.ops.get(slot_name));
-                // A reload is recorded as a promotion, which erases the monitors in the view's copy.
-                let must_resend = has_ended_monitors && record.interval_ms > 0 && !record.has_failed();
-                if (replicated_record == Some(record) && !must_resend) || record.is_pending() {
-                    continue;
-                }
-                has_ended_monitors |= record.ends_monitors();
-                let failed = slot_name == "last_failure_0";
-                if failed && record.task.slot(record.interval_ms) == "last_0" {
-                    continue;
-                }
-                entries.push(Entry::Outcome(Box::new(Outcome {
-                    node: me,
-                    incarnation: cx.config.incarnation,
-                    resource: resource.clone(),
-                    record: record.clone(),
-                    failed: failed || record.rc != record.expected() || record.status != ExecStatus::Done,
-                    recorded: true,
-                    answers: true,
-                })));
-            }
+        for (resource, history) in &self.state.resources {
+            entries.extend(unsent_results(cx, resource, history, replicated));
         }
-        for (id, history) in &replicated.resources {
-            for slot_name in history.ops.keys() {
-                let exists_locally =
-                    self.state.resources.get(id).is_some_and(|h| h.ops.contains_key(slot_name));
-                if !exists_locally {
-                    entries.push(Entry::Forget {
-                        node: me,
-                        resource: id.clone(),
-                        slot: Some(slot_name.clone()),
-                        transition_key: None,
-                    });
-                }
+        entries.extend(self.unsent_erasures(cx, replicated));
+        entries
+    }
+
+    /// The entries that erase the slots which only the view's copy has.
+    fn unsent_erasures(&self, cx: &Reads, replicated: &NodeState) -> Vec<Entry> {
+        let mut entries = Vec::new();
+        for (resource, history) in &replicated.resources {
+            for slot in history.ops.keys().filter(|slot| record_in(&self.state, resource, slot).is_none()) {
+                let (resource, slot) = (resource.clone(), Some(slot.clone()));
+                entries.push(Entry::Forget { node: cx.me(), resource, slot, transition_key: None });
             }
         }
         entries
@@ -137,4 +116,37 @@ impl LocalOperations {
             .map(|(name, value)| Entry::Attribute { node, name: name.clone(), value })
             .collect()
     }
+}
+
+/// The outcomes for those results in a local history that the view's copy lacks.
+fn unsent_results(cx: &Reads, resource: &str, history: &History, replicated: &NodeState) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    let mut has_ended_monitors = false;
+    for (slot, record) in history.ops.iter().filter(|(_, record)| !record.is_pending()) {
+        // A reload is recorded as a promotion, which erases the monitors in the view's copy.
+        let is_erased = has_ended_monitors && record.interval_ms > 0 && !record.has_failed();
+        if record_in(replicated, resource, slot) == Some(record) && !is_erased {
+            continue;
+        }
+        has_ended_monitors |= record.ends_monitors();
+        let is_last_failure = slot == LAST_FAILURE_SLOT;
+        // An outcome also goes into its task's slot, where this one would replace the last operation.
+        if is_last_failure && record.task.slot(record.interval_ms) == LAST_SLOT {
+            continue;
+        }
+        entries.push(Entry::Outcome(Box::new(Outcome {
+            node: cx.me(),
+            incarnation: cx.config.incarnation,
+            resource: history.resource(resource),
+            record: record.clone(),
+            failed: is_last_failure || record.rc != record.expected() || record.status != ExecStatus::Done,
+            recorded: true,
+            answers: true,
+        })));
+    }
+    entries
+}
+
+fn record_in<'a>(state: &'a NodeState, resource: &str, slot: &str) -> Option<&'a OpRecord> {
+    state.resources.get(resource)?.ops.get(slot)
 }

@@ -13,12 +13,16 @@ use crate::resources::settings::Unmanaged;
 const REVOKE_TIMEOUT_MS: u64 = 1_000;
 /// Added to the call's timeout, for the signals that end the agent.
 const GRACE_MS: u64 = 6_000;
+/// The reason that is given for refusing a forbidden permit.
+const UNMANAGED: &str = "it is unmanaged or in maintenance";
 
 pub(super) struct Permit {
     holder: NodeId,
+    /// Chosen by the holder.
     id: u64,
     resource: String,
     kind: PermitKind,
+    /// The timeout of the holder's call.
     timeout_ms: u64,
     state: State,
 }
@@ -39,6 +43,18 @@ impl Permit {
         }
     }
 
+    /// Whether the holder may be running its agent on this resource.
+    fn occupies(&self, resource: &str) -> bool {
+        self.resource == resource && self.state != State::Waiting
+    }
+
+    fn grant(&mut self, cx: &mut Context) {
+        let until = cx.now.mono_ms.saturating_add(self.timeout_ms).saturating_add(GRACE_MS);
+        self.state = State::Granted { until };
+        cx.emit(Effect::Permit(self.holder, PermitMessage::Grant { id: self.id }));
+    }
+
+    /// Refuses a waiting permit, or takes back a granted one.
     fn revoke(&mut self, cx: &mut Context, reason: &str) {
         let until = match self.state {
             State::Waiting => cx.now.mono_ms,
@@ -76,14 +92,13 @@ impl Permit {
     }
 }
 
-/// The reason that is given for refusing a forbidden permit.
-const UNMANAGED: &str = "it is unmanaged or in maintenance";
-
 impl LocalOperations {
+    /// Handles a request for a permit. It is granted as soon as the resource is idle.
     pub fn queue_permit(
         &mut self,
         cx: &mut Context,
-        (holder, id): (NodeId, u64),
+        holder: NodeId,
+        id: u64,
         resource: &str,
         kind: PermitKind,
         timeout_ms: u64,
@@ -98,44 +113,47 @@ impl LocalOperations {
     }
 
     pub fn release_permit(&mut self, cx: &mut Context, holder: NodeId, id: u64) {
-        let Some(i) = self.permits.iter().position(|p| (p.holder, p.id) == (holder, id)) else { return };
+        let Some(i) = self.permits.iter().position(|permit| permit.holder == holder && permit.id == id)
+        else {
+            return;
+        };
         let permit = self.permits.remove(i);
         self.resume_queues(cx, &permit.resource);
         self.tick_permits(cx);
     }
 
+    /// Revokes the permits that have timed out, drops the revoked ones whose time is over, and grants waiting ones.
     pub(super) fn tick_permits(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        for permit in self.permits.iter_mut().filter(|p| p.until().is_some_and(|until| now >= until)) {
-            permit.revoke(cx, "it has taken too long");
+        for permit in &mut self.permits {
+            if permit.until().is_some_and(|until| now >= until) {
+                permit.revoke(cx, "it has taken too long");
+            }
         }
-        let is_over = |p: &mut Permit| matches!(p.state, State::Revoked { until } if now >= until);
+        let is_over = |permit: &mut Permit| matches!(permit.state, State::Revoked { until } if now >= until);
         for permit in self.permits.extract_if(.., is_over).collect::<Vec<_>>() {
             self.resume_queues(cx, &permit.resource);
         }
         for i in 0..self.permits.len() {
-            if self.permits[i].state == State::Waiting && self.is_resource_idle(cx, &self.permits[i].resource)
-            {
-                let permit = &mut self.permits[i];
-                permit.state =
-                    State::Granted { until: now.saturating_add(permit.timeout_ms).saturating_add(GRACE_MS) };
-                cx.emit(Effect::Permit(permit.holder, PermitMessage::Grant { id: permit.id }));
+            let permit = &self.permits[i];
+            if permit.state == State::Waiting && self.is_resource_idle(cx, &permit.resource) {
+                self.permits[i].grant(cx);
             }
         }
     }
 
     fn is_resource_idle(&self, cx: &Reads, resource: &str) -> bool {
-        let mut jobs = self.running.values().chain(self.queues.values().flatten());
-        !jobs.any(|job| base(&job.intent.resource.id) == resource)
-            && !self.permits.iter().any(|p| p.resource == resource && p.state != State::Waiting)
+        !self.jobs().any(|job| base(&job.intent.resource.id) == resource)
+            && !self.permits.iter().any(|permit| permit.occupies(resource))
             && !cx.fence_calls.contains(&resource)
     }
 
-    /// Whether a permit holds the job back. One that yields to it is revoked.
-    pub(super) fn awaits_permit(&mut self, cx: &mut Context, job: &Job) -> bool {
-        let is_held =
-            |p: &&mut Permit| p.state != State::Waiting && p.resource == base(&job.intent.resource.id);
-        let Some(permit) = self.permits.iter_mut().find(is_held) else { return false };
+    /// Returns true if a permit holds the job back, and revokes that permit if it yields to the job.
+    pub(super) fn contend_with_permit(&mut self, cx: &mut Context, job: &Job) -> bool {
+        let resource = base(&job.intent.resource.id);
+        let Some(permit) = self.permits.iter_mut().find(|permit| permit.occupies(resource)) else {
+            return false;
+        };
         cover!(OperationAwaitsPermit);
         if permit.yields_to(job) {
             permit.revoke(cx, &format!("the cluster needed it for a {}", job.intent.task));
@@ -145,7 +163,7 @@ impl LocalOperations {
 
     /// Whether another node holds a permit for the resource.
     pub fn is_lent(&self, resource: &str, me: NodeId) -> bool {
-        self.permits.iter().any(|p| p.resource == resource && p.holder != me && p.state != State::Waiting)
+        self.permits.iter().any(|permit| permit.occupies(resource) && permit.holder != me)
     }
 
     pub(super) fn revoke_forbidden_permits(&mut self, cx: &mut Context) {
@@ -174,16 +192,20 @@ mod tests {
     use super::*;
     use crate::testing::{SingleNode, action};
 
-    fn running(meta: &str) -> SingleNode {
+    const CALL_TIMEOUT_MS: u64 = 10_000;
+
+    /// A node that is starting the resource `a`, which has these meta attributes.
+    fn starting(meta: &str) -> SingleNode {
         let mut single = SingleNode::new(&format!(
-            "<resources><primitive id='a'><meta_attributes id='m'>{meta}</meta_attributes></primitive></resources>"
+            "<resources><primitive id='a'><meta_attributes id='m'>{meta}</meta_attributes>\
+             </primitive></resources>"
         ));
         single.run_transition(vec![action(1, "start", "a", "")]);
         single
     }
 
     fn request(single: &mut SingleNode, kind: PermitKind) -> u64 {
-        let id = single.node.request_permit("a", kind, 10_000);
+        let id = single.node.request_permit("a", kind, CALL_TIMEOUT_MS);
         single.advance(0);
         id
     }
@@ -196,13 +218,14 @@ mod tests {
     #[test]
     fn a_probe_waits_for_a_start_and_yields_to_a_stop() {
         for is_released in [true, false] {
-            let mut single = running("");
+            let mut single = starting("");
             let id = request(&mut single, PermitKind::Probe);
             assert!(grants(&mut single).is_empty());
             single.finish_last(0);
             assert_eq!(grants(&mut single), [true]);
             single.run_transition(vec![action(1, "stop", "a", "")]);
-            assert_eq!((grants(&mut single), single.executing.len()), (vec![false], 0));
+            assert_eq!(grants(&mut single), [false]);
+            assert!(single.executing.is_empty());
             if is_released {
                 single.node.release_permit(id);
             }
@@ -213,7 +236,7 @@ mod tests {
 
     #[test]
     fn manual_calls_are_serialized_and_delay_an_operation_for_at_most_their_timeout() {
-        let mut single = running("");
+        let mut single = starting("");
         single.finish_last(0);
         let first = request(&mut single, PermitKind::Manual);
         request(&mut single, PermitKind::Manual);
@@ -223,14 +246,14 @@ mod tests {
         assert_eq!(grants(&mut single), [true]);
         single.run_transition(vec![action(1, "stop", "a", "")]);
         assert!(grants(&mut single).is_empty() && single.executing.is_empty());
-        single.advance(10_000 + GRACE_MS);
+        single.advance(CALL_TIMEOUT_MS + GRACE_MS);
         single.advance(REVOKE_TIMEOUT_MS);
         assert_eq!(single.finish_last(0).task, "stop");
     }
 
     #[test]
     fn an_unmanaged_resource_is_not_probed() {
-        let mut single = running("<nvpair id='n' name='is-managed' value='false'/>");
+        let mut single = starting("<nvpair id='n' name='is-managed' value='false'/>");
         single.finish_last(0);
         request(&mut single, PermitKind::Probe);
         request(&mut single, PermitKind::Manual);

@@ -1,26 +1,10 @@
-//! Runs the operations of each resource one at a time, and makes the last checks before an agent is called.
+//! Runs the operations of each resource one at a time.
 
-use super::{Context, Job, LocalOperations, Mode, Purpose, Reads};
+use super::{Context, Job, LocalOperations, Purpose, Reads};
 use crate::coverage::cover;
 use crate::ocf::Task;
-use crate::replica::entry::Intent;
-use crate::replica::status::NodeState;
 use crate::resources::base;
 use crate::{Operation, Output};
-
-impl Job {
-    pub(super) fn is_probe(&self) -> bool {
-        self.intent.task == Task::Monitor && self.intent.interval_ms == 0
-    }
-
-    /// When the job's `start-delay` or retry delay ends. Later jobs queue behind it. Recurring operations have their
-    /// own timer.
-    pub(super) fn delayed_until(&self) -> Option<u64> {
-        let can_be_delayed = self.purpose == Purpose::Ordered && self.intent.interval_ms == 0;
-        let delay = Some(self.intent.delay_ms()).filter(|ms| can_be_delayed && *ms > 0);
-        self.retry_at.or(delay.map(|ms| self.queued_at.saturating_add(ms)))
-    }
-}
 
 impl LocalOperations {
     /// Resources whose next operation waits only for its `start-delay`, and until when.
@@ -28,6 +12,27 @@ impl LocalOperations {
         let delayed =
             self.queues.iter().filter_map(|(id, queue)| Some((id, queue.front()?.delayed_until()?)));
         delayed.filter(|(id, _)| !self.has_running_job(id))
+    }
+
+    /// Runs the queues whose first job has waited out its delay.
+    pub(super) fn resume_delayed_queues(&mut self, cx: &mut Context) {
+        let now = cx.now.mono_ms;
+        let resources: Vec<String> =
+            self.delays().filter(|(_, until)| now >= *until).map(|(resource, _)| resource.clone()).collect();
+        for resource in resources {
+            self.run_queue(cx, resource);
+        }
+    }
+
+    /// The running and the queued jobs.
+    pub(super) fn jobs(&self) -> impl Iterator<Item = &Job> {
+        self.running.values().chain(self.queues.values().flatten())
+    }
+
+    /// Saves the job, and puts it ahead of the resource's other jobs. The caller must run the queue.
+    pub(super) fn enqueue_first(&mut self, cx: &mut Context, job: Job) {
+        self.remember_job(cx, &job);
+        self.queues.entry(job.intent.resource.id.clone()).or_default().push_front(job);
     }
 
     /// Saves the job for the next node process, and queues it.
@@ -43,42 +48,6 @@ impl LocalOperations {
         self.run_queue(cx, resource);
     }
 
-    /// A notification is not in the history, so the DC repeats one that is late. If the original is still the
-    /// resource's last job, that job takes over the new transition key, and this returns true.
-    pub(super) fn merge_repeated_notification(&mut self, cx: &mut Context, intent: &Intent) -> bool {
-        if intent.task != Task::Notify {
-            return false;
-        }
-        let id = &intent.resource.id;
-        let running = self.running.values_mut().filter(|job| job.intent.resource.id == *id);
-        let last = running
-            .chain(self.queues.get_mut(id).into_iter().flatten())
-            .rfind(|job| job.purpose != Purpose::Repeat);
-        let Some(job) = last.filter(|job| job.intent.key == intent.key && job.intent.params == intent.params)
-        else {
-            return false;
-        };
-        job.intent.transition_key.clone_from(&intent.transition_key);
-        let job = job.clone();
-        self.remember_job(cx, &job);
-        true
-    }
-
-    /// Whether a monitor with `on-fail=block` has failed, and the DC has scheduled without that result.
-    fn is_newly_blocked(&self, cx: &Reads, resource: &str) -> bool {
-        let last_failure = |state: &NodeState| {
-            let record = state.resources.get(resource)?.ops.get("last_failure_0")?;
-            Some((record.key.clone(), record.call_id))
-        };
-        let unsequenced = last_failure(&self.state).filter(|local_failure| {
-            cx.state_of(cx.me()).and_then(last_failure).as_ref() != Some(local_failure)
-        });
-        let monitor = unsequenced.and_then(|(key, _)| self.recurring.get(&(resource.to_owned(), key)));
-        monitor
-            .and_then(|monitor| monitor.intent.params.get("CRM_meta_on_fail"))
-            .is_some_and(|on_fail| on_fail.eq_ignore_ascii_case("block"))
-    }
-
     pub(super) fn has_running_job(&self, resource: &str) -> bool {
         self.running.values().any(|job| job.intent.resource.id == resource)
     }
@@ -91,30 +60,31 @@ impl LocalOperations {
                 self.queues.remove(&resource);
                 return;
             };
-            let is_restart_forbidden = job.is_restart() && !self.may_activate(cx, &resource);
-            if job.purpose == Purpose::Repeat && (is_restart_forbidden || !self.is_current_monitor(&job)) {
+            if self.is_obsolete_repetition(cx, &job) {
                 self.forget_job(cx, job.id);
-                continue;
-            }
-            if let Err(why) = self.may_execute(cx, &job) {
-                self.report_not_executed(cx, &job, &why);
+            } else if let Some(why) = self.refusal(cx, &job) {
+                self.report_not_executed(cx, &job, why);
                 self.forget_job(cx, job.id);
-                continue;
-            }
-            if job.delayed_until().is_some_and(|at| cx.now.mono_ms < at)
+            } else if job.is_delayed(cx.now.mono_ms)
                 || cx.awaits_target(&job)
                 || cx.awaits_device(&job)
-                || self.awaits_permit(cx, &job)
+                || self.contend_with_permit(cx, &job)
             {
                 cover!(MigrationAwaitsTarget, cx.awaits_target(&job));
-                return self.queues.entry(resource).or_default().push_front(job);
-            }
-            if job.purpose == Purpose::Ordered && job.intent.interval_ms > 0 && job.intent.delay_ms() > 0 {
+                self.queues.entry(resource).or_default().push_front(job);
+                return;
+            } else if job.begins_recurring() && job.intent.delay_ms() > 0 {
                 self.confirm_delayed_monitor(cx, &job);
-                continue;
+            } else {
+                self.execute(cx, job);
             }
-            self.execute(cx, job);
         }
+    }
+
+    /// Whether the job belongs to a monitor that has ended, or to a restart in place that is no longer allowed.
+    fn is_obsolete_repetition(&self, cx: &Reads, job: &Job) -> bool {
+        let is_restart_forbidden = job.is_restart() && !self.may_activate(cx, &job.intent.resource.id);
+        job.purpose == Purpose::Repeat && (is_restart_forbidden || !self.is_current_monitor(job))
     }
 
     /// Reports obsolete queued operations as not executed.
@@ -138,45 +108,7 @@ impl LocalOperations {
         }
     }
 
-    /// The last check before the agent runs; the error is the reason for refusing the job. A resource is activated only
-    /// in an installed view, for this incarnation, and if quorum was not lost since (invariant S5 in
-    /// `docs/internals/protocol.md`).
-    fn may_execute(&self, cx: &Reads, job: &Job) -> Result<(), String> {
-        if job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered && !self.is_current_monitor(job) {
-            return Err("the role to monitor changed while it was queued".to_owned());
-        }
-        let starts_monitor = job.intent.interval_ms > 0 && job.purpose == Purpose::Ordered;
-        if starts_monitor && !matches!(self.mode, Mode::Managed) {
-            cover!(MonitorRefusedWithoutQuorum);
-            // The DC does not know which resources this node is stopping by itself.
-            return Err("quorum was lost".to_owned());
-        }
-        let changes_state =
-            job.purpose == Purpose::Ordered && job.intent.recorded && job.intent.task != Task::Monitor;
-        if changes_state
-            && matches!(self.mode, Mode::Managed)
-            && self.is_newly_blocked(cx, &job.intent.resource.id)
-        {
-            return Err("a monitor with on-fail=block has failed meanwhile".to_owned());
-        }
-        let activates =
-            matches!(job.intent.task, Task::Start | Task::Promote | Task::MigrateFrom | Task::MigrateTo);
-        if !activates || job.purpose != Purpose::Ordered {
-            return Ok(());
-        }
-        if job.intent.incarnation != cx.config.incarnation {
-            return Err("requested in an earlier incarnation".to_owned());
-        }
-        if cx.view().is_none() {
-            return Err("no view is installed".to_owned());
-        }
-        let has_waited = job.queued_at < cx.installed_at();
-        if cx.quorum_lost() || (has_waited && !cx.may_decide()) {
-            return Err("quorum was lost".to_owned());
-        }
-        Ok(())
-    }
-
+    /// Hands the job to the executor.
     fn execute(&mut self, cx: &mut Context, mut job: Job) {
         job.executed = true;
         self.apply_start_parameters(cx, &mut job);
@@ -184,15 +116,13 @@ impl LocalOperations {
         let intent = &job.intent;
         let (task, interval_ms) = match job.purpose {
             Purpose::Verification => (Task::Monitor, 0),
-            _ => (intent.task.clone(), intent.interval_ms),
+            Purpose::Ordered | Purpose::Repeat => (intent.task.clone(), intent.interval_ms),
         };
         if matches!(task, Task::Stop | Task::Demote | Task::Promote | Task::MigrateTo) && !job.is_restart() {
             // The operation ends the role that the recurring monitors check.
-            let resource = intent.resource.id.clone();
-            self.drop_recurring_of(cx, &resource);
+            self.drop_recurring_of(cx, &intent.resource.id);
         }
-        let intent = &job.intent;
-        let view = cx.last_view().map_or(0, |v| v.id.counter);
+        let view = cx.last_view().map_or(0, |view| view.id.counter);
         let node = cx.name(cx.me());
         if job.purpose != Purpose::Repeat {
             cx.output(cx.operation_start_event(view, intent, &task, interval_ms));

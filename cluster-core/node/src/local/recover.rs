@@ -1,121 +1,113 @@
 //! Saves state for the next node process, and recovers after a crash.
 
-use super::recurring::Recurring;
-use super::{Context, Job, LocalOperations, Purpose};
+use super::recurring::{Recurring, RecurringKey};
+use super::{Context, Job, LocalOperations, Purpose, SHUTDOWN_ATTRIBUTE, keys, started};
 use crate::coverage::cover;
 use crate::ocf::{OcfCode, Task};
 use crate::replica::status::History;
 use crate::{Executed, OpStatus, OperationId, Start, kept};
 use rhapsody_protocol::EventData;
 
-impl Job {
-    /// Whether this job continues `earlier`. Both may exist after a crash, because a verification, and the operation
-    /// that follows it, are saved before the job that they continue is deleted.
-    fn replaces(&self, earlier: &Job) -> bool {
-        self.id > earlier.id
-            && (self.purpose == Purpose::Verification || earlier.purpose == Purpose::Verification)
-            && self.purpose != Purpose::Repeat
-            && self.intent.key == earlier.intent.key
-            && self.intent.transition_key == earlier.intent.transition_key
-    }
-}
-
 impl LocalOperations {
-    pub(super) fn remember_call_id(&mut self, cx: &mut Context) {
-        let value = Some(kept::write(&self.call_id));
-        cx.remember("call-id", value);
+    pub(super) fn remember_call_id(&self, cx: &mut Context) {
+        cx.remember(keys::CALL_ID, Some(kept::write(&self.call_id)));
     }
 
     /// Saves a resource's history as one value, so that deleting it leaves nothing behind.
-    pub(super) fn remember_history(&mut self, cx: &mut Context, resource: &str) {
-        let value = self.state.resources.get(resource).map(kept::write);
-        cx.remember(format!("history/{resource}"), value);
+    pub(super) fn remember_history(&self, cx: &mut Context, resource: &str) {
+        cx.remember(keys::history(resource), self.state.resources.get(resource).map(kept::write));
     }
 
-    pub(super) fn remember_recurring(&mut self, cx: &mut Context, key: &(String, String)) {
-        let value = self.recurring.get(key).map(kept::write);
-        cx.remember(format!("recurring/{}/{}", key.0, key.1), value);
+    /// Saves a recurring operation, or deletes the saved one if it has ended.
+    pub(super) fn remember_recurring(&self, cx: &mut Context, key: &RecurringKey) {
+        cx.remember(keys::recurring(key), self.recurring.get(key).map(kept::write));
     }
 
-    pub(super) fn remember_job(&mut self, cx: &mut Context, job: &Job) {
-        cx.remember(format!("job/{}", job.id), Some(kept::write(job)));
+    pub(super) fn remember_job(&self, cx: &mut Context, job: &Job) {
+        cx.remember(keys::job(job.id), Some(kept::write(job)));
     }
 
     /// Must come after the result is saved. A process that dies earlier then determines the result again.
-    pub(super) fn forget_job(&mut self, cx: &mut Context, id: OperationId) {
-        cx.remember(format!("job/{id}"), None);
+    pub(super) fn forget_job(&self, cx: &mut Context, id: OperationId) {
+        cx.remember(keys::job(id), None);
     }
 
-    pub(super) fn remember_attribute(&mut self, cx: &mut Context, name: &str, value: Option<&str>) {
-        let value = value.map(|v| v.as_bytes().to_vec());
-        cx.remember(format!("attribute/{name}"), value);
+    pub(super) fn remember_attribute(&self, cx: &mut Context, name: &str, value: Option<&str>) {
+        cx.remember(keys::attribute(name), value.map(|text| text.as_bytes().to_vec()));
     }
 
     /// Loads the state that the previous process has saved, and resolves the jobs that it left unfinished.
     pub fn restore(&mut self, cx: &mut Context, start: &Start) {
-        self.next_operation = start.next_operation;
-        let mut jobs: Vec<Job> = Vec::new();
         for (key, value) in &start.remembered {
-            if key == "call-id" {
-                self.call_id = kept::read(value).unwrap_or(0);
-            } else if let Some(name) = key.strip_prefix("attribute/") {
-                // A shutdown request applies only to the incarnation that received it.
-                if name != "shutdown" {
-                    let text = String::from_utf8_lossy(value).into_owned();
-                    self.state.set_attribute(name, Some(&text));
-                }
-            } else if let Some(resource) = key.strip_prefix("history/") {
-                if let Some(history) = kept::read::<History>(value) {
-                    self.state.resources.insert(resource.to_owned(), history.into());
-                }
-            } else if let Some(resource) = key.strip_prefix(super::started::KEY) {
-                if let Some(started) = kept::read(value) {
-                    cover!(StartParametersRestored);
-                    self.started.insert(resource.to_owned(), started);
-                }
-            } else if key.starts_with("recurring/") {
-                if let Some(mut recurring) = kept::read::<Recurring>(value) {
-                    let saved_due = recurring.due.filter(|at| *at > cx.now.mono_ms);
-                    recurring.due = saved_due.or(Some(cx.now.mono_ms + recurring.intent.interval_ms));
-                    let key = (recurring.intent.resource.id.clone(), recurring.intent.key.clone());
-                    self.recurring.insert(key, recurring);
-                }
-            } else if key.starts_with("job/")
-                && let Some(job) = kept::read::<Job>(value)
-            {
-                jobs.push(job);
-            }
+            self.restore_value(key, value, cx.now.mono_ms);
         }
-        jobs.sort_by_key(|job| job.id);
-        self.next_operation = jobs.iter().map(|job| job.id).fold(self.next_operation, OperationId::max);
-        let replaced: Vec<OperationId> = jobs
-            .iter()
-            .filter(|job| jobs.iter().any(|later| later.replaces(job)))
-            .map(|job| job.id)
-            .collect();
-        // Running jobs are restored first, so that nothing is started beside them. The executor will report their
-        // results.
-        self.running
-            .extend(jobs.extract_if(.., |job| start.running.contains(&job.id)).map(|job| (job.id, job)));
-        for job in jobs {
-            let id = job.id;
-            let status = if job.executed { OpStatus::Lost } else { OpStatus::NotExecuted };
-            let executed = Executed::synthetic(id, status, OcfCode::Error, "the node process was restarted");
-            match job.purpose {
-                _ if replaced.contains(&id) => {}
-                Purpose::Repeat => {}
-                Purpose::Ordered if job.executed => self.verify_by_probe(cx, job),
-                Purpose::Verification => self.verify_by_probe(cx, job),
-                Purpose::Ordered => self.finish(cx, &job, &executed),
-            }
-            self.forget_job(cx, id);
-        }
+        self.restore_jobs(cx, start);
         if !start.remembered.is_empty() {
             let adopted = self.running.len();
             cx.event(
                 format!("{adopted} running operations were adopted"),
                 EventData::Adopted { operations: adopted },
             );
+        }
+    }
+
+    /// Loads one saved value other than a job. Unreadable values, and the keys of other components, are skipped.
+    fn restore_value(&mut self, key: &str, value: &[u8], now: u64) {
+        if key == keys::CALL_ID {
+            self.call_id = kept::read(value).unwrap_or(0);
+        } else if let Some(name) = key.strip_prefix(keys::ATTRIBUTE_PREFIX) {
+            // A shutdown request applies only to the incarnation that received it.
+            if name != SHUTDOWN_ATTRIBUTE {
+                let text = String::from_utf8_lossy(value).into_owned();
+                self.state.set_attribute(name, Some(&text));
+            }
+        } else if let Some(resource) = key.strip_prefix(keys::HISTORY_PREFIX)
+            && let Some(history) = kept::read::<History>(value)
+        {
+            self.state.resources.insert(resource.to_owned(), history.into());
+        } else if let Some(resource) = key.strip_prefix(started::KEY)
+            && let Some(parameters) = kept::read(value)
+        {
+            cover!(StartParametersRestored);
+            self.started.insert(resource.to_owned(), parameters);
+        } else if key.starts_with(keys::RECURRING_PREFIX)
+            && let Some(mut recurring) = kept::read::<Recurring>(value)
+        {
+            let saved_due = recurring.due.filter(|at| *at > now);
+            recurring.due = Some(saved_due.unwrap_or(now + recurring.intent.interval_ms));
+            self.recurring.insert(RecurringKey::for_intent(&recurring.intent), recurring);
+        }
+    }
+
+    /// Adopts the saved jobs that the executor still has, and resolves the others.
+    fn restore_jobs(&mut self, cx: &mut Context, start: &Start) {
+        let mut jobs = saved_jobs(start);
+        self.last_operation = jobs.iter().map(|job| job.id).fold(start.next_operation, OperationId::max);
+        let is_replaced = |job: &&Job| jobs.iter().any(|later| later.replaces(job));
+        let replaced: Vec<OperationId> = jobs.iter().filter(is_replaced).map(|job| job.id).collect();
+        // Running jobs are restored first, so that nothing is started beside them. The executor will report their
+        // results.
+        for job in jobs.extract_if(.., |job| start.running.contains(&job.id)) {
+            self.running.insert(job.id, job);
+        }
+        for job in jobs {
+            let id = job.id;
+            if !replaced.contains(&id) {
+                self.resolve_interrupted(cx, job);
+            }
+            self.forget_job(cx, id);
+        }
+    }
+
+    /// Ends a job of the previous process for which the executor will report no result.
+    fn resolve_interrupted(&mut self, cx: &mut Context, job: Job) {
+        match job.purpose {
+            // The restored recurring operation runs again when it is due.
+            Purpose::Repeat => {}
+            Purpose::Ordered if !job.executed => {
+                self.report_not_executed(cx, &job, "the node process was restarted")
+            }
+            Purpose::Ordered | Purpose::Verification => self.verify_by_probe(cx, job),
         }
     }
 
@@ -138,24 +130,33 @@ impl LocalOperations {
             Task::Promote => rc == Some(OcfCode::Promoted),
             Task::Stop | Task::MigrateTo => rc == Some(OcfCode::NotRunning),
             // For a monitor, the probe's result is the lost result.
-            Task::Monitor => {
-                self.finish(cx, &job, executed);
-                return;
-            }
+            Task::Monitor => return self.finish(cx, &job, executed),
             // Notifications and similar operations leave no state that a probe could check.
             _ => true,
         };
-        let result = if has_succeeded { OcfCode::Success } else { OcfCode::Error };
-        let recovered = Executed { rc: result.into(), status: OpStatus::Done, ..executed.clone() };
         let is_idempotent = matches!(job.intent.task, Task::Stop | Task::Demote);
-        if !has_succeeded && is_idempotent && rc.is_some() && executed.rc >= 0 {
+        let probe_has_exit_code = rc.is_some() && executed.rc >= 0;
+        if !has_succeeded && is_idempotent && probe_has_exit_code {
             // Repeat the operation for the same intent.
             let retry = self.new_job(cx, job.intent, Purpose::Ordered, job.before);
             self.enqueue(cx, retry);
-            return;
+        } else {
+            let result = if has_succeeded { OcfCode::Success } else { OcfCode::Error };
+            self.finish(
+                cx,
+                &job,
+                &Executed { rc: result.into(), status: OpStatus::Done, ..executed.clone() },
+            );
         }
-        self.finish(cx, &job, &recovered);
     }
+}
+
+/// The jobs that the previous process has saved, oldest first.
+fn saved_jobs(start: &Start) -> Vec<Job> {
+    let saved = start.remembered.iter().filter(|(key, _)| key.starts_with(keys::JOB_PREFIX));
+    let mut jobs: Vec<Job> = saved.filter_map(|(_, value)| kept::read(value)).collect();
+    jobs.sort_by_key(|job| job.id);
+    jobs
 }
 
 #[cfg(test)]

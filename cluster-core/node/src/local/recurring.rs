@@ -19,6 +19,25 @@ const STALL_MS: u64 = 350;
 /// again.
 const REASON_PAUSE_MS: u64 = 60_000;
 
+/// Identifies a recurring operation.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct RecurringKey {
+    pub resource: String,
+    /// The operation key, such as `vip_monitor_10000`.
+    pub operation: String,
+}
+
+impl RecurringKey {
+    pub fn new(resource: &str, operation: &str) -> RecurringKey {
+        RecurringKey { resource: resource.to_owned(), operation: operation.to_owned() }
+    }
+
+    pub fn for_intent(intent: &Intent) -> RecurringKey {
+        RecurringKey::new(&intent.resource.id, &intent.key)
+    }
+}
+
+/// A recurring operation. Only the serialized fields survive a crash of the node process.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Recurring {
     pub intent: Intent,
@@ -26,11 +45,12 @@ pub(crate) struct Recurring {
     pub due: Option<u64>,
     /// The status and exit code that were last reported to the cluster; `None` before the first result.
     pub last: Option<(ExecStatus, OcfCode)>,
+    /// The request for an early run that has not begun yet.
     #[serde(skip)]
     pub trigger: Option<Trigger>,
-    /// During an early run: its event, and when the regular run is due.
+    /// Set while the current run is an early one.
     #[serde(skip)]
-    cause: Option<(String, u64)>,
+    early_run: Option<EarlyRun>,
     #[serde(skip)]
     pub restart: Option<Restart>,
     /// Before this time, no result is recorded only for its exit reason.
@@ -38,21 +58,30 @@ pub(crate) struct Recurring {
     next_reason_at: u64,
 }
 
+#[derive(Debug, Clone)]
+struct EarlyRun {
+    /// The event that has caused it.
+    reason: String,
+    /// When the regular run is due.
+    regular_at: u64,
+}
+
 impl Recurring {
-    fn next_run(&self) -> Option<u64> {
+    /// When the next regular or early run is due.
+    pub fn next_run(&self) -> Option<u64> {
         self.due.map(|at| self.trigger.as_ref().map_or(at, |trigger| trigger.at.min(at)))
     }
 }
 
 impl LocalOperations {
     pub(super) fn add_recurring(&mut self, cx: &mut Context, intent: &Intent) {
-        let key = (intent.resource.id.clone(), intent.key.clone());
+        let key = RecurringKey::for_intent(intent);
         let recurring = Recurring {
             intent: intent.clone(),
             due: None,
             last: None,
             trigger: None,
-            cause: None,
+            early_run: None,
             restart: None,
             next_reason_at: 0,
         };
@@ -60,32 +89,28 @@ impl LocalOperations {
         self.remember_recurring(cx, &key);
     }
 
-    pub(super) fn drop_recurring(&mut self, cx: &mut Context, resource: &str, key: &str) {
-        let key = (resource.to_owned(), key.to_owned());
-        if self.recurring.remove(&key).is_some() && !planted!(cx.config, KeepsMonitors) {
-            cx.remember(format!("recurring/{}/{}", key.0, key.1), None);
+    pub(super) fn drop_recurring(&mut self, cx: &mut Context, key: &RecurringKey) {
+        if self.recurring.remove(key).is_some() && !planted!(cx.config, KeepsMonitors) {
+            self.remember_recurring(cx, key);
         }
     }
 
-    /// A change of role ends the monitors of the old one.
+    /// Ends all recurring operations of the resource.
     pub(super) fn drop_recurring_of(&mut self, cx: &mut Context, resource: &str) {
-        let keys: Vec<String> =
-            self.recurring.keys().filter(|(id, _)| id == resource).map(|(_, key)| key.clone()).collect();
+        let keys: Vec<RecurringKey> =
+            self.recurring.keys().filter(|key| key.resource == resource).cloned().collect();
         for key in keys {
-            self.drop_recurring(cx, resource, &key);
+            self.drop_recurring(cx, &key);
         }
     }
 
     /// Records the result of a recurring operation's first run, and schedules the second.
     pub(super) fn on_first_result(&mut self, cx: &mut Context, intent: &Intent, outcome: &Outcome) {
         let now = cx.now.mono_ms;
-        let key = (intent.resource.id.clone(), intent.key.clone());
+        let key = RecurringKey::for_intent(intent);
         if let Some(recurring) = self.recurring.get_mut(&key) {
             recurring.last = Some((outcome.record.status, outcome.record.rc));
-            let recheck_ms = if intent.resource.class == "systemd" { RECHECK_MS } else { u64::MAX };
-            let wait =
-                Some(intent.delay_ms()).filter(|ms| *ms > 0).unwrap_or(intent.interval_ms.min(recheck_ms));
-            recurring.due = Some(now.saturating_add(wait));
+            recurring.due = Some(now.saturating_add(first_interval_ms(intent)));
             self.remember_recurring(cx, &key);
         }
     }
@@ -99,44 +124,43 @@ impl LocalOperations {
 
     /// False if the monitor was cancelled or replaced while the job waited.
     pub(super) fn is_current_monitor(&self, job: &Job) -> bool {
-        let key = (job.intent.resource.id.clone(), job.intent.key.clone());
+        let key = RecurringKey::for_intent(&job.intent);
         let recurring = self.recurring.get(&key);
-        recurring.is_some_and(|r| r.intent.transition_key == job.intent.transition_key)
+        recurring.is_some_and(|recurring| recurring.intent.transition_key == job.intent.transition_key)
     }
 
     /// Schedules the next run, and reports the result if it differs from the last one.
     pub(super) fn on_recurring_result(&mut self, cx: &mut Context, job: &Job, executed: &Executed) {
         let now = cx.now.mono_ms;
-        let key = (job.intent.resource.id.clone(), job.intent.key.clone());
+        let key = RecurringKey::for_intent(&job.intent);
         if !self.is_current_monitor(job) {
             return;
         }
         let Some(recurring) = self.recurring.get_mut(&key) else { return };
-        let (last, cause) = (recurring.last, recurring.cause.take());
-        recurring.due =
-            Some(cause.as_ref().map_or(now + job.intent.interval_ms, |(_, regular_at)| *regular_at));
+        let (last_result, early_run) = (recurring.last, recurring.early_run.take());
+        recurring.due = Some(early_run.as_ref().map_or(now + job.intent.interval_ms, |run| run.regular_at));
         if matches!(executed.status, OpStatus::NotExecuted | OpStatus::Lost | OpStatus::Cancelled) {
             return;
         }
-        let restart = if cause.is_none() { recurring.restart.take() } else { None };
+        // A regular run ends a restart in place. If that is incomplete, a success may come from a half started resource,
+        // so the early monitor's failure is reported instead.
+        let restart = if early_run.is_none() { recurring.restart.take() } else { None };
         let executed = match &restart {
-            Some(Restart::Incomplete(early)) if executed.code() == Some(OcfCode::Success) => early,
+            Some(Restart::Incomplete(failure)) if executed.code() == Some(OcfCode::Success) => failure,
             _ => executed,
         };
-        let outcome = self.outcome_of(cx, job, executed, false);
+        let outcome = self.new_outcome(cx, job, executed);
         let result = Some((outcome.record.status, outcome.record.rc));
         // Events without an effect, such as the exit of an agent's helper process, are not logged.
-        if result == last {
+        if result == last_result {
             return self.record_reason(cx, &key, outcome);
         }
-        match cause {
-            Some((cause, _)) if outcome.failed => {
-                return self.on_early_failure(cx, job, executed, &outcome, &cause);
+        if let Some(EarlyRun { reason, .. }) = early_run {
+            if outcome.failed {
+                return self.on_early_failure(cx, job, executed, &outcome, &reason);
             }
-            Some((cause, _)) => {
-                restart::log(cx, job, &cause, &format!("the monitor of {} ran early: {cause}", key.0))
-            }
-            None => {}
+            let text = format!("the monitor of {} ran early: {reason}", key.resource);
+            restart::log_early_monitor(cx, job, &reason, &text);
         }
         if let Some(recurring) = self.recurring.get_mut(&key) {
             recurring.last = result;
@@ -148,9 +172,9 @@ impl LocalOperations {
 
     /// Records a successful monitor that has begun or ceased to give an exit reason, which `cluster check` shows. A
     /// change of the text alone is not recorded, because it may contain a number that differs in each run.
-    fn record_reason(&mut self, cx: &mut Context, key: &(String, String), outcome: Outcome) {
+    fn record_reason(&mut self, cx: &mut Context, key: &RecurringKey, outcome: Outcome) {
         let (now, record) = (cx.now.mono_ms, &outcome.record);
-        let Some(history) = self.state.resources.get(&key.0) else { return };
+        let Some(history) = self.state.resources.get(&key.resource) else { return };
         let Some(recorded_op) = history.ops.get(&record.task.slot(record.interval_ms)) else { return };
         if outcome.failed
             || !outcome.recorded
@@ -163,8 +187,9 @@ impl LocalOperations {
             !op.is_pending()
                 && (op.call_id <= recorded_op.call_id || (op.interval_ms > 0 && !op.has_failed()))
         });
-        if let Some(recurring) =
-            self.recurring.get_mut(key).filter(|monitor| is_settled && now >= monitor.next_reason_at)
+        if is_settled
+            && let Some(recurring) = self.recurring.get_mut(key)
+            && now >= recurring.next_reason_at
         {
             recurring.next_reason_at = now.saturating_add(REASON_PAUSE_MS);
             self.publish_outcome(cx, outcome);
@@ -172,7 +197,7 @@ impl LocalOperations {
     }
 
     /// Runs the monitor early. The daemon also begins to watch the service's new process with it.
-    pub(super) fn monitor_soon(&mut self, cx: &Reads, key: &(String, String), reason: &str) {
+    pub(super) fn monitor_soon(&mut self, cx: &Reads, key: &RecurringKey, reason: &str) {
         if let Some(recurring) = self.recurring.get_mut(key) {
             recurring.trigger = Some(Trigger { at: cx.now.mono_ms, reason: reason.to_owned() });
         }
@@ -182,30 +207,24 @@ impl LocalOperations {
     pub(super) fn cancel_recurring(&mut self, cx: &mut Context, intent: &Intent) {
         let resource = intent.resource.id.clone();
         let task = intent.params.get("CRM_meta_operation").map_or(Task::Monitor, |name| name.as_str().into());
-        let key = format!("{resource}_{task}_{}", intent.interval_ms);
-        self.drop_recurring(cx, &resource, &key);
+        let operation = format!("{resource}_{task}_{}", intent.interval_ms);
+        self.drop_recurring(cx, &RecurringKey::new(&resource, &operation));
         // Also under the instance's name, which some histories use.
-        self.drop_recurring(cx, &resource, &intent.key);
-        let name = task.slot(intent.interval_ms);
-        self.state.forget(&resource, Some(&name));
+        self.drop_recurring(cx, &RecurringKey::for_intent(intent));
+        let slot = task.slot(intent.interval_ms);
+        self.state.forget(&resource, Some(&slot));
         self.remember_history(cx, &resource);
-        let node = cx.me();
-        let forget = Entry::Forget {
-            node,
-            resource,
-            slot: Some(name),
-            transition_key: Some(intent.transition_key.clone()),
-        };
-        cx.submit(forget);
+        let (node, transition_key) = (cx.me(), Some(intent.transition_key.clone()));
+        cx.submit(Entry::Forget { node, resource, slot: Some(slot), transition_key });
     }
 
-    /// Queues the recurring operations that are due, and runs the other timers of the local operations.
-    pub fn tick(&mut self, cx: &mut Context) {
+    /// Queues a run of each recurring operation that is due.
+    pub(super) fn queue_due_recurring(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        let due: Vec<_> = self
+        let due: Vec<RecurringKey> = self
             .recurring
             .iter()
-            .filter(|(_, r)| r.next_run().is_some_and(|at| now >= at))
+            .filter(|(_, recurring)| recurring.next_run().is_some_and(|at| now >= at))
             .map(|(key, _)| key.clone())
             .collect();
         for key in due {
@@ -216,30 +235,27 @@ impl LocalOperations {
                 recurring.due = Some(now + STALL_MS);
                 continue;
             }
-            let regular_at = recurring.due.take().filter(|at| now < *at);
-            recurring.cause = recurring.trigger.take().map(|trigger| trigger.reason).zip(regular_at);
+            recurring.early_run = match (recurring.trigger.take(), recurring.due.take()) {
+                (Some(Trigger { reason, .. }), Some(regular_at)) if now < regular_at => {
+                    Some(EarlyRun { reason, regular_at })
+                }
+                _ => None,
+            };
             let intent = recurring.intent.clone();
             let job = self.new_job(cx, intent, Purpose::Repeat, None);
             self.enqueue(cx, job);
         }
-        let delay_ended: Vec<String> =
-            self.delays().filter(|(_, at)| now >= *at).map(|(id, _)| id.clone()).collect();
-        delay_ended.into_iter().for_each(|id| self.run_queue(cx, id));
-        self.tick_strays(cx);
-        self.tick_local_stop(cx);
-        self.tick_permits(cx);
     }
+}
 
-    pub fn deadline(&self, cx: &Reads) -> Option<u64> {
-        let delays = self.delays().map(|(_, at)| at);
-        let delays =
-            delays.chain(self.strays.values().map(|stray| stray.at)).filter(|at| *at > cx.now.mono_ms);
-        self.recurring
-            .values()
-            .filter_map(Recurring::next_run)
-            .chain(delays)
-            .chain(self.self_fence_deadline())
-            .chain(self.permits_deadline())
-            .min()
+/// The time from the first result of a recurring operation to its next run.
+fn first_interval_ms(intent: &Intent) -> u64 {
+    if intent.delay_ms() > 0 {
+        // The first result was only the confirmation of a delayed monitor.
+        intent.delay_ms()
+    } else if intent.resource.class == "systemd" {
+        intent.interval_ms.min(RECHECK_MS)
+    } else {
+        intent.interval_ms
     }
 }

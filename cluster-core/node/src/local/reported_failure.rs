@@ -12,7 +12,7 @@ const TRANSITION_KEY: &str = "0:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
 impl LocalOperations {
     /// Handles the attribute that asks this node to record a failure of `resource`.
     pub(super) fn record_reported_failure(&mut self, cx: &mut Context, resource: &str) {
-        if let Some(outcome) = self.failure_of(cx, resource) {
+        if let Some(outcome) = self.failure_outcome(cx, resource) {
             self.call_id = outcome.record.call_id;
             self.publish_outcome(cx, outcome);
         }
@@ -21,13 +21,13 @@ impl LocalOperations {
         self.publish_attribute(cx, &name, None);
     }
 
-    /// `None` if the resource has no history on this node.
-    fn failure_of(&self, cx: &Reads, name: &str) -> Option<Outcome> {
+    /// The outcome that records the failure, with the next `call-id`; `None` if the resource has no history on this node.
+    fn failure_outcome(&self, cx: &Reads, name: &str) -> Option<Outcome> {
         let histories = &self.state.resources;
         // The history of an anonymous clone has no instance number.
         let (id, history) =
             histories.get_key_value(name).or_else(|| histories.get_key_value(name.rsplit_once(':')?.0))?;
-        let last = history.ops.get("last_0")?;
+        let last = history.last_op()?;
         let record = OpRecord {
             key: format!("{id}_{}_0", Task::ReportedFailure),
             task: Task::ReportedFailure,

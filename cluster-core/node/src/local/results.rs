@@ -1,45 +1,48 @@
 //! Turns the executor's reports into history entries.
 
-use super::{Context, Job, LocalOperations, Purpose, Reads, stderr};
+use super::agents::Digests;
+use super::{Context, Job, LocalOperations, Purpose, Reads, failed_unfencing, stderr};
 use crate::bugs::planted;
-use crate::coverage::cover;
 use crate::ocf::{ExecStatus, OcfCode, Task};
 use crate::replica::apply::{pending_record, record_outcome};
-use crate::replica::entry::{Entry, Intent, Outcome};
+use crate::replica::entry::{Entry, Outcome};
 use crate::replica::status::OpRecord;
 use crate::{Executed, OpStatus};
 use rhapsody_cib::secrets;
 
 impl LocalOperations {
+    /// Handles the executor's report of a job, and runs the resource's next one.
     pub fn handle_executed(&mut self, cx: &mut Context, mut executed: Executed) {
         let Some(mut job) = self.running.remove(&executed.id) else { return };
         if planted!(cx.config, ForgetsJobsFirst) {
             self.forget_job(cx, executed.id);
         }
-        let intent = job.intent.clone();
+        let resource = job.intent.resource.id.clone();
         self.resolve_second_probe(cx, &mut job, &mut executed);
-        if job.lacks_unfencing
-            && (executed.code().is_some_and(OcfCode::is_error) || executed.status == OpStatus::Timeout)
-        {
-            (executed.status, executed.rc) = (OpStatus::Done, OcfCode::NotRunning.into());
-            cover!(BlindProbeErrorIgnored);
-            executed.exit_reason = "it cannot be probed before this node is unfenced".to_owned();
+        if job.lacks_unfencing {
+            failed_unfencing::count_error_as_stopped(&mut executed);
         }
         let is_retried = self.queue_second_probe(cx, &mut job, &executed)
             || self.retry_if_agent_is_missing(cx, &job, &mut executed);
-        match job.purpose {
-            _ if is_retried => {}
-            Purpose::Ordered if executed.status == OpStatus::Lost => self.verify_by_probe(cx, job),
-            Purpose::Verification => self.handle_verification(cx, job, &executed),
-            Purpose::Repeat if job.is_restart() => self.on_restart_step(cx, &job, &executed),
-            Purpose::Repeat => self.on_recurring_result(cx, &job, &executed),
-            Purpose::Ordered => self.finish(cx, &job, &executed),
+        if !is_retried {
+            self.conclude(cx, job, &executed);
         }
         self.forget_job(cx, executed.id);
-        self.run_queue(cx, intent.resource.id.clone());
-        if !self.state.resources.contains_key(&intent.resource.id) {
+        self.run_queue(cx, resource.clone());
+        if !self.state.resources.contains_key(&resource) {
             // The resource may have been deleted while the operation ran.
             self.probe_removed(cx);
+        }
+    }
+
+    /// Acts on a job's result according to its purpose.
+    fn conclude(&mut self, cx: &mut Context, job: Job, executed: &Executed) {
+        match job.purpose {
+            Purpose::Ordered if executed.status == OpStatus::Lost => self.verify_by_probe(cx, job),
+            Purpose::Ordered => self.finish(cx, &job, executed),
+            Purpose::Verification => self.handle_verification(cx, job, executed),
+            Purpose::Repeat if job.is_restart() => self.on_restart_step(cx, &job, executed),
+            Purpose::Repeat => self.on_recurring_result(cx, &job, executed),
         }
     }
 
@@ -49,8 +52,9 @@ impl LocalOperations {
             self.report_not_executed(cx, job, &executed.exit_reason);
             return;
         }
-        let mut outcome = self.outcome_of(cx, job, executed, true);
-        outcome.recorded &= !self.is_overtaken(&job.intent) && !self.is_forgotten(job);
+        let mut outcome = self.new_outcome(cx, job, executed);
+        outcome.answers = true;
+        outcome.recorded &= !self.is_overtaken_probe(job) && !self.is_forgotten_monitor(job);
         self.update_start_parameters(cx, job, &outcome);
         if job.intent.task == Task::Stop && !planted!(cx.config, IgnoresInFlight) {
             // A DC that did not know of this stop may have started a monitor meanwhile.
@@ -64,45 +68,28 @@ impl LocalOperations {
 
     /// Whether another operation is queued behind this probe. The probe's result would overwrite that one's pending
     /// entry, and hide it from a new DC.
-    fn is_overtaken(&self, intent: &Intent) -> bool {
-        let last =
-            self.state.resources.get(&intent.resource.id).and_then(|history| history.ops.get("last_0"));
-        intent.task == Task::Monitor
-            && intent.interval_ms == 0
-            && last.is_some_and(|op| op.is_pending() && op.task != Task::Monitor)
+    fn is_overtaken_probe(&self, job: &Job) -> bool {
+        let last = self.state.resources.get(&job.intent.resource.id).and_then(|history| history.last_op());
+        job.is_probe() && last.is_some_and(|op| op.is_pending() && op.task != Task::Monitor)
     }
 
     /// Whether a refresh has cancelled this monitor during its first run. Recording the result would suppress the
     /// probe, and show a monitor that does not run.
-    fn is_forgotten(&self, job: &Job) -> bool {
-        let Intent { resource, task, interval_ms, .. } = &job.intent;
-        let history = self.state.resources.get(&resource.id);
-        let is_listed = history.is_some_and(|history| history.ops.contains_key(&task.slot(*interval_ms)));
-        *interval_ms > 0 && !is_listed && !self.is_current_monitor(job)
+    fn is_forgotten_monitor(&self, job: &Job) -> bool {
+        job.intent.interval_ms > 0
+            && self.record_in_slot_of(&job.intent).is_none()
+            && !self.is_current_monitor(job)
     }
 
-    /// Builds the outcome of a job, and assigns its `call-id`. `is_requested` is true for the result of an intent, and
-    /// false for a later run of a recurring operation.
-    pub(super) fn outcome_of(
-        &mut self,
-        cx: &Reads,
-        job: &Job,
-        executed: &Executed,
-        is_requested: bool,
-    ) -> Outcome {
+    /// Builds the outcome of a job with the next `call-id`. The caller sets `answers` if it is the result of an intent.
+    pub(super) fn new_outcome(&mut self, cx: &Reads, job: &Job, executed: &Executed) -> Outcome {
         self.call_id += 1;
-        let (status, rc) = match executed.status {
-            OpStatus::Done => (ExecStatus::Done, executed.rc.into()),
-            OpStatus::Cancelled => (ExecStatus::Cancelled, OcfCode::Error),
-            OpStatus::Timeout => (ExecStatus::Timeout, OcfCode::Error),
-            OpStatus::NotInstalled => (ExecStatus::NotInstalled, OcfCode::NotInstalled),
-            OpStatus::NotExecuted | OpStatus::Lost => (ExecStatus::Error, OcfCode::Error),
-        };
+        let (status, rc) = status_and_code(executed);
         let intent = &job.intent;
         let failed = status != ExecStatus::Done || rc != intent.target_rc().into();
         let intent_as_started = self.intent_as_started(job);
-        let compared = intent_as_started.as_ref().unwrap_or(intent);
-        let (restart, secure) = self.digests(compared);
+        let digested = intent_as_started.as_ref().unwrap_or(intent);
+        let Digests { restart, secure } = self.digests(digested);
         let started_at = job.queued_wall_s + i64::try_from(executed.queue_ms / 1000).unwrap_or(0);
         let mut record = OpRecord {
             call_id: self.call_id,
@@ -111,7 +98,7 @@ impl LocalOperations {
             last_rc_change: started_at,
             exec_ms: executed.exec_ms,
             queue_ms: executed.queue_ms,
-            digest: compared.digest.clone(),
+            digest: digested.digest.clone(),
             restart,
             secure,
             // Scrubbed here, because it goes into the status, the journal and reports.
@@ -128,10 +115,11 @@ impl LocalOperations {
             record,
             failed,
             recorded: intent.recorded,
-            answers: is_requested,
+            answers: false,
         }
     }
 
+    /// Logs the outcome, records and saves it here, and submits it.
     pub(super) fn publish_outcome(&mut self, cx: &mut Context, outcome: Outcome) {
         cx.output(cx.operation_event(&outcome));
         if outcome.recorded {
@@ -142,55 +130,11 @@ impl LocalOperations {
             self.remember_history(cx, &outcome.resource.id);
             self.settle_arrival(cx, &outcome);
         }
-        if let Some(stop) = self.mode.local_stop() {
-            stop.on_outcome(&outcome);
-        }
-        cx.submit(Entry::Outcome(Box::new(outcome)));
+        self.submit_outcome(cx, outcome);
     }
 
-    /// Reports that the job was not executed, and restores the history entry that its pending record had replaced.
-    pub(super) fn report_not_executed(&mut self, cx: &mut Context, job: &Job, why: &str) {
-        self.refused += 1;
-        let intent = &job.intent;
-        let slot = intent.task.slot(intent.interval_ms);
-        if intent.interval_ms > 0 && self.is_current_monitor(job) {
-            self.drop_recurring(cx, &intent.resource.id, &intent.key);
-        }
-        // The job was queued behind another operation, whose result has replaced the entry.
-        let current = self.state.resources.get(&intent.resource.id).and_then(|h| h.ops.get(&slot));
-        let is_overwritten = job.before.as_ref().is_some_and(OpRecord::is_pending)
-            && !current.is_some_and(OpRecord::is_pending);
-        if intent.recorded && !is_overwritten {
-            // The result of an overtaken probe was dropped, so the resource must be probed again.
-            match job.before.as_ref().filter(|before| !before.is_pending() || before.task != Task::Monitor) {
-                Some(before) => {
-                    self.state.record(&intent.resource, before.clone(), false);
-                    let outcome = Outcome {
-                        node: cx.me(),
-                        incarnation: cx.config.incarnation,
-                        resource: intent.resource.clone(),
-                        record: before.clone(),
-                        failed: false,
-                        recorded: true,
-                        answers: false,
-                    };
-                    cx.submit(Entry::Outcome(Box::new(outcome)));
-                }
-                None => {
-                    self.state.forget(&intent.resource.id, Some(&slot));
-                    cx.submit(Entry::Forget {
-                        node: cx.me(),
-                        resource: intent.resource.id.clone(),
-                        slot: Some(slot.clone()),
-                        transition_key: None,
-                    });
-                }
-            }
-            self.remember_history(cx, &intent.resource.id);
-        }
-        let executed = Executed::synthetic(job.id, OpStatus::NotExecuted, OcfCode::Error, why);
-        let mut outcome = self.outcome_of(cx, job, &executed, true);
-        outcome.recorded = false;
+    /// Passes the outcome to the DC, and to the transition that this node runs by itself without quorum.
+    pub(super) fn submit_outcome(&mut self, cx: &mut Context, outcome: Outcome) {
         if let Some(stop) = self.mode.local_stop() {
             stop.on_outcome(&outcome);
         }
@@ -204,5 +148,16 @@ impl LocalOperations {
             self.remember_attribute(cx, &name, Some(&value));
             self.uncounted.insert(name, value);
         }
+    }
+}
+
+/// The `op-status` and the `rc-code` with which the history records the executor's report.
+fn status_and_code(executed: &Executed) -> (ExecStatus, OcfCode) {
+    match executed.status {
+        OpStatus::Done => (ExecStatus::Done, executed.rc.into()),
+        OpStatus::Cancelled => (ExecStatus::Cancelled, OcfCode::Error),
+        OpStatus::Timeout => (ExecStatus::Timeout, OcfCode::Error),
+        OpStatus::NotInstalled => (ExecStatus::NotInstalled, OcfCode::NotInstalled),
+        OpStatus::NotExecuted | OpStatus::Lost => (ExecStatus::Error, OcfCode::Error),
     }
 }

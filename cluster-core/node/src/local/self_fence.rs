@@ -11,7 +11,7 @@ use super::{Context, Effect, LocalOperations, Mode, Purpose};
 use crate::bugs::planted;
 use crate::coverage::cover;
 use crate::fencing::UNFENCED;
-use crate::ocf::{ExecStatus, OcfCode, Task};
+use crate::ocf::{ExecStatus, LAST_FAILURE_SLOT, LAST_SLOT, OcfCode, Task};
 use crate::replica::status::OpRecord;
 use crate::{Exit, Output};
 use rhapsody_protocol::EventData;
@@ -68,7 +68,7 @@ impl LocalOperations {
             .state
             .resources
             .iter()
-            .filter(|(_, history)| history.ops.get("last_0").is_some_and(could_not_stop))
+            .filter(|(_, history)| history.last_op().is_some_and(could_not_stop))
             .map(|(id, _)| id.clone())
             .collect();
         if unstopped.is_empty() && stop.acted {
@@ -116,10 +116,10 @@ impl LocalOperations {
     /// Failed stops are rewritten as starts, because the scheduler would not retry them.
     fn stop_everything(&mut self, reason: String) {
         for history in self.state.resources.values_mut() {
-            if let Some(last) = history.ops.get_mut("last_0").filter(|op| could_not_stop(op)) {
+            if let Some(last) = history.ops.get_mut(LAST_SLOT).filter(|op| could_not_stop(op)) {
                 last.task = Task::Start;
                 (last.rc, last.status) = (OcfCode::Success, ExecStatus::Done);
-                history.ops.remove("last_failure_0");
+                history.ops.remove(LAST_FAILURE_SLOT);
             }
         }
         self.mode = Mode::DeclaredFenced { reason, stop: LocalStop::default(), retry_at: None };

@@ -61,7 +61,7 @@ fn is_unique(intent: &Intent) -> bool {
 }
 
 /// Whether a parameter describes the call rather than the resource.
-fn is_meta(name: &str) -> bool {
+pub(super) fn is_meta(name: &str) -> bool {
     name.starts_with("CRM_meta_") || name == "crm_feature_set"
 }
 
@@ -214,8 +214,7 @@ impl LocalOperations {
             self.remember_started(cx, &intent.resource.id, None);
         }
         let second = Job { first_probe, ..self.new_job(cx, *intent, Purpose::Ordered, job.before.take()) };
-        self.remember_job(cx, &second);
-        self.queues.entry(second.intent.resource.id.clone()).or_default().push_front(second);
+        self.enqueue_first(cx, second);
         true
     }
 

@@ -116,7 +116,7 @@ impl Node {
             Effect::AbortTransition(why) => self.controller(|c, cx| c.abort_transition(cx, &why)),
             Effect::DeviceFree(device) => self.local(|l, cx| l.resume_queues(cx, &device)),
             Effect::RequestPermit { grantor, id, resource, kind, timeout_ms } if grantor == self.env.me() => {
-                self.local(|l, cx| l.queue_permit(cx, (grantor, id), &resource, kind, timeout_ms))
+                self.local(|l, cx| l.queue_permit(cx, grantor, id, &resource, kind, timeout_ms))
             }
             Effect::RequestPermit { grantor, id, resource: device, timeout_ms, .. } => {
                 self.send_permit_message(grantor, PermitMessage::AskPermit { id, device, timeout_ms })

@@ -436,8 +436,11 @@ impl Node {
             }
             Message::Reset { .. } => {}
             Message::Capacity(capacity) => self.set_capacity(from, capacity),
-            Message::Transition { number, actions, ended } => {
-                self.output(self.env.transition_event(from, number, actions, ended))
+            Message::Transition { number, actions, ended: false } => {
+                self.output(self.env.transition_start_event(from, number, actions))
+            }
+            Message::Transition { number, actions, ended: true } => {
+                self.output(self.env.transition_end_event(from, number, actions))
             }
             Message::Answer { request, response } => {
                 self.clients(|c, cx| c.handle_response(cx, request, &response))

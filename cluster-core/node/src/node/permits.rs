@@ -34,7 +34,7 @@ impl Node {
     pub(super) fn route_permit_message(&mut self, from: NodeId, message: PermitMessage) {
         match message {
             PermitMessage::AskPermit { id, device, timeout_ms } => {
-                self.local(|l, cx| l.queue_permit(cx, (from, id), &device, PermitKind::Query, timeout_ms))
+                self.local(|l, cx| l.queue_permit(cx, from, id, &device, PermitKind::Query, timeout_ms))
             }
             PermitMessage::Release { id } => self.local(|l, cx| l.release_permit(cx, from, id)),
             PermitMessage::Grant { id } => self.fencer(|f, cx| f.handle_grant(cx, from, id)),

@@ -9,7 +9,7 @@ use super::provisional::PROVISIONAL;
 use super::status::{NodeState, OpRecord};
 use super::{Context, Effect, Replica, Replicated};
 use crate::coverage::cover;
-use crate::ocf::{ExecStatus, OcfCode, Task};
+use crate::ocf::{ExecStatus, LAST_FAILURE_SLOT, OcfCode, Task};
 use crate::{Cib, Incarnation, NodeId};
 use rhapsody_cib::{Version, patch};
 use rhapsody_protocol::{EventData, REPORT_FAILURE};
@@ -227,7 +227,7 @@ pub(crate) fn record_outcome(state: &mut NodeState, outcome: &Outcome) {
             .resources
             .entry(outcome.resource.id.clone())
             .or_insert_with(|| crate::replica::status::History::of(&outcome.resource).into());
-        history.ops.insert("last_failure_0".to_owned(), record.clone());
+        history.ops.insert(LAST_FAILURE_SLOT.to_owned(), record.clone());
     } else {
         state.record(&outcome.resource, record.clone(), outcome.failed);
     }

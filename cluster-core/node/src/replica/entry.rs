@@ -193,4 +193,4 @@ pub(crate) fn digest_of(params: &BTreeMap<String, String>, interval_ms: u64) -> 
 }
 
 /// Pacemaker's default for an action without a timeout.
-const TIMEOUT_DEFAULT_MS: u64 = 20_000;
+pub(crate) const TIMEOUT_DEFAULT_MS: u64 = 20_000;

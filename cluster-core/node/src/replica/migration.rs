@@ -13,7 +13,7 @@ use super::Replicated;
 use super::render::Reader;
 use super::status::{History, NodeState, OpRecord, Status};
 use crate::NodeId;
-use crate::ocf::{OcfCode, Task};
+use crate::ocf::{LAST_SLOT, OcfCode, Task};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -23,7 +23,6 @@ pub(crate) const ARRIVING: &str = "#arriving-";
 
 const MIGRATE_TO_SLOT: &str = "migrate_to_0";
 const MIGRATE_FROM_SLOT: &str = "migrate_from_0";
-const LAST_SLOT: &str = "last_0";
 
 impl Replicated<'_> {
     /// Whether this `migrate_to` may still be running: it is pending on a member, or on a lost node that is not fenced

@@ -8,7 +8,7 @@ use super::fencings::Fencings;
 use super::shared::Shared;
 use super::tickets::Tickets;
 use crate::format::is_default;
-use crate::ocf::{ExecStatus, OcfCode, Task};
+use crate::ocf::{ExecStatus, LAST_FAILURE_SLOT, LAST_SLOT, OcfCode, Task};
 use crate::{Incarnation, NodeId};
 use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
@@ -195,10 +195,15 @@ impl History {
         }
     }
 
+    /// The last operation that is neither recurring nor a migration.
+    pub(crate) fn last_op(&self) -> Option<&OpRecord> {
+        self.ops.get(LAST_SLOT)
+    }
+
     /// Whether the history shows the resource as active. A failed probe alone does not.
     pub fn shows_active(&self) -> bool {
         let recurring = self.ops.values().any(|op| op.interval_ms > 0 && !op.is_pending());
-        recurring || self.ops.get("last_0").is_some_and(OpRecord::shows_active)
+        recurring || self.last_op().is_some_and(OpRecord::shows_active)
     }
 
     /// Whether the last operation has stopped the resource or found it stopped, and no recurring monitor is recorded.
@@ -206,11 +211,11 @@ impl History {
         let is_stopped = |op: &OpRecord| {
             matches!((&op.task, op.rc), (Task::Stop, OcfCode::Success) | (Task::Monitor, OcfCode::NotRunning))
         };
-        self.ops.get("last_0").is_some_and(is_stopped)
+        self.last_op().is_some_and(is_stopped)
             && self
                 .ops
                 .iter()
-                .all(|(slot, op)| slot == "last_failure_0" || (op.interval_ms == 0 && !op.is_pending()))
+                .all(|(slot, op)| slot == LAST_FAILURE_SLOT || (op.interval_ms == 0 && !op.is_pending()))
     }
 
     /// Whether a probe would restore all of the history, because it has no failure and no lock.
@@ -242,10 +247,10 @@ impl NodeState {
         history.agent.clone_from(&resource.agent);
         history.shutdown_lock = history.lock_after(&record);
         if failed && !record.task.is_migration() {
-            history.ops.insert("last_failure_0".to_owned(), record.clone());
+            history.ops.insert(LAST_FAILURE_SLOT.to_owned(), record.clone());
         }
         if record.ends_monitors() {
-            history.ops.retain(|slot, op| op.interval_ms == 0 || slot == "last_failure_0");
+            history.ops.retain(|slot, op| op.interval_ms == 0 || slot == LAST_FAILURE_SLOT);
         }
         let slot_name = record.task.slot(record.interval_ms);
         let mut record = record;

@@ -36,7 +36,7 @@ impl Basis {
         if !self.deleted.is_empty() {
             let active = self.resources(|history| history.shows_active() && !history.shows_stopped());
             let stuck = self.resources(|history| {
-                history.ops.get("last_0").is_some_and(|op| op.task == Task::Stop && op.has_failed())
+                history.last_op().is_some_and(|op| op.task == Task::Stop && op.has_failed())
             });
             deleted::order(&mut transition, &self.deleted, &active, &stuck);
         }
@@ -64,10 +64,7 @@ impl Basis {
                 && !matches!(op.rc, OcfCode::InvalidArguments | OcfCode::NotInstalled)
         };
         let histories = nodes.flat_map(|(_, state)| &state.resources);
-        histories
-            .filter(|(_, h)| h.ops.get("last_0").is_some_and(is_inconclusive))
-            .map(|(id, _)| base(id))
-            .collect()
+        histories.filter(|(_, h)| h.last_op().is_some_and(is_inconclusive)).map(|(id, _)| base(id)).collect()
     }
 
     fn node(&self, action: &Action) -> Option<&(NodeId, NodeState)> {

@@ -218,7 +218,7 @@ impl Fencer {
             if let Some(node) = cx.id_of(&call.target) {
                 self.confirm_fenced(cx, node, call.incarnation);
             }
-            self.switch_on_again(cx, &call);
+            self.finish_reboot_for_owner(cx, &call);
         }
         for owner in owners {
             if end != End::NotNow {

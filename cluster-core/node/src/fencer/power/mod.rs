@@ -7,8 +7,10 @@
 //! Only [some agents](rhapsody_fencing::power) are asked, and each query has a [permit](crate::permit). A device is trusted
 //! after a *verification*, in which it reported the running member as on. A wrong port would look like a node that is off.
 
+mod peers;
 mod rate;
 mod results;
+mod schedule;
 mod watch;
 
 use super::permits::{Permits, Requester, State};
@@ -17,10 +19,10 @@ use crate::coverage::cover;
 use crate::fencing::agents::{Agent, reports_power};
 use crate::permit::PermitKind;
 use crate::replica::entry::Entry;
-use crate::{FenceRequest, Incarnation, NodeId, Output};
+use crate::{FenceRequest, FenceResult, Incarnation, NodeId, Output};
 use rate::Rate;
 use std::collections::BTreeMap;
-use watch::{Outlet, Watch};
+use watch::Watch;
 
 /// Changes are collected for this long before the watches are assigned again.
 const ASSIGN_DELAY_MS: u64 = 100;
@@ -35,17 +37,31 @@ pub(super) struct PowerCheck {
     /// The agents that report a power state, by name.
     agents: BTreeMap<String, Agent>,
     watches: BTreeMap<NodeId, Watch>,
+    /// When the watches are to be assigned again.
     assign_at: Option<u64>,
-    /// The due time of the next query that waits only for its time.
+    /// The time of the earliest query that is not due yet.
     next_query_at: Option<u64>,
-    /// This and the next two maps are keyed by device.
+    /// The query of each device that has one.
     running: BTreeMap<String, Query>,
+    /// The rate limit of each device.
     rates: BTreeMap<String, Rate>,
+    /// The devices whose permits are kept after a query, and until when; see [`RESERVE_MS`].
     reserved_until: BTreeMap<String, u64>,
-    /// The cancelled query of a reserved device, until its agent has ended.
+    /// The id of each reserved device's cancelled query, until its agent has ended.
     ending: BTreeMap<String, u64>,
-    /// The incarnations that were found off, and until when that is advertised.
-    off: BTreeMap<NodeId, (Incarnation, u64)>,
+    found_off: BTreeMap<NodeId, FoundOff>,
+}
+
+/// An incarnation that its devices have reported as off.
+struct FoundOff {
+    incarnation: Incarnation,
+    advertised_until: u64,
+}
+
+/// A query whose time has come.
+pub(super) struct DueQuery {
+    target: NodeId,
+    device: String,
 }
 
 #[derive(Clone, Copy)]
@@ -59,40 +75,37 @@ struct Query {
 }
 
 impl Fencer {
-    /// Returns true if a query was added.
-    pub(super) fn run_power_check(
-        &mut self,
-        cx: &mut Context,
-        due: Vec<(NodeId, String)>,
-        is_fencing: bool,
-    ) -> bool {
-        let mut is_added = false;
+    /// Follows the running queries, and requests permits for those that are due. Returns true if a query was added.
+    pub(super) fn run_power_check(&mut self, cx: &mut Context, due: Vec<DueQuery>, is_fencing: bool) -> bool {
+        let mut has_added = false;
         if is_fencing || cx.local.is_leaving() {
             self.power.yield_to_fencing(cx);
         } else {
             self.power.follow_permits(cx, &self.permits);
-            for (target, device) in due {
-                let silence = cx.silent_since(target);
-                if self.power.free_device_for_query(cx, silence.is_some(), &device) {
-                    let id = self.next_id(cx.config.incarnation);
-                    let requester =
-                        if silence.is_some() { Requester::Silence } else { Requester::Verification };
-                    self.permits.add(id, requester, &device, PermitKind::Query, TIMEOUT_MS);
-                    self.power.running.insert(device, Query { id, target, silence, began: None });
-                    is_added = true;
-                }
+            for query in due {
+                has_added |= self.add_power_query(cx, query);
             }
         }
-        let PowerCheck { running, reserved_until, .. } = &self.power;
-        self.permits.retain_own(|id, device| {
-            running.get(device).map_or(reserved_until.contains_key(device), |query| query.id == id)
-        });
-        is_added
+        self.permits.release_power_permits(|id, device| self.power.needs_permit(id, device));
+        has_added
+    }
+
+    /// Requests the permit for a query. Returns false if the device is busy.
+    fn add_power_query(&mut self, cx: &mut Context, DueQuery { target, device }: DueQuery) -> bool {
+        let silence = cx.silent_since(target);
+        let requester = if silence.is_some() { Requester::Silence } else { Requester::Verification };
+        if !self.power.free_device_for_query(cx, requester, &device) {
+            return false;
+        }
+        let id = self.next_id(cx.config.incarnation);
+        self.permits.add(id, requester, &device, PermitKind::Query, TIMEOUT_MS);
+        self.power.running.insert(device, Query { id, target, silence, began: None });
+        true
     }
 
     /// The incarnations that were found off, for this node's heartbeats.
     pub fn powered_off(&self) -> BTreeMap<NodeId, Incarnation> {
-        self.power.off.iter().map(|(node, (incarnation, _))| (*node, *incarnation)).collect()
+        self.power.found_off.iter().map(|(node, off)| (*node, off.incarnation)).collect()
     }
 }
 
@@ -112,6 +125,7 @@ impl PowerCheck {
         }
     }
 
+    /// Arranges for the watches to be assigned again shortly.
     pub fn reassign(&mut self, cx: &Reads) {
         if !self.agents.is_empty() {
             self.assign_at.get_or_insert(cx.now.mono_ms + ASSIGN_DELAY_MS);
@@ -128,31 +142,46 @@ impl PowerCheck {
 
     pub fn deadline(&self) -> Option<u64> {
         let timeouts = self.running.values().filter_map(|query| Some(query.began? + TIMEOUT_MS));
-        let ends = self.off.values().map(|(_, until)| until).chain(self.reserved_until.values());
-        timeouts.chain(ends.copied()).chain(self.assign_at).chain(self.next_query_at).min()
+        timeouts
+            .chain(self.found_off.values().map(|off| off.advertised_until))
+            .chain(self.reserved_until.values().copied())
+            .chain(self.assign_at)
+            .chain(self.next_query_at)
+            .min()
     }
 
-    /// Returns the targets and devices to ask now.
-    pub(super) fn tick(&mut self, cx: &mut Context) -> Vec<(NodeId, String)> {
+    /// Handles all timers, and returns the queries that are due.
+    pub(super) fn tick(&mut self, cx: &mut Context) -> Vec<DueQuery> {
         let now = cx.now.mono_ms;
-        self.off.retain(|node, (_, until)| now < *until && !cx.is_responsive(*node));
-        while let Some(&Query { id, .. }) =
-            self.running.values().find(|query| query.began.is_some_and(|at| now >= at + TIMEOUT_MS))
-        {
+        self.found_off.retain(|node, off| now < off.advertised_until && !cx.is_responsive(*node));
+        while let Some(id) = self.timed_out_query(now) {
             cx.output(Output::Cancel(id));
-            self.handle_result(cx, id, &crate::FenceResult::Timeout);
+            self.handle_result(cx, id, &FenceResult::Timeout);
         }
         self.reserved_until.retain(|_, until| now < *until);
         self.ending.retain(|device, _| self.reserved_until.contains_key(device));
-        self.assign(cx);
-        self.due(cx)
+        self.assign_if_due(cx);
+        let schedule = self.schedule(cx);
+        self.next_query_at = schedule.next_at;
+        schedule.due
+    }
+
+    fn timed_out_query(&self, now: u64) -> Option<u64> {
+        let has_timed_out = |query: &&Query| query.began.is_some_and(|at| now >= at + TIMEOUT_MS);
+        self.running.values().find(has_timed_out).map(|query| query.id)
+    }
+
+    /// Whether this permit belongs to the device's current query, or the device is reserved and has no query.
+    fn needs_permit(&self, id: u64, device: &str) -> bool {
+        self.running.get(device).map_or(self.reserved_until.contains_key(device), |query| query.id == id)
     }
 
     /// Starts the queries whose permits were granted, and cancels those that are denied or outdated.
     fn follow_permits(&mut self, cx: &mut Context, permits: &Permits) {
         for (device, query) in self.running.clone() {
             let is_outdated = query.silence != cx.silent_since(query.target);
-            // The target is back, and its monitor of the device does not know of this query.
+            // An outdated query may finish once it has begun, unless it bypasses the queue of a target that is back: the
+            // target's monitor of the device would overlap it.
             let must_end =
                 is_outdated && (query.began.is_none() || permits.bypasses(cx, query.id, query.target));
             match permits.state(query.id) {
@@ -166,15 +195,16 @@ impl PowerCheck {
         }
     }
 
-    /// Assigns the watches again if that is due. They outlast a view, because the next view may wait for a second dead
-    /// member.
-    fn assign(&mut self, cx: &mut Context) {
-        let Some(view) = self.assign_at.take_if(|at| cx.now.mono_ms >= *at).and_then(|_| cx.view()) else {
+    /// Assigns the watches again, and cancels the queries whose target or device has changed. Between two views the
+    /// watches stay as they are, because the next view may wait for a second dead member.
+    fn assign_if_due(&mut self, cx: &mut Context) {
+        if self.assign_at.take_if(|at| cx.now.mono_ms >= *at).is_none() {
             return;
-        };
-        let old = std::mem::replace(&mut self.watches, watch::assign(cx, view, &self.agents));
+        }
+        let Some(view) = cx.view() else { return };
+        let old_watches = std::mem::replace(&mut self.watches, watch::assign(cx, view, &self.agents));
         for (device, query) in self.running.clone() {
-            let [before, after] = [&old, &self.watches].map(|watches| {
+            let [before, after] = [&old_watches, &self.watches].map(|watches| {
                 let watch = watches.get(&query.target)?;
                 Some((watch.incarnation, &watch.outlets.get(&device)?.device))
             });
@@ -182,46 +212,15 @@ impl PowerCheck {
                 self.cancel(cx, &device);
             }
         }
-        for (target, old) in old {
-            self.watches.entry(target).and_modify(|watch| watch.inherit(old));
+        for (target, old_watch) in old_watches {
+            self.watches.entry(target).and_modify(|watch| watch.inherit(old_watch));
         }
     }
 
-    /// Returns the targets and devices to query now, and sets `next_query_at` to the time of the next query.
-    /// Verifications wait while any member is silent.
-    fn due(&mut self, cx: &Reads) -> Vec<(NodeId, String)> {
-        let (mut due, mut next_query_at) = (Vec::new(), None::<u64>);
-        let rate =
-            |outlet: &Outlet, next: fn(&Rate) -> u64| self.rates.get(&outlet.device.id).map_or(0, next);
-        let may_verify = cx.net().silent.is_empty() && cx.view().is_some() && self.assign_at.is_none();
-        for (target, watch) in &self.watches {
-            let mut add = |outlet: &Outlet, at: u64| {
-                if at <= cx.now.mono_ms {
-                    due.push((*target, outlet.device.id.clone()));
-                } else {
-                    next_query_at = Some(next_query_at.map_or(at, |earliest| earliest.min(at)));
-                }
-            };
-            let is_unexpected =
-                |_: &u64| cx.is_expected(*target, watch.incarnation) && cx.could_fence_silent_peers();
-            if let Some(silence) = cx.silent_since(*target).filter(is_unexpected) {
-                for outlet in watch.unqueried(silence) {
-                    cover!(PowerQueriesLimited, rate(outlet, Rate::next_query) > cx.now.mono_ms);
-                    add(outlet, rate(outlet, Rate::next_query));
-                }
-            } else if may_verify && cx.is_responsive(*target) {
-                watch.verifiable().for_each(|outlet| {
-                    add(outlet, outlet.verify_at.max(rate(outlet, Rate::next_verification)))
-                });
-            }
-        }
-        self.next_query_at = next_query_at;
-        due
-    }
-
-    /// Returns whether this node can query the device. An urgent query, about a silent node, cancels one that nothing
-    /// waits for.
-    fn free_device_for_query(&mut self, cx: &mut Context, is_urgent: bool, device: &str) -> bool {
+    /// Returns whether this node can query the device. A query about a silent node is urgent: it ignores a reservation,
+    /// and cancels a running query unless that is about a current silence too.
+    fn free_device_for_query(&mut self, cx: &mut Context, requester: Requester, device: &str) -> bool {
+        let is_urgent = requester == Requester::Silence;
         let is_needed =
             |query: &Query| query.silence.is_some() && query.silence == cx.silent_since(query.target);
         if is_urgent && !self.running.get(device).is_some_and(is_needed) {
@@ -233,15 +232,15 @@ impl PowerCheck {
     fn start_query(&mut self, cx: &mut Context, device: String, query: Query) {
         let (now, Query { id, target, silence, .. }) = (cx.now.mono_ms, query);
         let outlet = &self.watches[&target].outlets[&device];
-        let (action, name) =
+        let (action, target_name) =
             if outlet.needs_list { ("list", None) } else { ("status", Some(cx.name(target))) };
         cx.output(Output::Fence(Box::new(FenceRequest {
             id,
             device: device.clone(),
             agent: outlet.device.agent.clone(),
             action: action.to_owned(),
-            params: outlet.device.call(action, name.as_deref(), &self.agents[&outlet.device.agent]),
-            target: name,
+            params: outlet.device.call(action, target_name.as_deref(), &self.agents[&outlet.device.agent]),
+            target: target_name,
             timeout_ms: outlet.device.timeout_ms(action, TIMEOUT_MS).min(TIMEOUT_MS),
             exec_before_ms: 0,
         })));
@@ -251,6 +250,7 @@ impl PowerCheck {
         self.running.insert(device, Query { began: Some(now), ..query });
     }
 
+    /// Drops the device's query. If its agent is running, that is killed, and the device stays reserved meanwhile.
     fn cancel(&mut self, cx: &mut Context, device: &str) {
         if let Some(query) = self.running.remove(device).filter(|query| query.began.is_some()) {
             cx.output(Output::Cancel(query.id));
@@ -262,47 +262,5 @@ impl PowerCheck {
     /// Whether the agent of a cancelled query may still be running.
     pub fn is_ending(&self, device: &str) -> bool {
         self.ending.contains_key(device)
-    }
-}
-
-impl Reads<'_> {
-    /// If the power check has ended the wait for this node, the time at which it would otherwise end.
-    pub(crate) fn full_wait_until(&self, node: NodeId) -> Option<u64> {
-        let last_heard =
-            self.net().last_heard.get(&node).filter(|_| self.net().powered_off.contains_key(&node));
-        last_heard.map(|at| at + self.lost_after_ms()).filter(|until| self.now.mono_ms < *until)
-    }
-
-    pub(super) fn was_just_found_off(&self, node: NodeId) -> bool {
-        self.full_wait_until(node).is_some()
-    }
-
-    fn silent_since(&self, node: NodeId) -> Option<u64> {
-        self.net().silent.get(&node).copied()
-    }
-
-    pub(super) fn is_responsive(&self, node: NodeId) -> bool {
-        let is_connected = self.net().rows.get(&self.me()).is_some_and(|own| own.hears.contains(&node));
-        self.silent_since(node).is_none() && (is_connected || self.has_stand_in(node))
-    }
-
-    fn has_stand_in(&self, node: NodeId) -> bool {
-        self.net().rows.get(&node).is_some_and(|row| row.beacon.is_of_stand_in() && !row.beacon.broken)
-    }
-
-    /// Silence is normal after a shutdown or a fencing, and from a detached node without a stand-in.
-    fn is_expected(&self, node: NodeId, incarnation: Incarnation) -> bool {
-        self.state_of(node).is_some_and(|s| {
-            let sends_heartbeats = if s.detached { self.has_stand_in(node) } else { s.member };
-            s.incarnation == incarnation && s.expected && !s.fenced && sends_heartbeats
-        })
-    }
-
-    /// Whether the responsive members could fence the silent ones. A node that is cut off itself leaves the devices to
-    /// the others.
-    fn could_fence_silent_peers(&self) -> bool {
-        let members = self.last_view().into_iter().flat_map(|view| view.members.keys().copied());
-        let responsive = members.filter(|node| *node == self.me() || self.is_responsive(*node)).collect();
-        self.ignores_quorum() || self.would_have_quorum(&responsive)
     }
 }

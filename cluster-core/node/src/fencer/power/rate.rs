@@ -11,6 +11,7 @@ const PAUSE_MS: u64 = 250;
 pub(super) struct Rate {
     /// When the bucket is full again.
     full_at: u64,
+    /// The earliest time for a verification, which takes no token.
     verify_from: u64,
 }
 
@@ -29,7 +30,8 @@ impl Rate {
         self.full_at = self.full_at.max(now) + PERIOD_MS;
     }
 
-    /// Finding a node off is free: it happens once for each node, and a whole rack may have lost power.
+    /// Returns one token. Finding a node off is free: it happens once for each node, and a whole rack may have lost
+    /// power.
     pub fn refund(&mut self) {
         self.full_at = self.full_at.saturating_sub(PERIOD_MS);
     }
@@ -49,17 +51,36 @@ impl Rate {
 mod tests {
     use super::*;
 
+    const START: u64 = 1000;
+
+    /// Sends this many queries, each as early as allowed, and returns their times.
+    fn send_queries(rate: &mut Rate, count: usize) -> Vec<u64> {
+        let mut times = Vec::new();
+        for _ in 0..count {
+            let at = rate.next_query().max(START);
+            rate.charge(at);
+            times.push(at);
+        }
+        times
+    }
+
     #[test]
     fn a_burst_is_followed_by_one_query_in_each_period() {
+        assert_eq!(send_queries(&mut Rate::default(), 5), [START, START, START, 21_000, 41_000]);
+    }
+
+    #[test]
+    fn a_refund_makes_the_last_query_free() {
         let mut rate = Rate::default();
-        let times = [(); 5].map(|()| {
-            let at = rate.next_query().max(1000);
-            rate.charge(at);
-            at
-        });
-        assert_eq!(times, [1000, 1000, 1000, 21_000, 41_000]);
+        send_queries(&mut rate, 5);
         rate.refund();
         assert_eq!(rate.next_query(), 41_000);
+    }
+
+    #[test]
+    fn an_error_pauses_all_queries_for_one_period() {
+        let mut rate = Rate::default();
+        send_queries(&mut rate, 5);
         rate.on_error(500_000);
         assert_eq!((rate.next_query(), rate.next_verification()), (520_000, 520_000));
     }

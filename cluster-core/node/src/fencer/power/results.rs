@@ -1,6 +1,7 @@
 //! Evaluates the result of a power query: it verifies the device, or shows that a member is off.
 
-use super::{PowerCheck, Query, RESERVE_MS};
+use super::watch::{Outlet, Report};
+use super::{FoundOff, PowerCheck, Query, RESERVE_MS};
 use crate::FenceResult;
 use crate::coverage::cover;
 use crate::fencer::Context;
@@ -11,6 +12,8 @@ use rhapsody_protocol::EventData;
 const VERIFY_MS: u64 = 600_000;
 /// The delay after a verification without a result. It doubles up to [`VERIFY_MS`].
 const RETRY_MS: u64 = 30_000;
+/// Keeps the doubling from overflowing; [`VERIFY_MS`] is reached earlier.
+const RETRY_DOUBLINGS_MAX: u32 = 8;
 /// The exit code with which `status` reports that the machine is off.
 const RC_POWERED_OFF: i32 = 2;
 
@@ -22,7 +25,7 @@ enum Power {
 }
 
 impl PowerCheck {
-    /// Ignores results of other calls, and of cancelled queries.
+    /// Handles the result of a fence agent. Results of other calls, and of cancelled queries, are ignored.
     pub fn handle_result(&mut self, cx: &mut Context, id: u64, result: &FenceResult) {
         self.ending.retain(|_, cancelled| *cancelled != id);
         let Some((device, &query)) = self.running.iter().find(|(_, query)| query.id == id) else { return };
@@ -40,16 +43,18 @@ impl PowerCheck {
         } else {
             rate.on_response(now);
         }
-        match (result, query.silence.filter(|since| cx.silent_since(query.target) == Some(*since))) {
-            (FenceResult::Ok { stdout }, _) if is_list => self.on_list(cx, &device, stdout),
-            (_, Some(silence)) => {
-                self.on_silent_member(cx, &device, query, silence, power);
-                self.reserved_until.insert(device.clone(), now + RESERVE_MS);
-            }
-            _ => self.on_running_member(cx, &device, query, power),
+        let lasting_silence = query.silence.filter(|since| cx.silent_since(query.target) == Some(*since));
+        if is_list && let FenceResult::Ok { stdout } = result {
+            self.on_list(cx, &device, stdout);
+        } else if let Some(silence) = lasting_silence {
+            self.on_silent_member(cx, &device, query, silence, power);
+            self.reserved_until.insert(device, now + RESERVE_MS);
+        } else {
+            self.on_running_member(cx, &device, query, power);
         }
     }
 
+    /// Handles the output of `list`, which shows for all watched nodes whether the device covers them.
     fn on_list(&mut self, cx: &Context, device: &str, stdout: &str) {
         let ports = parse_list(stdout);
         for (target, watch) in &mut self.watches {
@@ -59,7 +64,8 @@ impl PowerCheck {
             if ports.contains(&outlet.device.port(&cx.name(*target)).to_ascii_lowercase()) {
                 outlet.needs_list = false;
             } else {
-                (outlet.trusted, outlet.verify_at) = (Some(false), cx.now.mono_ms + VERIFY_MS);
+                outlet.trusted = Some(false);
+                outlet.verify_at = cx.now.mono_ms + VERIFY_MS;
             }
         }
     }
@@ -68,17 +74,10 @@ impl PowerCheck {
     fn on_running_member(&mut self, cx: &mut Context, device: &str, query: Query, power: Power) {
         let outlet = self.watches.get_mut(&query.target).and_then(|watch| watch.outlets.get_mut(device));
         let Some(outlet) = outlet.filter(|_| cx.is_responsive(query.target)) else { return };
-        let (now, node, before) = (cx.now.mono_ms, cx.name(query.target), outlet.trusted);
-        if power == Power::Unknown {
-            outlet.trusted.get_or_insert(false);
-            outlet.verify_at = now + (RETRY_MS << outlet.errors.min(8)).min(VERIFY_MS);
-            outlet.errors += 1;
-        } else {
-            (outlet.trusted, outlet.verify_at, outlet.errors) =
-                (Some(power == Power::On), now + VERIFY_MS, 0);
-        }
+        let (node, was_trusted) = (cx.name(query.target), outlet.trusted);
+        outlet.record_verification(power, cx.now.mono_ms);
         cover!(WrongPowerStateDistrusted, power == Power::Off);
-        if outlet.trusted != before {
+        if outlet.trusted != was_trusted {
             let verdict = if power == Power::On { "is" } else { "is not" };
             let text = format!("{}, and {verdict} used for its power check", power.describe(device, &node));
             let data = EventData::PowerDevice {
@@ -91,13 +90,13 @@ impl PowerCheck {
         }
     }
 
+    /// Records the result for a node that is still silent. Once a whole level has reported `off`, that is advertised.
     fn on_silent_member(&mut self, cx: &mut Context, device: &str, query: Query, silence: u64, power: Power) {
         let Some(watch) = self.watches.get_mut(&query.target) else { return };
         let (now, node) = (cx.now.mono_ms, cx.name(query.target));
-        watch
-            .outlets
-            .entry(device.to_owned())
-            .and_modify(|outlet| outlet.last_result = Some((silence, power == Power::Off)));
+        if let Some(outlet) = watch.outlets.get_mut(device) {
+            outlet.last_report = Some(Report { silence, is_off: power == Power::Off });
+        }
         let data = EventData::PowerCheck {
             node: node.clone(),
             device: device.to_owned(),
@@ -110,12 +109,30 @@ impl PowerCheck {
             return;
         }
         cover!(PowerOffEndsWait);
-        // A stand-in has an incarnation of its own. After the full wait, every node has lost it anyway.
+        // A stand-in has an incarnation of its own.
         let stand_in = cx.net().rows.get(&query.target).filter(|row| row.beacon.is_of_stand_in());
         let incarnation = stand_in.map_or(watch.incarnation, |row| row.beacon.incarnation);
-        self.off.insert(query.target, (incarnation, now + cx.lost_after_ms()));
+        // After the full wait, every node has lost the target anyway.
+        let advertised_until = now + cx.lost_after_ms();
+        self.found_off.insert(query.target, FoundOff { incarnation, advertised_until });
         for device in watch.level() {
             self.rates.entry(device.clone()).or_default().refund();
+        }
+    }
+}
+
+impl Outlet {
+    /// Records what the device has reported about a running member, and sets the time of the next verification. An error
+    /// does not withdraw the trust from an earlier verification.
+    fn record_verification(&mut self, power: Power, now: u64) {
+        if power == Power::Unknown {
+            self.trusted.get_or_insert(false);
+            self.verify_at = now + (RETRY_MS << self.errors.min(RETRY_DOUBLINGS_MAX)).min(VERIFY_MS);
+            self.errors += 1;
+        } else {
+            self.trusted = Some(power == Power::On);
+            self.verify_at = now + VERIFY_MS;
+            self.errors = 0;
         }
     }
 }

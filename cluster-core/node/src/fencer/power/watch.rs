@@ -12,13 +12,14 @@ use rhapsody_fencing::power;
 use std::collections::BTreeMap;
 
 /// The first protocol version with the power check. Older members send too few heartbeats, and would ignore the result.
-const VERSION: u16 = 3;
+const POWER_CHECK_VERSION: u16 = 3;
 
 /// A member or a detached node whose power this node checks.
 pub(super) struct Watch {
     pub incarnation: Incarnation,
     /// Its fencing levels that consist of power devices, by the devices' ids.
     levels: Vec<Vec<String>>,
+    /// The devices of those levels, by id.
     pub outlets: BTreeMap<String, Outlet>,
 }
 
@@ -29,11 +30,30 @@ pub(super) struct Outlet {
     pub needs_list: bool,
     /// Whether it reported the running member as on; `None` before the first verification.
     pub trusted: Option<bool>,
+    /// When the next verification is due.
     pub verify_at: u64,
     /// The number of consecutive verifications without a result.
     pub errors: u32,
-    /// The start of the last silence that it was asked about, and whether it reported `off`.
-    pub last_result: Option<(u64, bool)>,
+    pub last_report: Option<Report>,
+}
+
+/// A device's response about a silent member.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Report {
+    /// The start of the silence that the query was about.
+    pub silence: u64,
+    pub is_off: bool,
+}
+
+impl Outlet {
+    fn has_reported_off(&self, silence: u64) -> bool {
+        self.last_report == Some(Report { silence, is_off: true })
+    }
+
+    /// Whether the device is trusted, and has reported nothing but `off` about this silence.
+    fn may_confirm_off(&self, silence: u64) -> bool {
+        self.trusted == Some(true) && self.last_report != Some(Report { silence, is_off: false })
+    }
 }
 
 impl Watch {
@@ -42,6 +62,7 @@ impl Watch {
         self.levels.get(self.failed_levels()).map_or(&[], Vec::as_slice)
     }
 
+    /// The number of leading levels that have a device which failed its verification.
     fn failed_levels(&self) -> usize {
         let has_failed = |id: &String| self.outlets[id].trusted == Some(false);
         self.levels.iter().take_while(|level| level.iter().any(has_failed)).count()
@@ -50,14 +71,14 @@ impl Watch {
     /// The devices that have yet to be asked about this silence. Any result but `off` ends the check.
     pub fn unqueried(&self, silence: u64) -> impl Iterator<Item = &Outlet> {
         let level = self.level().iter().map(|id| &self.outlets[id]);
-        let is_open =
-            level.clone().all(|o| o.trusted == Some(true) && o.last_result != Some((silence, false)));
-        level.filter(move |outlet| is_open && outlet.last_result != Some((silence, true)))
+        let is_open = level.clone().all(|outlet| outlet.may_confirm_off(silence));
+        level.filter(move |outlet| is_open && !outlet.has_reported_off(silence))
     }
 
+    /// Whether all devices of the level have reported `off` about this silence.
     pub fn is_off(&self, silence: u64) -> bool {
         let level = self.level();
-        !level.is_empty() && level.iter().all(|id| self.outlets[id].last_result == Some((silence, true)))
+        !level.is_empty() && level.iter().all(|id| self.outlets[id].has_reported_off(silence))
     }
 
     /// The devices to verify. Later levels are not queried while an earlier one works.
@@ -67,7 +88,10 @@ impl Watch {
 
     /// Keeps what unchanged devices have reported about the same incarnation.
     pub fn inherit(&mut self, old: Watch) {
-        for (id, outlet) in old.outlets.into_iter().filter(|_| old.incarnation == self.incarnation) {
+        if old.incarnation != self.incarnation {
+            return;
+        }
+        for (id, outlet) in old.outlets {
             if let Some(new) = self.outlets.get_mut(&id).filter(|new| new.device == outlet.device) {
                 *new = outlet;
             }
@@ -78,61 +102,81 @@ impl Watch {
 /// This node's watches. All members derive the same assignment: a target goes to the member that would be asked first to
 /// fence it. `agents` are those that report a power state.
 pub(super) fn assign(cx: &Reads, view: &View, agents: &BTreeMap<String, Agent>) -> BTreeMap<NodeId, Watch> {
-    if view.version < VERSION || !power::is_enabled(cx.cib(), cx.wall_s()) {
+    if view.version < POWER_CHECK_VERSION || !power::is_enabled(cx.cib(), cx.wall_s()) {
         return BTreeMap::new();
     }
     let detached = cx.status().nodes.iter().filter(|(_, state)| state.detached && !state.member);
     let mut nodes = view.members.clone();
     nodes.extend(detached.map(|(id, state)| (*id, state.incarnation)));
-    let devices = cx.own_devices();
-    let members = || view.members.keys().copied();
-    let is_banned =
-        |device: &Device, node| bans::is_banned(cx.cib(), &device.id, &cx.name(node), cx.wall_s());
-    let watch = |target: NodeId| {
+    let assignment = Assignment { view, agents, nodes, devices: cx.own_devices() };
+    let peers = assignment.nodes.keys().copied().filter(|node| *node != cx.me());
+    peers.filter_map(|target| Some((target, assignment.watch(cx, target)?))).collect()
+}
+
+/// The input of [`assign`] that is the same for all targets.
+struct Assignment<'a> {
+    view: &'a View,
+    agents: &'a BTreeMap<String, Agent>,
+    /// The members and the detached nodes.
+    nodes: BTreeMap<NodeId, Incarnation>,
+    devices: Vec<Device>,
+}
+
+impl Assignment<'_> {
+    /// The watch of this target; `None` if it has no level of power devices, or goes to another member.
+    fn watch(&self, cx: &Reads, target: NodeId) -> Option<Watch> {
         let name = cx.name(target);
-        let is_usable = |device: &&Device| {
-            agents.contains_key(&device.agent)
-                && !device.excludes(&name)
-                && power::may_ask(cx.cib(), device, cx.wall_s())
-                && nodes.keys().any(|node| cx.device_runs_on(&device.id, *node))
-        };
-        let usable_devices = |level: Level| -> Option<Vec<&Device>> {
-            level
-                .iter()
-                .map(|member| devices.iter().find(|d| d.id == member.device).filter(is_usable))
-                .collect()
-        };
-        let mut levels: Vec<_> = levels(cx.cib(), &devices, &name, FenceAction::Off)
-            .into_iter()
-            .filter_map(usable_devices)
+        let mut power_levels: Vec<Vec<&Device>> = levels(cx.cib(), &self.devices, &name, FenceAction::Off)
+            .iter()
+            .filter_map(|level| self.power_devices(cx, level, &name))
             .collect();
-        let first = *levels.first()?.first()?;
-        let others = || members().filter(|node| *node != target);
-        let running_on = others().find(|node| cx.device_runs_on(&first.id, *node));
-        running_on
-            .or_else(|| others().find(|node| !is_banned(first, *node)))
-            .filter(|node| *node == cx.me())?;
-        levels.retain(|level| !level.iter().any(|device| is_banned(device, cx.me())));
-        let outlet = |device: &Device| Outlet {
+        let first_device = *power_levels.first()?.first()?;
+        if self.watcher(cx, target, first_device) != Some(cx.me()) {
+            return None;
+        }
+        power_levels.retain(|level| !level.iter().any(|device| is_banned(cx, device, cx.me())));
+        let devices = power_levels.iter().flatten();
+        let outlets = devices.map(|device| (device.id.clone(), self.new_outlet(device, &name))).collect();
+        let levels =
+            power_levels.iter().map(|level| level.iter().map(|device| device.id.clone()).collect()).collect();
+        Some(Watch { incarnation: self.nodes[&target], levels, outlets })
+    }
+
+    /// The devices of a level, if all of them can be asked for the target's power state.
+    fn power_devices(&self, cx: &Reads, level: &Level, target: &str) -> Option<Vec<&Device>> {
+        let find_device = |id: &str| self.devices.iter().find(|device| device.id == id);
+        level
+            .iter()
+            .map(|member| find_device(&member.device).filter(|device| self.may_query(cx, device, target)))
+            .collect()
+    }
+
+    fn may_query(&self, cx: &Reads, device: &Device, target: &str) -> bool {
+        self.agents.contains_key(&device.agent)
+            && !device.excludes(target)
+            && power::may_ask(cx.cib(), device, cx.wall_s())
+            && self.nodes.keys().any(|node| cx.device_runs_on(&device.id, *node))
+    }
+
+    /// The member that checks the target: one on which the device is started, or else the first that may use it.
+    fn watcher(&self, cx: &Reads, target: NodeId, device: &Device) -> Option<NodeId> {
+        let others = || self.view.members.keys().copied().filter(move |node| *node != target);
+        let started_on = others().find(|node| cx.device_runs_on(&device.id, *node));
+        started_on.or_else(|| others().find(|node| !is_banned(cx, device, *node)))
+    }
+
+    fn new_outlet(&self, device: &Device, target: &str) -> Outlet {
+        Outlet {
             device: device.clone(),
-            needs_list: device.check(&name, &agents[&device.agent]) == Check::List,
+            needs_list: device.check(target, &self.agents[&device.agent]) == Check::List,
             trusted: None,
             verify_at: 0,
             errors: 0,
-            last_result: None,
-        };
-        Some(Watch {
-            incarnation: nodes[&target],
-            outlets: levels.iter().flatten().map(|device| (device.id.clone(), outlet(device))).collect(),
-            levels: levels
-                .iter()
-                .map(|level| level.iter().map(|device| device.id.clone()).collect())
-                .collect(),
-        })
-    };
-    nodes
-        .keys()
-        .filter(|node| **node != cx.me())
-        .filter_map(|target| Some((*target, watch(*target)?)))
-        .collect()
+            last_report: None,
+        }
+    }
+}
+
+fn is_banned(cx: &Reads, device: &Device, node: NodeId) -> bool {
+    bans::is_banned(cx.cib(), &device.id, &cx.name(node), cx.wall_s())
 }
