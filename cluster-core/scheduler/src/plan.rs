@@ -27,12 +27,14 @@ pub struct Plan {
     pub steps: Steps,
     /// The waits among all candidate steps, including those that do not run.
     pub waits: Vec<Precedence>,
+    /// Which steps are required, and which are blocked.
     pub resolution: Resolution,
     /// The steps that run, and their order.
     pub graph: Graph,
     pub issues: Vec<Issue>,
 }
 
+/// Decides which actions lead from the observed state to the placement, and in which order.
 pub fn plan(ctx: PlanContext) -> Plan {
     let (orders, mut issues) = precedence::read_orders(ctx.input, ctx.cluster);
     let steps = steps::derive(ctx, &orders);
@@ -48,15 +50,22 @@ impl<'a> PlanContext<'a> {
         PlanContext { input, cluster, config: &cluster.config, observed: &cluster.observed, facts, placement }
     }
 
-    /// The node on which a primitive is active. For a group, that of its first active member.
+    /// The node on which a primitive is active; during a live migration, its source. For a group, the node of its
+    /// first active member.
     pub fn current(self, rsc: ResourceIdx) -> Option<NodeIdx> {
         let state = &self.observed[rsc];
-        let healthy_copy = || state.active.iter().copied().find(|&node| self.is_up(node));
-        let source =
-            state.migration.map(|migration| migration.source).filter(|node| state.active.contains(node));
+        if let Some(migration) = state.migration
+            && state.active.contains(&migration.source)
+        {
+            return Some(migration.source);
+        }
         // A primitive that needs no fencing prefers its copy on a healthy node to one on a lost node.
-        let preferred_copy = || if self.config[rsc].needs_fencing() { None } else { healthy_copy() };
-        source.or_else(preferred_copy).or(state.active.first().copied())
+        if !self.config[rsc].needs_fencing()
+            && let Some(&node) = state.active.iter().find(|&&node| self.is_up(node))
+        {
+            return Some(node);
+        }
+        state.active.first().copied()
     }
 
     /// The node on which a primitive is placed. For a group, that of its first placed member.
@@ -71,12 +80,13 @@ impl<'a> PlanContext<'a> {
         !self.observed[rsc].active.is_empty()
     }
 
-    /// Online, and not about to be fenced.
+    /// Whether the node is online and not unclean.
     pub fn is_up(self, node: NodeIdx) -> bool {
         self.observed[node].online && !self.is_unclean(node)
     }
 
-    /// A remote node that has not been seen yet does not count as unclean if its connection is placed.
+    /// Whether the node has to be fenced. A remote node that has not been seen yet is spared if its connection is
+    /// placed.
     pub fn is_unclean(self, node: NodeIdx) -> bool {
         let can_connect =
             || self.config[node].connection.is_some_and(|primitive| self.target(primitive).is_some());
@@ -91,12 +101,15 @@ impl<'a> PlanContext<'a> {
     /// Whether the primitive may start without quorum and without fencing.
     pub fn starts_unconditionally(self, primitive: ResourceIdx) -> bool {
         let resource = &self.config[primitive];
-        let ignores_quorum =
-            self.config.settings.no_quorum == NoQuorum::Ignore && resource.meta("requires").is_none();
-        let is_plain = !resource.is_fence_device() && resource.connects.is_none();
-        !resource.needs_quorum() || (ignores_quorum && is_plain && !resource.needs_fencing())
+        // `no-quorum-policy=ignore` lifts only a default `requires`, and not that of a fence device or a connection.
+        let ignores_quorum = self.config.settings.no_quorum == NoQuorum::Ignore
+            && resource.meta("requires").is_none()
+            && !resource.is_fence_device()
+            && resource.connects.is_none();
+        !resource.needs_quorum() || (ignores_quorum && !resource.needs_fencing())
     }
 
+    /// The attributes of the node, for evaluating rules.
     pub fn attributes(self, node: Option<NodeIdx>) -> Option<&'a Values> {
         node.map(|node| &self.observed[node].attributes)
     }
@@ -107,12 +120,11 @@ impl<'a> PlanContext<'a> {
             return true;
         }
         let resource = &self.config[primitive];
-        let clone = self.config.clone_of(primitive).filter(|_| !resource.unique);
-        clone.is_some_and(|(clone, _)| {
-            let mut primitives = self.config.primitives_of(clone);
-            primitives.any(|other| {
-                self.config[other].name == resource.name && self.observed[other].is_known_on(node)
-            })
-        })
+        let Some((clone, _)) = self.config.clone_of(primitive).filter(|_| !resource.unique) else {
+            return false;
+        };
+        self.config
+            .primitives_of(clone)
+            .any(|other| self.config[other].name == resource.name && self.observed[other].is_known_on(node))
     }
 }

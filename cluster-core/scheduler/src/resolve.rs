@@ -4,62 +4,99 @@
 //! does that one". One worklist therefore reaches the same result in any order, in linear time, and
 //! also when constraints form a cycle.
 
-use crate::precedence::{Cause, Fact, Precedences};
+use crate::adjacency::Adjacency;
+use crate::precedence::{Cause, Fact, Implication, Precedences};
 use crate::steps::{Need, StepIdx, Steps};
 use std::collections::VecDeque;
 
-/// The facts that hold for each step, with the cause of each.
+/// A step can be required, and it can be blocked.
+const FACTS_PER_STEP: usize = 2;
+
+/// The facts that hold for each step, with the cause of each. Both tables are indexed by [`slot`].
 pub struct Resolution {
-    /// Indexed by [`slot`].
     holds: Vec<bool>,
     causes: Vec<Option<Cause>>,
 }
 
+/// Derives all facts that follow from the needs and obstacles of the steps.
 pub fn resolve(steps: &Steps, precedences: &Precedences) -> Resolution {
-    let slots = 2 * steps.count();
     let implications = &precedences.implications;
-    let premises = implications.iter().enumerate().flat_map(|(number, implication)| {
-        precedences.premises(implication).iter().map(move |&premise| (slot(premise), number as u32))
-    });
-    let watchers = Adjacency::new(slots, premises);
+    let by_premise = implications_by_premise(steps, precedences);
     let mut missing_premises: Vec<u32> = implications.iter().map(|implication| implication.needed).collect();
 
-    let mut worklist = VecDeque::new();
-    for (at, step) in steps.iter() {
-        worklist.extend(step.need.is_required().then_some(Fact::Required(at)));
-        worklist.extend(step.obstacle.map(|_| Fact::Blocked(at)));
+    let mut resolver = Resolver::with_initial_facts(steps);
+    for unconditional in implications.iter().filter(|implication| implication.needed == 0) {
+        resolver.conclude(unconditional);
     }
-    let mut is_initial = vec![false; slots];
-    worklist.iter().for_each(|&fact| is_initial[slot(fact)] = true);
-    let (mut holds, mut causes) = (is_initial.clone(), vec![None; slots]);
-    let mut triggered: Vec<usize> =
-        (0..missing_premises.len()).filter(|&number| missing_premises[number] == 0).collect();
-    loop {
-        for implication in triggered.drain(..).map(|number| &implications[number]) {
-            let at = slot(implication.conclusion);
-            let is_overriding = matches!(implication.cause, Some(Cause::Colocation { prevails: true, .. }));
-            if !is_initial[at] && (causes[at].is_none() || is_overriding) {
-                causes[at] = implication.cause;
+    while let Some(fact) = resolver.worklist.pop_front() {
+        for &position in by_premise.get(slot(fact)) {
+            let missing = &mut missing_premises[position as usize];
+            if *missing == 1 {
+                resolver.conclude(&implications[position as usize]);
             }
-            if !std::mem::replace(&mut holds[at], true) {
-                worklist.push_back(implication.conclusion);
-            }
+            *missing = missing.saturating_sub(1);
         }
-        let Some(fact) = worklist.pop_front() else { return Resolution { holds, causes } };
-        for number in watchers.of(slot(fact)).iter().map(|&number| number as usize) {
-            if missing_premises[number] == 1 {
-                triggered.push(number);
-            }
-            missing_premises[number] = missing_premises[number].saturating_sub(1);
-        }
+    }
+    resolver.resolution
+}
+
+/// For each [`slot`], the positions of the implications that have its fact as a premise.
+fn implications_by_premise(steps: &Steps, precedences: &Precedences) -> Adjacency<u32> {
+    let pairs = precedences.implications.iter().enumerate().flat_map(|(position, implication)| {
+        precedences.premises(implication).iter().map(move |&premise| (slot(premise), position as u32))
+    });
+    Adjacency::new(FACTS_PER_STEP * steps.count(), pairs)
+}
+
+/// The index of a fact in the tables.
+fn slot(fact: Fact) -> usize {
+    match fact {
+        Fact::Required(step) => FACTS_PER_STEP * step.index(),
+        Fact::Blocked(step) => FACTS_PER_STEP * step.index() + 1,
     }
 }
 
-/// The index of a fact in the tables: each step has two consecutive entries.
-fn slot(fact: Fact) -> usize {
-    match fact {
-        Fact::Required(step) => 2 * step.index(),
-        Fact::Blocked(step) => 2 * step.index() + 1,
+/// A resolution in progress.
+struct Resolver {
+    resolution: Resolution,
+    /// For each [`slot`], whether its fact holds without any implication. Such a fact gets no cause.
+    is_initial: Vec<bool>,
+    /// The facts whose consequences have not been drawn yet.
+    worklist: VecDeque<Fact>,
+}
+
+impl Resolver {
+    fn with_initial_facts(steps: &Steps) -> Resolver {
+        let mut worklist = VecDeque::new();
+        for (index, step) in steps.iter() {
+            if step.need.is_required() {
+                worklist.push_back(Fact::Required(index));
+            }
+            if step.obstacle.is_some() {
+                worklist.push_back(Fact::Blocked(index));
+            }
+        }
+        let mut is_initial = vec![false; FACTS_PER_STEP * steps.count()];
+        for &fact in &worklist {
+            is_initial[slot(fact)] = true;
+        }
+        let resolution = Resolution { holds: is_initial.clone(), causes: vec![None; is_initial.len()] };
+        Resolver { resolution, is_initial, worklist }
+    }
+
+    /// Records the conclusion of an implication whose premises hold. The first cause of a fact stays, unless a
+    /// colocation prevails over it.
+    fn conclude(&mut self, implication: &Implication) {
+        let Resolution { holds, causes } = &mut self.resolution;
+        let index = slot(implication.conclusion);
+        let prevails = matches!(implication.cause, Some(Cause::Colocation { prevails: true, .. }));
+        if !self.is_initial[index] && (causes[index].is_none() || prevails) {
+            causes[index] = implication.cause;
+        }
+        if !holds[index] {
+            holds[index] = true;
+            self.worklist.push_back(implication.conclusion);
+        }
     }
 }
 
@@ -82,36 +119,8 @@ impl Resolution {
         let is_due = match steps[step].need {
             Need::Never => false,
             Need::Seamless => true,
-            _ => self.is_required(step),
+            Need::Required | Need::Redefined | Need::Optional => self.is_required(step),
         };
         is_due && !self.is_blocked(step)
-    }
-}
-
-/// A list of values for each small integer key, stored in two allocations.
-pub struct Adjacency<T> {
-    starts: Vec<u32>,
-    values: Vec<T>,
-}
-
-impl<T: Copy> Adjacency<T> {
-    /// Each list keeps the order in which its values are given.
-    pub fn new(keys: usize, pairs: impl Iterator<Item = (usize, T)> + Clone) -> Adjacency<T> {
-        let mut starts = vec![0_u32; keys + 1];
-        pairs.clone().for_each(|(key, _)| starts[key + 1] += 1);
-        for key in 0..keys {
-            starts[key + 1] += starts[key];
-        }
-        let mut values = pairs.clone().next().map_or(Vec::new(), |(_, any)| vec![any; starts[keys] as usize]);
-        let mut next = starts.clone();
-        for (key, value) in pairs {
-            values[next[key] as usize] = value;
-            next[key] += 1;
-        }
-        Adjacency { starts, values }
-    }
-
-    pub fn of(&self, key: usize) -> &[T] {
-        &self.values[self.starts[key] as usize..self.starts[key + 1] as usize]
     }
 }

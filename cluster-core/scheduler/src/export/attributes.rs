@@ -61,9 +61,8 @@ impl<'a> Attributes<'a> {
             Task::Unfence => {
                 set_meta(&mut params, "stonith_action", names::fence_action(steps, step));
                 if let Some(unfencing) = &steps.unfencings[node.index()] {
-                    let [all, secure] = &unfencing.digests;
-                    set_meta(&mut params, "digests_all", all);
-                    set_meta(&mut params, "digests_secure", secure);
+                    set_meta(&mut params, "digests_all", &unfencing.digests.all);
+                    set_meta(&mut params, "digests_secure", &unfencing.digests.secure);
                 }
             }
             _ => {}

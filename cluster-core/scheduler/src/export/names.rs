@@ -1,7 +1,7 @@
 //! The operation names and keys of steps in the transition graph.
 
 use crate::plan::PlanContext;
-use crate::steps::{Mark, Recurring, Step, Steps, Task, Verb, When};
+use crate::steps::{BarrierName, Mark, Recurring, Step, Steps, Task, Verb, When};
 use std::borrow::Cow;
 
 /// The `operation` of an action.
@@ -24,7 +24,7 @@ pub fn task_name<'a>(ctx: PlanContext<'a>, steps: &Steps, step: &Step) -> Cow<'a
         Task::Shutdown => "do_shutdown",
         Task::Vacated => return format!("load_stopped_{}", node_name(ctx, step)).into(),
         Task::Barrier(position) => {
-            let (id, counts_instances) = &steps.barriers[position as usize];
+            let BarrierName { id, counts_instances } = &steps.barriers[position as usize];
             return format!("{}one-or-more:{id}", if *counts_instances { "clone-" } else { "" }).into();
         }
     })

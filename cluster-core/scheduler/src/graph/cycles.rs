@@ -35,8 +35,8 @@ fn constraints_in<'a>(doc: &'a Document, precedences: &Precedences, cycle: &[Ste
     precedences
         .sources
         .iter()
-        .filter(|(_, waits)| precedences.waits[waits.clone()].iter().any(is_in_cycle))
-        .filter_map(|&(constraint, _)| doc.attr(constraint, "id"))
+        .filter(|source| precedences.waits[source.waits.clone()].iter().any(is_in_cycle))
+        .filter_map(|source| doc.attr(source.constraint, "id"))
         .collect()
 }
 

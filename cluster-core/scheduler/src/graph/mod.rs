@@ -10,9 +10,10 @@ mod weak_waits;
 pub use cycles::cycles;
 pub use notices::changing;
 
+use crate::adjacency::Adjacency;
 use crate::plan::PlanContext;
 use crate::precedence::Precedences;
-use crate::resolve::{Adjacency, Resolution};
+use crate::resolve::Resolution;
 use crate::steps::{Step, StepIdx, Steps};
 
 /// The steps that run, each with the steps that it waits for.
@@ -30,8 +31,8 @@ pub fn select(ctx: PlanContext, steps: &Steps, precedences: &Precedences, resolu
     let (notices, mut waits) = notices::derive(ctx, steps, resolution);
     runs.resize(steps.count() + notices.len(), true);
     waits.extend(&precedences.waits);
-    let bypasses = precedences.bypasses.iter().filter(|(milestone, _)| !runs[milestone.index()]);
-    waits.extend(bypasses.map(|&(_, wait)| wait));
+    let bypasses = precedences.bypasses.iter().filter(|bypass| !runs[bypass.milestone.index()]);
+    waits.extend(bypasses.map(|bypass| bypass.wait));
     waits.extend(probes::waits(ctx, steps, precedences, &runs));
     waits.retain(|wait| runs[wait.before.index()] && runs[wait.after.index()] && wait.before != wait.after);
     let weak_waits = weak_waits::select(steps, &runs, &waits, &precedences.weak_waits);
@@ -60,7 +61,7 @@ impl Graph {
 
     /// The steps that this one waits for.
     pub fn inputs(&self, step: StepIdx) -> &[StepIdx] {
-        self.inputs.of(step.index())
+        self.inputs.get(step.index())
     }
 
     /// Looks up a step of `steps`, or a notification that the graph has added.

@@ -66,7 +66,7 @@ struct Notices<'a> {
 impl Notices<'_> {
     fn add(&mut self, primitive: ResourceIdx, task: Task, node: Option<NodeIdx>) -> StepIdx {
         let index = self.steps.count() + self.added.len();
-        self.added.push(Step::of(primitive, task, node, Need::Required));
+        self.added.push(Step::for_resource(primitive, task, node, Need::Required));
         StepIdx(index as u32)
     }
 
@@ -114,7 +114,9 @@ impl Notices<'_> {
     /// A monitor must not find the instance in the middle of a change.
     fn delay_monitors(&mut self, primitive: ResourceIdx, until: StepIdx) {
         let steps = self.steps;
-        for (monitor, _) in steps.of(primitive).filter(|(_, step)| matches!(step.task, Task::Monitor(_))) {
+        for (monitor, _) in
+            steps.of_resource(primitive).filter(|(_, step)| matches!(step.task, Task::Monitor(_)))
+        {
             self.order(until, monitor);
         }
     }

@@ -1,9 +1,9 @@
 //! Orders stops after the probes whose results could make them unnecessary.
 
+use crate::adjacency::Adjacency;
 use crate::config::{Config, ResourceIdx};
 use crate::plan::PlanContext;
 use crate::precedence::{Precedence, Precedences, RestartDependency};
-use crate::resolve::Adjacency;
 use crate::steps::{StepIdx, Steps, Task, Verb};
 
 /// The waits of steps for probes. `runs` says for each step whether it is carried out.
@@ -86,7 +86,7 @@ impl<'a> RestartSearch<'a> {
             vec![primitive]
         };
         while let Some(cause) = stack.pop() {
-            for dependency in self.dependencies_by_cause.of(cause.index()) {
+            for dependency in self.dependencies_by_cause.get(cause.index()) {
                 let effect = dependency.effect;
                 if self.restarted_by[effect.index()] == mark {
                     continue;

@@ -1,7 +1,7 @@
 //! Selects the weak waits that take effect: those that can be added to the graph without closing a cycle.
 
+use crate::adjacency::Adjacency;
 use crate::precedence::Precedence;
-use crate::resolve::Adjacency;
 use crate::steps::{StepIdx, Steps, Task};
 
 /// The weak waits that can be added to `waits`. `runs` says for each step whether it is carried out.
@@ -45,9 +45,9 @@ fn without_cycles(step_count: usize, waits: &[Precedence], candidates: Vec<Prece
         while reached_by[goal] != number
             && let Some(step) = stack.pop()
         {
-            let remaining = candidates_from.of(step.index()).iter().filter(|&&other| is_kept[other]);
+            let remaining = candidates_from.get(step.index()).iter().filter(|&&other| is_kept[other]);
             let weak_followers = remaining.map(|&other| candidates[other].after);
-            for follower in followers.of(step.index()).iter().copied().chain(weak_followers) {
+            for follower in followers.get(step.index()).iter().copied().chain(weak_followers) {
                 if reached_by[follower.index()] != number {
                     reached_by[follower.index()] = number;
                     stack.push(follower);

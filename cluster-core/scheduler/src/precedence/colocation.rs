@@ -1,179 +1,226 @@
 //! The order and the blocking that mandatory colocations imply (Pacemaker Explained, "Mandatory Placement").
 
 use super::Fact::Blocked;
-use super::limits::holds;
-use super::order::host;
-use super::{AfterProbes, Cause, Kind, Precedence, Precedences};
-use crate::config::{NodeIdx, ResourceIdx, Role};
+use super::change::host;
+use super::limits::has_role;
+use super::{AfterProbes, Cause, Kind, Needed, Precedence, Precedences};
+use crate::config::{Config, NodeIdx, ResourceIdx, Role};
 use crate::lower::{Affinity, Source};
 use crate::plan::PlanContext;
 use crate::steps::{StepIdx, Steps, Task, Verb};
 
 pub(super) fn lower(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
-    let stated =
-        ctx.facts.affinities.iter().filter(|affinity| matches!(affinity.source, Source::Colocation(_)));
-    for affinity in stated.filter(|affinity| affinity.is_mandatory()) {
+    for affinity in &ctx.facts.affinities {
+        // The colocations that groups and containers imply have their own order.
+        if !matches!(affinity.source, Source::Colocation(_)) || !affinity.is_mandatory() {
+            continue;
+        }
+        let colocation = Colocation { ctx, steps, affinity };
+        let dependent = Side { resource: affinity.dependent, role: affinity.dependent_role };
+        let primary = Side { resource: affinity.primary, role: affinity.primary_role };
         if affinity.binds() {
-            only_with_primary(ctx, steps, affinity, out);
-            only_with_promoted(ctx, steps, affinity, out);
-        } else {
-            never_together(steps, affinity, out);
-            block_until_vacated(ctx, steps, affinity, out);
-        }
-    }
-}
-
-/// A primary that is placed may still be unable to start. Then the dependent cannot either.
-fn only_with_primary(ctx: PlanContext, steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
-    let config = ctx.config;
-    // A plain clone has no role that could be blocked.
-    if affinity.primary_role.is_some() && config[affinity.primary].as_clone().is_some_and(|c| !c.promotable) {
-        return;
-    }
-    let replicas = config[affinity.primary].as_bundle().map(|bundle| &bundle.replicas);
-    let primitives: Vec<ResourceIdx> = match replicas {
-        Some(replicas) => replicas.iter().map(|replica| replica.container).collect(),
-        None => config.primitives_of(affinity.primary).collect(),
-    };
-    // If the primary is unplaced, placement has already stopped the dependent, except in a cycle and inside a bundle.
-    let in_bundle = config.bundle_of(affinity.dependent).is_some();
-    let is_placed =
-        |primitive: ResourceIdx| ctx.observed[primitive].managed && ctx.target(primitive).is_some();
-    let goes_ahead =
-        affinity.dependent_role.is_none() && config.primitives_of(affinity.dependent).any(is_placed);
-    if !in_bundle && !goes_ahead && primitives.iter().all(|&primitive| ctx.target(primitive).is_none()) {
-        return;
-    }
-    let with = replicas.and(primitives.first().copied()).unwrap_or(affinity.primary);
-    let verb = if affinity.dependent_role == Some(Role::Promoted) { Verb::Promote } else { Verb::Start };
-    // A primitive that a lost ticket has frozen counts as unable to start.
-    let is_frozen = |primitive: &ResourceIdx| ctx.observed[*primitive].frozen;
-    let needed = config[affinity.primary].as_group().map(|_| u32::from(!primitives.iter().any(is_frozen)));
-    for rsc in config.subtree(affinity.dependent) {
-        let is_leading = config[rsc].instance.is_none()
-            && config[rsc].parent.is_none_or(|group| config[group].children[0] == rsc);
-        let prevails = if in_bundle { !config.is_promotable(rsc) } else { is_leading };
-        for step in steps.begin(rsc, verb) {
-            let starts = primitives
-                .iter()
-                .filter(|primitive| !is_frozen(primitive))
-                .filter_map(|&primitive| steps.start(primitive));
-            out.add(starts.map(Blocked), needed, Blocked(step), Some(Cause::Colocation { with, prevails }));
-        }
-    }
-}
-
-/// Orders each of two anti-colocated resources to leave the node, or the role, before the other arrives.
-fn never_together(steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
-    let sides = [(affinity.dependent, affinity.dependent_role), (affinity.primary, affinity.primary_role)];
-    for ((leaver, vacated_role), (arriver, acquired_role)) in [(sides[0], sides[1]), (sides[1], sides[0])] {
-        let leaving: &[Verb] = match vacated_role {
-            Some(Role::Promoted) => &[Verb::Demote],
-            Some(_) => &[Verb::Stop, Verb::Promote],
-            None => &[Verb::Stop],
-        };
-        let coming: &[Verb] = match acquired_role {
-            Some(Role::Promoted) => &[Verb::Promote],
-            Some(_) => &[Verb::Start, Verb::Demote],
-            None => &[Verb::Start],
-        };
-        for after in coming.iter().flat_map(|&verb| steps.begin(arriver, verb)) {
-            let node = steps[after].node;
-            let ends = leaving.iter().flat_map(|&verb| steps.end(leaver, verb));
-            let meeting =
-                ends.filter(|&end| node.is_none() || steps[end].node.is_none() || steps[end].node == node);
-            out.link_all(meeting, Kind::Sequence, [after]);
-            if leaving.contains(&Verb::Stop) {
-                out.after_probes.push(AfterProbes { primitive: leaver, node, after });
+            colocation.block_if_primary_cannot_start(out);
+            if primary.role == Some(Role::Promoted) {
+                colocation.block_if_primary_cannot_be_promoted(dependent, primary, out);
             }
+        } else {
+            colocation.leave_before_arrival(dependent, primary, out);
+            colocation.leave_before_arrival(primary, dependent, out);
+            colocation.block_until_vacated(dependent, primary, out);
+            colocation.block_until_vacated(primary, dependent, out);
         }
     }
 }
 
-/// A step of a primitive, with the site at which it is done.
+/// One of the two resources of a colocation, with the role that the colocation names for it.
 #[derive(Clone, Copy)]
-struct Change {
+struct Side {
+    resource: ResourceIdx,
+    role: Option<Role>,
+}
+
+/// A step of a primitive, with the [site](Affinity::site) at which it is done.
+#[derive(Clone, Copy)]
+struct LocatedStep {
     primitive: ResourceIdx,
     step: StepIdx,
     site: NodeIdx,
 }
 
-fn changes(
-    ctx: PlanContext,
-    steps: &Steps,
-    affinity: &Affinity,
-    rsc: ResourceIdx,
-    verb: Verb,
-) -> Vec<Change> {
-    let config = ctx.config;
-    // The connection to a bundle's container may be anywhere.
-    let is_relevant = |&primitive: &ResourceIdx| {
-        config[primitive].connects.is_none() || config.bundle_of(primitive).is_none()
-    };
-    let locate = |primitive, step: StepIdx| {
-        let node = steps[step].node?;
-        let node = if config[node].reserved_for.is_some() { host(ctx, primitive, verb)? } else { node };
-        Some(Change { primitive, step, site: affinity.site(node) })
-    };
-    let primitives = config.primitives_of(rsc).filter(is_relevant);
-    primitives
-        .flat_map(|primitive| steps.begin(primitive, verb).filter_map(move |step| locate(primitive, step)))
-        .collect()
+/// A colocation constraint with a score of plus or minus infinity.
+#[derive(Clone, Copy)]
+struct Colocation<'a> {
+    ctx: PlanContext<'a>,
+    steps: &'a Steps,
+    affinity: &'a Affinity,
 }
 
-/// The starts, or promotes, that bring a resource into the role where it does not have it yet.
-fn arrivals(
-    ctx: PlanContext,
-    steps: &Steps,
-    affinity: &Affinity,
-    rsc: ResourceIdx,
-    role: Option<Role>,
-) -> Vec<Change> {
-    let verb = if role == Some(Role::Promoted) { Verb::Promote } else { Verb::Start };
-    let mut arriving = changes(ctx, steps, affinity, rsc, verb);
-    arriving.retain(|change| {
-        role.is_none_or(|role| ctx.placement[change.primitive].role == role)
-            && !holds(ctx, change.primitive, verb, steps[change.step].node)
-    });
-    arriving
-}
-
-/// Nothing follows the promoted role to a node on which the promote is blocked.
-fn only_with_promoted(ctx: PlanContext, steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
-    if affinity.primary_role != Some(Role::Promoted) {
-        return;
-    }
-    let promotes = arrivals(ctx, steps, affinity, affinity.primary, affinity.primary_role);
-    let cause = Cause::Colocation { with: affinity.primary, prevails: false };
-    for arrival in arrivals(ctx, steps, affinity, affinity.dependent, affinity.dependent_role) {
-        let promotes_at_site = || promotes.iter().filter(|promote| promote.site == arrival.site);
-        if promotes_at_site().next().is_some() {
-            out.imply_with_cause(
-                cause,
-                promotes_at_site().map(|promote| Blocked(promote.step)),
-                Blocked(arrival.step),
-            );
+impl Colocation<'_> {
+    /// A primary that is placed may still be unable to start. Then the dependent cannot either.
+    fn block_if_primary_cannot_start(self, out: &mut Precedences) {
+        let Colocation { ctx, steps, affinity } = self;
+        let (config, primary) = (ctx.config, &ctx.config[affinity.primary]);
+        // A plain clone has no role that could be blocked.
+        if affinity.primary_role.is_some() && primary.as_clone().is_some_and(|clone| !clone.promotable) {
+            return;
+        }
+        let primitives = located_primitives(config, affinity.primary);
+        if primitives.iter().all(|&primitive| ctx.target(primitive).is_none())
+            && self.is_settled_by_placement()
+        {
+            return;
+        }
+        // A primitive that a lost ticket has frozen counts as unable to start.
+        let is_frozen = |primitive: &ResourceIdx| ctx.observed[*primitive].frozen;
+        // A group needs all its members. Of any other primary, one primitive is enough.
+        let needed = match primary.as_group() {
+            Some(_) if primitives.iter().any(is_frozen) => Needed::AtLeast(0),
+            Some(_) => Needed::AtLeast(1),
+            None => Needed::All,
+        };
+        // For a bundle, the summary names its first container.
+        let with = primary.as_bundle().and(primitives.first().copied()).unwrap_or(affinity.primary);
+        for rsc in config.subtree(affinity.dependent) {
+            let cause = Cause::Colocation { with, prevails: self.prevails_for(rsc) };
+            for step in steps.begin(rsc, verb_into(affinity.dependent_role)) {
+                let startable = primitives.iter().filter(|primitive| !is_frozen(primitive));
+                let starts = startable.filter_map(|&primitive| steps.start(primitive));
+                out.add_implication(starts.map(Blocked), needed, Blocked(step), Some(cause));
+            }
         }
     }
-}
 
-/// Blocks the arrival of one anti-colocated resource if the other cannot leave the site or the role.
-fn block_until_vacated(ctx: PlanContext, steps: &Steps, affinity: &Affinity, out: &mut Precedences) {
-    let sides = [(affinity.dependent, affinity.dependent_role), (affinity.primary, affinity.primary_role)];
-    for ((leaver, vacated_role), (arriver, acquired_role)) in [(sides[0], sides[1]), (sides[1], sides[0])] {
-        let verb = if vacated_role == Some(Role::Promoted) { Verb::Demote } else { Verb::Stop };
-        let mut departures = changes(ctx, steps, affinity, leaver, verb);
-        if vacated_role == Some(Role::Unpromoted) {
-            departures.retain(|stop| ctx.observed[stop.primitive].role == Role::Unpromoted);
-            departures.extend(arrivals(ctx, steps, affinity, leaver, Some(Role::Promoted)));
+    /// Whether placement has already dealt with the dependent of a primary that has no node. It has not in a cycle of
+    /// colocations, where the dependent is placed all the same, or inside a bundle.
+    fn is_settled_by_placement(self) -> bool {
+        let Colocation { ctx, affinity, .. } = self;
+        let is_placed =
+            |primitive: ResourceIdx| ctx.observed[primitive].managed && ctx.target(primitive).is_some();
+        let goes_ahead =
+            affinity.dependent_role.is_none() && ctx.config.primitives_of(affinity.dependent).any(is_placed);
+        !goes_ahead && ctx.config.bundle_of(affinity.dependent).is_none()
+    }
+
+    /// Whether the summary names this colocation for a resource in the dependent, even if an order blocks it too.
+    /// Instances and the later members of a group name the order. In a bundle, only promotable resources do.
+    fn prevails_for(self, rsc: ResourceIdx) -> bool {
+        let config = self.ctx.config;
+        if config.bundle_of(self.affinity.dependent).is_some() {
+            return !config.is_promotable(rsc);
         }
-        for arrival in arrivals(ctx, steps, affinity, arriver, acquired_role) {
-            let migration = steps.find(arrival.primitive, Task::MigrateTo);
+        config[rsc].instance.is_none()
+            && config[rsc].parent.is_none_or(|group| config[group].children[0] == rsc)
+    }
+
+    /// Nothing follows the promoted role to a site at which all promotes are blocked.
+    fn block_if_primary_cannot_be_promoted(self, dependent: Side, primary: Side, out: &mut Precedences) {
+        let promotes = self.arrivals(primary);
+        let cause = Cause::Colocation { with: primary.resource, prevails: false };
+        for arrival in self.arrivals(dependent) {
+            let at_site = || promotes.iter().filter(|promote| promote.site == arrival.site);
+            if at_site().next().is_some() {
+                out.imply_with_cause(
+                    cause,
+                    at_site().map(|promote| Blocked(promote.step)),
+                    Blocked(arrival.step),
+                );
+            }
+        }
+    }
+
+    /// Orders one of two anti-colocated resources to leave a node, or its role, before the other arrives there.
+    fn leave_before_arrival(self, leaving: Side, arriving: Side, out: &mut Precedences) {
+        let steps = self.steps;
+        // The unpromoted role can be left, and reached, in two ways.
+        let leaving_verbs: &[Verb] = match leaving.role {
+            Some(Role::Promoted) => &[Verb::Demote],
+            Some(_) => &[Verb::Stop, Verb::Promote],
+            None => &[Verb::Stop],
+        };
+        let arriving_verbs: &[Verb] = match arriving.role {
+            Some(Role::Promoted) => &[Verb::Promote],
+            Some(_) => &[Verb::Start, Verb::Demote],
+            None => &[Verb::Start],
+        };
+        for arrival in arriving_verbs.iter().flat_map(|&verb| steps.begin(arriving.resource, verb)) {
+            let node = steps[arrival].node;
+            // A milestone has no node, and so concerns all of them.
+            let may_meet =
+                |&end: &StepIdx| node.is_none() || steps[end].node.is_none() || steps[end].node == node;
+            let departures = leaving_verbs.iter().flat_map(|&verb| steps.end(leaving.resource, verb));
+            out.link_all(departures.filter(may_meet), Kind::Sequence, [arrival]);
+            if leaving_verbs.contains(&Verb::Stop) {
+                out.after_probes.push(AfterProbes { primitive: leaving.resource, node, after: arrival });
+            }
+        }
+    }
+
+    /// Blocks the arrival of one anti-colocated resource if the other cannot leave the site or its role.
+    fn block_until_vacated(self, leaving: Side, arriving: Side, out: &mut Precedences) {
+        let departures = self.departures(leaving);
+        for arrival in self.arrivals(arriving) {
+            let migration = self.steps.find(arrival.primitive, Task::MigrateTo);
             for departure in departures.iter().filter(|departure| departure.site == arrival.site) {
                 out.imply_by_kind(departure.step, Kind::Enables, arrival.step);
                 // The wait is weak, because two resources that swap nodes cannot both wait.
                 out.weak_waits.extend(migration.map(|after| Precedence { before: departure.step, after }));
             }
         }
+    }
+
+    /// The starts, or promotes, that bring the resource into its role where it does not have that role yet.
+    fn arrivals(self, side: Side) -> Vec<LocatedStep> {
+        let Colocation { ctx, steps, .. } = self;
+        let verb = verb_into(side.role);
+        let mut arrivals = self.located_steps(side.resource, verb);
+        arrivals.retain(|arrival| {
+            side.role.is_none_or(|role| ctx.placement[arrival.primitive].role == role)
+                && !has_role(ctx, arrival.primitive, verb, steps[arrival.step].node)
+        });
+        arrivals
+    }
+
+    /// The steps that take the resource out of its role.
+    fn departures(self, side: Side) -> Vec<LocatedStep> {
+        let mut departures = self.located_steps(side.resource, verb_into(side.role).inverse());
+        if side.role == Some(Role::Unpromoted) {
+            departures.retain(|stop| self.ctx.observed[stop.primitive].role == Role::Unpromoted);
+            departures.extend(self.arrivals(Side { role: Some(Role::Promoted), ..side }));
+        }
+        departures
+    }
+
+    /// The steps with which the resource's primitives make a change.
+    fn located_steps(self, rsc: ResourceIdx, verb: Verb) -> Vec<LocatedStep> {
+        let Colocation { ctx, steps, affinity } = self;
+        let config = ctx.config;
+        let mut located = Vec::new();
+        for primitive in config.primitives_of(rsc) {
+            // The connection to a bundle's container may be anywhere.
+            if config[primitive].connects.is_some() && config.bundle_of(primitive).is_some() {
+                continue;
+            }
+            for step in steps.begin(primitive, verb) {
+                let node = match steps[step].node {
+                    Some(node) if config[node].reserved_for.is_some() => host(ctx, primitive, verb),
+                    node => node,
+                };
+                located.extend(node.map(|node| LocatedStep { primitive, step, site: affinity.site(node) }));
+            }
+        }
+        located
+    }
+}
+
+/// The change by which an inactive resource finally reaches the role.
+fn verb_into(role: Option<Role>) -> Verb {
+    if role == Some(Role::Promoted) { Verb::Promote } else { Verb::Start }
+}
+
+/// The primitives whose nodes are the location of a resource. For a bundle, only its containers.
+fn located_primitives(config: &Config, rsc: ResourceIdx) -> Vec<ResourceIdx> {
+    match config[rsc].as_bundle() {
+        Some(bundle) => bundle.replicas.iter().map(|replica| replica.container).collect(),
+        None => config.primitives_of(rsc).collect(),
     }
 }

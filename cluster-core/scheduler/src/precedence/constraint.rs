@@ -1,4 +1,4 @@
-//! `rsc_order` with its sets, tags and templates, as pairs of changes
+//! Reads the `rsc_order` constraints, and expands their sets, tags and templates into pairs of changes
 //! (Pacemaker Explained, "Specifying the Order in which Resources Should Start/Stop", "Ordering Sets of Resources").
 
 use crate::config::{Config, ResourceIdx};
@@ -22,15 +22,18 @@ pub struct Order {
     pub first: Change,
     pub then: Change,
     pub strength: Strength,
-    /// It holds between the instances on each node.
+    /// The order holds only between the instances on the same node.
     pub interleaved: bool,
+    /// The `<rsc_order>`.
     pub source: Element,
 }
 
+/// What an order demands besides the sequence of its two changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Strength {
-    /// Also `Serialize`: it holds only if both happen anyway.
+    /// `kind=Optional` or `Serialize`: the order holds only if both changes happen anyway.
     Optional,
+    /// `then` cannot happen without `first`, and happens again whenever `first` does.
     Mandatory,
     /// The opposite changes of a mandatory order, in the opposite sequence.
     Inverse,
@@ -41,7 +44,9 @@ pub enum Strength {
 /// `then` may happen once `needed` of the alternatives have: `require-all=false` and `clone-min`.
 #[derive(Debug, Clone)]
 pub struct Barrier {
+    /// The id of the constraint or set.
     pub id: SmolStr,
+    /// The alternatives are the instances of a clone, and not the members of a set.
     pub counts_instances: bool,
     pub alternatives: Vec<Change>,
     pub needed: u32,
@@ -65,6 +70,7 @@ struct OrderOptions {
     source: Element,
 }
 
+/// A `<resource_set>` of an order constraint.
 struct Set {
     id: SmolStr,
     members: Vec<Change>,
@@ -73,11 +79,14 @@ struct Set {
     options: OrderOptions,
 }
 
-/// A constraint that cannot be used is left out as a whole.
+/// The valid values of `kind`.
+const KINDS: [&str; 3] = ["Mandatory", "Optional", "Serialize"];
+
+/// Reads all order constraints. One that cannot be used is left out as a whole, and reported.
 pub fn read_orders(input: &Input, cluster: &Cluster) -> (Orders, Vec<Issue>) {
     let doc = input.doc;
     let (mut orders, mut issues) = (Orders::default(), Vec::new());
-    for constraint in input.entries("constraints").filter(|&e| doc.name(e) == "rsc_order") {
+    for constraint in input.entries("constraints").filter(|&element| doc.name(element) == "rsc_order") {
         let id = doc.attr(constraint, "id").unwrap_or_default();
         if let Some(kind) = doc.attr(constraint, "kind").filter(|kind| !KINDS.contains(kind)) {
             let text = format!("Order '{id}' has the unknown kind '{kind}' and is taken as mandatory");
@@ -96,35 +105,7 @@ pub fn read_orders(input: &Input, cluster: &Cluster) -> (Orders, Vec<Issue>) {
     (orders, issues)
 }
 
-const KINDS: [&str; 3] = ["Mandatory", "Optional", "Serialize"];
-
-/// A set may override the options of its constraint.
-fn options(doc: &Document, config: &Config, constraint: Element, set: Option<Element>) -> OrderOptions {
-    let elements = || set.into_iter().chain([constraint]);
-    let kind = elements().find_map(|e| {
-        let by_score = |score| if config.settings.score(score) == Some(0) { "Optional" } else { "Mandatory" };
-        doc.attr(e, "kind").or_else(|| doc.attr(e, "score").map(by_score))
-    });
-    let serialize = kind == Some("Serialize");
-    let symmetrical = !serialize && elements().find_map(|e| flag(doc, e, "symmetrical")).unwrap_or(true);
-    let strength = match kind {
-        Some("Optional" | "Serialize") => Strength::Optional,
-        _ if symmetrical => Strength::Mandatory,
-        _ => Strength::OneWay,
-    };
-    OrderOptions { strength, symmetrical, serialize, source: constraint }
-}
-
-fn flag(doc: &Document, e: Element, name: &str) -> Option<bool> {
-    doc.attr(e, name).and_then(boolean::parse)
-}
-
-fn verb(doc: &Document, e: Element, name: &str, default: Verb) -> Result<Verb, String> {
-    let parse =
-        |text| Verb::parse(text).ok_or_else(|| format!("'{text}' is not an action that can be ordered"));
-    doc.attr(e, name).map_or(Ok(default), parse)
-}
-
+/// Reads a constraint that names `first` and `then`.
 fn read_pair(
     input: &Input,
     cluster: &Cluster,
@@ -132,46 +113,75 @@ fn read_pair(
     orders: &mut Orders,
 ) -> Result<(), String> {
     let (doc, config) = (input.doc, &cluster.config);
-    let side = |name: &str, verb| {
-        let id = doc.attr(constraint, name).ok_or_else(|| format!("it has no '{name}'"))?;
-        let resources = references::resources(cluster, id).map_err(references::unknown)?;
-        let mut changes: Vec<Change> =
-            resources.into_iter().map(|resource| Change { resource, verb }).collect();
-        if let Some(number) = doc.attr(constraint, &format!("{name}-instance")) {
-            for change in &mut changes {
-                let mut instances = config[change.resource].children.iter().copied();
-                let instance =
-                    instances.find(|&rsc| config[rsc].instance.is_some_and(|n| number.parse() == Ok(n)));
-                change.resource = instance.ok_or_else(|| format!("'{id}' has no instance '{number}'"))?;
-            }
-        }
-        Ok::<_, String>(changes)
-    };
-    let first_verb = verb(doc, constraint, "first-action", Verb::Start)?;
-    let (firsts, thens) =
-        (side("first", first_verb)?, side("then", verb(doc, constraint, "then-action", first_verb)?)?);
-    let options = options(doc, config, constraint, None);
+    let first_verb = read_verb(doc, constraint, "first-action", Verb::Start)?;
+    let firsts = read_side(doc, cluster, constraint, "first", first_verb)?;
+    let then_verb = read_verb(doc, constraint, "then-action", first_verb)?;
+    let thens = read_side(doc, cluster, constraint, "then", then_verb)?;
+    let options = read_options(doc, config, constraint, None);
+    // For a clone, `require-all=false` means the same as `clone-min=1`.
+    let least_instances = u32::from(read_flag(doc, constraint, "require-all") == Some(false));
     for &first in &firsts {
-        let any_will_do = flag(doc, constraint, "require-all") == Some(false);
-        let needed = config[first.resource].as_clone().map_or(0, |clone| clone.min.max(any_will_do.into()));
-        if needed > 0 {
-            let instances = config[first.resource].children.iter();
-            orders.barriers.push(Barrier {
-                id: doc.attr(constraint, "id").unwrap_or_default().into(),
-                counts_instances: true,
-                alternatives: instances.map(|&resource| Change { resource, ..first }).collect(),
-                needed,
-                then: thens.clone(),
-                strength: options.strength,
-            });
+        let needed = config[first.resource].as_clone().map_or(0, |clone| clone.min.max(least_instances));
+        if needed == 0 {
+            thens.iter().for_each(|&then| orders.add(config, first, then, options));
+            continue;
         }
-        for &then in &thens {
-            if needed == 0 {
-                orders.add_forward(config, first, then, options);
-            }
-            let strength = if needed == 0 { options.strength } else { Strength::Optional };
-            orders.add_inverse(config, first, then, OrderOptions { strength, ..options });
+        let instances = config[first.resource].children.iter();
+        orders.barriers.push(Barrier {
+            id: doc.attr(constraint, "id").unwrap_or_default().into(),
+            counts_instances: true,
+            alternatives: instances.map(|&resource| Change { resource, ..first }).collect(),
+            needed,
+            then: thens.clone(),
+            strength: options.strength,
+        });
+        thens.iter().for_each(|&then| orders.add_inverse_of_barrier(config, first, then, options));
+    }
+    Ok(())
+}
+
+/// The changes that the attribute `side`, which is `first` or `then`, names. A tag or template yields several.
+fn read_side(
+    doc: &Document,
+    cluster: &Cluster,
+    constraint: Element,
+    side: &str,
+    verb: Verb,
+) -> Result<Vec<Change>, String> {
+    let id = doc.attr(constraint, side).ok_or_else(|| format!("it has no '{side}'"))?;
+    let mut resources = references::resources(cluster, id).map_err(references::unknown)?;
+    if let Some(number) = doc.attr(constraint, &format!("{side}-instance")) {
+        for resource in &mut resources {
+            *resource = numbered_instance(&cluster.config, *resource, number)
+                .ok_or_else(|| format!("'{id}' has no instance '{number}'"))?;
         }
+    }
+    Ok(resources.into_iter().map(|resource| Change { resource, verb }).collect())
+}
+
+fn numbered_instance(config: &Config, clone: ResourceIdx, number: &str) -> Option<ResourceIdx> {
+    let number: u32 = number.parse().ok()?;
+    config[clone].children.iter().copied().find(|&child| config[child].instance == Some(number))
+}
+
+/// Reads a constraint that consists of resource sets.
+fn read_sets(
+    input: &Input,
+    cluster: &Cluster,
+    constraint: Element,
+    orders: &mut Orders,
+) -> Result<(), String> {
+    let (doc, config) = (input.doc, &cluster.config);
+    let mut sets = Vec::new();
+    for set in references::sets(input, cluster, constraint)? {
+        sets.push(read_set(doc, config, constraint, set)?);
+    }
+    for set in &sets {
+        orders.add_within_set(config, set);
+    }
+    let options = read_options(doc, config, constraint, None);
+    for (earlier, later) in sets.iter().zip(sets.iter().skip(1)) {
+        orders.add_between_sets(config, earlier, later, options);
     }
     Ok(())
 }
@@ -180,44 +190,62 @@ fn read_set(
     doc: &Document,
     config: &Config,
     constraint: Element,
-    listed: references::Set,
+    set: references::Set,
 ) -> Result<Set, String> {
-    let set = listed.element;
-    let verb = verb(doc, set, "action", Verb::Start)?;
-    let members = listed.members.into_iter().map(|resource| Change { resource, verb }).collect();
+    let references::Set { element, members } = set;
+    let verb = read_verb(doc, element, "action", Verb::Start)?;
     Ok(Set {
-        id: doc.attr(set, "id").unwrap_or_default().into(),
-        members,
-        sequential: flag(doc, set, "sequential").unwrap_or(true),
-        require_all: flag(doc, set, "require-all").unwrap_or(true),
-        options: options(doc, config, constraint, Some(set)),
+        id: doc.attr(element, "id").unwrap_or_default().into(),
+        members: members.into_iter().map(|resource| Change { resource, verb }).collect(),
+        sequential: read_flag(doc, element, "sequential").unwrap_or(true),
+        require_all: read_flag(doc, element, "require-all").unwrap_or(true),
+        options: read_options(doc, config, constraint, Some(element)),
     })
 }
 
-fn read_sets(
-    input: &Input,
-    cluster: &Cluster,
-    constraint: Element,
-    orders: &mut Orders,
-) -> Result<(), String> {
-    let (doc, config) = (input.doc, &cluster.config);
-    let sets = references::sets(input, cluster, constraint)?
-        .into_iter()
-        .map(|set| read_set(doc, config, constraint, set));
-    let sets = sets.collect::<Result<Vec<Set>, String>>()?;
-    for set in &sets {
-        for (at, &first) in set.members.iter().enumerate() {
-            let followers = if set.options.serialize { usize::MAX } else { set.sequential.into() };
-            for &then in set.members[at + 1..].iter().take(followers) {
-                orders.add_forward(config, first, then, set.options);
-                orders.add_inverse(config, first, then, set.options);
+/// The options of a constraint, or of one of its sets, which may override them.
+fn read_options(doc: &Document, config: &Config, constraint: Element, set: Option<Element>) -> OrderOptions {
+    let elements = || set.into_iter().chain([constraint]);
+    // `score` is the deprecated way to give the kind.
+    let kind_by_score =
+        |score| if config.settings.score(score) == Some(0) { "Optional" } else { "Mandatory" };
+    let kind = elements().find_map(|element| {
+        doc.attr(element, "kind").or_else(|| doc.attr(element, "score").map(kind_by_score))
+    });
+    let serialize = kind == Some("Serialize");
+    let symmetrical =
+        !serialize && elements().find_map(|element| read_flag(doc, element, "symmetrical")).unwrap_or(true);
+    let strength = match kind {
+        Some("Optional" | "Serialize") => Strength::Optional,
+        _ if symmetrical => Strength::Mandatory,
+        _ => Strength::OneWay,
+    };
+    OrderOptions { strength, symmetrical, serialize, source: constraint }
+}
+
+fn read_flag(doc: &Document, element: Element, attribute: &str) -> Option<bool> {
+    doc.attr(element, attribute).and_then(boolean::parse)
+}
+
+fn read_verb(doc: &Document, element: Element, attribute: &str, default: Verb) -> Result<Verb, String> {
+    let Some(text) = doc.attr(element, attribute) else { return Ok(default) };
+    Verb::parse(text).ok_or_else(|| format!("'{text}' is not an action that can be ordered"))
+}
+
+impl Orders {
+    /// With `kind=Serialize` each member precedes all later ones, and in a sequential set it precedes the next.
+    fn add_within_set(&mut self, config: &Config, set: &Set) {
+        let followers = if set.options.serialize { set.members.len() } else { usize::from(set.sequential) };
+        for (position, &first) in set.members.iter().enumerate() {
+            for &then in set.members[position + 1..].iter().take(followers) {
+                self.add(config, first, then, set.options);
             }
         }
     }
-    let options = options(doc, config, constraint, None);
-    for (earlier, later) in sets.iter().zip(sets.iter().skip(1)) {
+
+    fn add_between_sets(&mut self, config: &Config, earlier: &Set, later: &Set, options: OrderOptions) {
         if !earlier.require_all {
-            orders.barriers.push(Barrier {
+            self.barriers.push(Barrier {
                 id: earlier.id.clone(),
                 counts_instances: false,
                 alternatives: earlier.members.clone(),
@@ -226,57 +254,62 @@ fn read_sets(
                 strength: options.strength,
             });
         }
-        let ends = earlier.members.iter().rev().take(if earlier.sequential { 1 } else { usize::MAX });
-        for &first in ends {
-            for &then in later.members.iter().take(if later.sequential { 1 } else { usize::MAX }) {
+        // A sequential set borders on its neighbour with one member, and any other set with all its members.
+        let border_size = |set: &Set| if set.sequential { 1 } else { set.members.len() };
+        for &first in earlier.members.iter().rev().take(border_size(earlier)) {
+            for &then in later.members.iter().take(border_size(later)) {
                 if earlier.require_all {
-                    orders.add_forward(config, first, then, options);
+                    self.add(config, first, then, options);
+                } else {
+                    self.add_inverse_of_barrier(config, first, then, options);
                 }
-                let strength = if earlier.require_all { options.strength } else { Strength::Optional };
-                orders.add_inverse(config, first, then, OrderOptions { strength, ..options });
             }
         }
     }
-    Ok(())
-}
 
-impl Orders {
-    fn add_forward(&mut self, config: &Config, first: Change, then: Change, options: OrderOptions) {
+    /// Adds an order, and its inverse if it is symmetrical.
+    fn add(&mut self, config: &Config, first: Change, then: Change, options: OrderOptions) {
+        let OrderOptions { strength, source, .. } = options;
         let interleaved = is_interleaved(config, first, then);
-        self.pairs.push(Order {
-            first,
-            then,
-            strength: options.strength,
-            interleaved,
-            source: options.source,
-        });
+        self.pairs.push(Order { first, then, strength, interleaved, source });
+        self.add_inverse(config, first, then, options);
+    }
+
+    /// The inverse of a barrier is optional, because `then` does not depend on any single alternative.
+    fn add_inverse_of_barrier(
+        &mut self,
+        config: &Config,
+        first: Change,
+        then: Change,
+        options: OrderOptions,
+    ) {
+        self.add_inverse(config, first, then, OrderOptions { strength: Strength::Optional, ..options });
     }
 
     /// For a symmetrical constraint, adds the opposite actions in the opposite sequence.
     fn add_inverse(&mut self, config: &Config, first: Change, then: Change, options: OrderOptions) {
-        let inverse = |change: Change| Change { verb: change.verb.inverse(), ..change };
-        if options.symmetrical {
-            self.pairs.push(Order {
-                first: inverse(then),
-                then: inverse(first),
-                strength: if options.strength == Strength::Optional {
-                    Strength::Optional
-                } else {
-                    Strength::Inverse
-                },
-                interleaved: is_interleaved(config, first, then),
-                source: options.source,
-            });
+        if !options.symmetrical {
+            return;
         }
+        let inverse = |change: Change| Change { verb: change.verb.inverse(), ..change };
+        let strength =
+            if options.strength == Strength::Optional { Strength::Optional } else { Strength::Inverse };
+        self.pairs.push(Order {
+            first: inverse(then),
+            then: inverse(first),
+            strength,
+            interleaved: is_interleaved(config, first, then),
+            source: options.source,
+        });
     }
 }
 
-/// The dependent side decides (Pacemaker Explained, "Clone Options": `interleave`).
+/// Whether both sides are clones or bundles, and `then` has `interleave=true` (Pacemaker Explained, "Clone Options").
 fn is_interleaved(config: &Config, first: Change, then: Change) -> bool {
     let (first, then) = (&config[first.resource], &config[then.resource]);
-    let asks = match then.as_clone() {
+    let then_interleaves = match then.as_clone() {
         Some(clone) => clone.interleave,
         None => then.as_bundle().is_some() && then.meta("interleave").is_some_and(boolean::is_true),
     };
-    asks && (first.as_clone().is_some() || first.as_bundle().is_some())
+    then_interleaves && (first.as_clone().is_some() || first.as_bundle().is_some())
 }

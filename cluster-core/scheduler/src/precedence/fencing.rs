@@ -7,24 +7,47 @@ use crate::config::{NodeIdx, ResourceIdx};
 use crate::plan::PlanContext;
 use crate::steps::{StepIdx, Steps, Task, Verb};
 
-/// If the condition holds for a managed primitive and a fenced node, the selected steps depend on the fencing.
-type Rule = (fn(&Subject) -> bool, Selection, Dependency);
+/// If the rule applies to a managed primitive and a fenced node, the selected steps depend on the fencing.
+struct Rule {
+    applies: fn(&Subject) -> bool,
+    selection: Selection,
+    dependency: Dependency,
+}
 
-const AFTER_FENCING: [Rule; 6] = {
-    use Dependency::{Blocks, Waits};
-    use Kind::{Enables, Sequence};
-    use Selection::{Activations, CollectionStop, Deactivations, OtherStops, Start};
-    [
-        (|s| s.needs_fencing, Activations, Waits(Sequence)),
-        (|s| !s.needs_fencing && s.may_be_active_unnoticed(), Start, Waits(Sequence)),
-        (|s| s.is_stopped_by_fencing, CollectionStop, Waits(Sequence)),
-        // A guest is not fenced if its container cannot be stopped, and its resources then keep running.
-        (|s| s.is_stopped_by_fencing && !s.is_bundle_node(), Deactivations, Waits(Enables)),
-        (|s| s.is_stopped_by_fencing && s.is_bundle_node(), Deactivations, Blocks),
-        // See the case `fencing/second-copy-waits`.
-        (|s| s.is_stopped_by_fencing && s.is_first_copy(), OtherStops, Waits(Sequence)),
-    ]
-};
+const AFTER_FENCING: [Rule; 6] = [
+    Rule {
+        applies: |subject| subject.needs_fencing,
+        selection: Selection::Activations,
+        dependency: Dependency::Waits(Kind::Sequence),
+    },
+    Rule {
+        applies: |subject| !subject.needs_fencing && subject.may_be_active_unnoticed(),
+        selection: Selection::Start,
+        dependency: Dependency::Waits(Kind::Sequence),
+    },
+    Rule {
+        applies: |subject| subject.is_stopped_by_fencing,
+        selection: Selection::CollectionStop,
+        dependency: Dependency::Waits(Kind::Sequence),
+    },
+    // A guest is not fenced if its container cannot be stopped, and its resources then keep running.
+    Rule {
+        applies: |subject| subject.is_stopped_by_fencing && !subject.is_bundle_node(),
+        selection: Selection::Deactivations,
+        dependency: Dependency::Waits(Kind::Enables),
+    },
+    Rule {
+        applies: |subject| subject.is_stopped_by_fencing && subject.is_bundle_node(),
+        selection: Selection::Deactivations,
+        dependency: Dependency::Blocks,
+    },
+    // A primitive that is active on several nodes stops elsewhere after the fencing (case `fencing/second-copy-waits`).
+    Rule {
+        applies: |subject| subject.is_stopped_by_fencing && subject.is_first_copy(),
+        selection: Selection::OtherStops,
+        dependency: Dependency::Waits(Kind::Sequence),
+    },
+];
 
 /// A set of steps, relative to a primitive and a fenced node.
 #[derive(Clone, Copy)]
@@ -43,6 +66,7 @@ enum Selection {
 /// How the selected steps depend on the fencing.
 #[derive(Clone, Copy)]
 enum Dependency {
+    /// The steps wait for the fencing, with the implications of this kind.
     Waits(Kind),
     /// The steps are blocked if the fencing is, but do not wait for it.
     Blocks,
@@ -64,9 +88,9 @@ pub(super) fn lower(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
         let Some(fence) = steps.of_node(node, Task::Fence) else { continue };
         for primitive in ctx.config.primitives().filter(|&primitive| ctx.observed[primitive].managed) {
             let subject = Subject::new(ctx, primitive, node);
-            for &(applies, selection, dependency) in &AFTER_FENCING {
-                if applies(&subject) {
-                    subject.select(steps, selection, |step| match dependency {
+            for rule in &AFTER_FENCING {
+                if (rule.applies)(&subject) {
+                    subject.for_each_selected(steps, rule.selection, |step| match rule.dependency {
                         Dependency::Waits(kind) => out.link(fence, kind, step),
                         Dependency::Blocks => out.imply_by_kind(fence, Kind::Enables, step),
                     });
@@ -85,7 +109,7 @@ impl<'a> Subject<'a> {
         Subject { ctx, primitive, node, needs_fencing, is_stopped_by_fencing }
     }
 
-    /// Whether the primitive has a score for the node and was never probed there.
+    /// Whether the primitive needs quorum, has a score for the node, and was never probed there.
     fn may_be_active_unnoticed(&self) -> bool {
         let Subject { ctx, primitive, node, .. } = *self;
         let is_known = || match ctx.config[primitive].parent {
@@ -99,12 +123,12 @@ impl<'a> Subject<'a> {
         self.ctx.config[self.node].reserved_for.is_some()
     }
 
+    /// Whether this is the first node on which the primitive was found active.
     fn is_first_copy(&self) -> bool {
         self.ctx.observed[self.primitive].active.first() == Some(&self.node)
     }
 
-    /// Calls `visit` for each step of the selection.
-    fn select(&self, steps: &Steps, selection: Selection, visit: impl FnMut(StepIdx)) {
+    fn for_each_selected(&self, steps: &Steps, selection: Selection, visit: impl FnMut(StepIdx)) {
         let Subject { ctx, primitive, node, .. } = *self;
         let doing = |verb| steps.doing(primitive, Task::Change(verb));
         match selection {

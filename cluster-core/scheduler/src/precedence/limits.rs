@@ -1,11 +1,11 @@
-//! The limits of a clone hold also when an instance cannot give up its place (Pacemaker Explained, "Clone
+//! Keeps a clone within its limits even if an instance cannot give up its node or role (Pacemaker Explained, "Clone
 //! Options").
 //!
 //! Placement counts on every demote and stop. If one is not carried out, the promote or start that would
 //! take its place is blocked.
 
 use super::Fact::Blocked;
-use super::{Cause, Precedences};
+use super::{Cause, Needed, Precedences};
 use crate::config::{CloneSet, NodeIdx, ResourceIdx, Role};
 use crate::plan::PlanContext;
 use crate::steps::{Need, StepIdx, Steps, Verb};
@@ -14,7 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// At most `max` copies are started, or promoted, on a node or in the whole cluster.
 #[derive(Clone, Copy)]
 struct Limit {
+    /// `Start` or `Promote`.
     verb: Verb,
+    /// `None` for the whole cluster.
     node: Option<NodeIdx>,
     max: u32,
 }
@@ -31,75 +33,123 @@ pub(super) fn lower(
     for primitive in ctx.config.primitives_of(rsc) {
         by_name.entry(&ctx.config[primitive].name).or_default().push(primitive);
     }
-    let limits = [
-        (Verb::Start, clone.max, clone.node_max),
-        (Verb::Promote, clone.promoted_max, clone.promoted_node_max),
-    ];
     for copies in by_name.values() {
-        for (verb, max, node_max) in limits {
-            let vacated = copies.iter().flat_map(|&primitive| {
-                let nodes = steps.begin(primitive, verb.inverse()).filter_map(|step| steps[step].node);
-                nodes.filter(move |&node| !will_hold(ctx, primitive, verb, Some(node)))
-            });
-            let vacated_nodes: BTreeSet<NodeIdx> = vacated.collect();
-            enforce(ctx, steps, copies, Limit { verb, node: None, max }, out);
-            for node in vacated_nodes {
-                enforce(ctx, steps, copies, Limit { verb, node: Some(node), max: node_max }, out);
-            }
-        }
+        let started = Limit { verb: Verb::Start, node: None, max: clone.max };
+        enforce_limits(ctx, steps, copies, started, clone.node_max, out);
+        let promoted = Limit { verb: Verb::Promote, node: None, max: clone.promoted_max };
+        enforce_limits(ctx, steps, copies, promoted, clone.promoted_node_max, out);
     }
 }
 
-/// Whether the primitive is in the role that `verb` leads to, on the node or anywhere.
-pub(super) fn holds(ctx: PlanContext, primitive: ResourceIdx, verb: Verb, node: Option<NodeIdx>) -> bool {
+/// Enforces the limit of the whole cluster, and `node_max` on each node that a copy leaves.
+fn enforce_limits(
+    ctx: PlanContext,
+    steps: &Steps,
+    copies: &[ResourceIdx],
+    cluster_limit: Limit,
+    node_max: u32,
+    out: &mut Precedences,
+) {
+    let verb = cluster_limit.verb;
+    enforce(ctx, steps, copies, cluster_limit, out);
+    let mut vacated_nodes = BTreeSet::new();
+    for &primitive in copies {
+        let nodes = steps.begin(primitive, verb.inverse()).filter_map(|step| steps[step].node);
+        vacated_nodes.extend(nodes.filter(|&node| !will_have_role(ctx, primitive, verb, Some(node))));
+    }
+    for node in vacated_nodes {
+        enforce(ctx, steps, copies, Limit { verb, node: Some(node), max: node_max }, out);
+    }
+}
+
+/// Whether the primitive is in the role that `verb` leads to, on the node or, with `None`, anywhere.
+pub(super) fn has_role(ctx: PlanContext, primitive: ResourceIdx, verb: Verb, node: Option<NodeIdx>) -> bool {
     let state = &ctx.observed[primitive];
-    state.active.iter().any(|&at| node.is_none_or(|node| node == at))
+    state.active.iter().any(|&active| node.is_none_or(|node| node == active))
         && (verb == Verb::Start || state.role == Role::Promoted)
 }
 
-/// Like [`holds`], but for the state after the transition.
-fn will_hold(ctx: PlanContext, primitive: ResourceIdx, verb: Verb, node: Option<NodeIdx>) -> bool {
+/// Like [`has_role`], but for the state after the transition.
+fn will_have_role(ctx: PlanContext, primitive: ResourceIdx, verb: Verb, node: Option<NodeIdx>) -> bool {
     let placed = &ctx.placement[primitive];
-    placed.node.is_some_and(|at| node.is_none_or(|node| node == at))
+    placed.node.is_some_and(|target| node.is_none_or(|node| node == target))
         && (verb == Verb::Start || placed.role == Role::Promoted)
 }
 
-/// Blocks each arriving instance if so many stops or demotes are blocked that the limit would be exceeded.
+/// How the copies that count against a limit change in the transition.
+#[derive(Default)]
+struct Turnover {
+    /// The number of copies that keep their role.
+    staying: u32,
+    /// The primitives that get the role.
+    arriving: Vec<ResourceIdx>,
+    /// The stops or demotes of the primitives that lose the role.
+    leaving: Vec<StepIdx>,
+}
+
+impl Turnover {
+    fn count(ctx: PlanContext, steps: &Steps, copies: &[ResourceIdx], limit: Limit) -> Turnover {
+        let Limit { verb, node, .. } = limit;
+        let mut turnover = Turnover::default();
+        for &primitive in copies {
+            match (has_role(ctx, primitive, verb, node), will_have_role(ctx, primitive, verb, node)) {
+                (true, true) => turnover.staying += 1,
+                (false, true) => turnover.arriving.push(primitive),
+                (true, false) => {
+                    let departures = steps.begin(primitive, verb.inverse());
+                    turnover
+                        .leaving
+                        .extend(departures.filter(|&step| node.is_none() || steps[step].node == node));
+                }
+                (false, false) => {}
+            }
+        }
+        turnover
+    }
+}
+
+/// Blocks each arriving copy if so many stops or demotes are blocked that the limit would be exceeded.
 fn enforce(ctx: PlanContext, steps: &Steps, copies: &[ResourceIdx], limit: Limit, out: &mut Precedences) {
     let Limit { verb, node, max } = limit;
-    let (mut room, mut arriving, mut leaving) = (max, Vec::new(), Vec::<StepIdx>::new());
-    for &primitive in copies {
-        match (holds(ctx, primitive, verb, node), will_hold(ctx, primitive, verb, node)) {
-            (true, true) => room = room.saturating_sub(1),
-            (false, true) => arriving.push(primitive),
-            (true, false) => leaving.extend(
-                steps
-                    .begin(primitive, verb.inverse())
-                    .filter(|&step| node.is_none() || steps[step].node == node),
-            ),
-            (false, false) => {}
-        }
-    }
-    // An unmanaged member of a group keeps its role, although its instance was not chosen.
-    let unmanaged_steps = copies
-        .iter()
-        .filter(|&&primitive| !ctx.observed[primitive].managed && holds(ctx, primitive, verb, node));
-    let unmanaged_steps = unmanaged_steps.flat_map(|&primitive| steps.begin(primitive, verb.inverse()));
-    let cause = leaving.iter().copied().chain(unmanaged_steps).next().map(Cause::Step);
-    let unmanaged = leaving.iter().filter(|&&step| steps[step].need == Need::Never).count();
-    room = room.saturating_sub(unmanaged as u32);
+    let Turnover { staying, arriving, mut leaving } = Turnover::count(ctx, steps, copies, limit);
+    let Some(cause) = leaving.first().copied().or_else(|| unmanaged_departure(ctx, steps, copies, limit))
+    else {
+        return;
+    };
+    // The step of an unmanaged copy never runs, so that copy stays too.
+    let unmanaged = leaving.iter().filter(|&&step| steps[step].need == Need::Never).count() as u32;
     leaving.retain(|&step| steps[step].need != Need::Never);
-    for (earlier, primitive) in arriving.into_iter().enumerate().filter(|_| cause.is_some()) {
-        let too_many = room.saturating_sub(earlier as u32);
+    let room = max.saturating_sub(staying + unmanaged);
+    for (earlier_arrivals, primitive) in arriving.into_iter().enumerate() {
+        // The number of blocked departures that leaves no room for this copy.
+        let too_many = room.saturating_sub(earlier_arrivals as u32);
         if too_many as usize > leaving.len() {
             continue;
         }
         // A group is promoted as a whole or not at all.
-        let group = ctx.config[primitive].parent.filter(|&parent| ctx.config[parent].as_group().is_some());
-        let members = ctx.config.primitives_of(group.filter(|_| verb == Verb::Promote).unwrap_or(primitive));
-        let members = members.filter(|&member| !holds(ctx, member, verb, node));
+        let arriver = match ctx.config[primitive].parent {
+            Some(parent) if verb == Verb::Promote && ctx.config[parent].as_group().is_some() => parent,
+            _ => primitive,
+        };
+        let members = ctx.config.primitives_of(arriver).filter(|&member| !has_role(ctx, member, verb, node));
         for step in members.flat_map(|member| steps.begin(member, verb)) {
-            out.add(leaving.iter().copied().map(Blocked), Some(too_many), Blocked(step), cause);
+            let premises = leaving.iter().copied().map(Blocked);
+            out.add_implication(premises, Needed::AtLeast(too_many), Blocked(step), Some(Cause::Step(cause)));
         }
     }
+}
+
+/// The first stop or demote of an unmanaged copy that has the role. An unmanaged member of a group keeps its role
+/// although its instance was not chosen, so it can exceed the limit even if no copy leaves.
+fn unmanaged_departure(
+    ctx: PlanContext,
+    steps: &Steps,
+    copies: &[ResourceIdx],
+    limit: Limit,
+) -> Option<StepIdx> {
+    let Limit { verb, node, .. } = limit;
+    copies
+        .iter()
+        .filter(|&&primitive| !ctx.observed[primitive].managed && has_role(ctx, primitive, verb, node))
+        .find_map(|&primitive| steps.begin(primitive, verb.inverse()).next())
 }

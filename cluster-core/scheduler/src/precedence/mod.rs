@@ -1,17 +1,25 @@
-//! Order constraints, and all order that the kind of a resource or node implies, as facts about steps.
+//! Translates order constraints, and the order that resources and nodes need in themselves, into relations between
+//! steps.
 //!
 //! A [`Precedence`] says that one step waits for another. Its [`Kind`] says what else follows from that,
 //! as [`Implication`]s between the two properties of steps: *required* and *blocked*. Later stages know
 //! nothing of groups, clones, bundles or sets.
 
+mod barrier;
 mod bundle;
+mod change;
+mod clone;
 mod collection;
 mod colocation;
 mod constraint;
 mod fencing;
+mod group;
+mod interleave;
 mod limits;
+mod migration;
 mod node;
 mod order;
+mod pair;
 mod primitive;
 mod remote;
 
@@ -55,21 +63,28 @@ pub enum Fact {
 /// The conclusion holds once `needed` of the premises do.
 #[derive(Debug, Clone)]
 pub struct Implication {
+    /// Positions in `Precedences::premises`.
     premises: Range<u32>,
     pub needed: u32,
     pub conclusion: Fact,
     pub cause: Option<Cause>,
 }
 
+/// How many premises of an implication must hold.
+#[derive(Debug, Clone, Copy)]
+enum Needed {
+    All,
+    AtLeast(u32),
+}
+
 /// The reason that the transition summary gives for a conclusion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
+    /// This other step is required or blocked.
     Step(StepIdx),
-    /// If `prevails` is set, this cause is reported even if an order leads to the same conclusion.
-    Colocation {
-        with: ResourceIdx,
-        prevails: bool,
-    },
+    /// A colocation with this primary. If `prevails` is set, it is reported even if an order leads to the same
+    /// conclusion.
+    Colocation { with: ResourceIdx, prevails: bool },
     /// The interleaved clone has no instance on the node.
     NoPartner,
 }
@@ -79,7 +94,8 @@ pub enum Cause {
 pub struct RestartDependency {
     pub cause: ResourceIdx,
     pub effect: ResourceIdx,
-    /// If false, the restart only passes through, because each interleaved instance has its own dependencies.
+    /// Whether the primitives in `effect` restart too. If not, as in an interleaved clone, whose instances have
+    /// their own dependencies, the restart is only passed on to the resources that depend on `effect`.
     pub reaches_members: bool,
 }
 
@@ -87,9 +103,25 @@ pub struct RestartDependency {
 #[derive(Debug, Clone, Copy)]
 pub struct AfterProbes {
     pub primitive: ResourceIdx,
-    /// Only for the probe on this node.
+    /// If set, only the probe on this node is awaited.
     pub node: Option<NodeIdx>,
     pub after: StepIdx,
+}
+
+/// A direct wait that replaces the one through a milestone, if that milestone does not run.
+#[derive(Debug, Clone, Copy)]
+pub struct Bypass {
+    pub milestone: StepIdx,
+    pub wait: Precedence,
+}
+
+/// The waits that come from one pair of an order constraint.
+#[derive(Debug, Clone)]
+pub struct WaitSource {
+    /// The `<rsc_order>`.
+    pub constraint: Element,
+    /// Positions in [`Precedences::waits`].
+    pub waits: Range<usize>,
 }
 
 /// All waits and implications among the candidate steps.
@@ -98,24 +130,25 @@ pub struct Precedences {
     pub waits: Vec<Precedence>,
     /// Waits that are dropped where they would close a cycle.
     pub weak_waits: Vec<Precedence>,
-    /// Direct waits that replace those through a milestone, if the milestone does not run.
-    pub bypasses: Vec<(StepIdx, Precedence)>,
+    pub bypasses: Vec<Bypass>,
     pub after_probes: Vec<AfterProbes>,
     pub restart_dependencies: Vec<RestartDependency>,
     pub implications: Vec<Implication>,
+    /// The premises of all implications, in one allocation.
     premises: Vec<Fact>,
-    /// The constraints, each with the part of `waits` that comes from it.
-    pub sources: Vec<(Element, Range<usize>)>,
+    /// For naming the constraints that form a cycle.
+    pub sources: Vec<WaitSource>,
 }
 
+/// Collects the waits and implications of all constraints, resources and nodes.
 pub fn lower(ctx: PlanContext, steps: &Steps, orders: &Orders) -> Precedences {
     let mut out = Precedences::default();
     order::lower(ctx, steps, orders, &mut out);
     for rsc in ctx.config.resource_indices() {
         match &ctx.config[rsc].kind {
             config::Kind::Primitive(_) => primitive::lower(ctx, steps, rsc, &mut out),
-            config::Kind::Group(group) => collection::lower_group(ctx, steps, rsc, group, &mut out),
-            config::Kind::Clone(clone) => collection::lower_clone(ctx, steps, rsc, clone, &mut out),
+            config::Kind::Group(options) => group::lower(ctx, steps, rsc, options, &mut out),
+            config::Kind::Clone(options) => clone::lower(ctx, steps, rsc, options, &mut out),
             config::Kind::Bundle(options) => bundle::lower(ctx, steps, rsc, options, &mut out),
         }
     }
@@ -166,34 +199,38 @@ impl Precedences {
 
     /// Adds an implication that applies if all premises hold.
     fn imply(&mut self, premises: impl IntoIterator<Item = Fact>, conclusion: Fact) {
-        self.add(premises, None, conclusion, None);
+        self.add_implication(premises, Needed::All, conclusion, None);
     }
 
+    /// Like `imply`, with a cause for the transition summary.
     fn imply_with_cause(&mut self, cause: Cause, premises: impl IntoIterator<Item = Fact>, conclusion: Fact) {
-        self.add(premises, None, conclusion, Some(cause));
+        self.add_implication(premises, Needed::All, conclusion, Some(cause));
     }
 
     /// Adds an implication that applies if any premise holds.
     fn imply_any(&mut self, premises: impl IntoIterator<Item = Fact>, conclusion: Fact) {
-        self.add(premises, Some(1), conclusion, None);
+        self.add_implication(premises, Needed::AtLeast(1), conclusion, None);
     }
 
-    /// Adds an implication that applies once `needed` premises hold, or all of them if it is `None`.
-    fn add(
+    fn add_implication(
         &mut self,
         premises: impl IntoIterator<Item = Fact>,
-        needed: Option<u32>,
+        needed: Needed,
         conclusion: Fact,
         cause: Option<Cause>,
     ) {
-        let from = self.premises.len() as u32;
+        let first = self.premises.len() as u32;
         self.premises.extend(premises);
-        let premises = from..self.premises.len() as u32;
-        let needed = needed.unwrap_or(premises.end - from);
+        let premises = first..self.premises.len() as u32;
+        let needed = match needed {
+            Needed::All => premises.end - first,
+            Needed::AtLeast(count) => count,
+        };
         self.implications.push(Implication { premises, needed, conclusion, cause });
     }
 
-    fn after_probes_of(&mut self, primitive: ResourceIdx, after: impl IntoIterator<Item = StepIdx>) {
+    /// Makes the steps wait for the probes of the primitive on all nodes.
+    fn wait_for_probes(&mut self, primitive: ResourceIdx, after: impl IntoIterator<Item = StepIdx>) {
         self.after_probes.extend(after.into_iter().map(|after| AfterProbes { primitive, node: None, after }));
     }
 

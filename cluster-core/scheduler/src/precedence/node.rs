@@ -9,40 +9,96 @@ use crate::observe::ChoreKind;
 use crate::plan::PlanContext;
 use crate::steps::{Need, StepIdx, Steps, Task, Verb, needs_unfencing};
 
-/// The first element comes before the second, in the given kind of order, if the condition holds.
-type Rule<T, Condition> = (T, T, Kind, Condition);
+/// If the rule applies to a departing node, the steps of `first` come before those of `then`.
+struct DepartureRule {
+    first: Selection,
+    then: Selection,
+    kind: Kind,
+    applies: fn(&Departure) -> bool,
+}
 
-type NodeCondition = fn(&Departure) -> bool;
-type StepCondition = fn(&PrimitiveStep) -> bool;
+/// If the rule applies to a step of a primitive, `first` comes before `then`. One of the two is the task of that step,
+/// and the other is a task of the node on which the step is done.
+struct SameNodeRule {
+    first: Task,
+    then: Task,
+    kind: Kind,
+    applies: fn(&PrimitiveStep) -> bool,
+}
 
 /// The rules for each node that is fenced or shut down. The DC goes last, because it runs the transition.
-const OF_DEPARTING_NODE: [Rule<Selection, NodeCondition>; 7] = {
+const OF_DEPARTING_NODE: [DepartureRule; 7] = {
     use Kind::{Enables, Sequence};
     use Selection::*;
     [
-        (Fence, ConnectionCleanup, Sequence, |_| true),
+        DepartureRule { first: Fence, then: ConnectionCleanup, kind: Sequence, applies: |_| true },
         // A guest is fenced along with its host, or else by stopping its container.
-        (HostFence, Fence, Sequence, |_| true),
-        (ContainerStops, Fence, Enables, |n| n.is_guest_fenced_alone() && n.has_active_container()),
-        (ConnectionStops, Fence, Sequence, |n| n.is_guest_fenced_alone() && !n.has_active_container()),
-        (Fence, NextFence, Sequence, |n| n.is_fenced_before_dc()),
-        (Fence, DcDeparture, Sequence, |n| n.is_fenced_before_dc() && n.next_fence().is_none()),
-        (Shutdown, DcShutdown, Sequence, |n| !n.is_dc()),
+        DepartureRule { first: HostFence, then: Fence, kind: Sequence, applies: |_| true },
+        DepartureRule {
+            first: ContainerStops,
+            then: Fence,
+            kind: Enables,
+            applies: |node| node.is_guest_fenced_alone() && node.has_active_container(),
+        },
+        DepartureRule {
+            first: ConnectionStops,
+            then: Fence,
+            kind: Sequence,
+            applies: |node| node.is_guest_fenced_alone() && !node.has_active_container(),
+        },
+        DepartureRule {
+            first: Fence,
+            then: NextFence,
+            kind: Sequence,
+            applies: |node| node.is_fenced_before_dc(),
+        },
+        DepartureRule {
+            first: Fence,
+            then: DcDeparture,
+            kind: Sequence,
+            applies: |node| node.is_fenced_before_dc() && node.next_fence().is_none(),
+        },
+        DepartureRule { first: Shutdown, then: DcShutdown, kind: Sequence, applies: |node| !node.is_dc() },
     ]
 };
 
 /// The rules between a step of a primitive and a step of the node on which it is done.
-const ON_SAME_NODE: [Rule<Task, StepCondition>; 6] = {
+const ON_SAME_NODE: [SameNodeRule; 6] = {
     use Kind::{Enables, Sequence, Triggers};
     use Task::{Change, Probe, Shutdown, Unfence, Vacated};
     use Verb::{Start, Stop};
     [
-        (Unfence, Probe, Sequence, |s| needs_unfencing(s.ctx, s.primitive)),
-        (Unfence, Change(Start), Triggers, |s| needs_unfencing(s.ctx, s.primitive)),
-        (Change(Stop), Unfence, Sequence, |s| s.uses_unfenced_device()),
-        (Change(Stop), Vacated, Sequence, |s| s.takes_capacity() && s.is_active_on_node()),
-        (Vacated, Change(Start), Sequence, |s| s.takes_capacity()),
-        (Change(Stop), Shutdown, Enables, |s| !s.is_left_running()),
+        SameNodeRule { first: Unfence, then: Probe, kind: Sequence, applies: |step| step.needs_unfencing() },
+        SameNodeRule {
+            first: Unfence,
+            then: Change(Start),
+            kind: Triggers,
+            applies: |step| step.needs_unfencing(),
+        },
+        SameNodeRule {
+            first: Change(Stop),
+            then: Unfence,
+            kind: Sequence,
+            applies: |step| step.uses_unfenced_device(),
+        },
+        SameNodeRule {
+            first: Change(Stop),
+            then: Vacated,
+            kind: Sequence,
+            applies: |step| step.takes_capacity() && step.is_active_on_node(),
+        },
+        SameNodeRule {
+            first: Vacated,
+            then: Change(Start),
+            kind: Sequence,
+            applies: |step| step.takes_capacity(),
+        },
+        SameNodeRule {
+            first: Change(Stop),
+            then: Shutdown,
+            kind: Enables,
+            applies: |step| !step.is_left_running(),
+        },
     ]
 };
 
@@ -75,7 +131,7 @@ fn order_departures(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
         |&node: &NodeIdx| steps.of_node(node, Task::Fence).or(steps.of_node(node, Task::Shutdown)).is_some();
     for node in ctx.config.node_indices().filter(departs) {
         let departure = Departure { ctx, steps, node };
-        for &(first, then, kind, applies) in &OF_DEPARTING_NODE {
+        for &DepartureRule { first, then, kind, applies } in &OF_DEPARTING_NODE {
             if applies(&departure) {
                 out.link_all(departure.select(first), kind, departure.select(then));
             }
@@ -86,7 +142,7 @@ fn order_departures(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
 fn order_on_same_node(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
     // Most transitions have no steps of nodes, and then the steps of primitives need not be visited.
     let occurs = |task| ctx.config.node_indices().any(|node| steps.of_node(node, task).is_some());
-    for &(first, then, kind, applies) in &ON_SAME_NODE {
+    for &SameNodeRule { first, then, kind, applies } in &ON_SAME_NODE {
         let (node_task, primitive_task) = if first.is_of_node() { (first, then) } else { (then, first) };
         if !occurs(node_task) {
             continue;
@@ -106,7 +162,8 @@ fn order_on_same_node(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
     }
 }
 
-/// These waits are weak, because two primitives that swap nodes cannot both wait. The primitive placed last goes ahead.
+/// A live migration waits until its target is vacated. These waits are weak, because two primitives that swap nodes
+/// cannot both wait. The primitive that was placed last goes ahead.
 fn order_migrations_after_vacating(ctx: PlanContext, steps: &Steps, out: &mut Precedences) {
     let primitives = ctx.placement.order.iter().rev().copied();
     for primitive in primitives.filter(|primitive| steps.takes_capacity[primitive.index()]) {
@@ -137,20 +194,20 @@ impl Departure<'_> {
             Selection::HostFence => Vec::from_iter(self.host_fence()),
             Selection::ContainerStops => stops(ctx.config[node].container),
             Selection::ConnectionStops => stops(ctx.config[node].connection),
-            Selection::ConnectionCleanup => {
-                let cleanup = ctx.observed.chores.iter().find(|cleanup| {
-                    cleanup.kind == ChoreKind::ClearFailuresAfterFencing
-                        && ctx.config[cleanup.unit].connects == Some(node)
-                });
-                cleanup
-                    .into_iter()
-                    .flat_map(|cleanup| steps.doing(cleanup.unit, Task::ClearFailures))
-                    .collect()
-            }
+            Selection::ConnectionCleanup => self.connection_cleanups(),
             Selection::NextFence => Vec::from_iter(self.next_fence()),
             Selection::DcDeparture => Vec::from_iter(of_dc(Task::Fence).or(of_dc(Task::Shutdown))),
             Selection::DcShutdown => Vec::from_iter(of_dc(Task::Shutdown)),
         }
+    }
+
+    fn connection_cleanups(&self) -> Vec<StepIdx> {
+        let Departure { ctx, steps, node } = *self;
+        let chore = ctx.observed.chores.iter().find(|chore| {
+            chore.kind == ChoreKind::ClearFailuresAfterFencing
+                && ctx.config[chore.unit].connects == Some(node)
+        });
+        chore.into_iter().flat_map(|chore| steps.doing(chore.unit, Task::ClearFailures)).collect()
     }
 
     fn is_dc(&self) -> bool {
@@ -161,6 +218,7 @@ impl Departure<'_> {
         self.ctx.config[self.node].container.is_some()
     }
 
+    /// Whether the node is a guest that is not fenced along with its host.
     fn is_guest_fenced_alone(&self) -> bool {
         self.is_guest() && self.host_fence().is_none()
     }
@@ -174,7 +232,8 @@ impl Departure<'_> {
         self.ctx.config[self.node].container.is_some_and(|container| self.ctx.is_active(container))
     }
 
-    /// Only a host that precedes its guest in the order of nodes counts.
+    /// The fencing of a guest's host. To reproduce Pacemaker's transitions, it counts only if the host precedes its
+    /// guest in the order of nodes.
     fn host_fence(&self) -> Option<StepIdx> {
         let host = self.ctx.current(self.ctx.config[self.node].container?)?;
         self.steps.of_node(host, Task::Fence).filter(|_| host < self.node)
@@ -200,6 +259,11 @@ struct PrimitiveStep<'a> {
 }
 
 impl PrimitiveStep<'_> {
+    fn needs_unfencing(&self) -> bool {
+        needs_unfencing(self.ctx, self.primitive)
+    }
+
+    /// Whether the primitive has `requires=unfencing`, and is not a fence device itself.
     fn uses_unfenced_device(&self) -> bool {
         let resource = &self.ctx.config[self.primitive];
         resource.requires == Requires::Unfencing && !resource.is_fence_device()

@@ -4,7 +4,7 @@ use super::Fact::{Blocked, Required};
 use super::{Kind, Precedences};
 use crate::config::{ResourceIdx, Role};
 use crate::plan::PlanContext;
-use crate::steps::{Mark, Obstacle, Recurring, StepIdx, Steps, Task, Verb};
+use crate::steps::{Mark, Obstacle, Recurring, Step, StepIdx, Steps, Task, Verb};
 
 pub(super) fn lower(ctx: PlanContext, steps: &Steps, primitive: ResourceIdx, out: &mut Precedences) {
     let Some(start) = steps.start(primitive) else { return };
@@ -13,23 +13,36 @@ pub(super) fn lower(ctx: PlanContext, steps: &Steps, primitive: ResourceIdx, out
     order_probes(ctx, steps, primitive, start, out);
     order_auxiliary_steps(ctx, steps, primitive, start, out);
     if let Some(container) = ctx.config[primitive].container {
-        // After its container in a group, it is the group's order that makes it follow.
-        let parent =
-            ctx.config[primitive].parent.filter(|&parent| Some(parent) == ctx.config[container].parent);
-        let follows = container < primitive
-            && parent.and_then(|rsc| ctx.config[rsc].as_group()).is_some_and(|group| group.ordered);
-        out.link_all(steps.start(container), if follows { Kind::Sequence } else { Kind::Mandatory }, [start]);
-        out.link_all(steps.stops(primitive), Kind::Demands, steps.stops(container));
-        out.link_all(steps.stops(primitive), Kind::Sequence, steps.find(container, Task::MigrateTo));
-        if ctx.config[primitive].connects.is_some() {
-            out.link_all(steps.doing(container, Task::Probe), Kind::Sequence, steps.stops(primitive));
-        } else {
-            out.add_restart_dependency(container, primitive);
-        }
+        order_with_container(ctx, steps, primitive, container, out);
     }
 }
 
-/// Demote, stop, start, promote. An active primitive cannot do one of stop and start without the other.
+/// A primitive starts after its container, and stops before the container stops or migrates.
+fn order_with_container(
+    ctx: PlanContext,
+    steps: &Steps,
+    primitive: ResourceIdx,
+    container: ResourceIdx,
+    out: &mut Precedences,
+) {
+    let config = ctx.config;
+    // If the primitive comes after its container in an ordered group, the group's order has the implications already.
+    let common_parent = config[primitive].parent.filter(|&parent| Some(parent) == config[container].parent);
+    let follows_in_group = container < primitive
+        && common_parent.and_then(|parent| config[parent].as_group()).is_some_and(|group| group.ordered);
+    let kind = if follows_in_group { Kind::Sequence } else { Kind::Mandatory };
+    out.link_all(steps.start(container), kind, steps.start(primitive));
+    out.link_all(steps.stops(primitive), Kind::Demands, steps.stops(container));
+    out.link_all(steps.stops(primitive), Kind::Sequence, steps.find(container, Task::MigrateTo));
+    if config[primitive].connects.is_some() {
+        out.link_all(steps.doing(container, Task::Probe), Kind::Sequence, steps.stops(primitive));
+    } else {
+        out.add_restart_dependency(container, primitive);
+    }
+}
+
+/// Orders demote, stop, start and promote. An active primitive that is placed starts if it stops, and stops if its
+/// start is required or blocked.
 fn order_restart(
     ctx: PlanContext,
     steps: &Steps,
@@ -56,7 +69,7 @@ fn order_restart(
         }
     }
     if let Some(promote) = promote {
-        // In a group the milestones keep the two apart.
+        // In a group, the milestones already put the demote before the promote.
         let in_group =
             ctx.config[primitive].parent.is_some_and(|parent| ctx.config[parent].as_group().is_some());
         out.link_all(demotes.filter(|_| !in_group).chain([start]), Kind::Sequence, [promote]);
@@ -64,7 +77,7 @@ fn order_restart(
     }
 }
 
-/// If the migration is blocked, the primitive is stopped and started instead.
+/// Orders the two halves of a live migration. If it is blocked, the primitive is stopped and started instead.
 fn order_migration(steps: &Steps, primitive: ResourceIdx, start: StepIdx, out: &mut Precedences) {
     let Some(arrival) = steps.find(primitive, Task::MigrateFrom) else { return };
     if let Some(departure) = steps.find(primitive, Task::MigrateTo) {
@@ -72,7 +85,7 @@ fn order_migration(steps: &Steps, primitive: ResourceIdx, start: StepIdx, out: &
         out.imply([Blocked(arrival)], Blocked(departure));
         out.link_all(steps.doing(primitive, Task::Probe), Kind::Sequence, [departure]);
     }
-    // Without the stop on the source, it would count as active on both nodes.
+    // Without the stop on the source, the primitive would count as active on both nodes.
     out.imply_any(steps.stops(primitive).chain([start]).map(Blocked), Blocked(arrival));
     for step in steps.stops(primitive).chain([start]) {
         out.link(arrival, Kind::Sequence, step);
@@ -89,29 +102,41 @@ fn order_probes(
     out: &mut Precedences,
 ) {
     let clone = ctx.config.clone_of(primitive).map(|(clone, _)| clone);
-    let begin = clone.and_then(|clone| steps.milestone(clone, Verb::Start, Mark::Begin)).unwrap_or(start);
+    let clone_start = clone.and_then(|clone| steps.milestone(clone, Verb::Start, Mark::Begin));
     let reload = steps.find(primitive, Task::Reload);
     for probe in steps.doing(primitive, Task::Probe) {
-        out.link_all([probe], Kind::Sequence, [begin].into_iter().chain(reload));
+        out.link(probe, Kind::Sequence, clone_start.unwrap_or(start));
+        out.link_all([probe], Kind::Sequence, reload);
+        // Most probes cannot be blocked, and need no implications. One on a remote node depends on the connection.
         let may_be_blocked = steps[probe].obstacle.is_some()
             || steps[probe].node.is_some_and(|node| ctx.config[node].is_remote());
-        if !may_be_blocked || ctx.config.bundle_of(primitive).is_some() {
-            continue;
+        if may_be_blocked && ctx.config.bundle_of(primitive).is_none() {
+            block_starts_without_probe(ctx, steps, clone.unwrap_or(primitive), probe, out);
         }
-        let clone_or_self = clone.unwrap_or(primitive);
-        if !ctx.is_active(clone_or_self) {
-            let starts = ctx.config.subtree(clone_or_self).flat_map(|rsc| steps.begin(rsc, Verb::Start));
-            starts.for_each(|start| out.imply([Blocked(probe)], Blocked(start)));
-            continue;
-        }
-        let inactive = ctx.config.primitives_of(clone_or_self).filter(|&other| !ctx.is_active(other));
-        inactive
-            .filter_map(|other| steps.start(other))
-            .for_each(|start| out.imply_by_kind(probe, Kind::Enables, start));
     }
 }
 
-/// Monitors, cancels, reloads and cleanups.
+/// If the probe is blocked, nothing of the primitive or clone starts that is not active already.
+fn block_starts_without_probe(
+    ctx: PlanContext,
+    steps: &Steps,
+    rsc: ResourceIdx,
+    probe: StepIdx,
+    out: &mut Precedences,
+) {
+    if ctx.is_active(rsc) {
+        let inactive = ctx.config.primitives_of(rsc).filter(|&primitive| !ctx.is_active(primitive));
+        for start in inactive.filter_map(|primitive| steps.start(primitive)) {
+            out.imply_by_kind(probe, Kind::Enables, start);
+        }
+    } else {
+        for start in ctx.config.subtree(rsc).flat_map(|descendant| steps.begin(descendant, Verb::Start)) {
+            out.imply([Blocked(probe)], Blocked(start));
+        }
+    }
+}
+
+/// Orders the primitive's recurring operations, cancels, reloads and cleanups relative to its changes of role.
 fn order_auxiliary_steps(
     ctx: PlanContext,
     steps: &Steps,
@@ -119,55 +144,94 @@ fn order_auxiliary_steps(
     start: StepIdx,
     out: &mut Precedences,
 ) {
-    let resource = &ctx.config[primitive];
     let promote = steps.find(primitive, Task::Change(Verb::Promote));
     let promote = promote.filter(|&promote| steps[promote].obstacle != Some(Obstacle::Unwanted));
-    let is_for_stopped = |operation: u32| resource.operations[operation as usize].role == Some(Role::Stopped);
-    for (at, step) in steps.of(primitive).take_while(|(_, step)| step.task != Task::Probe) {
-        let on_same_node =
-            |task| steps.doing(primitive, task).filter(|&other| steps[other].node == step.node);
-        match step.task {
-            Task::Monitor(operation) if is_for_stopped(operation) => {
-                out.link_all(on_same_node(Task::Probe), Kind::Enables, [at]);
-                out.link_all(on_same_node(Task::Change(Verb::Stop)), Kind::Mandatory, [at]);
-            }
-            // An unmanaged primitive keeps running, regardless of the resources that it depends on.
-            Task::Monitor(_) if !ctx.observed[primitive].managed => {}
-            Task::Monitor(_) => {
-                out.link(start, Kind::Mandatory, at);
-                out.link_all(promote, Kind::Enables, [at]);
-                if promote.is_none() {
-                    out.link_all(steps.begin(primitive, Verb::Demote), Kind::Enables, [at]);
-                }
-                out.link_all(on_same_node(Task::Reload), Kind::Triggers, [at]);
-            }
-            Task::Cancel(Recurring::Configured(operation)) if is_for_stopped(operation) => {
-                out.link(at, Kind::Sequence, start);
-            }
-            Task::Cancel(Recurring::Configured(_)) => match promote {
-                Some(promote) => out.link(at, Kind::Sequence, promote),
-                None => out.link_all([at], Kind::Sequence, on_same_node(Task::Change(Verb::Demote))),
-            },
-            Task::Cancel(Recurring::Recorded { .. }) => {
-                out.link_all(on_same_node(Task::Change(Verb::Stop)), Kind::Sequence, [at]);
-            }
-            Task::Reload => {
-                // A restart brings the new parameters too.
-                out.imply_any(steps.stops(primitive).map(Required), Blocked(at));
-                out.link_all(
-                    [at],
-                    Kind::Sequence,
-                    steps.stops(primitive).chain(on_same_node(Task::Change(Verb::Demote))),
-                );
-            }
+    // The probes come last, and have been ordered already.
+    for (step, Step { task, .. }) in
+        steps.of_resource(primitive).take_while(|(_, step)| step.task != Task::Probe)
+    {
+        let auxiliary = AuxiliaryStep { ctx, steps, primitive, start, promote, step };
+        match *task {
+            Task::Monitor(operation) => auxiliary.order_monitor(operation, out),
+            Task::Cancel(recurring) => auxiliary.order_cancel(recurring, out),
+            Task::Reload => auxiliary.order_reload(out),
             Task::Delete => {
-                out.link_all(steps.stops(primitive), Kind::Sequence, [at]);
-                out.link(at, Kind::Sequence, start);
+                out.link_all(steps.stops(primitive), Kind::Sequence, [step]);
+                out.link(step, Kind::Sequence, start);
             }
-            Task::ClearFailures if resource.is_removed() => {
-                out.link_all([at], Kind::Sequence, steps.stops(primitive));
+            Task::ClearFailures if ctx.config[primitive].is_removed() => {
+                out.link_all([step], Kind::Sequence, steps.stops(primitive));
             }
             _ => {}
         }
+    }
+}
+
+/// A step of a primitive that does not change its role.
+struct AuxiliaryStep<'a> {
+    ctx: PlanContext<'a>,
+    steps: &'a Steps,
+    primitive: ResourceIdx,
+    start: StepIdx,
+    /// `None` unless the primitive is chosen for promotion.
+    promote: Option<StepIdx>,
+    step: StepIdx,
+}
+
+impl AuxiliaryStep<'_> {
+    /// A recurring operation begins once the primitive has reached the operation's role.
+    fn order_monitor(&self, operation: u32, out: &mut Precedences) {
+        let AuxiliaryStep { ctx, steps, primitive, start, promote, step } = *self;
+        if self.is_for_stopped_role(operation) {
+            out.link_all(self.on_same_node(Task::Probe), Kind::Enables, [step]);
+            out.link_all(self.on_same_node(Task::Change(Verb::Stop)), Kind::Mandatory, [step]);
+            return;
+        }
+        // An unmanaged primitive keeps running, regardless of the resources that it depends on.
+        if !ctx.observed[primitive].managed {
+            return;
+        }
+        out.link(start, Kind::Mandatory, step);
+        match promote {
+            Some(promote) => out.link(promote, Kind::Enables, step),
+            None => out.link_all(steps.begin(primitive, Verb::Demote), Kind::Enables, [step]),
+        }
+        out.link_all(self.on_same_node(Task::Reload), Kind::Triggers, [step]);
+    }
+
+    /// A configured operation is cancelled before the primitive leaves the operation's role.
+    fn order_cancel(&self, recurring: Recurring, out: &mut Precedences) {
+        let AuxiliaryStep { start, promote, step, .. } = *self;
+        match recurring {
+            Recurring::Configured(operation) if self.is_for_stopped_role(operation) => {
+                out.link(step, Kind::Sequence, start);
+            }
+            Recurring::Configured(_) => match promote {
+                Some(promote) => out.link(step, Kind::Sequence, promote),
+                None => out.link_all([step], Kind::Sequence, self.on_same_node(Task::Change(Verb::Demote))),
+            },
+            Recurring::Recorded { .. } => {
+                out.link_all(self.on_same_node(Task::Change(Verb::Stop)), Kind::Sequence, [step]);
+            }
+        }
+    }
+
+    fn order_reload(&self, out: &mut Precedences) {
+        let stops = self.steps.stops(self.primitive);
+        // A restart brings the new parameters too, so it replaces the reload.
+        out.imply_any(stops.clone().map(Required), Blocked(self.step));
+        out.link_all([self.step], Kind::Sequence, stops.chain(self.on_same_node(Task::Change(Verb::Demote))));
+    }
+
+    /// Whether the operation at this position has `role=Stopped`.
+    fn is_for_stopped_role(&self, operation: u32) -> bool {
+        self.ctx.config[self.primitive].operations[operation as usize].role == Some(Role::Stopped)
+    }
+
+    /// The primitive's steps with this task on the node of the auxiliary step.
+    fn on_same_node(&self, task: Task) -> impl Iterator<Item = StepIdx> + Clone {
+        let steps = self.steps;
+        let node = steps[self.step].node;
+        steps.doing(self.primitive, task).filter(move |&other| steps[other].node == node)
     }
 }

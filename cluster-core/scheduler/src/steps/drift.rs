@@ -1,7 +1,7 @@
 //! Finds differences between the history and the configuration: changed parameters, agents and operations, removed
 //! resources, expired failures (Pacemaker Explained, "Reloading an Agent After a Definition Change").
 
-use super::monitors::present_records;
+use super::monitors::records_since_start;
 use super::{Fencing, Need, Recurring, Step, Task};
 use crate::config::{self, NodeIdx, ResourceIdx};
 use crate::digest::{self, Change};
@@ -18,137 +18,195 @@ pub(super) struct Finding {
 /// The response to a [`Finding`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Remedy {
+    /// Restart the primitive, because parameters have changed that its agent cannot reload.
     Restart,
-    /// It runs under another agent than is configured, or cannot be reloaded while it starts.
+    /// Restart the primitive, because it runs under another agent than is configured, or cannot be reloaded while
+    /// it starts.
     Replace,
     /// Restart a recurring operation.
-    Rerun {
-        interval_ms: u32,
-    },
+    Rerun { interval_ms: u32 },
     /// Add a step with this task.
-    Do(Task),
+    Perform(Task),
 }
 
 impl Finding {
+    /// The step that the finding asks for. On a node that is fenced, only the cleanups of the CIB remain.
     pub fn step(&self, primitive: ResourceIdx, fencings: &[Option<Fencing>]) -> Option<Step> {
-        let Remedy::Do(task) = self.remedy else { return None };
+        let Remedy::Perform(task) = self.remedy else { return None };
         let is_moot = fencings[self.node.index()].is_some()
             && !matches!(task, Task::ClearFailures | Task::ClearHistory);
-        (!is_moot).then(|| Step::of(primitive, task, Some(self.node), Need::Required))
+        (!is_moot).then(|| Step::for_resource(primitive, task, Some(self.node), Need::Required))
     }
 }
 
 /// The findings of each resource.
 pub(super) fn review(ctx: PlanContext) -> Vec<Vec<Finding>> {
-    let mut by_resource = vec![Vec::new(); ctx.config.resources.len()];
-    let mut add_finding = |primitive: ResourceIdx, node, remedy| {
-        let (findings, finding): (&mut Vec<Finding>, _) =
-            (&mut by_resource[primitive.index()], Finding { node, remedy });
+    let mut review = Review { ctx, findings: vec![Vec::new(); ctx.config.resources.len()] };
+    review.add_chores();
+    for primitive in ctx.config.primitives() {
+        review.clear_obsolete_failures(primitive);
+        review.compare_histories(primitive);
+        if ctx.input.live && ctx.config[primitive].allow_migrate {
+            review.prevent_outdated_migration(primitive);
+        }
+        if is_deleted(ctx, primitive) {
+            review.clear_failures_of_deleted(primitive);
+        } else if ctx.config[primitive].is_removed() && !ctx.is_active(primitive) {
+            review.delete_outdated_surplus_histories(primitive);
+        }
+    }
+    review.findings
+}
+
+/// Collects the findings.
+struct Review<'a> {
+    ctx: PlanContext<'a>,
+    /// For each resource, its findings without duplicates.
+    findings: Vec<Vec<Finding>>,
+}
+
+impl Review<'_> {
+    fn add(&mut self, primitive: ResourceIdx, node: NodeIdx, remedy: Remedy) {
+        let finding = Finding { node, remedy };
+        let findings = &mut self.findings[primitive.index()];
         if !findings.contains(&finding) {
             findings.push(finding);
         }
-    };
-    for cleanup in &ctx.observed.chores {
-        let remedy = match cleanup.kind {
-            ChoreKind::ClearFailures | ChoreKind::ClearFailuresAfterFencing => {
-                Remedy::Do(Task::ClearFailures)
-            }
-            ChoreKind::ClearHistory => Remedy::Do(Task::ClearHistory),
-            ChoreKind::RestartMonitor { interval_ms } => Remedy::Rerun { interval_ms },
-        };
-        add_finding(cleanup.unit, cleanup.node, remedy);
     }
-    for primitive in ctx.config.primitives() {
+
+    fn add_chores(&mut self) {
+        let ctx = self.ctx;
+        for chore in &ctx.observed.chores {
+            let remedy = match chore.kind {
+                ChoreKind::ClearFailures | ChoreKind::ClearFailuresAfterFencing => {
+                    Remedy::Perform(Task::ClearFailures)
+                }
+                ChoreKind::ClearHistory => Remedy::Perform(Task::ClearHistory),
+                ChoreKind::RestartMonitor { interval_ms } => Remedy::Rerun { interval_ms },
+            };
+            self.add(chore.unit, chore.node, remedy);
+        }
+    }
+
+    /// Clears the failures of operations whose parameters have changed, and of monitors that were removed.
+    fn clear_obsolete_failures(&mut self, primitive: ResourceIdx) {
+        let ctx = self.ctx;
         let state = &ctx.observed[primitive];
         // Clearing the failure of a blocked resource would lift the block.
-        for history in state
-            .histories
-            .iter()
-            .filter(|history| state.managed && !state.blocked && ctx.is_up(history.node))
-        {
-            let mut records = ctx.observed.records(history).iter();
-            if records.any(|record| digest::failure_is_obsolete(ctx, primitive, history.node, record)) {
-                add_finding(primitive, history.node, Remedy::Do(Task::ClearFailures));
+        if !state.managed || state.blocked {
+            return;
+        }
+        for history in state.histories.iter().filter(|history| ctx.is_up(history.node)) {
+            let records = ctx.observed.records(history);
+            if records.iter().any(|record| digest::failure_is_obsolete(ctx, primitive, history.node, record))
+            {
+                self.add(primitive, history.node, Remedy::Perform(Task::ClearFailures));
             }
-        }
-        for history in state.histories.iter().filter(|history| is_reviewed(ctx, history.node)) {
-            remedies(ctx, primitive, history)
-                .into_iter()
-                .for_each(|remedy| add_finding(primitive, history.node, remedy));
-        }
-        // A primitive that leaves a node in standby or shutdown must not migrate with outdated parameters.
-        let emptied = state
-            .histories
-            .iter()
-            .filter(|history| ctx.is_up(history.node) && !is_reviewed(ctx, history.node));
-        for history in emptied.filter(|_| ctx.input.live && ctx.config[primitive].allow_migrate) {
-            if remedies(ctx, primitive, history).contains(&Remedy::Restart) {
-                add_finding(primitive, history.node, Remedy::Restart);
-            }
-        }
-        if ctx.config[primitive].is_removed() && !is_deleted(ctx, primitive) && !ctx.is_active(primitive) {
-            // An inactive history for which no instance was free applies to all instances.
-            let first = ctx.config.resource_or_instance(&ctx.config[primitive].name).unwrap_or(primitive);
-            let stale = state
-                .histories
-                .iter()
-                .filter(|history| is_reviewed(ctx, history.node) && has_other_agent(ctx, first, history));
-            stale.for_each(|history| add_finding(first, history.node, Remedy::Do(Task::Delete)));
-        }
-        if is_deleted(ctx, primitive) && state.histories.iter().any(|history| is_reviewed(ctx, history.node))
-        {
-            let counts =
-                state.fail_counts.iter().filter(|count| count.effective > 0 && is_reviewed(ctx, count.node));
-            counts.for_each(|count| add_finding(primitive, count.node, Remedy::Do(Task::ClearFailures)));
         }
     }
-    by_resource
+
+    fn compare_histories(&mut self, primitive: ResourceIdx) {
+        let ctx = self.ctx;
+        for history in
+            ctx.observed[primitive].histories.iter().filter(|history| is_reviewed(ctx, history.node))
+        {
+            for remedy in history_remedies(ctx, primitive, history) {
+                self.add(primitive, history.node, remedy);
+            }
+        }
+    }
+
+    /// A primitive that leaves a node in standby or shutdown must not migrate with outdated parameters.
+    fn prevent_outdated_migration(&mut self, primitive: ResourceIdx) {
+        let ctx = self.ctx;
+        for history in &ctx.observed[primitive].histories {
+            let is_being_emptied = ctx.is_up(history.node) && !is_reviewed(ctx, history.node);
+            if is_being_emptied && history_remedies(ctx, primitive, history).contains(&Remedy::Restart) {
+                self.add(primitive, history.node, Remedy::Restart);
+            }
+        }
+    }
+
+    fn clear_failures_of_deleted(&mut self, primitive: ResourceIdx) {
+        let ctx = self.ctx;
+        let state = &ctx.observed[primitive];
+        if !state.histories.iter().any(|history| is_reviewed(ctx, history.node)) {
+            return;
+        }
+        for count in &state.fail_counts {
+            if count.effective > 0 && is_reviewed(ctx, count.node) {
+                self.add(primitive, count.node, Remedy::Perform(Task::ClearFailures));
+            }
+        }
+    }
+
+    /// An inactive history of an anonymous clone, for which no instance was free, applies to all instances. If it
+    /// names another agent than is configured, the first instance deletes it.
+    fn delete_outdated_surplus_histories(&mut self, surplus: ResourceIdx) {
+        let ctx = self.ctx;
+        let first_instance = ctx.config.resource_or_instance(&ctx.config[surplus].name).unwrap_or(surplus);
+        for history in &ctx.observed[surplus].histories {
+            if is_reviewed(ctx, history.node) && has_other_agent(ctx, first_instance, history) {
+                self.add(first_instance, history.node, Remedy::Perform(Task::Delete));
+            }
+        }
+    }
 }
 
-/// A node in standby or shutdown is skipped, because its resources stop anyway.
+/// Whether the histories on the node are compared with the configuration. A node in standby or shutdown is skipped,
+/// because its resources stop anyway.
 fn is_reviewed(ctx: PlanContext, node: NodeIdx) -> bool {
     let state = &ctx.observed[node];
     ctx.is_up(node) && (state.maintenance || !(state.shutdown || state.standby))
 }
 
-/// A surplus instance of an anonymous clone shares its history with those that stay.
+/// Whether the primitive was deleted from the configuration. A surplus instance of an anonymous clone does not count,
+/// because it shares its history with the instances that stay.
 fn is_deleted(ctx: PlanContext, primitive: ResourceIdx) -> bool {
     ctx.config[primitive].is_removed() && ctx.config[primitive].unique
 }
 
-fn remedies(ctx: PlanContext, primitive: ResourceIdx, history: &History) -> Vec<Remedy> {
-    let state = &ctx.observed[primitive];
-    let delete = (!state.failed).then_some(Remedy::Do(Task::Delete));
-    let is_active = state.active.contains(&history.node);
-    if ctx.config[primitive].is_removed() {
-        return delete
-            .into_iter()
-            .filter(|_| is_deleted(ctx, primitive) && (state.managed || !is_active))
-            .collect();
-    }
+/// The responses to all differences between one history and the configuration.
+fn history_remedies(ctx: PlanContext, primitive: ResourceIdx, history: &History) -> Vec<Remedy> {
+    let (state, node) = (&ctx.observed[primitive], history.node);
+    let is_active = state.active.contains(&node);
+    let deletion = (!state.failed).then_some(Remedy::Perform(Task::Delete));
     let mut remedies = Vec::new();
-    // A node probes with the agent that started the resource, so an erased history would return at once.
-    let stays_as_it_is = is_active && (!state.managed || ctx.observed[history.node].maintenance);
-    if has_other_agent(ctx, primitive, history) && !(ctx.input.live && stays_as_it_is) {
-        remedies.extend(is_active.then_some(Remedy::Replace).into_iter().chain(delete));
+    if ctx.config[primitive].is_removed() {
+        if is_deleted(ctx, primitive) && (state.managed || !is_active) {
+            remedies.extend(deletion);
+        }
+        return remedies;
+    }
+    // A Rhapsody node probes with the agent that started the resource, so the erased history of a resource that
+    // keeps running would return at once.
+    let keeps_history = ctx.input.live && is_active && (!state.managed || ctx.observed[node].maintenance);
+    if has_other_agent(ctx, primitive, history) && !keeps_history {
+        remedies.extend(is_active.then_some(Remedy::Replace));
+        remedies.extend(deletion);
     }
     if is_active {
-        let present = present_records(ctx, history).iter();
-        remedies.extend(present.filter_map(|record| remedy(ctx, primitive, history.node, record)));
+        for record in records_since_start(ctx, history) {
+            let remedy = if record.interval_ms > 0 {
+                recurring_remedy(ctx, primitive, node, record)
+            } else {
+                one_time_remedy(ctx, primitive, node, record)
+            };
+            remedies.extend(remedy);
+        }
     }
-    let is_redefined = remedies
-        .iter()
-        .any(|remedy| matches!(remedy, Remedy::Restart | Remedy::Rerun { .. } | Remedy::Do(Task::Reload)));
-    if is_redefined
-        && state.managed
-        && !state.blocked
-        && state.fail_count(history.node).is_some_and(|count| count.effective > 0)
-    {
-        remedies.push(Remedy::Do(Task::ClearFailures));
+    // The failures of the old definition do not count against the new one.
+    let is_redefined = remedies.iter().any(|remedy| {
+        matches!(remedy, Remedy::Restart | Remedy::Rerun { .. } | Remedy::Perform(Task::Reload))
+    });
+    let has_failures = state.fail_count(node).is_some_and(|count| count.effective > 0);
+    if is_redefined && has_failures && state.managed && !state.blocked {
+        remedies.push(Remedy::Perform(Task::ClearFailures));
     }
     remedies
 }
 
+/// Whether the history names another agent than the primitive's.
 fn has_other_agent(ctx: PlanContext, primitive: ResourceIdx, history: &History) -> bool {
     let recorded = |name| ctx.input.doc.attr(history.element, name);
     ctx.config[primitive].agent().is_some_and(|agent| {
@@ -158,49 +216,61 @@ fn has_other_agent(ctx: PlanContext, primitive: ResourceIdx, history: &History) 
     })
 }
 
-/// The response to one recorded operation of an active resource, if its definition has changed.
-fn remedy(ctx: PlanContext, primitive: ResourceIdx, node: NodeIdx, record: &Record) -> Option<Remedy> {
-    use config::Task::{Demote, MigrateFrom, Monitor, Promote, Start};
+/// A recurring operation of an active primitive is cancelled if it was removed or maintenance pauses it, and is
+/// restarted if its parameters have changed.
+fn recurring_remedy(
+    ctx: PlanContext,
+    primitive: ResourceIdx,
+    node: NodeIdx,
+    record: &Record,
+) -> Option<Remedy> {
     let state = &ctx.observed[primitive];
     let interval_ms = record.interval_ms;
-    if interval_ms > 0 {
-        let name = ctx.input.doc.attr(record.element, "operation")?;
-        let is_configured = ctx.config.operation(primitive, name, interval_ms.into()).is_some();
-        let is_paused = state.maintenance || ctx.observed[node].maintenance;
-        if is_paused || (!is_configured && ctx.config.settings.cancel_removed_actions) {
-            // The primitive is stopped and not restarted, which ends the operation too.
-            if state.managed && ctx.target(primitive).is_none() {
-                return None;
-            }
-            let is_repeated = record.is_last_failure && has_own_entry(ctx, primitive, node, record);
-            let cancel = Task::Cancel(Recurring::Recorded { entry: record.element, interval_ms });
-            return (!is_repeated && record.result != Verdict::Cancelled).then_some(Remedy::Do(cancel));
+    let name = ctx.input.doc.attr(record.element, "operation")?;
+    let is_configured = ctx.config.operation(primitive, name, interval_ms.into()).is_some();
+    let is_paused = state.maintenance || ctx.observed[node].maintenance;
+    if is_paused || (!is_configured && ctx.config.settings.cancel_removed_actions) {
+        // The primitive is stopped and not restarted, which ends the operation too.
+        if state.managed && ctx.target(primitive).is_none() {
+            return None;
         }
-        let has_changed = is_configured && digest::compare(ctx, primitive, node, record) != Change::None;
-        return has_changed.then_some(Remedy::Rerun { interval_ms });
+        let is_duplicate = record.is_last_failure && has_regular_entry(ctx, primitive, node, record);
+        let cancel = Task::Cancel(Recurring::Recorded { entry: record.element, interval_ms });
+        return (!is_duplicate && record.result != Verdict::Cancelled).then_some(Remedy::Perform(cancel));
     }
+    let has_changed = is_configured && digest::compare(ctx, primitive, node, record) != Change::None;
+    has_changed.then_some(Remedy::Rerun { interval_ms })
+}
+
+/// An active primitive is reloaded or restarted if its parameters differ from those of a one-time operation.
+fn one_time_remedy(
+    ctx: PlanContext,
+    primitive: ResourceIdx,
+    node: NodeIdx,
+    record: &Record,
+) -> Option<Remedy> {
+    use config::Task::{Demote, MigrateFrom, Monitor, Promote, Start};
+    let state = &ctx.observed[primitive];
     let records_parameters = matches!(record.task, Start | Monitor | Promote | MigrateFrom)
         || (record.task == Demote && ctx.input.live);
-    let found_nothing = record.is_probe() && record.rc == rc::NOT_RUNNING;
-    if !records_parameters || found_nothing || !state.managed {
+    let found_stopped = record.is_probe() && record.rc == rc::NOT_RUNNING;
+    if !records_parameters || found_stopped || !state.managed {
         return None;
     }
     match digest::compare(ctx, primitive, node, record) {
         Change::None => None,
+        // A failed primitive is recovered, and not reloaded.
         Change::Reloadable if state.failed => None,
         Change::Reloadable if state.is_starting() => Some(Remedy::Replace),
-        Change::Reloadable => Some(Remedy::Do(Task::Reload)),
+        Change::Reloadable => Some(Remedy::Perform(Task::Reload)),
         Change::Other => Some(Remedy::Restart),
     }
 }
 
-/// Whether the failed operation has a second entry in the history.
-fn has_own_entry(ctx: PlanContext, primitive: ResourceIdx, node: NodeIdx, failure: &Record) -> bool {
-    ctx.observed[primitive].history(node).is_some_and(|history| {
-        let is_same_operation =
-            |record: &Record| record.task == failure.task && record.interval_ms == failure.interval_ms;
-        present_records(ctx, history)
-            .iter()
-            .any(|record| !record.is_last_failure && is_same_operation(record))
+/// Whether the history has another entry for the operation besides that of the last failure.
+fn has_regular_entry(ctx: PlanContext, primitive: ResourceIdx, node: NodeIdx, failure: &Record) -> bool {
+    let Some(history) = ctx.observed[primitive].history(node) else { return false };
+    records_since_start(ctx, history).iter().any(|record| {
+        !record.is_last_failure && record.task == failure.task && record.interval_ms == failure.interval_ms
     })
 }

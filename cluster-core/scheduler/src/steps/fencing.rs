@@ -9,6 +9,7 @@ use crate::plan::PlanContext;
 pub struct Fencing {
     /// `reboot` or `off`.
     pub action: &'static str,
+    /// The reason, in the words of the transition summary.
     pub reason: String,
     /// `priority-fencing-delay`, where it applies.
     pub delay_s: Option<u64>,
@@ -17,7 +18,7 @@ pub struct Fencing {
 /// How a remote node can be reached during the transition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reach {
-    /// Its connection is up, at least until it is stopped in order.
+    /// Its connection is up, at least until the transition stops it.
     Connected,
     /// Only after its connection has started.
     Later,
@@ -26,7 +27,8 @@ pub enum Reach {
 }
 
 impl Reach {
-    pub fn of(ctx: PlanContext, connection: ResourceIdx) -> Reach {
+    /// The reach of the node that this connection leads to.
+    pub fn through(ctx: PlanContext, connection: ResourceIdx) -> Reach {
         let state = &ctx.observed[connection];
         let is_lost = state.active.iter().any(|&host| !ctx.is_up(host));
         match ctx.target(connection) {
@@ -39,34 +41,36 @@ impl Reach {
 
 /// For each node, whether and why it is fenced.
 pub(super) fn decide(ctx: PlanContext) -> Vec<Option<Fencing>> {
-    let config = ctx.config;
-    let manages_anything = config.primitives().any(|primitive| ctx.observed[primitive].managed);
-    let decide = |node: NodeIdx| {
-        if let Some(container) = config[node].container {
-            return guest_fencing(ctx, node, container);
-        }
-        let reason = ctx.observed[node]
-            .unclean
-            .clone()
-            .filter(|_| ctx.is_unclean(node))
-            .or_else(|| unreachable_reason(ctx, node))?;
-        (manages_anything && may_fence(ctx, node)).then(|| Fencing {
-            action: config.settings.fencing_action,
-            reason,
-            delay_s: priority_delay_s(ctx, node),
-        })
+    let manages_anything = ctx.config.primitives().any(|primitive| ctx.observed[primitive].managed);
+    let fencing_of = |node: NodeIdx| match ctx.config[node].container {
+        Some(container) => guest_fencing(ctx, node, container),
+        None if manages_anything => device_fencing(ctx, node),
+        None => None,
     };
-    config.node_indices().map(decide).collect()
+    ctx.config.node_indices().map(fencing_of).collect()
 }
 
+/// A member or a remote node is fenced if it is unclean, or if it is a remote node that cannot be reached.
+fn device_fencing(ctx: PlanContext, node: NodeIdx) -> Option<Fencing> {
+    let reason = if ctx.is_unclean(node) {
+        ctx.observed[node].unclean.clone()?
+    } else {
+        unreachable_reason(ctx, node)?
+    };
+    may_fence(ctx, node).then(|| Fencing {
+        action: ctx.config.settings.fencing_action,
+        reason,
+        delay_s: priority_delay_s(ctx, node),
+    })
+}
+
+/// Whether the cluster can fence the node, and is allowed to. A partition without quorum fences only its own nodes.
 fn may_fence(ctx: PlanContext, node: NodeIdx) -> bool {
     let settings = &ctx.config.settings;
-    let without_quorum = match ctx.config[node].kind {
-        NodeKind::Member => ctx.observed[node].online,
-        _ => settings.fence_remote_without_quorum && ctx.observed[node].online,
-    };
+    let is_allowed_without_quorum = ctx.observed[node].online
+        && (ctx.config[node].kind == NodeKind::Member || settings.fence_remote_without_quorum);
     ctx.config.can_fence()
-        && (ctx.observed.quorate || settings.no_quorum == NoQuorum::Ignore || without_quorum)
+        && (ctx.observed.quorate || settings.no_quorum == NoQuorum::Ignore || is_allowed_without_quorum)
 }
 
 /// A guest is fenced by stopping its container, which needs no device unless the host is lost too.
@@ -82,56 +86,62 @@ fn guest_fencing(ctx: PlanContext, node: NodeIdx, container: ResourceIdx) -> Opt
     })
 }
 
-/// Placement may leave a remote node without a connection, which makes its resources unreachable.
+/// The reason to fence a remote node that placement leaves without a connection, if there is one.
 fn unreachable_reason(ctx: PlanContext, node: NodeIdx) -> Option<String> {
     let connection = ctx.config[node].connection?;
-    if Reach::of(ctx, connection) != Reach::Never {
+    if Reach::through(ctx, connection) != Reach::Never {
         return None;
     }
     let (state, connection_state) = (&ctx.observed[node], &ctx.observed[connection]);
     let is_unknown = |primitive| may_probe(ctx, primitive, node) && !ctx.is_known_on(primitive, node);
-    let prefix = if state.active.iter().any(|&primitive| ctx.observed[primitive].managed) {
-        "resources are active but"
+    let reason = if state.active.iter().any(|&primitive| ctx.observed[primitive].managed) {
+        "resources are active but connection is unrecoverable"
     } else if connection_state.failed && state.was_fenced {
+        // Nothing can have started on the node since it was fenced.
         return None;
     } else if connection_state.failed && !state.online {
-        "the"
+        "the connection is unrecoverable"
     } else if state.online && state.discovery && ctx.config.primitives().any(is_unknown) {
-        "resources are in unknown state and"
+        "resources are in unknown state and connection is unrecoverable"
     } else {
         return None;
     };
-    Some(format!("{prefix} connection is unrecoverable"))
+    Some(reason.to_owned())
 }
 
-/// In a split without a majority, the node with the most important resources is fenced last.
+/// In a split without a majority, the node with the most important resources is fenced last. Any other lost node
+/// has a delay of 0. Returns `None` if `priority-fencing-delay` is not set or the node was not lost.
 fn priority_delay_s(ctx: PlanContext, node: NodeIdx) -> Option<u64> {
     let delay_ms = ctx.config.settings.priority_fencing_delay_ms;
     if delay_ms == 0 || !ctx.observed[node].is_lost {
         return None;
     }
-    let members: Vec<NodeIdx> = ctx.config.node_indices().filter(|&at| !ctx.config[at].is_remote()).collect();
-    let online = members.iter().filter(|&&member| ctx.observed[member].online).count();
-    let node_priority = priority(ctx, node);
-    let priorities = || members.iter().map(|&member| priority(ctx, member));
+    let members: Vec<NodeIdx> =
+        ctx.config.node_indices().filter(|&other| !ctx.config[other].is_remote()).collect();
+    let online_count = members.iter().filter(|&&member| ctx.observed[member].online).count();
+    let node_priority = resource_priority(ctx, node);
+    let priorities = || members.iter().map(|&member| resource_priority(ctx, member));
     let is_delayed = members.contains(&node)
         && !ctx.observed[node].online
-        && online <= members.len() / 2
+        && online_count <= members.len() / 2
         && priorities().all(|other| other <= node_priority)
         && priorities().any(|other| other < node_priority);
     Some(if is_delayed { delay_ms / 1000 } else { 0 })
 }
 
-/// The sum of the priorities of the resources on a node and its guests. A promoted instance counts one more.
-fn priority(ctx: PlanContext, node: NodeIdx) -> i64 {
-    let hosts = std::iter::once(node).chain(guests_on(ctx, node));
-    let primitives = hosts.flat_map(|host| &ctx.observed[host].active);
-    let priorities =
-        primitives.map(|&primitive| (ctx.config[primitive].priority, ctx.observed[primitive].role));
-    priorities
-        .filter(|(priority, _)| *priority != 0)
-        .map(|(priority, role)| i64::from(priority) + i64::from(role == Role::Promoted))
-        .sum()
+/// The sum of the priorities of the resources on a node and its guests. A promoted instance counts one more,
+/// unless its priority is 0.
+fn resource_priority(ctx: PlanContext, node: NodeIdx) -> i64 {
+    let mut sum = 0;
+    for host in std::iter::once(node).chain(guests_on(ctx, node)) {
+        for &primitive in &ctx.observed[host].active {
+            let priority = ctx.config[primitive].priority;
+            if priority != 0 {
+                sum += i64::from(priority) + i64::from(ctx.observed[primitive].role == Role::Promoted);
+            }
+        }
+    }
+    sum
 }
 
 /// The guest nodes whose containers are active on a node.

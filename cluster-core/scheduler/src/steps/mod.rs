@@ -20,13 +20,16 @@ use crate::config::{Kind, NodeIdx, PlacementStrategy, ResourceIdx};
 use crate::lower::Effect;
 use crate::plan::PlanContext;
 use crate::precedence::Orders;
+use drift::Finding;
 use smol_str::SmolStr;
 use std::ops::{Index, Range};
 
 /// All candidate steps: those of resources, then those of nodes, then the barriers.
 pub struct Steps {
-    all: Vec<Step>,
+    list: Vec<Step>,
+    /// For each resource, the positions of its steps in `list`.
     by_resource: Vec<Range<u32>>,
+    /// For each node, the positions of its steps in `list`.
     by_node: Vec<Range<u32>>,
     first_barrier: u32,
     /// For each node, why and how it is fenced.
@@ -35,69 +38,105 @@ pub struct Steps {
     pub unfencings: Vec<Option<Unfencing>>,
     /// For each resource, whether it is a primitive whose utilization counts.
     pub takes_capacity: Vec<bool>,
-    /// The constraint or set of each [`Task::Barrier`], and whether it counts instances of a clone.
-    pub barriers: Vec<(SmolStr, bool)>,
+    /// One for each [`Task::Barrier`].
+    pub barriers: Vec<BarrierName>,
 }
 
+/// The parts from which the pseudo-action of a barrier is named.
+pub struct BarrierName {
+    /// The id of the constraint or set.
+    pub id: SmolStr,
+    /// The alternatives are the instances of a clone, and not the members of a set.
+    pub counts_instances: bool,
+}
+
+/// An estimate of the steps of a resource besides its probes, for reserving memory.
+const USUAL_STEPS_PER_RESOURCE: usize = 4;
+
+/// Lists all candidate steps, and decides which nodes are fenced and unfenced.
 pub fn derive(ctx: PlanContext, orders: &Orders) -> Steps {
     let config = ctx.config;
-    let probes = probes::needed(ctx);
+    let probes = probes::nodes_to_probe(ctx);
     let fencings = fencing::decide(ctx);
     let findings = drift::review(ctx);
     let unfencings = unfencing::decide(ctx, &probes, &findings);
 
-    let mut all = Vec::with_capacity(probes.iter().map(Vec::len).sum::<usize>() + 4 * config.resources.len());
-    let mut by_resource = Vec::with_capacity(config.resources.len());
+    let probe_count: usize = probes.iter().map(Vec::len).sum();
+    let mut steps = Steps {
+        list: Vec::with_capacity(probe_count + USUAL_STEPS_PER_RESOURCE * config.resources.len()),
+        by_resource: Vec::with_capacity(config.resources.len()),
+        by_node: Vec::with_capacity(config.nodes.len()),
+        first_barrier: 0,
+        fencings,
+        unfencings,
+        takes_capacity: config.resource_indices().map(|rsc| takes_capacity(ctx, rsc)).collect(),
+        barriers: Vec::new(),
+    };
     for rsc in config.resource_indices() {
-        let from = all.len() as u32;
-        if config[rsc].is_primitive() {
-            let findings = &findings[rsc.index()];
-            all.extend(lifecycle::steps(ctx, rsc, findings, &fencings));
-            all.extend(monitors::steps(ctx, rsc, findings, &fencings));
-            all.extend(findings.iter().filter_map(|finding| finding.step(rsc, &fencings)));
-            all.extend(probes::steps(ctx, rsc, &probes[rsc.index()], &fencings));
+        steps.add_resource(ctx, rsc, &findings[rsc.index()], &probes[rsc.index()]);
+    }
+    steps.add_nodes(ctx);
+    steps.add_barriers(orders);
+    steps
+}
+
+impl Steps {
+    /// Adds the steps of the next resource. Its probes must come last, because lookups stop at the first of them.
+    fn add_resource(
+        &mut self,
+        ctx: PlanContext,
+        rsc: ResourceIdx,
+        findings: &[Finding],
+        probed_on: &[NodeIdx],
+    ) {
+        let Steps { list, by_resource, fencings, .. } = self;
+        let fencings = fencings.as_slice();
+        let first = list.len() as u32;
+        if ctx.config[rsc].is_primitive() {
+            list.extend(lifecycle::steps(ctx, rsc, findings, fencings));
+            list.extend(monitors::steps(ctx, rsc, findings, fencings));
+            list.extend(findings.iter().filter_map(|finding| finding.step(rsc, fencings)));
+            list.extend(probes::steps(ctx, rsc, probed_on, fencings));
         } else {
-            all.extend(milestones(ctx, rsc));
+            list.extend(milestones(ctx, rsc));
         }
-        by_resource.push(from..all.len() as u32);
+        by_resource.push(first..list.len() as u32);
     }
 
-    let takes_capacity: Vec<bool> = config.resource_indices().map(|rsc| takes_capacity(ctx, rsc)).collect();
-    let mut offers_capacity = vec![false; config.nodes.len()];
-    for preference in ctx
-        .facts
-        .preferences
-        .iter()
-        .filter(|p| p.effect == Effect::Admit && takes_capacity[p.resource.index()])
-    {
-        preference.scores.iter().for_each(|(node, _)| offers_capacity[node.index()] = true);
-    }
-    let mut by_node = Vec::with_capacity(config.nodes.len());
-    for node in config.node_indices() {
-        let from = all.len() as u32;
-        let state = &ctx.observed[node];
-        let fencing = &fencings[node.index()];
-        let leaves = state.online && state.shutdown && fencing.is_none() && !config[node].is_remote();
-        let may_be_vacated = offers_capacity[node.index()]
-            || state.active.iter().any(|primitive| takes_capacity[primitive.index()]);
-        let tasks = [
-            (Task::Fence, fencing.is_some()),
-            (Task::Unfence, unfencings[node.index()].is_some()),
-            (Task::Shutdown, leaves),
-            (Task::Vacated, may_be_vacated),
-        ];
-        all.extend(tasks.into_iter().filter(|(_, is_due)| *is_due).map(|(task, _)| Step {
-            node: Some(node),
-            implied: task == Task::Fence && config[node].container.is_some(),
-            ..Step::new(task, Need::Required)
-        }));
-        by_node.push(from..all.len() as u32);
+    fn add_nodes(&mut self, ctx: PlanContext) {
+        let may_be_vacated = nodes_with_capacity_users(ctx, &self.takes_capacity);
+        for node in ctx.config.node_indices() {
+            let state = &ctx.observed[node];
+            let is_fenced = self.fencings[node.index()].is_some();
+            let shuts_down = state.online && state.shutdown && !is_fenced && !ctx.config[node].is_remote();
+            let node_step = |task| Step { node: Some(node), ..Step::new(task, Need::Required) };
+            let first = self.list.len() as u32;
+            if is_fenced {
+                // A guest is fenced by the stop of its container.
+                let implied = ctx.config[node].container.is_some();
+                self.list.push(Step { implied, ..node_step(Task::Fence) });
+            }
+            if self.unfencings[node.index()].is_some() {
+                self.list.push(node_step(Task::Unfence));
+            }
+            if shuts_down {
+                self.list.push(node_step(Task::Shutdown));
+            }
+            if may_be_vacated[node.index()] {
+                self.list.push(node_step(Task::Vacated));
+            }
+            self.by_node.push(first..self.list.len() as u32);
+        }
     }
 
-    let first_barrier = all.len() as u32;
-    let barriers: Vec<_> = orders.barriers.iter().map(|b| (b.id.clone(), b.counts_instances)).collect();
-    all.extend((0..barriers.len() as u32).map(|at| Step::new(Task::Barrier(at), Need::Optional)));
-    Steps { all, by_resource, by_node, first_barrier, fencings, unfencings, barriers, takes_capacity }
+    fn add_barriers(&mut self, orders: &Orders) {
+        self.first_barrier = self.list.len() as u32;
+        for (position, barrier) in orders.barriers.iter().enumerate() {
+            self.list.push(Step::new(Task::Barrier(position as u32), Need::Optional));
+            self.barriers
+                .push(BarrierName { id: barrier.id.clone(), counts_instances: barrier.counts_instances });
+        }
+    }
 }
 
 /// The points at which a collection begins and ends each of its changes.
@@ -111,57 +150,84 @@ fn milestones(ctx: PlanContext, rsc: ResourceIdx) -> impl Iterator<Item = Step> 
     let notifies = resource.notify && resource.as_clone().is_some();
     let marks = if notifies { &Mark::ALL[..] } else { &[Mark::Begin, Mark::End] };
     verbs.iter().flat_map(move |&verb| {
-        marks.iter().map(move |&mark| Step::of(rsc, Task::Milestone(verb, mark), None, Need::Optional))
+        marks
+            .iter()
+            .map(move |&mark| Step::for_resource(rsc, Task::Milestone(verb, mark), None, Need::Optional))
     })
 }
 
 /// Whether the primitive's start must wait until the stops on its node have freed capacity.
 fn takes_capacity(ctx: PlanContext, rsc: ResourceIdx) -> bool {
     let config = ctx.config;
-    // The utilization of a bundle's primitive is taken from the host of its container.
-    let mut replicas = config.bundle_of(rsc).into_iter().flat_map(|(_, bundle)| &bundle.replicas);
-    let inner = replicas.find(|replica| replica.container == rsc).and_then(|replica| replica.instance);
-    config.settings.placement != PlacementStrategy::Default
-        && config[rsc].is_primitive()
-        && ctx.observed[rsc].managed
-        && !(config.bundle_of(rsc).is_some() && config.clone_of(rsc).is_some())
-        && !config.utilization(ctx.input, inner.unwrap_or(rsc)).is_empty()
+    if config.settings.placement == PlacementStrategy::Default
+        || !config[rsc].is_primitive()
+        || !ctx.observed[rsc].managed
+    {
+        return false;
+    }
+    // The utilization of a bundle's primitive is taken from the host of its container, so it counts for that.
+    let bundle = config.bundle_of(rsc).map(|(_, bundle)| bundle);
+    if bundle.is_some() && config.clone_of(rsc).is_some() {
+        return false;
+    }
+    let replica = bundle.and_then(|bundle| bundle.replicas.iter().find(|replica| replica.container == rsc));
+    let inner_primitive = replica.and_then(|replica| replica.instance);
+    !config.utilization(ctx.input, inner_primitive.unwrap_or(rsc)).is_empty()
+}
+
+/// For each node, whether a primitive that takes capacity is active on it or has it as a candidate.
+fn nodes_with_capacity_users(ctx: PlanContext, takes_capacity: &[bool]) -> Vec<bool> {
+    let has_active_user =
+        |node: NodeIdx| ctx.observed[node].active.iter().any(|primitive| takes_capacity[primitive.index()]);
+    let mut has_user: Vec<bool> = ctx.config.node_indices().map(has_active_user).collect();
+    for preference in &ctx.facts.preferences {
+        if preference.effect == Effect::Admit && takes_capacity[preference.resource.index()] {
+            for (node, _) in preference.scores.iter() {
+                has_user[node.index()] = true;
+            }
+        }
+    }
+    has_user
 }
 
 impl Steps {
     pub fn count(&self) -> usize {
-        self.all.len()
+        self.list.len()
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (StepIdx, &Step)> + Clone {
-        self.within(&(0..self.all.len() as u32))
+        self.within(&(0..self.list.len() as u32))
     }
 
     fn within(&self, range: &Range<u32>) -> impl Iterator<Item = (StepIdx, &Step)> + Clone + use<'_> {
-        range.clone().map(|at| (StepIdx(at), &self.all[at as usize]))
+        range.clone().map(|position| (StepIdx(position), &self.list[position as usize]))
     }
 
     /// The steps of a primitive, or the milestones of a collection.
-    pub fn of(&self, rsc: ResourceIdx) -> impl Iterator<Item = (StepIdx, &Step)> + Clone {
+    pub fn of_resource(&self, rsc: ResourceIdx) -> impl Iterator<Item = (StepIdx, &Step)> + Clone {
         self.within(&self.by_resource[rsc.index()])
     }
 
     /// The steps of a resource that have this task.
     pub fn doing(&self, rsc: ResourceIdx, task: Task) -> impl Iterator<Item = StepIdx> + Clone {
-        // Probes come last, and in a large cluster they are nearly all there is.
-        let candidates =
-            self.of(rsc).take_while(move |(_, step)| task == Task::Probe || step.task != Task::Probe);
-        candidates.filter(move |(_, step)| step.task == task).map(|(at, _)| at)
+        // Probes come last, and in a large cluster nearly all steps are probes.
+        let candidates = self
+            .of_resource(rsc)
+            .take_while(move |(_, step)| task == Task::Probe || step.task != Task::Probe);
+        candidates.filter(move |(_, step)| step.task == task).map(|(index, _)| index)
     }
 
+    /// The first step of a resource that has this task.
     pub fn find(&self, rsc: ResourceIdx, task: Task) -> Option<StepIdx> {
         self.doing(rsc, task).next()
     }
 
+    /// Every primitive has one start, even if it is not placed. A collection has none.
     pub fn start(&self, primitive: ResourceIdx) -> Option<StepIdx> {
         self.find(primitive, Task::Change(Verb::Start))
     }
 
+    /// A primitive has a stop for each node that it may have to leave.
     pub fn stops(&self, primitive: ResourceIdx) -> impl Iterator<Item = StepIdx> + Clone {
         self.doing(primitive, Task::Change(Verb::Stop))
     }
@@ -181,19 +247,21 @@ impl Steps {
         self.doing(rsc, Task::Change(verb)).chain(notified.or_else(|| self.milestone(rsc, verb, Mark::End)))
     }
 
+    /// The step of the node itself that has this task.
     pub fn of_node(&self, node: NodeIdx, task: Task) -> Option<StepIdx> {
-        self.within(&self.by_node[node.index()]).find(|(_, step)| step.task == task).map(|(at, _)| at)
+        self.within(&self.by_node[node.index()]).find(|(_, step)| step.task == task).map(|(index, _)| index)
     }
 
-    pub fn barrier(&self, number: usize) -> StepIdx {
-        StepIdx(self.first_barrier + number as u32)
+    /// The step of the barrier at this position in [`Orders::barriers`].
+    pub fn barrier(&self, position: usize) -> StepIdx {
+        StepIdx(self.first_barrier + position as u32)
     }
 }
 
 impl Index<StepIdx> for Steps {
     type Output = Step;
 
-    fn index(&self, at: StepIdx) -> &Step {
-        &self.all[at.index()]
+    fn index(&self, step: StepIdx) -> &Step {
+        &self.list[step.index()]
     }
 }

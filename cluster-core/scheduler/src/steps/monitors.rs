@@ -8,57 +8,36 @@ use crate::config::{self, NodeIdx, Operation, ResourceIdx, Role};
 use crate::observe::{History, Record, Verdict};
 use crate::plan::PlanContext;
 
+/// The steps that begin or cancel the configured recurring operations of a primitive.
 pub(super) fn steps(
     ctx: PlanContext,
     primitive: ResourceIdx,
     findings: &[Finding],
     fencings: &[Option<Fencing>],
 ) -> Vec<Step> {
-    let (resource, state, placed) =
-        (&ctx.config[primitive], &ctx.observed[primitive], &ctx.placement[primitive]);
+    let (resource, state) = (&ctx.config[primitive], &ctx.observed[primitive]);
     let mut steps = Vec::new();
     if state.blocked || state.maintenance {
         return steps;
     }
-    let is_redefined = findings.iter().any(|finding| finding.remedy == Remedy::Restart);
-    for (at, operation) in resource.operations.iter().enumerate() {
-        let has_same_key =
-            |other: &Operation| other.name == operation.name && other.interval_ms == operation.interval_ms;
-        // Operations that share their name and interval could not be told apart in the history, so none of them runs.
-        if !can_recur(operation) || resource.operations.iter().filter(|other| has_same_key(other)).count() > 1
-        {
+    // An unmanaged primitive in a half-done migration still counts as being on the source.
+    let target = ctx.placement[primitive].node;
+    let active_node = if state.managed { target } else { target.and(ctx.current(primitive)) };
+    for (position, operation) in resource.operations.iter().enumerate() {
+        if !can_recur(operation) || is_ambiguous(operation, &resource.operations) {
             continue;
         }
-        let runs_on = |node| is_running(ctx, primitive, node, operation);
-        let rerun = Remedy::Rerun { interval_ms: operation.interval_ms as u32 };
-        let is_outdated = |node| findings.contains(&Finding { node, remedy: rerun });
-        // A stop or a promote ends the primitive's recurring operations too.
-        let ends_anyway = |node| {
-            let is_recovered =
-                state.must_stop && placed.role > state.role && has_failed(ctx, primitive, node, operation);
-            is_recovered || (is_outdated(node) && (placed.role >= state.role || is_redefined))
-        };
-        let monitor_step = |node| {
-            let need = Need::required_if(!runs_on(node) || is_outdated(node));
-            Step::of(primitive, Task::Monitor(at as u32), Some(node), need)
-        };
-        // An unmanaged primitive in a half-done migration still counts as being on the source.
-        let active_node = if state.managed { placed.node } else { placed.node.and(ctx.current(primitive)) };
+        let recurring = RecurringOperation { ctx, primitive, position: position as u32, operation, findings };
         if let Some(node) = active_node.filter(|&node| !ctx.observed[node].maintenance) {
-            if operation.role.map_or(placed.role != Role::Promoted, |role| role == placed.role) {
-                let is_lost = !state.managed && !ctx.is_up(node);
-                steps.push(Step { obstacle: is_lost.then_some(Obstacle::Unreachable), ..monitor_step(node) });
-            } else if runs_on(node) && !ends_anyway(node) {
-                let cancel = Task::Cancel(Recurring::Configured(at as u32));
-                let is_gone = fencings[node.index()].is_some() || !can_act_on(ctx, node);
-                steps.extend((!is_gone).then(|| Step::of(primitive, cancel, Some(node), Need::Required)));
-            }
+            steps.extend(recurring.step_on_active_node(node, fencings));
         }
+        // Anonymous instances cannot be told apart, so none of them can be expected to be stopped on a node.
         if operation.role == Some(Role::Stopped) && resource.unique {
-            let is_monitored_as_stopped = |&node: &NodeIdx| {
-                Some(node) != active_node && ctx.is_up(node) && !ctx.observed[node].maintenance
-            };
-            steps.extend(ctx.config.node_indices().filter(is_monitored_as_stopped).map(monitor_step));
+            for node in ctx.config.node_indices() {
+                if Some(node) != active_node && ctx.is_up(node) && !ctx.observed[node].maintenance {
+                    steps.push(recurring.monitor_step(node));
+                }
+            }
         }
     }
     steps
@@ -71,50 +50,111 @@ fn can_recur(operation: &Operation) -> bool {
         && matches!(task, config::Task::Monitor | config::Task::Other)
 }
 
-fn is_running(ctx: PlanContext, primitive: ResourceIdx, node: NodeIdx, operation: &Operation) -> bool {
-    let Some(history) = ctx.observed[primitive].history(node) else { return false };
-    let records = match operation.role {
-        Some(Role::Stopped) => since_last_change(ctx.observed.records(history)),
-        _ => present_records(ctx, history),
-    };
-    records.iter().any(|record| {
-        u64::from(record.interval_ms) == operation.interval_ms
-            && !matches!(record.result, Verdict::Pending | Verdict::Cancelled)
-            && ctx.input.doc.attr(record.element, "operation") == Some(&operation.name)
-    })
+/// Operations that share their name and interval could not be told apart in the history, so none of them runs.
+fn is_ambiguous(operation: &Operation, operations: &[Operation]) -> bool {
+    let has_same_key =
+        |other: &&Operation| other.name == operation.name && other.interval_ms == operation.interval_ms;
+    operations.iter().filter(has_same_key).count() > 1
 }
 
-fn has_failed(ctx: PlanContext, primitive: ResourceIdx, node: NodeIdx, operation: &Operation) -> bool {
-    let mut records = ctx.observed[primitive].history(node).into_iter().flat_map(|h| present_records(ctx, h));
-    records.any(|record| {
-        u64::from(record.interval_ms) == operation.interval_ms && record.result == Verdict::Failed
-    })
+/// One configured recurring operation of a primitive.
+struct RecurringOperation<'a> {
+    ctx: PlanContext<'a>,
+    primitive: ResourceIdx,
+    /// The position of `operation` among those of the primitive.
+    position: u32,
+    operation: &'a Operation,
+    findings: &'a [Finding],
 }
 
-fn since_last_change(records: &[Record]) -> &[Record] {
-    let is_change = |record: &Record| matches!(record.task, config::Task::Start | config::Task::Stop);
-    &records[records.iter().rposition(is_change).unwrap_or(0)..]
+impl RecurringOperation<'_> {
+    /// Begins the operation if it is for the primitive's next role. Otherwise cancels it, if that is needed.
+    fn step_on_active_node(&self, node: NodeIdx, fencings: &[Option<Fencing>]) -> Option<Step> {
+        let RecurringOperation { ctx, primitive, position, operation, .. } = *self;
+        let next_role = ctx.placement[primitive].role;
+        let is_for_next_role = operation.role.map_or(next_role != Role::Promoted, |role| role == next_role);
+        if is_for_next_role {
+            let is_lost = !ctx.observed[primitive].managed && !ctx.is_up(node);
+            return Some(Step {
+                obstacle: is_lost.then_some(Obstacle::Unreachable),
+                ..self.monitor_step(node)
+            });
+        }
+        let needs_cancel = self.is_running(node)
+            && !self.ends_anyway(node)
+            && fencings[node.index()].is_none()
+            && can_act_on(ctx, node);
+        let cancel = Task::Cancel(Recurring::Configured(position));
+        needs_cancel.then(|| Step::for_resource(primitive, cancel, Some(node), Need::Required))
+    }
+
+    /// The step that begins the operation. It is optional if the operation runs already and is up to date.
+    fn monitor_step(&self, node: NodeIdx) -> Step {
+        let need = Need::required_if(!self.is_running(node) || self.needs_rerun(node));
+        Step::for_resource(self.primitive, Task::Monitor(self.position), Some(node), need)
+    }
+
+    /// Whether the operation needs no cancel, because a stop or a promote of the primitive ends it too.
+    fn ends_anyway(&self, node: NodeIdx) -> bool {
+        let state = &self.ctx.observed[self.primitive];
+        let next_role = self.ctx.placement[self.primitive].role;
+        let is_recovered = state.must_stop && next_role > state.role && self.has_failed(node);
+        let is_redefined = self.findings.iter().any(|finding| finding.remedy == Remedy::Restart);
+        is_recovered || (self.needs_rerun(node) && (next_role >= state.role || is_redefined))
+    }
+
+    fn needs_rerun(&self, node: NodeIdx) -> bool {
+        let remedy = Remedy::Rerun { interval_ms: self.operation.interval_ms as u32 };
+        self.findings.contains(&Finding { node, remedy })
+    }
+
+    fn is_running(&self, node: NodeIdx) -> bool {
+        let RecurringOperation { ctx, primitive, operation, .. } = *self;
+        let Some(history) = ctx.observed[primitive].history(node) else { return false };
+        let records = match operation.role {
+            Some(Role::Stopped) => since_last_start_or_stop(ctx.observed.records(history)),
+            _ => records_since_start(ctx, history),
+        };
+        records.iter().any(|record| {
+            u64::from(record.interval_ms) == operation.interval_ms
+                && !matches!(record.result, Verdict::Pending | Verdict::Cancelled)
+                && ctx.input.doc.attr(record.element, "operation") == Some(&operation.name)
+        })
+    }
+
+    fn has_failed(&self, node: NodeIdx) -> bool {
+        let Some(history) = self.ctx.observed[self.primitive].history(node) else { return false };
+        records_since_start(self.ctx, history).iter().any(|record| {
+            u64::from(record.interval_ms) == self.operation.interval_ms && record.result == Verdict::Failed
+        })
+    }
+}
+
+fn since_last_start_or_stop(records: &[Record]) -> &[Record] {
+    let is_start_or_stop = |record: &Record| matches!(record.task, config::Task::Start | config::Task::Stop);
+    &records[records.iter().rposition(is_start_or_stop).unwrap_or(0)..]
 }
 
 /// The operations since the primitive last became active on a node, that one included; none if it has
 /// stopped since. A history keeps only the latest one-time operation, so a probe that found the primitive, a
 /// promote or a demote has to stand in for a start that is gone.
-pub(super) fn present_records<'a>(ctx: PlanContext<'a>, history: &History) -> &'a [Record] {
+pub(super) fn records_since_start<'a>(ctx: PlanContext<'a>, history: &History) -> &'a [Record] {
     use config::Task::{Demote, MigrateFrom, Promote, Start, Stop};
     let records = ctx.observed.records(history);
-    let stopped = records.iter().rposition(|record| record.task == Stop && record.result == Verdict::Done);
-    let since = &records[stopped.map_or(0, |at| at + 1)..];
+    let last_stop = records.iter().rposition(|record| record.task == Stop && record.result == Verdict::Done);
+    let since_stop = &records[last_stop.map_or(0, |position| position + 1)..];
+    // The exit codes are "running" and "promoted". `Record::rc` is not used, because it includes the degraded ones.
     let found_active = |record: &Record| {
         record.is_probe() && matches!(ctx.input.doc.attr(record.element, "rc-code"), Some("0" | "8"))
     };
-    let started = since
+    let last_start = since_stop
         .iter()
         .rposition(|record| matches!(record.task, Start | MigrateFrom))
-        .or_else(|| since.iter().rposition(|record| matches!(record.task, Promote | Demote)))
-        .or_else(|| since.iter().any(found_active).then_some(0));
-    match started {
-        Some(at) => &since[at..],
-        None if stopped.is_some() => &[],
+        .or_else(|| since_stop.iter().rposition(|record| matches!(record.task, Promote | Demote)))
+        .or_else(|| since_stop.iter().any(found_active).then_some(0));
+    match last_start {
+        Some(position) => &since_stop[position..],
+        None if last_stop.is_some() => &[],
         None => records,
     }
 }

@@ -1,12 +1,12 @@
-//! Probes: a primitive is looked for on every node that has no history of it
-//! (Pacemaker Explained, `resource-discovery`).
+//! Decides where each primitive is probed: on every node that has no history of it, unless the configuration forbids
+//! that (Pacemaker Explained, `resource-discovery`).
 
 use super::{Fencing, Need, Obstacle, Step, Task};
 use crate::config::{NodeIdx, NodeKind, ResourceIdx};
 use crate::plan::PlanContext;
 
 /// For each resource, the nodes on which it is probed.
-pub(super) fn needed(ctx: PlanContext) -> Vec<Vec<NodeIdx>> {
+pub(super) fn nodes_to_probe(ctx: PlanContext) -> Vec<Vec<NodeIdx>> {
     let config = ctx.config;
     let mut probes = vec![Vec::new(); config.resources.len()];
     if !config.settings.startup_probes {
@@ -14,17 +14,15 @@ pub(super) fn needed(ctx: PlanContext) -> Vec<Vec<NodeIdx>> {
     }
     let nodes: Vec<NodeIdx> = config.node_indices().filter(|&node| can_run_probes(ctx, node)).collect();
     for rsc in config.resource_indices() {
-        let resource = &config[rsc];
-        let is_anonymous = |clone: ResourceIdx| !config[clone].unique && config.bundle_of(clone).is_none();
-        if resource.as_clone().is_some() && is_anonymous(rsc) {
+        let probed_as_clone =
+            config.clone_of(rsc).map(|(clone, _)| clone).filter(|&clone| is_probed_once(ctx, clone));
+        if probed_as_clone == Some(rsc) {
             for &node in &nodes {
                 for primitive in unknown_in_anonymous_clone(ctx, rsc, node) {
                     probes[primitive.index()].push(node);
                 }
             }
-        } else if resource.is_primitive()
-            && !config.clone_of(rsc).is_some_and(|(clone, _)| is_anonymous(clone))
-        {
+        } else if probed_as_clone.is_none() && config[rsc].is_primitive() {
             let is_unknown =
                 |&node: &NodeIdx| !ctx.observed[rsc].is_known_on(node) && may_probe(ctx, rsc, node);
             probes[rsc.index()] = nodes.iter().copied().filter(is_unknown).collect();
@@ -33,7 +31,13 @@ pub(super) fn needed(ctx: PlanContext) -> Vec<Vec<NodeIdx>> {
     probes
 }
 
-/// Anonymous instances cannot be told apart, so one is probed for all: the one that is or will be there.
+/// Anonymous instances cannot be told apart, so one is probed for all. In a bundle, each has a node of its own.
+fn is_probed_once(ctx: PlanContext, clone: ResourceIdx) -> bool {
+    !ctx.config[clone].unique && ctx.config.bundle_of(clone).is_none()
+}
+
+/// The primitives of the clone that are probed on the node. They belong to the instance that is active there, or else
+/// to the one that is placed there, or else to the first.
 fn unknown_in_anonymous_clone(ctx: PlanContext, clone: ResourceIdx, node: NodeIdx) -> Vec<ResourceIdx> {
     let mut instances = ctx.config[clone].children.iter().copied();
     let active = instances.clone().find(|&instance| ctx.observed[instance].active.contains(&node));
@@ -45,46 +49,53 @@ fn unknown_in_anonymous_clone(ctx: PlanContext, clone: ResourceIdx, node: NodeId
         .collect()
 }
 
-fn can_run_probes(ctx: PlanContext, at: NodeIdx) -> bool {
-    let (node, state) = (&ctx.config[at], &ctx.observed[at]);
-    if ctx.is_unclean(at) || !state.discovery || node.is_quorum_only {
+fn can_run_probes(ctx: PlanContext, node: NodeIdx) -> bool {
+    let (configured, state) = (&ctx.config[node], &ctx.observed[node]);
+    if ctx.is_unclean(node) || !state.discovery || configured.is_quorum_only {
         return false;
     }
-    let connection = node.connection;
-    match node.kind {
+    match configured.kind {
         NodeKind::Member => state.online,
         NodeKind::Remote => {
-            state.online || connection.is_some_and(|primitive| ctx.target(primitive).is_some())
+            state.online || configured.connection.is_some_and(|connection| ctx.target(connection).is_some())
         }
         // Nothing is active in a guest that is down, or about to be.
-        NodeKind::Guest => node.container.is_some_and(|container| {
-            let current = ctx.current(container);
+        NodeKind::Guest => configured.container.is_some_and(|container| {
+            let host = ctx.current(container);
             !state.needs_reconnect
                 && !ctx.observed[container].failed
-                && current.is_some()
-                && current == ctx.target(container)
+                && host.is_some()
+                && host == ctx.target(container)
         }),
     }
 }
 
 /// Whether the configuration allows probing the primitive on the node.
-pub fn may_probe(ctx: PlanContext, primitive: ResourceIdx, at: NodeIdx) -> bool {
-    let (config, resource, node) = (ctx.config, &ctx.config[primitive], &ctx.config[at]);
+pub fn may_probe(ctx: PlanContext, primitive: ResourceIdx, node: NodeIdx) -> bool {
+    let config = ctx.config;
+    let resource = &config[primitive];
     // A resource inside a container is not probed from outside it.
-    if resource.is_removed() || (resource.container.is_some() && resource.connects.is_none()) {
+    let is_inside_container = resource.container.is_some() && resource.connects.is_none();
+    if resource.is_removed() || is_inside_container {
         return false;
     }
+    // An instance of a bundle's primitive is probed only on its own node, and nothing else is probed there.
     let is_bundled = config.bundle_of(primitive).is_some() && config.clone_of(primitive).is_some();
-    if is_bundled || node.reserved_for.is_some() {
-        return node.reserved_for == Some(primitive);
+    if is_bundled || config[node].reserved_for.is_some() {
+        return config[node].reserved_for == Some(primitive);
     }
-    let hosts_guest = || resource.contents.iter().any(|&inside| config[inside].connects.is_some());
-    let needs_member = resource.is_fence_device()
-        || resource.connects.is_some()
-        || (hosts_guest() && node.kind == NodeKind::Guest);
-    !(node.is_remote() && needs_member) && ctx.facts.may_probe(primitive, at)
+    // Fence devices and connections run only on members, and guests cannot be nested.
+    let is_guest_container = || resource.contents.iter().any(|&inside| config[inside].connects.is_some());
+    let needs_member = resource.is_fence_device() || resource.connects.is_some();
+    let can_run_there = match config[node].kind {
+        NodeKind::Member => true,
+        NodeKind::Remote => !needs_member,
+        NodeKind::Guest => !needs_member && !is_guest_container(),
+    };
+    can_run_there && ctx.facts.may_probe(primitive, node)
 }
 
+/// The probes of a primitive on these nodes, except on those that are fenced.
 pub(super) fn steps(
     ctx: PlanContext,
     primitive: ResourceIdx,
@@ -93,6 +104,6 @@ pub(super) fn steps(
 ) -> impl Iterator<Item = Step> {
     nodes.iter().filter(|node| fencings[node.index()].is_none()).map(move |&node| Step {
         obstacle: ctx.observed[node].pending.then_some(Obstacle::Unreachable),
-        ..Step::of(primitive, Task::Probe, Some(node), Need::Required)
+        ..Step::for_resource(primitive, Task::Probe, Some(node), Need::Required)
     })
 }

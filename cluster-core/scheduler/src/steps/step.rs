@@ -11,12 +11,13 @@ pub struct StepIdx(pub u32);
 #[derive(Debug, Clone, Copy)]
 pub struct Step {
     pub task: Task,
+    /// `None` for a step of a node, and for a barrier.
     pub resource: Option<ResourceIdx>,
     /// The node on which the step is done, or which it affects.
     pub node: Option<NodeIdx>,
     pub need: Need,
     pub obstacle: Option<Obstacle>,
-    /// It happens as a part of something else, such as a stop through fencing: no agent is called.
+    /// The step happens as a part of something else, such as a stop through fencing, so no agent is called.
     pub implied: bool,
 }
 
@@ -32,22 +33,27 @@ pub enum Verb {
 /// The operation of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Task {
+    /// A start, stop, promote or demote of a primitive.
     Change(Verb),
     Probe,
     /// A recurring operation, by its position among those of the primitive.
     Monitor(u32),
+    /// End a recurring operation.
     Cancel(Recurring),
     MigrateTo,
     MigrateFrom,
     Reload,
     /// Delete the primitive's history on the node.
     Delete,
+    /// Clear the primitive's fail count on the node.
     ClearFailures,
     /// Erase the history in the CIB only, as the node may be down.
     ClearHistory,
+    /// A `notify` call of one instance, about a change in its clone.
     Notify(Verb, When),
     /// The beginning or end of notifying the other instances that fencing has stopped this one.
     FencingNotice(Mark),
+    /// A point in a change of a group, clone or bundle. It becomes a pseudo-action.
     Milestone(Verb, Mark),
     Fence,
     Unfence,
@@ -77,9 +83,13 @@ pub enum When {
 /// A point in a change of a collection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mark {
+    /// The change of the members may begin.
     Begin,
+    /// The members have completed the change.
     End,
+    /// The `notify` calls may begin.
     Notify(When),
+    /// The `notify` calls are complete.
     Notified(When),
 }
 
@@ -103,11 +113,13 @@ pub enum Need {
 pub enum Obstacle {
     /// The primitive is not placed, or not in that role.
     Unwanted,
+    /// The primitive requires quorum, and the partition has none.
     NoQuorum,
+    /// `no-quorum-policy=freeze` forbids a start or a higher role.
     QuorumFreeze,
     /// The node is down or has not joined, and is not fenced.
     Unreachable,
-    /// The primitive is left as it is after a failure.
+    /// The primitive is blocked: see [`crate::observe::ResourceState::blocked`].
     Frozen,
 }
 
@@ -122,7 +134,7 @@ impl Step {
         Step { task, resource: None, node: None, need, obstacle: None, implied: false }
     }
 
-    pub fn of(resource: ResourceIdx, task: Task, node: Option<NodeIdx>, need: Need) -> Step {
+    pub fn for_resource(resource: ResourceIdx, task: Task, node: Option<NodeIdx>, need: Need) -> Step {
         Step { resource: Some(resource), node, ..Step::new(task, need) }
     }
 }
@@ -177,6 +189,7 @@ impl Verb {
 }
 
 impl Mark {
+    /// In the order in which a change passes them.
     pub const ALL: [Mark; 6] = [
         Mark::Notify(When::Pre),
         Mark::Notified(When::Pre),
