@@ -1,27 +1,18 @@
-//! The transition graph as XML.
+//! Writes a transition in Pacemaker's XML format, as `crm_simulate --save-graph` does.
 
 use crate::config::Settings;
 use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
 use rhapsody_xml::{Document, Element, is_name};
 use rustc_hash::FxHashMap;
 
+/// The default of both `cluster-delay` and `fencing-timeout`.
+const DEFAULT_DURATION: &str = "60s";
+
+/// The `<transition_graph>`, with one `<synapse>` for each action.
 pub fn write(settings: &Settings, transition: &Transition) -> String {
     let mut doc = Document::new("transition_graph");
     let root = doc.root();
-    // Both `cluster-delay` and `fencing-timeout` default to 60s.
-    let as_written = |name| settings.property(name).unwrap_or("60s");
-    doc.set_attr(root, "cluster-delay", as_written("cluster-delay"));
-    doc.set_attr(root, "fencing-timeout", as_written("fencing-timeout"));
-    doc.set_attr(root, "failed-stop-offset", "INFINITY");
-    doc.set_attr(root, "failed-start-offset", if settings.start_failure_is_fatal { "INFINITY" } else { "1" });
-    doc.set_attr(root, "batch-limit", &settings.batch_limit.to_string());
-    doc.set_attr(root, "transition_id", "1");
-    if let Some(limit) = settings.migration_limit {
-        doc.set_attr(root, "migration-limit", &limit.to_string());
-    }
-    if let Some(at) = transition.recheck_at {
-        doc.set_attr(root, "recheck-by", &at.to_string());
-    }
+    set_graph_attributes(&mut doc, settings, transition);
     let by_id: FxHashMap<ActionId, &Action> =
         transition.actions.iter().map(|action| (action.id, action)).collect();
     for (number, action) in transition.actions.iter().enumerate() {
@@ -30,8 +21,8 @@ pub fn write(settings: &Settings, transition: &Transition) -> String {
         if action.priority > 0 {
             doc.set_attr(synapse, "priority", &action.priority.to_string());
         }
-        let set = doc.append(synapse, "action_set");
-        append_action(&mut doc, set, action);
+        let action_set = doc.append(synapse, "action_set");
+        append_action(&mut doc, action_set, action);
         let inputs = doc.append(synapse, "inputs");
         for input in action.inputs.iter().filter_map(|id| by_id.get(id)) {
             let trigger = doc.append(inputs, "trigger");
@@ -39,6 +30,26 @@ pub fn write(settings: &Settings, transition: &Transition) -> String {
         }
     }
     doc.write(root)
+}
+
+fn set_graph_attributes(doc: &mut Document, settings: &Settings, transition: &Transition) {
+    let root = doc.root();
+    // The durations are copied as they are written, with their units.
+    for name in ["cluster-delay", "fencing-timeout"] {
+        doc.set_attr(root, name, settings.property(name).unwrap_or(DEFAULT_DURATION));
+    }
+    // The amounts by which a failed stop or start raises the fail count.
+    doc.set_attr(root, "failed-stop-offset", "INFINITY");
+    doc.set_attr(root, "failed-start-offset", if settings.start_failure_is_fatal { "INFINITY" } else { "1" });
+    doc.set_attr(root, "batch-limit", &settings.batch_limit.to_string());
+    // A simulation has only one transition.
+    doc.set_attr(root, "transition_id", "1");
+    if let Some(limit) = settings.migration_limit {
+        doc.set_attr(root, "migration-limit", &limit.to_string());
+    }
+    if let Some(time) = transition.recheck_at {
+        doc.set_attr(root, "recheck-by", &time.to_string());
+    }
 }
 
 /// Appends an element with only the attributes that identify the action, as a `<trigger>` has it.
@@ -50,6 +61,7 @@ fn append_reference(doc: &mut Document, parent: Element, action: &Action) -> Ele
     };
     let element = doc.append(parent, name);
     if action.task == "lrm_delete" {
+        // The history is erased only in the CIB, because the node may be down.
         doc.set_attr(element, "mode", "cib");
     }
     doc.set_attr(element, "id", &action.id.0.to_string());
@@ -71,14 +83,15 @@ fn append_reference(doc: &mut Document, parent: Element, action: &Action) -> Ele
 /// Appends the action with its resource, its parameters and the nodes that it takes down.
 fn append_action(doc: &mut Document, parent: Element, action: &Action) {
     let element = append_reference(doc, parent, action);
+    // The time of a shutdown lock is an attribute of the action, and is left out of its parameters below.
     if let Some(since) = action.meta("shutdown_lock") {
         doc.set_attr(element, "shutdown-lock", since);
     }
     if let Some(resource) = &action.resource {
         let primitive = doc.append(element, "primitive");
         doc.set_attr(primitive, "id", &resource.id);
-        if let Some(long) = &resource.long_id {
-            doc.set_attr(primitive, "long-id", long);
+        if let Some(long_id) = &resource.long_id {
+            doc.set_attr(primitive, "long-id", long_id);
         }
         doc.set_attr(primitive, "class", &resource.class);
         if let Some(provider) = &resource.provider {

@@ -1,57 +1,12 @@
 //! Injects changes into the input of a simulation: the state of nodes, quorum, tickets and results of operations.
 
-use super::history::{Agent, History, Outcome};
+use super::op_spec::OpSpec;
 use super::output::{InjectedAttribute, Modification};
+use super::status::{Membership, OperationResult, RecordedResource, StatusWriter, ensure_child};
 use crate::Cluster;
-use rhapsody_cib::nvpair;
-use rhapsody_xml::Document;
-
-/// The result of an operation, written as `RESOURCE_TASK_INTERVAL@NODE=RC`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OpSpec {
-    /// The original text.
-    pub text: String,
-    pub resource: String,
-    pub task: String,
-    pub interval_ms: u64,
-    pub node: String,
-    pub rc: i32,
-}
-
-impl OpSpec {
-    pub fn parse(text: &str) -> Result<OpSpec, String> {
-        let invalid = |problem: &str| {
-            format!(
-                "'{text}' is not an operation: {problem}; it is written RESOURCE_TASK_INTERVAL@NODE=RC, \
-                 for example vip_monitor_10000@n1=7"
-            )
-        };
-        let (head, rc) = text.rsplit_once('=').ok_or_else(|| invalid("'=RC' is missing"))?;
-        let rc = rc.parse().map_err(|_| invalid(&format!("'{rc}' is no exit code")))?;
-        let (key, node) = head.split_once('@').ok_or_else(|| invalid("'@NODE' is missing"))?;
-        let (name, interval) = key.rsplit_once('_').ok_or_else(|| invalid("the interval is missing"))?;
-        let interval_ms =
-            interval.parse().map_err(|_| invalid(&format!("'{interval}' is no interval in milliseconds")))?;
-        let task = ["migrate_to", "migrate_from"]
-            .into_iter()
-            .find(|task| name.strip_suffix(task).is_some_and(|prefix| prefix.ends_with('_')))
-            .or_else(|| name.rsplit_once('_').map(|(_, task)| task))
-            .ok_or_else(|| invalid("the task is missing"))?;
-        let resource = &name[..name.len() - task.len()];
-        let resource = resource.strip_suffix('_').unwrap_or(resource);
-        if resource.is_empty() || task.is_empty() || node.is_empty() {
-            return Err(invalid("the resource, the task or the node is missing"));
-        }
-        Ok(OpSpec {
-            text: text.to_owned(),
-            resource: resource.to_owned(),
-            task: task.to_owned(),
-            interval_ms,
-            node: node.to_owned(),
-            rc,
-        })
-    }
-}
+use crate::observe::rc;
+use rhapsody_cib::{boolean, nvpair};
+use rhapsody_xml::{Document, Element};
 
 /// The requested changes, in the order in which they are applied.
 #[derive(Debug, Clone, Default)]
@@ -60,16 +15,21 @@ pub struct Injections {
     pub quorum: Option<String>,
     /// The value for `have-watchdog`, as a boolean's text.
     pub watchdog: Option<String>,
+    /// Nodes that come online. An unknown one is added to the configuration.
     pub nodes_up: Vec<String>,
     /// Nodes that have left cleanly.
     pub nodes_down: Vec<String>,
     /// Nodes that have dropped out of the membership unexpectedly.
     pub nodes_fail: Vec<String>,
-    /// The tickets to grant. The next three fields list tickets too.
+    /// Tickets to grant.
     pub grant: Vec<String>,
+    /// Tickets to revoke.
     pub revoke: Vec<String>,
+    /// Tickets to put into standby.
     pub standby: Vec<String>,
+    /// Tickets to take out of standby.
     pub activate: Vec<String>,
+    /// Results to add to the operation histories.
     pub operations: Vec<OpSpec>,
 }
 
@@ -97,194 +57,187 @@ impl Injections {
         cluster: &Cluster,
         now: i64,
     ) -> Result<Vec<Modification>, String> {
-        let mut modifications = Vec::new();
-        let root = doc.root();
-        if let Some(value) = &self.quorum {
-            let is_set = boolean("--quorum", value)?;
-            doc.set_attr(root, "have-quorum", if is_set { "1" } else { "0" });
-            modifications.push(Modification::Quorum(value.clone()));
+        let mut modifications = self.set_properties(doc)?;
+        for name in self.nodes_up.iter().filter(|name| cluster.config.node(name).is_none()) {
+            add_node(doc, name);
         }
-        if let Some(value) = &self.watchdog {
-            let is_set = boolean("--watchdog", value)?;
-            set_property(doc, "have-watchdog", if is_set { "true" } else { "false" });
-            modifications.push(Modification::Watchdog(value.clone()));
-        }
-        for name in &self.nodes_up {
-            add_node(doc, cluster, name);
-        }
-        let mut history = History::new(doc, now);
-        for name in &self.nodes_up {
-            let id = self.node_id(cluster, name)?;
-            history.set_node(name, &id, ["true", "online", "member", "member"]);
-            modifications.push(Modification::NodeUp(name.clone()));
-        }
-        for name in &self.nodes_down {
-            history.node_down(name, &self.node_id(cluster, name)?);
-            modifications.push(Modification::NodeDown(name.clone()));
-        }
-        for name in &self.nodes_fail {
-            history.set_node(name, &self.node_id(cluster, name)?, ["false", "online", "member", "member"]);
-            modifications.push(Modification::NodeFail(name.clone()));
-        }
-        type ToModification = fn(String) -> Modification;
-        let tickets: [(&Vec<String>, &str, &str, ToModification); 4] = [
-            (&self.grant, "granted", "true", Modification::Grant),
-            (&self.revoke, "granted", "false", Modification::Revoke),
-            (&self.standby, "standby", "true", Modification::Standby),
-            (&self.activate, "standby", "false", Modification::Activate),
-        ];
-        for (ticket_ids, name, value, modification) in tickets {
-            for ticket in ticket_ids {
-                history.set_ticket(ticket, name, value);
-                modifications.push(modification(ticket.clone()));
-            }
-        }
+        let mut status = StatusWriter::new(doc, now);
+        modifications.extend(self.set_node_states(&mut status, cluster)?);
+        modifications.extend(self.set_tickets(&mut status));
         for spec in &self.operations {
             modifications.push(Modification::Operation(spec.text.clone()));
-            let id = self
+            let counted = self
                 .node_id(cluster, &spec.node)
+                .and_then(|node_id| inject_operation(&mut status, cluster, spec, &node_id, now))
                 .map_err(|problem| format!("cannot inject {}: {problem}", spec.text))?;
-            let counted = operation(&mut history, cluster, spec, &id, now)?;
             modifications.extend(counted.into_iter().map(Modification::Attribute));
         }
         Ok(modifications)
     }
 
+    fn set_properties(&self, doc: &mut Document) -> Result<Vec<Modification>, String> {
+        let mut modifications = Vec::new();
+        if let Some(value) = &self.quorum {
+            let (root, has_quorum) = (doc.root(), parse_boolean("--quorum", value)?);
+            doc.set_attr(root, "have-quorum", if has_quorum { "1" } else { "0" });
+            modifications.push(Modification::Quorum(value.clone()));
+        }
+        if let Some(value) = &self.watchdog {
+            let has_watchdog = parse_boolean("--watchdog", value)?;
+            set_cluster_property(doc, "have-watchdog", if has_watchdog { "true" } else { "false" });
+            modifications.push(Modification::Watchdog(value.clone()));
+        }
+        Ok(modifications)
+    }
+
+    fn set_node_states(
+        &self,
+        status: &mut StatusWriter,
+        cluster: &Cluster,
+    ) -> Result<Vec<Modification>, String> {
+        let mut modifications = Vec::new();
+        for name in &self.nodes_up {
+            status.set_membership(name, &self.node_id(cluster, name)?, Membership::ONLINE);
+            modifications.push(Modification::NodeUp(name.clone()));
+        }
+        for name in &self.nodes_down {
+            status.node_down(name, &self.node_id(cluster, name)?);
+            modifications.push(Modification::NodeDown(name.clone()));
+        }
+        for name in &self.nodes_fail {
+            status.set_membership(name, &self.node_id(cluster, name)?, Membership::LOST);
+            modifications.push(Modification::NodeFail(name.clone()));
+        }
+        Ok(modifications)
+    }
+
+    fn set_tickets(&self, status: &mut StatusWriter) -> Vec<Modification> {
+        let mut modifications = Vec::new();
+        for ticket in &self.grant {
+            status.set_ticket_attribute(ticket, "granted", "true");
+            modifications.push(Modification::Grant(ticket.clone()));
+        }
+        for ticket in &self.revoke {
+            status.set_ticket_attribute(ticket, "granted", "false");
+            modifications.push(Modification::Revoke(ticket.clone()));
+        }
+        for ticket in &self.standby {
+            status.set_ticket_attribute(ticket, "standby", "true");
+            modifications.push(Modification::Standby(ticket.clone()));
+        }
+        for ticket in &self.activate {
+            status.set_ticket_attribute(ticket, "standby", "false");
+            modifications.push(Modification::Activate(ticket.clone()));
+        }
+        modifications
+    }
+
     /// The id of a node that is configured, or comes up for the first time.
     fn node_id(&self, cluster: &Cluster, name: &str) -> Result<String, String> {
         match cluster.config.node(name) {
-            Some(n) => Ok(cluster.config[n].id.to_string()),
+            Some(node) => Ok(cluster.config[node].id.to_string()),
             None if self.nodes_up.iter().any(|up| up == name) => Ok(name.to_owned()),
             None => Err(format!("there is no node '{name}'")),
         }
     }
 }
 
-/// Records an injected result, and returns the attributes that count it if it is a failure.
-fn operation(
-    history: &mut History,
+/// Records an injected result. If it is a failure, also counts it and returns the attributes that do so.
+fn inject_operation(
+    status: &mut StatusWriter,
     cluster: &Cluster,
     spec: &OpSpec,
     node_id: &str,
     now: i64,
 ) -> Result<Vec<InjectedAttribute>, String> {
-    // An anonymous instance is known by its own name or by the name it has in the history.
-    let base = spec.resource.split_once(':').map_or(spec.resource.as_str(), |(base, _)| base);
-    let resource =
-        cluster.config.resource(&spec.resource).or_else(|| cluster.config.resource_or_instance(base));
-    let Some((rsc, agent)) = resource.and_then(|rsc| Some((rsc, cluster.config[rsc].agent()?))) else {
-        return Err(format!("cannot inject {}: there is no primitive '{}'", spec.text, spec.resource));
+    let config = &cluster.config;
+    // An anonymous instance may be named with any number, and is recorded without one.
+    let unnumbered = spec.resource.split_once(':').map_or(spec.resource.as_str(), |(name, _)| name);
+    let rsc = config.resource(&spec.resource).or_else(|| config.resource_or_instance(unnumbered));
+    let Some((primitive, agent)) = rsc.and_then(|rsc| Some((rsc, config[rsc].agent()?))) else {
+        return Err(format!("there is no primitive '{}'", spec.resource));
     };
-    let agent = Agent {
-        name: if cluster.config[rsc].unique { &spec.resource } else { base },
+    let resource = RecordedResource {
+        id: if config[primitive].unique { spec.resource.as_str() } else { unnumbered },
         class: &agent.class,
         provider: agent.provider.as_deref(),
         agent: &agent.name,
     };
-    let outcome = Outcome {
+    let result = OperationResult {
         task: &spec.task,
         interval_ms: spec.interval_ms,
         rc: spec.rc,
-        expected: 0,
-        action: None,
-        entry: None,
-        exit_reason: if spec.rc == 0 { "" } else { "Simulated action result" },
+        expected_rc: rc::OK,
+        action_id: None,
+        entry_id: None,
+        exit_reason: (spec.rc != rc::OK).then_some("Simulated action result"),
         digest: None,
         extra_attributes: Vec::new(),
     };
-    history.record(&spec.node, node_id, &agent, &outcome);
-    // Only a recurring monitor fails by finding nothing running.
-    let found_stopped = spec.rc == crate::observe::rc::NOT_RUNNING && spec.interval_ms == 0;
-    if !outcome.is_failure() || found_stopped {
+    status.record(&spec.node, node_id, &resource, &result);
+    // "Not running" is counted only for a recurring operation.
+    let found_stopped = spec.rc == rc::NOT_RUNNING && spec.interval_ms == 0;
+    if !result.is_failure() || found_stopped {
         return Ok(Vec::new());
     }
-    Ok(count_failure(history, &OpSpec { resource: agent.name.to_owned(), ..spec.clone() }, node_id, now))
+    Ok(count_failure(status, &OpSpec { resource: resource.id.to_owned(), ..spec.clone() }, node_id, now))
 }
 
-/// Increments the fail count, and records the time of the failure.
+/// Increments the fail count, and records the time of the failure. Returns both attributes.
 pub fn count_failure(
-    history: &mut History,
+    status: &mut StatusWriter,
     spec: &OpSpec,
     node_id: &str,
     now: i64,
 ) -> Vec<InjectedAttribute> {
     let operation = format!("{}#{}_{}", spec.resource, spec.task, spec.interval_ms);
-    let count = format!("fail-count-{operation}");
-    let next = match history.attribute(&spec.node, node_id, &count).as_deref() {
+    let fail_count = format!("fail-count-{operation}");
+    let new_count = match status.attribute(&spec.node, node_id, &fail_count).as_deref() {
         Some("INFINITY") => "INFINITY".to_owned(),
-        before => {
-            let before = before.and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
-            before.saturating_add(1).to_string()
+        old_text => {
+            let old_count = old_text.and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
+            old_count.saturating_add(1).to_string()
         }
     };
-    history.set_attribute(&spec.node, node_id, &count, &next);
+    status.set_attribute(&spec.node, node_id, &fail_count, &new_count);
     let last_failure = format!("last-failure-{operation}");
-    history.set_attribute(&spec.node, node_id, &last_failure, &now.to_string());
+    status.set_attribute(&spec.node, node_id, &last_failure, &now.to_string());
     let attribute =
         |name: String, value: String| InjectedAttribute { name, value, node_id: node_id.to_owned() };
-    vec![attribute(count, "value++".to_owned()), attribute(last_failure, now.to_string())]
+    // `crm_simulate` shows the increment, and not the new count.
+    vec![attribute(fail_count, "value++".to_owned()), attribute(last_failure, now.to_string())]
 }
 
-fn boolean(option: &str, value: &str) -> Result<bool, String> {
-    rhapsody_cib::boolean::parse(value)
+fn parse_boolean(option: &str, value: &str) -> Result<bool, String> {
+    boolean::parse(value)
         .ok_or_else(|| format!("'{value}' is neither true nor false ({option} takes 1 or 0)"))
 }
 
-/// Adds a node to the configuration if it is not there yet.
-fn add_node(doc: &mut Document, cluster: &Cluster, name: &str) {
-    if cluster.config.node(name).is_some() {
-        return;
-    }
-    let root = doc.root();
-    let configuration = doc.child(root, "configuration").unwrap_or_else(|| doc.append(root, "configuration"));
-    let nodes = doc.child(configuration, "nodes").unwrap_or_else(|| doc.append(configuration, "nodes"));
+/// Adds a node to the configuration, with its name as id.
+fn add_node(doc: &mut Document, name: &str) {
+    let nodes = ensure_section(doc, "nodes");
     let node = doc.append(nodes, "node");
     doc.set_attr(node, "id", name);
     doc.set_attr(node, "uname", name);
 }
 
 /// Sets a cluster property in the set that has it, or else in the first set.
-fn set_property(doc: &mut Document, name: &str, value: &str) {
-    let root = doc.root();
-    let configuration = doc.child(root, "configuration").unwrap_or_else(|| doc.append(root, "configuration"));
-    let options =
-        doc.child(configuration, "crm_config").unwrap_or_else(|| doc.append(configuration, "crm_config"));
-    let sets: Vec<_> = doc.children_named(options, "cluster_property_set").collect();
-    let block =
-        sets.iter().copied().find(|s| nvpair::find(doc, *s, name).is_some()).or(sets.first().copied());
-    let block = block.unwrap_or_else(|| {
-        let block = doc.append(options, "cluster_property_set");
-        doc.set_attr(block, "id", "cib-bootstrap-options");
-        block
+fn set_cluster_property(doc: &mut Document, name: &str, value: &str) {
+    let crm_config = ensure_section(doc, "crm_config");
+    let sets: Vec<_> = doc.children_named(crm_config, "cluster_property_set").collect();
+    let existing =
+        sets.iter().copied().find(|&set| nvpair::find(doc, set, name).is_some()).or(sets.first().copied());
+    let set = existing.unwrap_or_else(|| {
+        let set = doc.append(crm_config, "cluster_property_set");
+        doc.set_attr(set, "id", "cib-bootstrap-options");
+        set
     });
-    nvpair::set(doc, block, name, value);
+    nvpair::set(doc, set, name, value);
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_operation_is_parsed() {
-        let spec = OpSpec::parse("my_db:1_migrate_to_0@n1.example.com=7").unwrap();
-        assert_eq!((spec.resource.as_str(), spec.task.as_str()), ("my_db:1", "migrate_to"));
-        assert_eq!((spec.interval_ms, spec.node.as_str(), spec.rc), (0, "n1.example.com", 7));
-        assert_eq!(OpSpec::parse("a_b_monitor_20000@n=0").unwrap().resource, "a_b");
-    }
-
-    #[test]
-    fn an_invalid_operation_names_the_missing_part() {
-        for (text, part) in [
-            ("foo@n1=1", "interval"),
-            ("vip_monitor_10@n1=x", "exit code"),
-            ("vip_monitor_10=7", "@NODE"),
-            ("vip_monitor_x@n1=7", "milliseconds"),
-            ("monitor_10@n1=7", "task"),
-            ("_monitor_10@n1=7", "missing"),
-            ("", "=RC"),
-        ] {
-            let error = OpSpec::parse(text).unwrap_err();
-            assert!(error.contains(part), "{text}: {error}");
-        }
-    }
+/// Returns a child of `<configuration>`, and creates it if it is missing.
+fn ensure_section(doc: &mut Document, name: &str) -> Element {
+    let root = doc.root();
+    let configuration = ensure_child(doc, root, "configuration");
+    ensure_child(doc, configuration, name)
 }
