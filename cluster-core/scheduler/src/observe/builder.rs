@@ -81,7 +81,14 @@ impl<'a> StateBuilder<'a> {
         if (replayed.is_active() || without_instance(id) == id) && self.config[primitive].id != id {
             self.state_mut(primitive).history_id = Some(id.into());
         }
-        self.state_mut(primitive).histories.push(History { node, element, role: replayed.role, records });
+        let has_other_agent = !record::is_of_agent(doc, element, &self.config[primitive]);
+        self.state_mut(primitive).histories.push(History {
+            node,
+            element,
+            role: replayed.role,
+            records,
+            has_other_agent,
+        });
         for kind in cleanups {
             self.observed.add_chore(primitive, node, kind);
         }

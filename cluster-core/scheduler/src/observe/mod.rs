@@ -22,6 +22,7 @@ mod tests;
 
 pub(crate) use consequences::for_planning;
 pub use failures::without_instance;
+pub(crate) use record::is_of_agent;
 pub use record::{rc, records_of};
 pub use state::*;
 

@@ -2,7 +2,7 @@
 //! Administration, "OCF Return Codes").
 
 use super::{Record, Verdict};
-use crate::config::Task;
+use crate::config::{Resource, Task};
 use rhapsody_xml::{Document, Element};
 
 /// Exit codes of agents.
@@ -44,6 +44,15 @@ pub fn records_of(doc: &Document, history: Element) -> Vec<Record> {
     let mut records = Vec::new();
     append(doc, history, &mut records);
     records
+}
+
+/// Whether an `<lrm_resource>` names the agent of this resource. That is true for a resource without an agent.
+pub(crate) fn is_of_agent(doc: &Document, history: Element, resource: &Resource) -> bool {
+    resource.agent().is_none_or(|agent| {
+        doc.attr(history, "type") == Some(&agent.name)
+            && doc.attr(history, "class") == Some(&agent.class)
+            && doc.attr(history, "provider") == agent.provider.as_deref()
+    })
 }
 
 /// Like [`records_of`], but appends to `records`.

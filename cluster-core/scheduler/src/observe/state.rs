@@ -125,6 +125,9 @@ pub struct History {
     pub role: Role,
     /// The positions of its entries in `Observed::records`.
     pub(super) records: Range<u32>,
+    /// It was recorded under another agent than its primitive has. This is decided while the element is read, because
+    /// a later visit of each history misses the processor's cache.
+    pub(crate) has_other_agent: bool,
 }
 
 /// One `<lrm_rsc_op>`. Digests and other details are read from the element.

@@ -5,7 +5,7 @@ use super::monitors::records_since_start;
 use super::{Fencing, Need, Recurring, Step, Task};
 use crate::config::{self, NodeIdx, ResourceIdx};
 use crate::digest::{self, Change};
-use crate::observe::{ChoreKind, History, Record, Verdict, rc};
+use crate::observe::{self, ChoreKind, History, Record, Verdict, rc};
 use crate::plan::PlanContext;
 
 /// A difference between a history and the configuration, on one node.
@@ -146,7 +146,9 @@ impl Review<'_> {
         let ctx = self.ctx;
         let first_instance = ctx.config.resource_or_instance(&ctx.config[surplus].name).unwrap_or(surplus);
         for history in &ctx.observed[surplus].histories {
-            if is_reviewed(ctx, history.node) && has_other_agent(ctx, first_instance, history) {
+            if is_reviewed(ctx, history.node)
+                && !observe::is_of_agent(ctx.input.doc, history.element, &ctx.config[first_instance])
+            {
                 self.add(first_instance, history.node, Remedy::Perform(Task::Delete));
             }
         }
@@ -181,7 +183,7 @@ fn history_remedies(ctx: PlanContext, primitive: ResourceIdx, history: &History)
     // A Rhapsody node probes with the agent that started the resource, so the erased history of a resource that
     // keeps running would return at once.
     let keeps_history = ctx.input.live && is_active && (!state.managed || ctx.observed[node].maintenance);
-    if has_other_agent(ctx, primitive, history) && !keeps_history {
+    if history.has_other_agent && !keeps_history {
         remedies.extend(is_active.then_some(Remedy::Replace));
         remedies.extend(deletion);
     }
@@ -204,16 +206,6 @@ fn history_remedies(ctx: PlanContext, primitive: ResourceIdx, history: &History)
         remedies.push(Remedy::Perform(Task::ClearFailures));
     }
     remedies
-}
-
-/// Whether the history names another agent than the primitive's.
-fn has_other_agent(ctx: PlanContext, primitive: ResourceIdx, history: &History) -> bool {
-    let recorded = |name| ctx.input.doc.attr(history.element, name);
-    ctx.config[primitive].agent().is_some_and(|agent| {
-        recorded("type") != Some(&agent.name)
-            || recorded("class") != Some(&agent.class)
-            || recorded("provider") != agent.provider.as_deref()
-    })
 }
 
 /// A recurring operation of an active primitive is cancelled if it was removed or maintenance pauses it, and is
