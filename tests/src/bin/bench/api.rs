@@ -1,8 +1,8 @@
 //! Compares the API with the original pcsd. wrk loads n1 of a three-node cluster from the lab's client, over TLS.
 
 use crate::table::Table;
-use rhapsody_tests::{Cluster, has, tree};
-use std::path::Path;
+use rhapsody_tests::{Cluster, bin_dir, has, tree};
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const URL: &str = "https://10.77.0.11:2224";
@@ -27,11 +27,32 @@ pub fn measure(table: &mut Table, runs: usize) {
         return;
     }
     let peer = if Path::new("/usr/sbin/pcsd").exists() { measure_peer(runs) } else { PeerRates::default() };
-    let ours = Server::start_ours();
+    let ours = Server::start_ours(&bin_dir().join("rhapsody"));
     add_rates(table, runs, &ours, peer);
     add_latencies(table, runs, &ours);
     let label = "API: pcsd after 100,000 requests with 1000 listeners";
     table.add_without_peer(label, "MiB", "< 40 MiB", vec![ours.memory_after_load_mib()]);
+}
+
+/// Adds a row for each route and each of the `older` programs. The builds take turns, with a new cluster for each run.
+pub fn measure_beside_older(table: &mut Table, runs: usize, older: &[PathBuf]) {
+    const ROUTES: [&str; 3] = ["/remote/check_auth", "/v1/resources/r1", "/v1/cluster"];
+    let programs = [&[bin_dir().join("rhapsody")], older].concat();
+    let mut rates = vec![ROUTES.map(|_| Vec::new()); programs.len()];
+    for _ in 0..runs {
+        for (program, rates) in programs.iter().zip(&mut rates) {
+            let server = Server::start_ours(program);
+            for (route, rates) in ROUTES.iter().zip(rates) {
+                rates.push(server.run_wrk(route, NORMAL_LOAD).requests_per_second);
+            }
+        }
+    }
+    for (program, older_rates) in older.iter().zip(&rates[1..]) {
+        for ((route, ours), older) in ROUTES.iter().zip(&rates[0]).zip(older_rates) {
+            let label = format!("API: {route}, beside {}", program.display());
+            table.add(&label, "/s", ">= 1", ours.clone(), older.clone());
+        }
+    }
 }
 
 /// The requests per second of the original pcsd.
@@ -110,8 +131,11 @@ struct Server {
 }
 
 impl Server {
-    fn start_ours() -> Server {
-        let lab = Cluster::start("api-bench", 3, &["totem", "token=10000"]);
+    fn start_ours(program: &Path) -> Server {
+        let lab = Cluster::boot_from(program, "api-bench", 3, &[]);
+        lab.authenticate();
+        lab.set_up("linuxha", &["totem", "token=10000"]);
+        lab.ok("n1", "rhapsody cluster start --all --wait=60");
         add_resources(&lab);
         let token = lab.ok("n1", "rhapsody token create bench");
         Server { lab, auth_header: format!("Authorization: Bearer {}", token.trim()) }

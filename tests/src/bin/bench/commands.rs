@@ -12,7 +12,7 @@ const BLOCK_SIZE: usize = 10;
 const BLOCKS: usize = RESOURCES / BLOCK_SIZE;
 
 /// The commands to measure. The installed pcs may not support all of them.
-const COMMANDS: &[&str] = &[
+pub const COMMANDS: &[&str] = &[
     "resource create new ocf:heartbeat:Dummy op monitor interval=10s",
     "resource update r150 fake=2",
     "resource meta r150 priority=5",
@@ -74,7 +74,7 @@ fn times_ms(program: &Path, file: &Path, cib: &str, line: &str, runs: usize) -> 
 }
 
 /// Generates three nodes, a fence device, and the primitives `r0` to `r299` in blocks of ten.
-fn cib() -> String {
+pub fn cib() -> String {
     let resources: String = (0..BLOCKS).map(block_resources).collect();
     let constraints: String = (0..BLOCKS).map(block_constraints).collect();
     format!(

@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
+pub const COMMANDS: [&str; 2] = ["status", "configure show"];
+
 pub fn measure(table: &mut Table, runs: usize) {
     let file = temp::xml_path("bench-crm");
     let crmsh = std::env::var_os("CRMSH").map_or_else(|| PathBuf::from("/usr/sbin/crm"), PathBuf::from);
@@ -19,7 +21,7 @@ pub fn measure(table: &mut Table, runs: usize) {
     let peer_runs = (runs / 10).max(3);
     for primitives in [10, 300] {
         temp::write(&file, &clusters::cib(Size { nodes: 3, primitives }, History::Probed));
-        for line in ["status", "configure show"] {
+        for line in COMMANDS {
             let ours = times_ms(Command::new(&rhapsody).arg("crm").args(line.split(' ')), &file, runs);
             let peer = times_ms(Command::new(&crmsh).args(line.split(' ')), &file, peer_runs);
             assert!(!ours.is_empty(), "crm {line}");

@@ -8,11 +8,12 @@ use std::path::Path;
 use std::process::Command;
 
 /// An empty CIB that both programs accept.
-const EMPTY_CIB: &str = "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" \
+pub const EMPTY_CIB: &str = "<cib crm_feature_set=\"3.16.1\" validate-with=\"pacemaker-3.9\" epoch=\"1\" \
     num_updates=\"0\" admin_epoch=\"0\"><configuration><crm_config/><nodes/><resources/><constraints/>\
     </configuration><status/></cib>";
 
-const COMMANDS: [&str; 2] = ["resource create d ocf:heartbeat:Dummy", "property set stonith-enabled=false"];
+pub const COMMANDS: [&str; 2] =
+    ["resource create d ocf:heartbeat:Dummy", "property set stonith-enabled=false"];
 
 pub fn measure(table: &mut Table, runs: usize) {
     let file = std::env::temp_dir().join("rhapsody-bench-cib.xml");

@@ -6,8 +6,8 @@
 //! `docs/internals/benchmarks.md` lists the parts. If a row's peer is not installed, the row shows only Rhapsody. The
 //! recorded scheduler cases are measured if DIR contains them.
 //!
-//! `--older PROGRAM` compares only the scheduler with an older `rhapsody`. With `--only start`, it instead compares the
-//! start of live clusters of `--sizes NODESxRESOURCES,...`.
+//! `--older PROGRAM,...` compares the part `files`, `api`, `start` or `scheduler` with older builds of `rhapsody` instead
+//! of the peer. `--sizes NODESxRESOURCES,...` sets the clusters of `start`.
 
 mod api;
 mod check;
@@ -24,6 +24,7 @@ mod http_check;
 mod large_input;
 mod live;
 mod machines;
+mod older;
 mod process;
 mod recovery;
 mod rolling;
@@ -48,7 +49,7 @@ struct Options {
     runs: usize,
     only: Option<String>,
     shared: Option<PathBuf>,
-    older: Option<PathBuf>,
+    older: Vec<PathBuf>,
     sizes: Vec<Size>,
 }
 
@@ -65,7 +66,7 @@ impl Options {
             runs: value("--runs").and_then(|runs| runs.parse().ok()).unwrap_or(DEFAULT_RUNS),
             only: value("--only"),
             shared: value("--shared").map(PathBuf::from),
-            older: value("--older").map(PathBuf::from),
+            older: value("--older").iter().flat_map(|list| list.split(',')).map(PathBuf::from).collect(),
             sizes,
         }
     }
@@ -82,10 +83,8 @@ impl Options {
 fn main() {
     let options = Options::parse();
     let mut table = Table::default();
-    if let Some(older) = &options.older
-        && options.only.as_deref() != Some("start")
-    {
-        scheduler::measure_beside_older(&mut table, options.runs, older);
+    if !options.older.is_empty() {
+        measure_beside_older(&mut table, &options);
     } else {
         measure_offline(&mut table, &options);
         if options.selects_live_parts() && rhapsody_tests::can_run_live() {
@@ -93,6 +92,16 @@ fn main() {
         }
     }
     println!("{table}");
+}
+
+fn measure_beside_older(table: &mut Table, options: &Options) {
+    let Options { runs, older, sizes, .. } = options;
+    match options.only.as_deref() {
+        Some("files") => older::measure_files(table, runs * FILE_RUNS_FACTOR, older),
+        Some("api") => api::measure_beside_older(table, *runs, older),
+        Some("start") => older.iter().for_each(|older| start::measure(table, *runs, sizes, Some(older))),
+        _ => older.iter().for_each(|older| scheduler::measure_beside_older(table, *runs, older)),
+    }
 }
 
 /// Measures the parts that work without a lab. `check` has one more row if a lab can run.
@@ -144,7 +153,7 @@ fn measure_live(table: &mut Table, options: &Options) {
         detection::measure_pauses(table, runs);
     }
     if options.selects("start") {
-        start::measure(table, runs, &options.sizes, options.older.as_deref());
+        start::measure(table, runs, &options.sizes, None);
     }
     if options.selects("churn") {
         churn::measure(table);

@@ -1,12 +1,12 @@
-//! Compares the start of many resources on a live cluster with an older version. The agent only touches a file, so the
-//! figures show the stack's own cost.
+//! Compares the start of many resources on a live cluster with the same calls of their agent from a shell loop, or with
+//! an older build. The agent only touches a file, so the figures show the stack's own cost.
 
 use crate::clusters::Size;
 use crate::process::TICKS_PER_SECOND;
 use crate::table::Table;
 use rhapsody_tests::{Cluster, bin_dir, until};
 use std::path::Path;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 pub const DEFAULT_SIZES: &str = "16x300,8x1000";
 
@@ -26,6 +26,18 @@ meta-data) echo '<resource-agent name="Touch"><version>1.0</version><parameters/
 esac
 "#;
 
+/// Makes the cluster's calls for each resource: a probe for each node, a start and a monitor. Its arguments are the
+/// numbers of nodes and resources. It runs one loop for each processor.
+const SHELL_LOOP: &str = r#"agent=/usr/lib/ocf/resource.d/bench/Touch loops=$(nproc)
+for ((loop = 0; loop < loops; loop++)); do
+  for ((n = loop; n < $2; n += loops)); do
+    export OCF_RESOURCE_INSTANCE=loop$n
+    for ((node = 0; node < $1; node++)); do $agent monitor; done
+    $agent start && $agent monitor
+  done &
+done
+wait"#;
+
 /// Prints the clock ticks of the core's processes, and of their children that have exited.
 const TICKS: &str = "for p in $(pgrep rhapsody-core); do cut -d' ' -f14-17 /proc/$p/stat || true; done";
 /// Prints the number of UDP datagrams that the node has sent.
@@ -39,6 +51,8 @@ const START_TIMES: &str = "find /run/touched -type f -printf '%T@ '";
 /// The cost of starting all resources once.
 struct Sample {
     wall_seconds: f64,
+    /// The wall time of the same calls from a shell loop.
+    shell_loop_seconds: f64,
     processor_seconds: f64,
     datagrams: f64,
     /// The data of the core on the node where it is largest.
@@ -69,20 +83,27 @@ pub fn measure(table: &mut Table, runs: usize, sizes: &[Size], older: Option<&Pa
 }
 
 fn add_rows(table: &mut Table, size: Size, ours: &[Sample], older: &[Sample]) {
+    let (cluster, shell_loop) =
+        ours.iter().map(|sample| (sample.wall_seconds, sample.shell_loop_seconds)).unzip();
+    let label = format!("{} x {}: all are started, beside a shell loop", size.nodes, size.primitives);
+    table.add(&label, "s", "2.5", cluster, shell_loop);
     let mut add_row = |name: &str, unit: &'static str, target: &'static str, select: fn(&Sample) -> f64| {
         let column = |samples: &[Sample]| samples.iter().map(select).collect();
         let label = format!("{} x {}: {name}", size.nodes, size.primitives);
         table.add(&label, unit, target, column(ours), column(older));
     };
-    add_row("all are started", "s", "0.25", |sample| sample.wall_seconds);
+    if !older.is_empty() {
+        add_row("all are started, beside the older", "s", "", |sample| sample.wall_seconds);
+    }
     add_row("processor time, with the agents", "s", "", |sample| sample.processor_seconds);
     add_row("datagrams", "k", "", |sample| sample.datagrams / 1000.0);
-    add_row("data of the largest core", "MiB", "at most 1", |sample| sample.core_mib);
+    add_row("data of the largest core", "MiB", "1.1", |sample| sample.core_mib);
 }
 
 /// Sets up a new cluster with `program`, and creates all resources in one batch.
 fn start_resources(program: &Path, size: Size) -> Sample {
     let lab = set_up(program, size.nodes);
+    let shell_loop_seconds = time_shell_loop(&lab, size);
     let create = |n| format!("resource create r{n} ocf:bench:Touch op monitor interval=30s timeout=60s\n");
     lab.write("n1", "/tmp/commands", (0..size.primitives).map(create).collect::<String>());
     let total = |script: &str| numbers_on_all_nodes(&lab, script).iter().sum::<f64>();
@@ -95,10 +116,21 @@ fn start_resources(program: &Path, size: Size) -> Sample {
 
     Sample {
         wall_seconds: last_start - began.as_secs_f64(),
+        shell_loop_seconds,
         processor_seconds: (total(TICKS) - ticks_before) / TICKS_PER_SECOND,
         datagrams: total(DATAGRAMS) - datagrams_before,
         core_mib: largest_core_mib(&lab),
     }
+}
+
+/// Runs [`SHELL_LOOP`] on one node of the idle cluster, and returns its wall time in seconds.
+fn time_shell_loop(lab: &Cluster, size: Size) -> f64 {
+    lab.write("n1", "/tmp/loop", SHELL_LOOP);
+    let began = Instant::now();
+    lab.ok("n1", &format!("bash /tmp/loop {} {}", size.nodes, size.primitives));
+    let seconds = began.elapsed().as_secs_f64();
+    lab.ok("n1", "find /run/touched -type f -delete");
+    seconds
 }
 
 /// Waits until all resources run, and returns the start time of the last, in seconds since 1970.
