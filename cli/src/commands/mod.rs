@@ -38,7 +38,6 @@ use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::help::{Topic, text};
-use crate::options::Options;
 use rhapsody_text::printable;
 
 /// One command. Its synopsis, description and examples are in `cli/help/NOUN.txt`, under `## WORDS`.
@@ -116,13 +115,13 @@ pub fn dispatch(context: &mut Context, words: &[String]) -> Done {
     };
     let noun = find_noun(name).ok_or_else(|| missing::error(words))?;
     let (verb, arguments) = longest_match(noun, rest).ok_or_else(|| missing::error(words))?;
-    check_options(&context.options, verb)?;
+    refuse_options(context.options.unsupported(verb.options))?;
     run_verb(context, noun, verb, arguments)
 }
 
-fn check_options(options: &Options, verb: &Verb) -> Done {
-    let unsupported: Vec<String> =
-        options.unsupported(verb.options).map(|option| format!("'{option}'")).collect();
+/// Fails if there are any `options`, and reports them as not supported by the command.
+fn refuse_options<'a>(options: impl Iterator<Item = &'a str>) -> Done {
+    let unsupported: Vec<String> = options.map(|option| format!("'{option}'")).collect();
     let names = unsupported.join(", ");
     let subject = match unsupported.len() {
         0 => return Ok(()),

@@ -4,9 +4,10 @@
 use super::exit::Problem;
 use crate::suggest::hint;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{ArgAction, Command};
+use clap::{ArgAction, ArgMatches, Command};
 use std::collections::BTreeMap;
 
+/// Whether an option takes a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Arg {
     No,
@@ -15,84 +16,117 @@ pub enum Arg {
     Maybe,
 }
 
-/// An option's letter (`\0` for none), its long name, and whether it takes a value.
+/// An option's letter, its long name, and whether it takes a value.
 pub type Opt = (char, &'static str, Arg);
+
+/// The letter of an option that has only a long name.
+pub const NO_LETTER: char = '\0';
 
 /// This option overrides all others, wherever it is on the command line.
 pub const VERSION: Opt = ('$', "version", Arg::No);
-const TEXT_FANCY: Opt = ('\0', "text-fancy", Arg::No);
+/// Pacemaker 2 accepts this option in every tool that has output formats. It only adds bullets to lists.
+const TEXT_FANCY: Opt = (NO_LETTER, "text-fancy", Arg::No);
 
-/// The parsed options by long name. The values of each are in command line order.
-#[derive(Debug, Default)]
+/// The value that clap stores for an option without one. No command line can contain it.
+const MISSING_VALUE: &str = "\0";
+/// The clap id of the positional arguments, which cannot collide with the name of an option.
+const POSITIONAL_ID: &str = "\0rest";
+/// The number of options on each line of [`long_options`].
+const OPTIONS_PER_LINE: usize = 5;
+
+/// One use of an option: its long name and its value.
+pub type Occurrence = (&'static str, Option<String>);
+
+/// A parsed command line.
+#[derive(Debug)]
 pub struct Args {
-    given: BTreeMap<&'static str, Vec<Option<String>>>,
-    /// All options in command line order, for tools in which the order matters.
-    pub in_order: Vec<(&'static str, Option<String>)>,
+    /// The options, in command line order.
+    pub in_order: Vec<Occurrence>,
+    /// The positional arguments.
     pub rest: Vec<String>,
 }
 
 impl Args {
     pub fn parse(table: &[Opt], words: &[String]) -> Result<Args, Problem> {
-        // Pacemaker 2 accepts `--text-fancy` in every tool that has output formats. It only adds bullets to lists.
-        let lacks_fancy = table.iter().any(|option| option.1 == "output-as") && !table.contains(&TEXT_FANCY);
-        let table = &[table, lacks_fancy.then_some(TEXT_FANCY).as_slice()].concat();
-        let matches = command(table).try_get_matches_from(words).map_err(|error| problem(&error, table))?;
-        let mut placed = BTreeMap::new();
-        for (_, name, takes) in table {
-            let indices = matches.indices_of(name).into_iter().flatten();
-            for (index, value) in indices.zip(matches.get_many::<String>(name).into_iter().flatten()) {
-                let value = Some(value.clone()).filter(|value| value != MISSING);
-                if *takes == Arg::No && value.is_some() {
-                    return Err(Problem::unparsed(format!("--{name} takes no argument")));
-                }
-                placed.insert(index, (*name, value));
-            }
-        }
-        let mut args = Args { in_order: placed.into_values().collect(), ..Args::default() };
-        for (name, value) in &args.in_order {
-            args.given.entry(name).or_default().push(value.clone());
-        }
+        let table = with_text_fancy(table);
+        let matches =
+            clap_command(&table).try_get_matches_from(words).map_err(|error| usage_error(&error, &table))?;
+        let args = Args {
+            in_order: occurrences(&matches, &table)?,
+            rest: matches.get_many::<String>(POSITIONAL_ID).into_iter().flatten().cloned().collect(),
+        };
         if args.has("version") && table.contains(&VERSION) {
             return Err(Problem::version_requested());
         }
-        args.rest = matches.get_many(REST).into_iter().flatten().cloned().collect();
         Ok(args)
     }
 
     pub fn has(&self, name: &str) -> bool {
-        self.given.contains_key(name)
+        self.in_order.iter().any(|(option, _)| *option == name)
     }
 
-    /// The last value of an option.
+    pub fn has_any(&self, names: &[&str]) -> bool {
+        names.iter().any(|name| self.has(name))
+    }
+
+    /// Returns the value of the last use of an option.
     pub fn value(&self, name: &str) -> Option<&str> {
-        self.given.get(name)?.last()?.as_deref()
+        let (_, value) = self.in_order.iter().rfind(|(option, _)| *option == name)?;
+        value.as_deref()
     }
 
-    /// All values of an option that may be repeated.
+    /// Returns all values of an option that may be repeated.
     pub fn values(&self, name: &str) -> Vec<String> {
-        self.given.get(name).into_iter().flatten().flatten().cloned().collect()
+        let uses = self.in_order.iter().filter(|(option, _)| *option == name);
+        uses.filter_map(|(_, value)| value.clone()).collect()
     }
 }
 
 /// Lists the long options for a tool's help. pcs searches that text for the options that it needs.
 pub fn long_options(table: &[Opt]) -> String {
-    let names: Vec<String> = table.iter().map(|(_, name, _)| format!("--{name}")).collect();
-    let lines: Vec<String> = names.chunks(5).map(|names| names.join(" ")).collect();
+    let lines: Vec<String> =
+        long_names(table).chunks(OPTIONS_PER_LINE).map(|names| names.join(" ")).collect();
     format!("Long options:\n  {}", lines.join("\n  "))
 }
 
-/// The placeholder for a missing value.
-const MISSING: &str = "\0";
-/// The clap id of the positional arguments.
-const REST: &str = "\0rest";
+fn long_names(table: &[Opt]) -> Vec<String> {
+    table.iter().map(|(_, name, _)| format!("--{name}")).collect()
+}
 
-fn command(table: &[Opt]) -> Command {
+/// Adds [`TEXT_FANCY`] to the options of a tool that has output formats.
+fn with_text_fancy(table: &[Opt]) -> Vec<Opt> {
+    let mut table = table.to_vec();
+    if table.iter().any(|(_, name, _)| *name == "output-as") && !table.contains(&TEXT_FANCY) {
+        table.push(TEXT_FANCY);
+    }
+    table
+}
+
+/// Returns the options that clap has matched, in command line order. Refuses a value for an option that takes none.
+fn occurrences(matches: &ArgMatches, table: &[Opt]) -> Result<Vec<Occurrence>, Problem> {
+    let mut by_position = BTreeMap::new();
+    for (_, name, takes) in table {
+        let positions = matches.indices_of(name).into_iter().flatten();
+        let values = matches.get_many::<String>(name).into_iter().flatten();
+        for (position, value) in positions.zip(values) {
+            let value = (value != MISSING_VALUE).then(|| value.clone());
+            if *takes == Arg::No && value.is_some() {
+                return Err(Problem::unparsed(format!("--{name} takes no argument")));
+            }
+            by_position.insert(position, (*name, value));
+        }
+    }
+    Ok(by_position.into_values().collect())
+}
+
+fn clap_command(table: &[Opt]) -> Command {
     let options = table.iter().map(|(letter, name, takes)| {
         let option = clap::Arg::new(*name).long(*name).action(ArgAction::Append);
-        let option = if *letter == '\0' { option } else { option.short(*letter) };
+        let option = if *letter == NO_LETTER { option } else { option.short(*letter) };
         match takes {
-            Arg::No => option.num_args(0..=1).require_equals(true).default_missing_value(MISSING),
-            Arg::Maybe => option.num_args(0..=1).default_missing_value(MISSING),
+            // A flag is declared with a value too, so that all options can be read alike. `occurrences` refuses it.
+            Arg::No => option.num_args(0..=1).require_equals(true).default_missing_value(MISSING_VALUE),
+            Arg::Maybe => option.num_args(0..=1).default_missing_value(MISSING_VALUE),
             Arg::Yes => option.num_args(1).allow_hyphen_values(true),
         }
     });
@@ -102,19 +136,19 @@ fn command(table: &[Opt]) -> Command {
         .disable_version_flag(true)
         .infer_long_args(true)
         .args(options)
-        .arg(clap::Arg::new(REST).num_args(0..))
+        .arg(clap::Arg::new(POSITIONAL_ID).num_args(0..))
 }
 
 /// Converts a clap error to the message of the original tools.
-fn problem(error: &clap::Error, table: &[Opt]) -> Problem {
+fn usage_error(error: &clap::Error, table: &[Opt]) -> Problem {
     let option = match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(option)) => option.split([' ', '=']).next().unwrap_or_default(),
         _ => "",
     };
     Problem::unparsed(match error.kind() {
         ErrorKind::UnknownArgument => {
-            let known: Vec<String> = table.iter().map(|(_, name, _)| format!("--{name}")).collect();
-            format!("Unknown option {option}{}", hint(option, known.iter().map(String::as_str)))
+            let names = long_names(table);
+            format!("Unknown option {option}{}", hint(option, names.iter().map(String::as_str)))
         }
         ErrorKind::InvalidValue | ErrorKind::NoEquals => format!("Missing argument for {option}"),
         _ => error.to_string(),
@@ -139,19 +173,25 @@ mod tests {
     #[test]
     fn options_are_read_in_every_spelling() {
         for line in ["-v 5 -q", "-qv5", "--update=5 --quiet", "--update 5 --qui", "-qv 5"] {
-            let args = parse(line).unwrap_or_else(|e| panic!("{line}: {e:?}"));
+            let args = parse(line).unwrap_or_else(|problem| panic!("{line}: {problem:?}"));
             assert_eq!((args.value("update"), args.has("quiet")), (Some("5"), true), "{line}");
         }
-        assert_eq!(parse("-v -INFINITY").unwrap().value("update"), Some("-INFINITY"));
-        let twice = parse("-v 1 --update=2").unwrap();
-        assert_eq!(
-            (twice.value("update"), twice.values("update")),
-            (Some("2"), vec!["1".into(), "2".into()])
-        );
     }
 
     #[test]
-    fn an_optional_value_is_the_next_word_only_if_it_is_no_option() {
+    fn a_required_value_may_begin_with_a_dash() {
+        assert_eq!(parse("-v -INFINITY").unwrap().value("update"), Some("-INFINITY"));
+    }
+
+    #[test]
+    fn the_last_value_of_a_repeated_option_counts() {
+        let args = parse("-v 1 --update=2").unwrap();
+        assert_eq!(args.value("update"), Some("2"));
+        assert_eq!(args.values("update"), ["1", "2"]);
+    }
+
+    #[test]
+    fn an_optional_value_is_the_next_word_unless_that_is_an_option() {
         let args = parse("--promotion -v 1").unwrap();
         assert_eq!((args.has("promotion"), args.value("promotion")), (true, None));
         assert_eq!(parse("-p redis").unwrap().value("promotion"), Some("redis"));

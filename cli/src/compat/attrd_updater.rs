@@ -1,14 +1,16 @@
 //! `attrd_updater`: sets, queries and deletes a transient node attribute.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
-use super::store::{Store, unexpected};
-use rhapsody_api::core::{PRIVATE, Request, Response};
-use rhapsody_cib::Score;
+use super::live_attributes;
+use super::store::Store;
+use super::xml::add;
+use rhapsody_api::core::{AttributeValue, PRIVATE};
+use rhapsody_cib::{Document, duration};
 
 const OPTIONS: &[Opt] = &[
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('n', "name", Arg::Yes),
     ('P', "pattern", Arg::Yes),
     ('U', "update", Arg::Yes),
@@ -31,12 +33,16 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
+const HELP: &str =
+    "Usage: attrd_updater -n NAME [-N NODE] [-d SECONDS | -p] -U VALUE | -B VALUE | -Y | -Q [-A] | -D";
+
+/// The `api-version` of this tool's XML output.
+const XML_API_VERSION: &str = "2.25";
+
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
-        say!(
-            "Usage: attrd_updater -n NAME [-N NODE] [-d SECONDS | -p] -U VALUE | -B VALUE | -Y | -Q [-A] | -D"
-        );
+        say!("{HELP}");
         return Ok(Exit::Ok);
     }
     if args.has("refresh") {
@@ -49,126 +55,96 @@ pub fn run(words: &[String]) -> Outcome {
     if args.has("pattern") {
         return Err(Problem::unimplemented("--pattern"));
     }
-    let dampen_ms =
-        match args.value("delay") {
-            None => None,
-            Some(text) => Some(rhapsody_cib::duration::parse_ms(text).ok_or_else(|| {
-                Problem::usage(format!("'{text}' is not a valid delay, use for example 5s"))
-            })?),
-        };
-    // The core marks a private attribute by a special delay. `--update-both` writes its value at once.
-    let dampen_ms = args.has("private").then_some(PRIVATE).or(dampen_ms.filter(|_| !args.has("update-both")));
+    let dampen_ms = parse_dampening(&args)?;
     let mut store = Store::open("attrd_updater")?;
-    let local = store.local_node()?;
-    let node = args.value("node").map_or(local, str::to_owned);
+    let local_node = store.local_node()?;
+    let node = args.value("node").unwrap_or(&local_node);
     if args.has("query") {
-        let wanted = (!args.has("all")).then_some(node);
-        return query(&mut store, name, wanted, args.value("output-as") == Some("xml"), words);
+        let attributes = query(&mut store, name, if args.has("all") { None } else { Some(node) })?;
+        match args.value("output-as") {
+            Some("xml") => print_xml(&attributes, words),
+            _ => print_text(&attributes),
+        }
+    } else {
+        update(&mut store, &args, name, node, dampen_ms)?;
     }
-    let value = ["update", "attr-value", "update-both"].iter().find_map(|option| args.value(option));
-    let (value, dampen_ms) = match value {
-        Some(value) => (Some(resolve_value(&mut store, name, &node, value)?), dampen_ms),
-        None if args.has("delete") => (None, dampen_ms),
-        None if args.has("update-delay") && !args.has("delay") => {
-            return Err(Problem::usage("--update-delay needs --delay"));
-        }
-        // Here a delay applies to a single update. So changing the delay only has the effect that a pending value is
-        // written at once.
-        None if args.has("update-delay") => (current_value(&mut store, name, &node)?, None),
-        None => {
-            return Err(Problem::usage(
-                "one of --update, --update-both, --update-delay, --query and --delete is needed",
-            ));
-        }
-    };
-    store.request(Request::SetAttribute { node: Some(node), name: name.to_owned(), value, dampen_ms })?;
     Ok(Exit::Ok)
 }
 
-/// Returns the value to set for a live node's transient attribute: `text`, or the sum if `text` is an increment.
-pub fn resolve_value(store: &mut Store, name: &str, node: &str, text: &str) -> Result<String, Problem> {
-    Ok(match increment(text) {
-        Some(amount) => incremented(current_value(store, name, node)?.as_deref(), amount),
-        None => text.to_owned(),
-    })
-}
-
-/// Parses the increments `value++` and `value+=5`.
-fn increment(text: &str) -> Option<Score> {
-    match text.strip_prefix("value")? {
-        "++" => Some(Score(1)),
-        amount => amount.strip_prefix("+=").and_then(Score::parse),
-    }
-}
-
-/// Adds `amount` to the old value. A missing or non-numeric value counts as 0.
-fn incremented(before: Option<&str>, amount: Score) -> String {
-    (before.and_then(Score::parse).unwrap_or_default() + amount).to_string()
-}
-
-fn current_value(store: &mut Store, name: &str, node: &str) -> Result<Option<String>, Problem> {
-    let request = Request::GetAttribute { name: name.to_owned(), node: Some(node.to_owned()) };
-    match store.request(request)? {
-        Response::Attributes { values } => {
-            Ok(values.into_iter().find(|value| value.node == node).and_then(|value| value.value))
-        }
-        other => Err(unexpected(&other)),
-    }
-}
-
-fn query(store: &mut Store, name: &str, node: Option<String>, xml: bool, words: &[String]) -> Outcome {
-    let request = Request::GetAttribute { name: name.to_owned(), node: node.clone() };
-    let values = match store.request(request)? {
-        Response::Attributes { values } => values,
-        other => return Err(unexpected(&other)),
+/// Returns the time by which the write to the CIB is delayed.
+fn parse_dampening(args: &Args) -> Result<Option<u64>, Problem> {
+    let parse = |text: &str| {
+        duration::parse_ms(text)
+            .ok_or_else(|| Problem::usage(format!("'{text}' is not a valid delay, use for example 5s")))
     };
-    let mut values: Vec<_> =
-        values.into_iter().filter(|attribute| node.as_ref().is_none_or(|n| *n == attribute.node)).collect();
-    values.retain(|attribute| attribute.value.is_some());
-    if values.is_empty() {
-        return Err(Problem::new(
-            Exit::NoSuch,
-            format!("Could not query value of {name}: attribute does not exist"),
+    let delay_ms = args.value("delay").map(parse).transpose()?;
+    if args.has("private") {
+        // The core marks a private attribute by a special delay.
+        return Ok(Some(PRIVATE));
+    }
+    // `--update-both` writes its value at once.
+    Ok(if args.has("update-both") { None } else { delay_ms })
+}
+
+/// Runs one of the commands that change the attribute.
+fn update(
+    store: &mut Store,
+    args: &Args,
+    name: &str,
+    node: &str,
+    dampen_ms: Option<u64>,
+) -> Result<(), Problem> {
+    if let Some(text) = ["update", "attr-value", "update-both"].iter().find_map(|option| args.value(option)) {
+        let value = live_attributes::resolve_value(store, name, node, text)?;
+        return live_attributes::write(store, name, node, Some(value), dampen_ms);
+    }
+    if args.has("delete") {
+        return live_attributes::write(store, name, node, None, dampen_ms);
+    }
+    if !args.has("update-delay") {
+        return Err(Problem::usage(
+            "one of --update, --update-both, --update-delay, --query and --delete is needed",
         ));
     }
-    if xml {
-        let mut doc = rhapsody_xml::Document::new("pacemaker-result");
-        let root = doc.root();
-        doc.set_attr(root, "api-version", "2.25");
-        doc.set_attr(root, "request", &format!("attrd_updater {}", words.join(" ")));
-        for attribute in &values {
-            let e = doc.append(root, "attribute");
-            doc.set_attr(e, "name", &attribute.name);
-            doc.set_attr(e, "value", attribute.value.as_deref().unwrap_or_default());
-            doc.set_attr(e, "host", &attribute.node);
-        }
-        let e = doc.append(root, "status");
-        doc.set_attr(e, "code", "0");
-        doc.set_attr(e, "message", "OK");
-        say!("{}", doc.to_xml().trim_end());
-        return Ok(Exit::Ok);
+    if !args.has("delay") {
+        return Err(Problem::usage("--update-delay needs --delay"));
     }
-    for attribute in &values {
-        say!(
-            "name=\"{}\" host=\"{}\" value=\"{}\"",
-            attribute.name,
-            attribute.node,
-            attribute.value.as_deref().unwrap_or_default()
-        );
-    }
-    Ok(Exit::Ok)
+    // In Rhapsody a delay applies to a single update, so changing it only has a pending value written at once.
+    let value = live_attributes::current_value(store, name, node)?;
+    live_attributes::write(store, name, node, value, None)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn increments_are_added_to_the_old_value() {
-        let check = |text, before| increment(text).map(|amount| incremented(before, amount));
-        assert_eq!(check("value++", Some("5")).as_deref(), Some("6"));
-        assert_eq!(check("value+=10", None).as_deref(), Some("10"));
-        assert_eq!(check("value++", Some("INFINITY")).as_deref(), Some("INFINITY"));
-        assert_eq!((check("value", None), check("value+x", None), check("7", None)), (None, None, None));
+/// Returns the attribute on one node, or on all nodes. Fails if it has no value there.
+fn query(store: &mut Store, name: &str, node: Option<&str>) -> Result<Vec<AttributeValue>, Problem> {
+    let mut attributes = live_attributes::read(store, name, node)?;
+    attributes.retain(|attribute| attribute.value.is_some());
+    if attributes.is_empty() {
+        let text = format!("Could not query value of {name}: attribute does not exist");
+        return Err(Problem::new(Exit::NoSuch, text));
     }
+    Ok(attributes)
+}
+
+fn print_text(attributes: &[AttributeValue]) {
+    for AttributeValue { node, name, value } in attributes {
+        say!("name=\"{name}\" host=\"{node}\" value=\"{}\"", value.as_deref().unwrap_or_default());
+    }
+}
+
+fn print_xml(attributes: &[AttributeValue], words: &[String]) {
+    let mut doc = Document::new("pacemaker-result");
+    let root = doc.root();
+    doc.set_attr(root, "api-version", XML_API_VERSION);
+    doc.set_attr(root, "request", &format!("attrd_updater {}", words.join(" ")));
+    for AttributeValue { node, name, value } in attributes {
+        let value = value.as_deref().unwrap_or_default();
+        add(
+            &mut doc,
+            root,
+            "attribute",
+            &[("name", name.as_str()), ("value", value), ("host", node.as_str())],
+        );
+    }
+    add(&mut doc, root, "status", &[("code", "0"), ("message", "OK")]);
+    say!("{}", doc.to_xml().trim_end());
 }

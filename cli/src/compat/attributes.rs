@@ -2,7 +2,11 @@
 //! elements get the same ids as with Pacemaker's tools.
 
 use super::exit::{Exit, Problem};
+use super::xml::add;
 use rhapsody_cib::{Cib, Element, Score, nvpair};
+
+/// The attributes of `<cib>` that make up its version.
+pub const VERSION_ATTRIBUTES: &[&str] = &["admin_epoch", "epoch", "num_updates"];
 
 /// The location of a set of attributes in the CIB.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,8 +29,8 @@ impl Location {
         }
     }
 
-    /// The element name of the blocks.
-    fn kind(&self) -> &'static str {
+    /// The name of the elements that contain the `nvpair`s.
+    fn set_element_name(&self) -> &'static str {
         match self {
             Location::Options("crm_config") => "cluster_property_set",
             Location::Options(_) => "meta_attributes",
@@ -35,7 +39,7 @@ impl Location {
         }
     }
 
-    /// The element that holds the blocks.
+    /// The element that holds the sets.
     fn parent(&self, cib: &Cib) -> Option<Element> {
         match self {
             Location::Options(section) => cib.section(section),
@@ -44,6 +48,28 @@ impl Location {
                 cib.node_state(node).and_then(|state| cib.child(state, "transient_attributes"))
             }
         }
+    }
+
+    /// Like [`Location::parent`], but creates missing elements. Fails for an unknown node.
+    fn ensure_parent(&self, cib: &mut Cib) -> Result<Element, Problem> {
+        match self {
+            Location::Options(section) => Ok(cib.section_mut(section)),
+            Location::Node { node, .. } => node_element(cib, node).ok_or_else(|| unknown_node(node)),
+            Location::Transient { node } => ensure_transient_attributes(cib, node),
+        }
+    }
+
+    /// The id of the set for new attributes if the user names none. Fails for an unknown node.
+    fn default_set_id(&self, cib: &Cib) -> Result<String, Problem> {
+        Ok(match self {
+            Location::Options("crm_config") => "cib-bootstrap-options".to_owned(),
+            Location::Options(section) => format!("{section}-options"),
+            Location::Node { node, utilization: false } => format!("nodes-{}", node_id(cib, node)?),
+            Location::Node { node, utilization: true } => {
+                format!("nodes-{}-utilization", node_id(cib, node)?)
+            }
+            Location::Transient { node } => format!("status-{}", node_id(cib, node)?),
+        })
     }
 }
 
@@ -54,12 +80,27 @@ pub fn node_element(cib: &Cib, name: &str) -> Option<Element> {
 
 /// Returns the id of a node. For remote and guest nodes it is the name.
 pub fn node_id(cib: &Cib, name: &str) -> Result<String, Problem> {
-    let configured = node_element(cib, name).and_then(|node| cib.attr(node, "id"));
-    let seen = || cib.node_state(name).and_then(|state| cib.attr(state, "id"));
-    configured
-        .or_else(seen)
-        .map(str::to_owned)
-        .ok_or_else(|| Problem::new(Exit::NoSuch, format!("Could not map name={name} to a UUID")))
+    let configured_id = node_element(cib, name).and_then(|node| cib.attr(node, "id"));
+    let id = configured_id.or_else(|| cib.attr(cib.node_state(name)?, "id"));
+    id.map(str::to_owned).ok_or_else(|| unknown_node(name))
+}
+
+fn unknown_node(name: &str) -> Problem {
+    Problem::new(Exit::NoSuch, format!("Could not map name={name} to a UUID"))
+}
+
+/// Returns the node's `<transient_attributes>`, and creates it and its `<node_state>` if they are missing.
+fn ensure_transient_attributes(cib: &mut Cib, node: &str) -> Result<Element, Problem> {
+    let id = node_id(cib, node)?;
+    let status = cib.status_mut();
+    let state = match cib.node_state(node) {
+        Some(state) => state,
+        None => add(cib, status, "node_state", &[("id", id.as_str()), ("uname", node)]),
+    };
+    Ok(match cib.child(state, "transient_attributes") {
+        Some(attributes) => attributes,
+        None => add(cib, state, "transient_attributes", &[("id", id.as_str())]),
+    })
 }
 
 /// An `nvpair` of the CIB.
@@ -71,29 +112,25 @@ pub struct Attribute {
     pub value: String,
 }
 
-/// Returns the attributes whose names match, in document order. `set` limits the search to one block.
+/// Returns the attributes whose names match, in document order. `set_id` limits the search to one set.
 pub fn find(
     cib: &Cib,
     location: &Location,
-    set: Option<&str>,
+    set_id: Option<&str>,
     is_match: &dyn Fn(&str) -> bool,
 ) -> Vec<Attribute> {
     let Some(parent) = location.parent(cib) else { return Vec::new() };
-    let blocks = cib.children_named(parent, location.kind());
-    let blocks = blocks.filter(|block| set.is_none_or(|set| cib.attr(*block, "id") == Some(set)));
-    let pairs = blocks.flat_map(|block| cib.children_named(block, "nvpair"));
-    pairs
-        .filter_map(|pair| {
-            let text = |name: &str| cib.attr(pair, name).unwrap_or_default().to_owned();
-            let name = cib.attr(pair, "name")?;
-            is_match(name).then(|| Attribute {
-                element: pair,
-                id: text("id"),
-                name: text("name"),
-                value: text("value"),
-            })
-        })
+    cib.children_named(parent, location.set_element_name())
+        .filter(|set| set_id.is_none_or(|id| cib.attr(*set, "id") == Some(id)))
+        .flat_map(|set| cib.children_named(set, "nvpair"))
+        .filter(|pair| cib.attr(*pair, "name").is_some_and(is_match))
+        .map(|pair| read_attribute(cib, pair))
         .collect()
+}
+
+fn read_attribute(cib: &Cib, element: Element) -> Attribute {
+    let text = |name: &str| cib.attr(element, name).unwrap_or_default().to_owned();
+    Attribute { element, id: text("id"), name: text("name"), value: text("value") }
 }
 
 /// Evaluates `NAME++` or `NAME+=2` against `old`, where `NAME` is the XML attribute `name`. Returns `None` if `new` is
@@ -102,81 +139,40 @@ pub fn incremented(old: &str, name: &str, new: &str) -> Option<String> {
     let suffix = new.strip_prefix(name)?;
     let amount = if suffix == "++" { 1 } else { suffix.strip_prefix("+=")?.parse::<i64>().ok()? };
     // Versions can exceed the largest score, so they are not clamped.
-    if matches!(name, "admin_epoch" | "epoch" | "num_updates") {
+    if VERSION_ATTRIBUTES.contains(&name) {
         return Some(old.parse::<i64>().ok()?.saturating_add(amount).to_string());
     }
     let old = Score::parse(old).map_or(0, |score| i64::from(score.0));
     Some(Score::clamped(old.saturating_add(amount)).to_string())
 }
 
-/// Sets one attribute, and creates its block and the block's parents if they are missing.
+/// Sets one attribute, and creates its set and the set's parents if they are missing. An existing attribute may be
+/// incremented; see [`incremented`].
 pub fn set(
     cib: &mut Cib,
     location: &Location,
-    set: Option<&str>,
+    set_id: Option<&str>,
     name: &str,
     value: &str,
 ) -> Result<(), Problem> {
-    if let Some(existing) = find(cib, location, set, &|n| n == name).first() {
-        let incremented = incremented(&existing.value, "value", value);
-        cib.set_attr(existing.element, "value", incremented.as_deref().unwrap_or(value));
+    if let Some(existing) = find(cib, location, set_id, &|other| other == name).first() {
+        let sum = incremented(&existing.value, "value", value);
+        cib.set_attr(existing.element, "value", sum.as_deref().unwrap_or(value));
         return Ok(());
     }
-    let (parent, default_set) = match location {
-        Location::Options(section) => {
-            let id = if *section == "crm_config" {
-                "cib-bootstrap-options".to_owned()
-            } else {
-                format!("{section}-options")
-            };
-            (cib.section_mut(section), id)
-        }
-        Location::Node { node, utilization } => {
-            let id = node_id(cib, node)?;
-            let parent = match node_element(cib, node) {
-                Some(element) => element,
-                None => {
-                    return Err(Problem::new(Exit::NoSuch, format!("Could not map name={node} to a UUID")));
-                }
-            };
-            let suffix = if *utilization { "-utilization" } else { "" };
-            (parent, format!("nodes-{id}{suffix}"))
-        }
-        Location::Transient { node } => {
-            let id = node_id(cib, node)?;
-            let status = cib.status_mut();
-            let state = match cib.node_state(node) {
-                Some(state) => state,
-                None => {
-                    let state = cib.append(status, "node_state");
-                    cib.set_attr(state, "id", &id);
-                    cib.set_attr(state, "uname", node);
-                    state
-                }
-            };
-            let parent = match cib.child(state, "transient_attributes") {
-                Some(parent) => parent,
-                None => {
-                    let parent = cib.append(state, "transient_attributes");
-                    cib.set_attr(parent, "id", &id);
-                    parent
-                }
-            };
-            (parent, format!("status-{id}"))
-        }
-    };
-    let set_id = set.map_or(default_set, str::to_owned);
-    let kind = location.kind();
-    let block =
-        cib.children_named(parent, kind).find(|block| cib.attr(*block, "id") == Some(set_id.as_str()));
-    let block = match block {
-        Some(block) => block,
-        None => {
-            let block = cib.append(parent, kind);
-            cib.set_attr(block, "id", &set_id);
-            block
-        }
-    };
-    nvpair::add(cib, block, &name.replace([':', '#'], "."), name, value);
+    let set = ensure_set(cib, location, set_id)?;
+    // Names such as `fail-count-db:0#start_0` have characters that an id must not contain.
+    let id_suffix = name.replace([':', '#'], ".");
+    nvpair::add(cib, set, &id_suffix, name, value);
     Ok(())
+}
+
+/// Returns the set `set_id`, or else the location's default set, and creates it if it is missing.
+fn ensure_set(cib: &mut Cib, location: &Location, set_id: Option<&str>) -> Result<Element, Problem> {
+    let default_id = location.default_set_id(cib)?;
+    let id = set_id.unwrap_or(&default_id);
+    let parent = location.ensure_parent(cib)?;
+    let element_name = location.set_element_name();
+    let existing = cib.children_named(parent, element_name).find(|set| cib.attr(*set, "id") == Some(id));
+    Ok(existing.unwrap_or_else(|| add(cib, parent, element_name, &[("id", id)])))
 }

@@ -9,17 +9,19 @@ use std::path::{Path, PathBuf};
 
 /// Returns the path of the shadow copy `name`.
 pub fn shadow_path(name: &str) -> PathBuf {
-    let (file, paths) = (format!("shadow.{name}"), Paths::from_env());
+    let file_name = format!("shadow.{name}");
     if let Some(directory) = std::env::var_os("CIB_shadow_dir").filter(|directory| !directory.is_empty()) {
-        return Path::new(&directory).join(file);
+        return Path::new(&directory).join(file_name);
     }
-    let in_home =
-        std::env::var_os("HOME").map(|home| Path::new(&home).join(".cib")).unwrap_or_default().join(&file);
+    let user_directory =
+        std::env::var_os("HOME").map(|home| Path::new(&home).join(".cib")).unwrap_or_default();
+    let user_path = user_directory.join(&file_name);
     // The original crmsh looks for root's copies in Pacemaker's directory.
-    if super::install::serves_original(&paths, "crm") && crate::live::is_root() && !in_home.exists() {
-        return paths.at("/var/lib/pacemaker/cib").join(file);
+    let paths = Paths::from_env();
+    if super::install::serves_original(&paths, "crm") && crate::live::is_root() && !user_path.exists() {
+        return paths.at("/var/lib/pacemaker/cib").join(file_name);
     }
-    in_home
+    user_path
 }
 
 /// Replaces the contents and keeps the inode: pcs reads the result through the descriptor that it created the file with.
@@ -28,21 +30,34 @@ pub fn overwrite(path: &Path, text: &str) -> io::Result<()> {
         return text_file::replace(path, text);
     }
     let file = File::options().write(true).open(path)?;
-    // A file system without locks is no reason to refuse.
+    // The write goes ahead even if the file system has no locks.
     let _ = flock(&file, FlockOperation::LockExclusive);
-    let length = file.metadata()?.len();
+    let old_length = file.metadata()?.len();
     // Growing the file by white space first leaves a valid document if the disk is full.
-    let padding = vec![b'\n'; text.len().saturating_sub(length as usize)];
-    file.write_all_at(&padding, length).inspect_err(|_| drop(file.set_len(length)))?;
+    let padding = vec![b'\n'; text.len().saturating_sub(old_length as usize)];
+    if let Err(error) = file.write_all_at(&padding, old_length) {
+        let _ = file.set_len(old_length);
+        return Err(error);
+    }
+    // Shorter text is padded, so that nothing of the old document follows it before the file is truncated.
     let mut bytes = text.as_bytes().to_vec();
-    bytes.resize(bytes.len().max(length as usize), b'\n');
+    bytes.resize(bytes.len().max(old_length as usize), b'\n');
     file.write_all_at(&bytes, 0)?;
     file.set_len(text.len() as u64)
 }
 
 /// Reads the file, after waiting for any [`overwrite`] in progress.
 pub fn read(path: &Path) -> io::Result<String> {
-    let _lock =
-        path.is_file().then(|| File::open(path).inspect(|file| _ = flock(file, FlockOperation::LockShared)));
+    let _lock = lock_shared(path);
     text_file::read(path)
+}
+
+/// Locks a regular file for reading, if that is possible. The lock lasts until the result is dropped.
+fn lock_shared(path: &Path) -> Option<File> {
+    if !path.is_file() {
+        return None;
+    }
+    let file = File::open(path).ok()?;
+    let _ = flock(&file, FlockOperation::LockShared);
+    Some(file)
 }

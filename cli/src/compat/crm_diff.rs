@@ -1,14 +1,14 @@
 //! `crm_diff`: prints the difference between two CIBs as a patch, or applies a patch to a CIB.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::read_input;
 use super::xml::{add, print_xml_result, print_xml_result_with};
 use rhapsody_cib::{Cib, Document, Element, digest, patch, xpath};
 
 const OPTIONS: &[Opt] = &[
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('o', "original", Arg::Yes),
     ('O', "original-string", Arg::Yes),
     ('n', "new", Arg::Yes),

@@ -1,13 +1,13 @@
 //! `crm_error`: explains the error codes and exit codes of Pacemaker's programs.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::xml::{add, print_xml_result};
 use rhapsody_status::words;
 
 const OPTIONS: &[Opt] = &[
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('n', "name", Arg::No),
     ('l', "list", Arg::No),
     ('r', "rc", Arg::No),

@@ -1,6 +1,6 @@
 //! `crm_failcount`: queries or deletes the fail count of a resource on a node.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::attributes::{self, Location};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
@@ -12,10 +12,10 @@ const INFINITY: i64 = 1_000_000;
 
 const OPTIONS: &[Opt] = &[
     ('G', "query", Arg::No),
-    ('\0', "get-value", Arg::No),
+    (NO_LETTER, "get-value", Arg::No),
     ('D', "delete", Arg::No),
-    ('\0', "delete-attr", Arg::No),
-    ('\0', "resource-id", Arg::Yes),
+    (NO_LETTER, "delete-attr", Arg::No),
+    (NO_LETTER, "resource-id", Arg::Yes),
     // Accepted without effect, as by Pacemaker.
     ('i', "attr-id", Arg::Yes),
     ('l', "lifetime", Arg::Yes),

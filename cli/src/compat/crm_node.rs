@@ -1,13 +1,13 @@
 //! `crm_node`: prints node names, ids, membership and quorum, or removes a node.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::{Store, unexpected};
 use rhapsody_api::core::{Member, Request, Response};
 
 const OPTIONS: &[Opt] = &[
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('i', "cluster-id", Arg::No),
     ('l', "list", Arg::No),
     ('n', "name", Arg::No),

@@ -1,6 +1,6 @@
 //! `crm_rule`: checks whether rules are in effect at a given time.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::printer::Printer;
 use super::store::Store;
@@ -13,8 +13,8 @@ const OPTIONS: &[Opt] = &[
     ('r', "rule", Arg::Yes),
     ('d', "date", Arg::Yes),
     ('X', "xml-text", Arg::Yes),
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('V', "verbose", Arg::No),
     ('h', "help", Arg::No),
     ('$', "version", Arg::No),

@@ -1,7 +1,7 @@
 //! `crm_shadow`: manages shadow copies of the configuration, which users edit and then commit as a whole. All tools
 //! work on a copy while `CIB_shadow` names it.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::cib_file::{self, shadow_path};
 use super::crm_diff;
 use super::exit::{Exit, Outcome, Problem};
@@ -10,8 +10,8 @@ use super::xml::{add, print_xml_result, print_xml_result_with};
 use rhapsody_cib::{Cib, Document, Element};
 
 const OPTIONS: &[Opt] = &[
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('w', "which", Arg::No),
     ('p', "display", Arg::No),
     ('d', "diff", Arg::No),

@@ -1,6 +1,6 @@
 //! `crm_ticket`: shows, grants and revokes the tickets of multi-site clusters, for booth and administrators.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use super::tickets::states;
@@ -10,8 +10,8 @@ use rhapsody_cib::{Cib, Document, Element, boolean, time};
 use std::collections::BTreeMap;
 
 const OPTIONS: &[Opt] = &[
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('l', "info", Arg::No),
     ('L', "details", Arg::No),
     ('w', "raw", Arg::No),

@@ -1,6 +1,6 @@
 //! `crm_verify`: reports the errors and warnings of a configuration.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::{Store, read_input, replace};
 use super::xml::print_xml_result;
@@ -14,8 +14,8 @@ const OPTIONS: &[Opt] = &[
     ('X', "xml-text", Arg::Yes),
     ('p', "xml-pipe", Arg::No),
     ('S', "save-xml", Arg::Yes),
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('V', "verbose", Arg::No),
     ('q', "quiet", Arg::No),
     ('?', "help", Arg::No),

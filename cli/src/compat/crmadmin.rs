@@ -1,6 +1,6 @@
 //! `crmadmin`: prints the DC, the nodes, or the state of a node's controller.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use super::xml::{add, print_xml_result};
@@ -10,8 +10,8 @@ use rhapsody_engine::session::Session;
 use rhapsody_status::{Node, NodeKind, Status};
 
 const OPTIONS: &[Opt] = &[
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('D', "dc_lookup", Arg::No),
     ('N', "nodes", Arg::Maybe),
     ('S', "status", Arg::Maybe),

@@ -1,6 +1,6 @@
 //! `iso8601`: parses and prints dates, periods and durations as the cluster's rules interpret them.
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::printer::Printer;
 use rhapsody_cib::duration::{self, Duration};
@@ -18,8 +18,8 @@ const OPTIONS: &[Opt] = &[
     ('L', "local", Arg::No),
     ('O', "ordinal", Arg::No),
     ('W', "week", Arg::No),
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('V', "verbose", Arg::No),
     ('?', "help", Arg::No),
     ('$', "version", Arg::No),

@@ -29,6 +29,7 @@ mod daemons;
 pub mod exit;
 mod install;
 mod iso8601;
+mod live_attributes;
 mod meatclient;
 mod option_lists;
 mod output_to;

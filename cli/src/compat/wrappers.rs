@@ -1,6 +1,6 @@
 //! `crm_master` and `crm_standby`: `crm_attribute` with a fixed attribute name.
 
-use super::args::{Arg, Args, Opt, VERSION};
+use super::args::{Arg, Args, NO_LETTER, Opt, VERSION};
 use super::crm_attribute::run;
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
@@ -8,13 +8,13 @@ use super::store::Store;
 /// Both tools take these. The names without a letter are those of Pacemaker 1.0, which agents still use.
 const COMMON: &[Opt] = &[
     ('G', "query", Arg::No),
-    ('\0', "get-value", Arg::No),
+    (NO_LETTER, "get-value", Arg::No),
     ('v', "update", Arg::Yes),
-    ('\0', "attr-value", Arg::Yes),
+    (NO_LETTER, "attr-value", Arg::Yes),
     ('D', "delete", Arg::No),
-    ('\0', "delete-attr", Arg::No),
+    (NO_LETTER, "delete-attr", Arg::No),
     ('i', "id", Arg::Yes),
-    ('\0', "attr-id", Arg::Yes),
+    (NO_LETTER, "attr-id", Arg::Yes),
     ('q', "quiet", Arg::No),
     ('Q', "Quiet", Arg::No),
     ('V', "verbose", Arg::No),

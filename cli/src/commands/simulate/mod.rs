@@ -2,26 +2,27 @@
 
 mod options;
 mod profile;
+mod source;
 
+pub use source::read_file;
+
+use crate::Done;
 use crate::commands::status::model;
 use crate::compat::exit::{Exit, Outcome, Problem};
-use crate::context::Context;
 use crate::failure::Failure;
-use crate::options::Options;
-use options::{Config, Source, USAGE};
+use options::{Config, Format, USAGE};
 use rhapsody_cib::Cib;
-use rhapsody_scheduler::simulate::{Request, read_cib, simulate};
+use rhapsody_scheduler::Issue;
+use rhapsody_scheduler::simulate::{Answer as Simulation, read_cib, simulate};
 use rhapsody_status::simulation::{SimulationXml, Text};
-use rhapsody_text::input::{self, Kind};
 use rhapsody_xml::Document;
-use std::io::Read;
-use std::path::Path;
+use source::Source;
 
 /// crm_simulate's warning for a CIB that disables schema validation.
-const VALIDATION_DISABLED: &str = "Schema validation of configuration is disabled (support for validate-with set to \
-                         \"none\" is deprecated and will be removed in a future release)";
+const VALIDATION_DISABLED: &str = "Schema validation of configuration is disabled (support for validate-with \
+                                   set to \"none\" is deprecated and will be removed in a future release)";
 
-/// Runs crm_simulate's command line.
+/// Runs `rhapsody simulate`, and returns the exit code.
 pub fn run(words: &[String]) -> u8 {
     let config = match options::parse(words) {
         Ok(Some(config)) => config,
@@ -34,21 +35,12 @@ pub fn run(words: &[String]) -> u8 {
             return 1;
         }
     };
-    let completed = match &config.profile {
-        Some(profile) => profile::run(profile).map(|()| true),
-        None => {
-            read(&config.source).and_then(|cib| perform(config, cib, &request("rhapsody simulate", words)))
-        }
+    let command_line = format!("rhapsody simulate {}", words.join(" "));
+    let result = match &config.profile {
+        Some(profile) => profile::run(profile).map(|()| Exit::Ok),
+        None => config.source.read().and_then(|xml| run_simulation(config, xml, &command_line)),
     };
-    match completed {
-        Ok(true) => 0,
-        Ok(false) => 1,
-        Err(failure) => failure.report(),
-    }
-}
-
-fn request(program: &str, words: &[String]) -> String {
-    format!("{program} {}", words.join(" "))
+    result.map_or_else(Failure::report, |exit| exit as u8)
 }
 
 /// The entry point when the program is called as `crm_simulate`. Like the original, it refuses an invalid
@@ -58,126 +50,118 @@ pub fn as_tool(words: &[String]) -> Outcome {
         say!("{}", USAGE.replace("rhapsody simulate", "crm_simulate"));
         return Ok(Exit::Ok);
     };
-    let failed = |failure: Failure| match failure {
+    if let Some(profile) = &config.profile {
+        return profile::run(profile).map(|()| Exit::Ok).map_err(into_problem);
+    }
+    let xml = config.source.read().map_err(into_problem)?;
+    validate(&config.source, &xml)?;
+    run_simulation(config, xml, &format!("crm_simulate {}", words.join(" "))).map_err(into_problem)
+}
+
+/// Converts a failure to a tool's error. A failure that is not a plain message is printed here.
+fn into_problem(failure: Failure) -> Problem {
+    match failure {
         Failure::Message(text) => Problem::new(Exit::Error, text),
         other => {
             other.report();
             Problem::new(Exit::Error, "")
         }
-    };
-    if let Some(profile) = &config.profile {
-        return profile::run(profile).map(|()| Exit::Ok).map_err(failed);
     }
-    let (name, text) = read(&config.source).map_err(failed)?;
-    let cib = Cib::parse(&text).map_err(|error| Problem::new(Exit::Config, format!("{name}: {error}")))?;
+}
+
+fn validate(source: &Source, xml: &str) -> Result<(), Problem> {
+    let cib =
+        Cib::parse(xml).map_err(|error| Problem::new(Exit::Config, format!("{}: {error}", source.name())))?;
     let mut errors: Vec<String> = cib.errors().iter().map(ToString::to_string).collect();
     if cib.schema().is_none() {
         errors.push("it does not say by which schema it is valid (validate-with)".to_owned());
     }
-    if !errors.is_empty() {
-        return Err(Problem::new(Exit::Config, errors.join("\n")));
-    }
-    let completed = perform(config, (name, text), &request("crm_simulate", words)).map_err(failed)?;
-    Ok(if completed { Exit::Ok } else { Exit::Error })
+    if errors.is_empty() { Ok(()) } else { Err(Problem::new(Exit::Config, errors.join("\n"))) }
 }
 
-/// Runs the simulation and writes its output. Returns false if the transition could not be completed.
-fn perform(config: Config, (name, xml): (String, String), line: &str) -> Result<bool, Failure> {
-    let named = |e: String| Failure::Message(format!("{name}: {e}"));
-    let doc = read_cib(xml).map_err(named)?;
+/// Runs the simulation and writes its output. Returns [`Exit::Error`] if the transition could not be completed.
+fn run_simulation(mut config: Config, xml: String, command_line: &str) -> Result<Exit, Failure> {
+    let invalid_input = |error: String| Failure::Message(format!("{}: {error}", config.source.name()));
+    let doc = read_cib(xml).map_err(invalid_input)?;
     if doc.attr(doc.root(), "validate-with") == Some("none") {
         eprintln!("{VALIDATION_DISABLED}");
     }
-    let request = Request { now: model::now(), ..config.request };
-    let (text, simulation) = if config.xml {
-        let mut out = SimulationXml::new(line, request.show_scores, request.show_utilization)
-            .with(config.show_attrs, config.show_failcounts);
-        let simulation = simulate(&doc, &request, &mut out).map_err(named)?;
-        (out.finish(), simulation)
-    } else {
-        let mut out = Text {
-            quiet: config.quiet,
-            show_scores: request.show_scores,
-            show_utilization: request.show_utilization,
-            attributes: config.show_attrs,
-            failcounts: config.show_failcounts,
-            ..Text::default()
-        };
-        let simulation = simulate(&doc, &request, &mut out).map_err(named)?;
-        (out.text, simulation)
-    };
-    for issue in simulation.issues.iter().filter(|_| config.verbose) {
-        let about = issue.id.as_ref().filter(|id| !issue.text.contains(id.as_str()));
-        let about = about.map_or(String::new(), |id| format!("'{id}': "));
-        let severity = if issue.is_error { "error" } else { "warning" };
-        eprintln!("Configuration {severity}: {about}{}", issue.text);
+    config.request.now = model::now();
+    let (simulation, output) = simulate_and_format(&config, &doc, command_line).map_err(invalid_input)?;
+    if config.verbose {
+        simulation.issues.iter().for_each(print_issue);
     }
-    match &config.to {
-        Some(path) => write(path, &text)?,
-        None => say_part!("{text}"),
+    match &config.output_to {
+        Some(path) => write_file(path, &output)?,
+        None => say_part!("{output}"),
     }
-    let as_xml = |doc: &Document| doc.to_xml();
-    if let Some(path) = &config.input {
-        write(path, &as_xml(simulation.input.as_ref().unwrap_or(&doc)))?;
-    }
-    if let (Some(path), Some(graph)) = (&config.graph, &simulation.graph) {
-        write(path, graph)?;
-    }
-    if let (Some(path), Some(dot)) = (&config.dot, &simulation.dot) {
-        write(path, dot)?;
-    }
-    if let Some(after) = &simulation.document {
-        let in_place = match (&config.source, config.in_place) {
-            (Source::File(path), true) => Some(path),
-            _ => None,
-        };
-        for path in config.output.iter().chain(in_place) {
-            write(path, &as_xml(after))?;
-        }
-    }
-    Ok(!simulation.is_stuck)
+    save_files(&config, &doc, &simulation)?;
+    Ok(if simulation.is_stuck { Exit::Error } else { Exit::Ok })
 }
 
-/// Returns a name of the source for messages, and the text of the CIB.
-fn read(source: &Source) -> Result<(String, String), Failure> {
-    match source {
-        Source::Live => {
-            // Handlers of booth run as hacluster, without a token and perhaps without pcsd.
-            if let Ok(text) =
-                crate::compat::store::Store::open("crm_simulate").and_then(|mut store| store.text())
-            {
-                return Ok(("the live CIB".to_owned(), text));
-            }
-            let (options, _) = Options::parse(Vec::new()).map_err(Failure::Message)?;
-            Ok(("the live CIB".to_owned(), model::live_text(&mut Context::new(options))?))
+/// Returns the result of the simulation, and its description in the requested format.
+fn simulate_and_format(
+    config: &Config,
+    doc: &Document,
+    command_line: &str,
+) -> Result<(Simulation, String), String> {
+    let request = &config.request;
+    match config.format {
+        Format::Xml => {
+            let mut output = SimulationXml::new(command_line, request.show_scores, request.show_utilization)
+                .with(config.show_attrs, config.show_failcounts);
+            let simulation = simulate(doc, request, &mut output)?;
+            Ok((simulation, output.finish()))
         }
-        Source::File(path) => Ok((path.clone(), read_file(path.as_ref()).map_err(Failure::Message)?)),
-        Source::Stdin => {
-            let name = "standard input";
-            let text = unpack(std::io::stdin().lock());
-            Ok((name.to_owned(), text.map_err(|e| Failure::Message(format!("cannot read {name}: {e}")))?))
+        Format::Text => {
+            let mut output = Text {
+                quiet: config.quiet,
+                show_scores: request.show_scores,
+                show_utilization: request.show_utilization,
+                attributes: config.show_attrs,
+                failcounts: config.show_failcounts,
+                ..Text::default()
+            };
+            let simulation = simulate(doc, request, &mut output)?;
+            Ok((simulation, output.text))
         }
     }
 }
 
-/// Reads a CIB file, which may be compressed.
-pub fn read_file(path: &Path) -> Result<String, String> {
-    let text = std::fs::File::open(path).and_then(unpack);
-    text.map_err(|e| format!("cannot read {}: {e}", path.display()))
-}
-
-/// Reads text that may be compressed with bzip2, as the saved inputs of transitions are.
-fn unpack(mut from: impl Read) -> std::io::Result<String> {
-    const BZIP2: &[u8] = b"BZh";
-    let mut start = Vec::new();
-    from.by_ref().take(BZIP2.len() as u64).read_to_end(&mut start)?;
-    let whole = start.as_slice().chain(from);
-    match start == BZIP2 {
-        true => input::stream(bzip2::read::BzDecoder::new(whole), Kind::Cib),
-        false => input::stream(whole, Kind::Cib),
+/// Prints an error or warning about the configuration, with the element's id unless the text names it.
+fn print_issue(issue: &Issue) {
+    let severity = if issue.is_error { "error" } else { "warning" };
+    match &issue.id {
+        Some(id) if !issue.text.contains(id.as_str()) => {
+            eprintln!("Configuration {severity}: '{id}': {}", issue.text);
+        }
+        _ => eprintln!("Configuration {severity}: {}", issue.text),
     }
 }
 
-fn write(path: &str, text: &str) -> Result<(), Failure> {
-    std::fs::write(path, text).map_err(|e| Failure::Message(format!("cannot write {path}: {e}")))
+/// Writes the files of the `--save-*` options and of `--in-place`. `original` is the CIB before any injection.
+fn save_files(config: &Config, original: &Document, simulation: &Simulation) -> Done {
+    if let Some(path) = &config.save_input {
+        write_file(path, &simulation.input.as_ref().unwrap_or(original).to_xml())?;
+    }
+    if let (Some(path), Some(graph)) = (&config.save_graph, &simulation.graph) {
+        write_file(path, graph)?;
+    }
+    if let (Some(path), Some(dot)) = (&config.save_dotfile, &simulation.dot) {
+        write_file(path, dot)?;
+    }
+    let Some(result) = &simulation.document else { return Ok(()) };
+    if let Some(path) = &config.save_output {
+        write_file(path, &result.to_xml())?;
+    }
+    if config.in_place
+        && let Source::File(path) = &config.source
+    {
+        write_file(path, &result.to_xml())?;
+    }
+    Ok(())
+}
+
+fn write_file(path: &str, text: &str) -> Done {
+    std::fs::write(path, text).map_err(|error| Failure::Message(format!("cannot write {path}: {error}")))
 }

@@ -1,11 +1,11 @@
 //! Parses crm_simulate's options.
 
 use super::profile::Profile;
-use crate::compat::args::{Arg, Args, Opt};
-use crate::compat::store::shadow_path;
+use super::source::Source;
+use crate::compat::args::{Arg, Args, NO_LETTER, Opt};
 use rhapsody_scheduler::simulate::{Injections, OpSpec, Request};
 
-pub const OPTIONS: &[Opt] = &[
+const OPTIONS: &[Opt] = &[
     ('h', "help", Arg::No),
     ('?', "help-all", Arg::No),
     ('L', "live-check", Arg::No),
@@ -39,9 +39,9 @@ pub const OPTIONS: &[Opt] = &[
     ('G', "save-graph", Arg::Yes),
     ('D', "save-dotfile", Arg::Yes),
     ('a', "all-actions", Arg::No),
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
-    ('\0', "text-fancy", Arg::No),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
+    (NO_LETTER, "text-fancy", Arg::No),
 ];
 
 pub const USAGE: &str = "Usage: rhapsody simulate [SOURCE] [OPTIONS]
@@ -53,32 +53,32 @@ The CIB (default: the live cluster's):
     -x, --xml-file=FILE        a file, plain or compressed (pe-input-1.bz2); '-' is standard input
     -p, --xml-pipe             standard input
 
-What to do:
+Actions and output:
     -R, --run                  show what the cluster would do
     -S, --simulate             also simulate the transition, and show the status after it
     -X, --in-place             as --simulate, and write the result into the file
     -A, --show-attrs           show node attributes
     -c, --show-failcounts      show fail counts
     -s, --show-scores          show scores
-    -U, --show-utilization     show what nodes offer and resources take
+    -U, --show-utilization     show the utilization of nodes and resources
     -P, --profile=DIR          time the scheduler on each *.xml of a directory
     -N, --repeat=N             with --profile: schedule each N times
-    -Q, --quiet                only what was asked for
+    -Q, --quiet                print only the requested sections
     -V, --verbose              report errors and warnings of the configuration
 
-What happens before (NODE, TICKET and OPERATION as often as wanted):
+Events to inject (the options for a NODE, TICKET or OPERATION may be repeated):
     -u, --node-up=NODE         a node comes online
     -d, --node-down=NODE       a node leaves
     -f, --node-fail=NODE       a node fails
     -i, --op-inject=OPERATION  the result of an operation: vip_monitor_10000@n1=7
-    -F, --op-fail=OPERATION    the operation fails when it is carried out
+    -F, --op-fail=OPERATION    the operation fails during the simulated transition
     -t, --set-datetime=TIME    the time of the simulation (ISO 8601)
-    -q, --quorum=BOOL          the cluster has quorum, or has not
-    -w, --watchdog=BOOL        there is a watchdog device, or there is none
+    -q, --quorum=BOOL          whether the cluster has quorum
+    -w, --watchdog=BOOL        whether there is a watchdog device
     -g, --ticket-grant=TICKET  -r, --ticket-revoke=TICKET
     -b, --ticket-standby=TICKET  -e, --ticket-activate=TICKET
 
-What to keep:
+Files to write:
     -I, --save-input=FILE      the CIB that the scheduler was given
     -O, --save-output=FILE     the CIB after the transition (with --simulate)
     -G, --save-graph=FILE      the transition graph as XML
@@ -90,50 +90,32 @@ Examples:
     rhapsody simulate --run --node-fail n1
     rhapsody simulate --xml-file cib.xml --show-scores";
 
-/// The source of the CIB.
-#[derive(Debug, PartialEq, Eq)]
-pub enum Source {
-    Live,
-    File(String),
-    Stdin,
+/// The value of `--output-as`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Format {
+    Text,
+    Xml,
 }
 
-/// The parsed command line.
+/// The parsed command line. Most fields are named after their option.
 #[derive(Debug)]
 pub struct Config {
     pub source: Source,
     pub profile: Option<Profile>,
+    /// The scheduler's request. Its field `now` is set when the simulation starts.
     pub request: Request,
     pub in_place: bool,
     pub quiet: bool,
     pub verbose: bool,
     pub show_attrs: bool,
     pub show_failcounts: bool,
-    pub xml: bool,
-    /// The file of `--output-to`.
-    pub to: Option<String>,
-    /// The file of `--save-input`.
-    pub input: Option<String>,
-    /// The file of `--save-output`.
-    pub output: Option<String>,
-    /// The file of `--save-graph`.
-    pub graph: Option<String>,
-    /// The file of `--save-dotfile`.
-    pub dot: Option<String>,
-}
-
-/// Returns the source for the live cluster. `CIB_shadow` or `CIB_file`, if set, replaces the cluster with a file.
-fn live() -> Source {
-    if let Ok(name) = std::env::var("CIB_shadow")
-        && !name.is_empty()
-    {
-        return Source::File(shadow_path(&name).to_string_lossy().into_owned());
-    }
-    match std::env::var("CIB_file") {
-        Ok(path) if path == "-" => Source::Stdin,
-        Ok(path) if !path.is_empty() => Source::File(path),
-        _ => Source::Live,
-    }
+    pub format: Format,
+    /// `None` is stdout.
+    pub output_to: Option<String>,
+    pub save_input: Option<String>,
+    pub save_output: Option<String>,
+    pub save_graph: Option<String>,
+    pub save_dotfile: Option<String>,
 }
 
 /// Parses the command line. Returns `None` for `--help`.
@@ -143,73 +125,83 @@ pub fn parse(words: &[String]) -> Result<Option<Config>, String> {
         return Ok(None);
     }
     if let Some(word) = args.rest.first() {
-        return Err(format!("'{word}' is no option of simulate"));
+        return Err(format!("'{word}' is not an option of simulate"));
     }
-    let owned_value = |name: &str| args.value(name).map(str::to_owned);
-    let source = match (args.has("live-check"), owned_value("xml-file"), args.has("xml-pipe")) {
-        (_, None, false) => live(),
-        (false, Some(path), false) if path == "-" => Source::Stdin,
-        (false, Some(path), false) => Source::File(path),
-        (false, None, true) => Source::Stdin,
-        _ => {
-            return Err(
-                "only one of --live-check, --xml-file and --xml-pipe says where the CIB is".to_owned()
-            );
+    let source = parse_source(&args)?;
+    let format = parse_format(&args)?;
+    let profile = parse_profile(&args, format)?;
+    let path = |option: &str| args.value(option).map(str::to_owned);
+    Ok(Some(Config {
+        source,
+        profile,
+        request: parse_request(&args)?,
+        in_place: args.has("in-place"),
+        quiet: args.has("quiet"),
+        verbose: args.has("verbose"),
+        show_attrs: args.has("show-attrs"),
+        show_failcounts: args.has("show-failcounts"),
+        format,
+        output_to: path("output-to").filter(|path| path != "-"),
+        save_input: path("save-input"),
+        save_output: path("save-output"),
+        save_graph: path("save-graph"),
+        save_dotfile: path("save-dotfile"),
+    }))
+}
+
+fn parse_source(args: &Args) -> Result<Source, String> {
+    if ["live-check", "xml-file", "xml-pipe"].iter().filter(|option| args.has(option)).count() > 1 {
+        return Err("only one of --live-check, --xml-file and --xml-pipe can be used".to_owned());
+    }
+    let source = match args.value("xml-file") {
+        Some(path) => Source::from_path(path),
+        None if args.has("xml-pipe") => Source::Stdin,
+        None => Source::from_environment(),
+    };
+    if args.has("in-place") && !matches!(source, Source::File(_)) {
+        return Err("--in-place needs a file; name it with --xml-file".to_owned());
+    }
+    Ok(source)
+}
+
+fn parse_format(args: &Args) -> Result<Format, String> {
+    match args.value("output-as") {
+        None | Some("text") => Ok(Format::Text),
+        Some("xml") => Ok(Format::Xml),
+        Some(other) => Err(format!("'{other}' is not an output format: use text or xml")),
+    }
+}
+
+fn parse_profile(args: &Args, format: Format) -> Result<Option<Profile>, String> {
+    let repeat = args.value("repeat").map(parse_repeat).transpose()?;
+    match args.value("profile") {
+        None if repeat.is_some() => Err("--repeat can only be used with --profile".to_owned()),
+        None => Ok(None),
+        Some(_) if format == Format::Xml => Err("--profile prints its timings as text only".to_owned()),
+        Some(directory) => Ok(Some(Profile { directory: directory.to_owned(), repeat: repeat.unwrap_or(1) })),
+    }
+}
+
+fn parse_repeat(text: &str) -> Result<u32, String> {
+    let count = text.parse::<u32>().ok().filter(|count| *count > 0);
+    count.ok_or_else(|| format!("--repeat takes a positive integer, not '{text}'"))
+}
+
+fn parse_request(args: &Args) -> Result<Request, String> {
+    if args.has("all-actions") && !args.has("save-dotfile") {
+        return Err("--all-actions can only be used with --save-dotfile".to_owned());
+    }
+    let injections = parse_injections(args)?;
+    let to_fail = parse_operations(args, "op-fail")?;
+    let simulate = args.has("simulate") || args.has("in-place");
+    for option in ["save-output", "op-fail"] {
+        if args.has(option) && !simulate {
+            return Err(format!("--{option} needs a simulated transition: add --simulate"));
         }
-    };
-    let in_place = args.has("in-place");
-    if in_place && !matches!(source, Source::File(_)) {
-        return Err("--in-place writes into the file that --xml-file names".to_owned());
     }
-    let xml = match args.value("output-as") {
-        None | Some("text") => false,
-        Some("xml") => true,
-        Some(other) => return Err(format!("'{other}' is no output format: use text or xml")),
-    };
-    let repeat = match args.value("repeat") {
-        None => 1,
-        Some(n) => n
-            .parse()
-            .ok()
-            .filter(|n| *n > 0)
-            .ok_or_else(|| format!("--repeat takes a number from 1 on, not '{n}'"))?,
-    };
-    let profile = owned_value("profile").map(|directory| Profile { directory, repeat });
-    if args.has("repeat") && profile.is_none() {
-        return Err("--repeat says how often --profile plans: name a folder with it".to_owned());
-    }
-    if profile.is_some() && xml {
-        return Err("--profile tells its times as text only".to_owned());
-    }
-    if args.has("all-actions") && owned_value("save-dotfile").is_none() {
-        return Err("--all-actions says what --save-dotfile draws: name a file with it".to_owned());
-    }
-    let operations =
-        |name: &str| args.values(name).iter().map(|o| OpSpec::parse(o)).collect::<Result<Vec<_>, _>>();
-    let injections = Injections {
-        quorum: owned_value("quorum"),
-        watchdog: owned_value("watchdog"),
-        nodes_up: args.values("node-up"),
-        nodes_down: args.values("node-down"),
-        nodes_fail: args.values("node-fail"),
-        grant: args.values("ticket-grant"),
-        revoke: args.values("ticket-revoke"),
-        standby: args.values("ticket-standby"),
-        activate: args.values("ticket-activate"),
-        operations: operations("op-inject")?,
-    };
-    let simulate = args.has("simulate") || in_place;
-    let to_fail = operations("op-fail")?;
-    for (option, given) in
-        [("--save-output", owned_value("save-output").is_some()), ("--op-fail", !to_fail.is_empty())]
-    {
-        if given && !simulate {
-            return Err(format!("{option} needs a transition that is carried out: add --simulate"));
-        }
-    }
-    let request = Request {
+    Ok(Request {
         now: 0,
-        set_datetime: owned_value("set-datetime"),
+        set_datetime: args.value("set-datetime").map(str::to_owned),
         simulate,
         plan: args.has("run"),
         show_scores: args.has("show-scores"),
@@ -219,23 +211,26 @@ pub fn parse(words: &[String]) -> Result<Option<Config>, String> {
         all_actions: args.has("all-actions"),
         injections,
         to_fail,
-    };
-    Ok(Some(Config {
-        source,
-        profile,
-        request,
-        in_place,
-        quiet: args.has("quiet"),
-        verbose: args.has("verbose"),
-        show_attrs: args.has("show-attrs"),
-        show_failcounts: args.has("show-failcounts"),
-        xml,
-        to: owned_value("output-to").filter(|path| path != "-"),
-        input: owned_value("save-input"),
-        output: owned_value("save-output"),
-        graph: owned_value("save-graph"),
-        dot: owned_value("save-dotfile"),
-    }))
+    })
+}
+
+fn parse_injections(args: &Args) -> Result<Injections, String> {
+    Ok(Injections {
+        quorum: args.value("quorum").map(str::to_owned),
+        watchdog: args.value("watchdog").map(str::to_owned),
+        nodes_up: args.values("node-up"),
+        nodes_down: args.values("node-down"),
+        nodes_fail: args.values("node-fail"),
+        grant: args.values("ticket-grant"),
+        revoke: args.values("ticket-revoke"),
+        standby: args.values("ticket-standby"),
+        activate: args.values("ticket-activate"),
+        operations: parse_operations(args, "op-inject")?,
+    })
+}
+
+fn parse_operations(args: &Args, option: &str) -> Result<Vec<OpSpec>, String> {
+    args.values(option).iter().map(|text| OpSpec::parse(text)).collect()
 }
 
 #[cfg(test)]
@@ -256,16 +251,24 @@ mod tests {
         .unwrap();
         assert_eq!(format!("{short:?}"), format!("{long:?}"));
         assert_eq!(short.request.injections.nodes_up, ["n1", "n2"]);
+    }
+
+    #[test]
+    fn the_source_is_the_live_cluster_unless_another_is_named() {
         assert_eq!(parse_line("-LS").unwrap().source, Source::Live);
         assert_eq!(parse_line("-S").unwrap().source, Source::Live);
         assert_eq!(parse_line("-x - -S").unwrap().source, Source::Stdin);
+    }
+
+    #[test]
+    fn a_profile_has_a_directory_and_a_repeat_count() {
         let profile = parse_line("-P dir -N 3").unwrap().profile;
         assert_eq!(profile, Some(Profile { directory: "dir".to_owned(), repeat: 3 }));
     }
 
     #[test]
     fn errors_name_the_invalid_option() {
-        for (line, part) in [
+        for (line, fragment) in [
             ("--nonsense", "--nonsense"),
             ("-x a -L", "only one of"),
             ("-X", "--xml-file"),
@@ -274,14 +277,14 @@ mod tests {
             ("-x a -a", "--save-dotfile"),
             ("-x a --output-as=html", "html"),
             ("-P a --output-as=xml", "as text"),
-            ("-P a -N 0", "from 1 on"),
+            ("-P a -N 0", "positive integer"),
             ("-x a -N 3", "--profile"),
             ("-x a -i nonsense", "nonsense"),
             ("-x a more", "more"),
             ("-x", "-x"),
         ] {
             let error = parse_line(line).unwrap_err();
-            assert!(error.contains(part), "{line}: {error}");
+            assert!(error.contains(fragment), "{line}: {error}");
         }
     }
 }

@@ -1,12 +1,15 @@
 //! `simulate --profile DIR`: measures the scheduler's time for each CIB in a directory.
 
-use super::unpack;
+use super::source::read_decompressed;
+use crate::Done;
 use crate::commands::status::model;
 use crate::failure::Failure;
 use rhapsody_scheduler::simulate::read_cib;
 use rhapsody_scheduler::{Options, schedule_document};
+use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The values of `--profile` and `--repeat`.
 #[derive(Debug, PartialEq, Eq)]
@@ -17,33 +20,42 @@ pub struct Profile {
 
 /// Schedules every `*.xml` file in the directory `repeat` times, and prints the time taken. A file that is not a CIB is
 /// reported and skipped.
-pub fn run(profile: &Profile) -> Result<(), Failure> {
-    let failed =
-        |path: &Path, e: &dyn std::fmt::Display| Failure::Message(format!("{}: {e}", path.display()));
-    let directory = Path::new(&profile.directory);
-    let mut files: Vec<PathBuf> = std::fs::read_dir(directory)
-        .and_then(|entries| entries.map(|e| e.map(|e| e.path())).collect())
-        .map_err(|e| failed(directory, &e))?;
-    files.retain(|path| path.extension().is_some_and(|e| e == "xml"));
-    files.sort();
+pub fn run(profile: &Profile) -> Done {
+    let files = xml_files(Path::new(&profile.directory))
+        .map_err(|error| Failure::Message(format!("{}: {error}", profile.directory)))?;
     say!("Timings:");
     for path in &files {
-        let seconds =
-            std::fs::File::open(path).and_then(unpack).map_err(|e| e.to_string()).and_then(|text| {
-                let doc = read_cib(text)?;
-                let now = model::now();
-                let began = Instant::now();
-                for _ in 0..profile.repeat {
-                    schedule_document(&doc, &Options { now, ..Options::default() });
-                }
-                Ok(began.elapsed().as_secs_f64())
-            });
-        match seconds {
-            Ok(seconds) => say!("  * Testing {} ... {seconds:.2} secs", path.display()),
-            Err(problem) => eprintln!("Error: {}: {problem}", path.display()),
+        match time_scheduler(path, profile.repeat) {
+            Ok(elapsed) => say!("  * Testing {} ... {:.2} secs", path.display(), elapsed.as_secs_f64()),
+            Err(error) => eprintln!("Error: {}: {error}", path.display()),
         }
     }
     Ok(())
+}
+
+/// Returns the paths of the directory's `*.xml` files, sorted.
+fn xml_files(directory: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(directory)? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|extension| extension == "xml") {
+            files.push(path);
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
+/// Returns the total time of `repeat` runs of the scheduler. Reading and parsing the file is not included.
+fn time_scheduler(path: &Path, repeat: u32) -> Result<Duration, String> {
+    let xml = File::open(path).and_then(read_decompressed).map_err(|error| error.to_string())?;
+    let doc = read_cib(xml)?;
+    let now = model::now();
+    let start = Instant::now();
+    for _ in 0..repeat {
+        schedule_document(&doc, &Options { now, ..Options::default() });
+    }
+    Ok(start.elapsed())
 }
 
 #[cfg(test)]
@@ -53,7 +65,7 @@ mod tests {
     #[test]
     fn the_error_names_a_missing_directory() {
         let profile = Profile { directory: "/nonexistent/inputs".to_owned(), repeat: 1 };
-        let Err(Failure::Message(text)) = run(&profile) else { panic!("it ran") };
+        let Err(Failure::Message(text)) = run(&profile) else { panic!("expected an error message") };
         assert!(text.contains("/nonexistent/inputs"), "{text}");
     }
 }

@@ -1,7 +1,7 @@
 //! `status failover`: the timeline of the last failover.
 
 use crate::Done;
-use crate::commands::usage;
+use crate::commands::no_arguments;
 use crate::context::Context;
 use rhapsody_api::core::{Event, EventData, Topic};
 use rhapsody_rest as rest;
@@ -11,8 +11,12 @@ use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::ops::Range;
 
-/// One line of the timeline.
+const NO_FAILOVER: &str =
+    "No node was lost and no resource has failed as far as the journal of this node goes back.";
+
+/// One line of the timeline. `code`, `text` and `fields` are those of its event.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 struct Step {
     /// Milliseconds since the cause was noticed.
@@ -26,23 +30,20 @@ struct Step {
 }
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     let format = context.format(&["text", "json"])?;
     // Read the journal on disk, because a failover may be examined hours later.
     let events = context.run(rest::LOG_PART, &Period { from: 0, to: u64::MAX })?;
     let last = last_failover(&events);
-    let named_events = last
-        .as_ref()
-        .map(|(_, events)| if format == "json" { events.to_vec() } else { with_member_names(events) });
-    let steps = named_events.map(|events| timeline(&events)).unwrap_or_default();
-    context.line(match last {
-        _ if format == "json" => serde_json::to_string_pretty(&steps).unwrap_or_default(),
-        None => "No node was lost and no resource has failed as far as the journal of this node goes back."
-            .to_owned(),
-        Some((failover, _)) => text(&failover, &steps).trim_end().to_owned(),
-    });
+    if format == "json" {
+        let steps = last.map(|(_, events)| timeline(events)).unwrap_or_default();
+        context.line(serde_json::to_string_pretty(&steps).unwrap_or_default());
+    } else if let Some((failover, events)) = last {
+        let steps = timeline(&with_member_names(events));
+        context.line(timeline_text(&failover, &steps).trim_end());
+    } else {
+        context.line(NO_FAILOVER);
+    }
     Ok(())
 }
 
@@ -57,75 +58,73 @@ fn with_member_names(events: &[Event]) -> Vec<Event> {
     events.iter().map(with_names).collect()
 }
 
-/// The last failover, with the events from its start to its end.
+/// Returns the last failover, with the events from its cause to its end.
 fn last_failover(events: &[Event]) -> Option<(Failover, &[Event])> {
-    let (mut tracker, mut last) = (Tracker::default(), None);
+    let (failover, span) = track_last_failover(events)?;
+    let start = find_cause(&failover, &events[..span.start]).unwrap_or(span.start);
+    Some((failover, &events[start..span.end]))
+}
+
+/// Returns the last failover, with the indices of the events from its detection to its end.
+fn track_last_failover(events: &[Event]) -> Option<(Failover, Range<usize>)> {
+    let mut tracker = Tracker::default();
+    let mut last: Option<(Failover, Range<usize>)> = None;
     for (index, event) in events.iter().enumerate() {
+        // The tracker reports a failover when it begins, and again with all its phases when it has ended.
         for failover in tracker.observe(event) {
-            match &mut last {
-                Some((begun, _, end)) if failover.duration_ms.is_some() => {
-                    // Only the ended failover has all its phases.
-                    *begun = failover;
-                    *end = index + usize::from(matches!(event.data(), EventData::TransitionEnded { .. }));
+            let span = match &last {
+                Some((_, begun)) if failover.duration_ms.is_some() => {
+                    // The end of a transition belongs to the failover. Other events that end it, such as a reboot, do
+                    // not.
+                    let includes_event = matches!(event.data(), EventData::TransitionEnded { .. });
+                    begun.start..index + usize::from(includes_event)
                 }
-                _ => last = Some((failover, index, events.len())),
-            }
+                _ => index..events.len(),
+            };
+            last = Some((failover, span));
         }
     }
-    let (failover, begin, end) = last?;
-    // The cause precedes the event at which the tracker detects the failover: a loss starts at the node's last message,
-    // and a crossed threshold at its attribute's change.
-    let earlier =
-        events[..begin].iter().rev().take_while(|event| event.wall_ms >= failover.started_ms).count();
+    last
+}
+
+/// Finds the cause among the events before the failover's detection. The loss of a node starts at the node's last
+/// message, and a crossed threshold at the change of its attribute.
+fn find_cause(failover: &Failover, earlier: &[Event]) -> Option<usize> {
     let is_cause = |event: &Event| match (failover.cause, event.data()) {
         (FailoverCause::NodeLost, EventData::PeerSuspected { .. } | EventData::PowerCheck { .. }) => true,
         (FailoverCause::ThresholdCrossed, EventData::Attribute { threshold, .. }) => threshold.is_some(),
         _ => false,
     };
-    let first = (begin - earlier..begin).find(|index| is_cause(&events[*index])).unwrap_or(begin);
-    Some((failover, &events[first..end]))
+    let last_unrelated = earlier.iter().rposition(|event| event.wall_ms < failover.started_ms);
+    let first_candidate = last_unrelated.map_or(0, |index| index + 1);
+    (first_candidate..earlier.len()).find(|index| is_cause(&earlier[*index]))
 }
 
-/// Selects the events of a failover, and measures each operation, fence action and transition. Recurring monitors
-/// appear only when they fail.
+/// Selects the events of a failover, and measures each operation, fence action and transition.
 fn timeline(events: &[Event]) -> Vec<Step> {
-    // Events from Pacemaker's log have no monotonic time.
-    let time_ms = |event: &Event| if event.mono_ms > 0 { event.mono_ms } else { event.wall_ms };
+    // Times count from the first event that is not a power check.
     let noticed = events.iter().find(|event| !matches!(event.data(), EventData::PowerCheck { .. }));
-    let (origin_ms, mut start_times, mut steps) = (noticed.map_or(0, time_ms), BTreeMap::new(), Vec::new());
+    let origin_ms = noticed.map_or(0, time_ms);
+    let mut start_times = BTreeMap::new();
+    let mut steps = Vec::new();
     // The number of steps up to the last resource, fencing or transition event. Later steps are dropped.
     let mut relevant_steps = None;
     for event in events {
-        let (data, now_ms) = (event.data(), time_ms(event));
+        let data = event.data();
+        let Some(timing) = step_timing(&data) else { continue };
+        let event_ms = time_ms(event);
         let activity = (&event.code, event.node(), event.resource());
-        let took_ms = match data {
-            EventData::OperationStarted { interval_ms: Some(1..), .. }
-            | EventData::OperationDone { interval_ms: Some(1..), failed: false, .. } => continue,
-            EventData::OperationStarted { .. }
-            | EventData::FenceStarted { .. }
-            | EventData::TransitionStarted { .. } => {
-                start_times.insert(activity, now_ms);
+        let took_ms = match timing {
+            Timing::Start => {
+                start_times.insert(activity, event_ms);
                 None
             }
-            EventData::OperationDone { .. }
-            | EventData::FenceSucceeded { .. }
-            | EventData::FenceFailed { .. }
-            | EventData::FenceCancelled { .. }
-            | EventData::TransitionEnded { .. }
-            | EventData::SchedulerFailed {} => {
-                start_times.remove(&activity).map(|started_ms| now_ms.saturating_sub(started_ms))
-            }
-            EventData::PowerCheck { exec_ms, .. } => Some(exec_ms),
-            EventData::PeerSuspected { .. }
-            | EventData::ViewInstalled { .. }
-            | EventData::Dc { .. }
-            | EventData::ConfigConflict { .. }
-            | EventData::Attribute { threshold: Some(_), .. } => None,
-            _ if matches!(data.topic(), Topic::Resource | Topic::Quorum | Topic::Fence) => None,
-            _ => continue,
+            Timing::End => start_times.remove(&activity).map(|start_ms| event_ms.saturating_sub(start_ms)),
+            Timing::Measured { took_ms } => Some(took_ms),
+            Timing::Instant => None,
         };
         let Event { code, text, fields, .. } = event.clone();
-        steps.push(Step { at_ms: now_ms.saturating_sub(origin_ms), code, text, took_ms, fields });
+        steps.push(Step { at_ms: event_ms.saturating_sub(origin_ms), code, text, took_ms, fields });
         if matches!(data.topic(), Topic::Resource | Topic::Fence | Topic::Transition) {
             relevant_steps = Some(steps.len());
         }
@@ -134,7 +133,51 @@ fn timeline(events: &[Event]) -> Vec<Step> {
     steps
 }
 
-fn text(failover: &Failover, steps: &[Step]) -> String {
+/// Returns the event's monotonic time. Events from Pacemaker's log have only a wall-clock time.
+fn time_ms(event: &Event) -> u64 {
+    if event.mono_ms > 0 { event.mono_ms } else { event.wall_ms }
+}
+
+/// How a step gets its duration.
+enum Timing {
+    /// The event starts an activity.
+    Start,
+    /// The event ends an activity, which is measured from its [`Timing::Start`].
+    End,
+    /// The event contains its own duration.
+    Measured { took_ms: u64 },
+    /// The event has no duration.
+    Instant,
+}
+
+/// Returns `None` for an event that the timeline omits.
+fn step_timing(data: &EventData) -> Option<Timing> {
+    match data {
+        // Recurring monitors appear only when they fail.
+        EventData::OperationStarted { interval_ms: Some(1..), .. }
+        | EventData::OperationDone { interval_ms: Some(1..), failed: false, .. } => None,
+        EventData::OperationStarted { .. }
+        | EventData::FenceStarted { .. }
+        | EventData::TransitionStarted { .. } => Some(Timing::Start),
+        EventData::OperationDone { .. }
+        | EventData::FenceSucceeded { .. }
+        | EventData::FenceFailed { .. }
+        | EventData::FenceCancelled { .. }
+        | EventData::TransitionEnded { .. }
+        | EventData::SchedulerFailed {} => Some(Timing::End),
+        EventData::PowerCheck { exec_ms, .. } => Some(Timing::Measured { took_ms: *exec_ms }),
+        EventData::PeerSuspected { .. }
+        | EventData::ViewInstalled { .. }
+        | EventData::Dc { .. }
+        | EventData::ConfigConflict { .. }
+        | EventData::Attribute { threshold: Some(_), .. } => Some(Timing::Instant),
+        _ => {
+            matches!(data.topic(), Topic::Resource | Topic::Quorum | Topic::Fence).then_some(Timing::Instant)
+        }
+    }
+}
+
+fn timeline_text(failover: &Failover, steps: &[Step]) -> String {
     let mut text = match failover.cause {
         FailoverCause::NodeLost => {
             "Time line of the last loss of a node (ms since it was suspected):\n".to_owned()
@@ -159,24 +202,28 @@ mod tests {
     use super::*;
     use serde_json::json;
 
+    /// Builds an event from its time, its code and its fields.
     fn event((ms, code, fields): &(u64, &str, Value)) -> Event {
         let (code, fields) = ((*code).into(), fields.clone());
         Event { number: 1, wall_ms: *ms, mono_ms: *ms, code, text: String::new(), fields }
     }
 
+    /// Returns the time, the code and the duration of each step of the last failover.
     fn steps(events: &[(u64, &str, Value)]) -> Vec<(u64, String, Option<u64>)> {
         let events: Vec<Event> = events.iter().map(event).collect();
         let steps = last_failover(&events).map(|(_, events)| timeline(events)).unwrap_or_default();
         steps.into_iter().map(|step| (step.at_ms, step.code, step.took_ms)).collect()
     }
 
-    fn start(phase: &str) -> Value {
+    /// Returns the fields of one phase of the start of `vip` on `n1`.
+    fn vip_start(phase: &str) -> Value {
         json!({"phase": phase, "node": "n1", "resource": "vip", "operation": "start"})
     }
 
     #[test]
     fn only_the_last_loss_is_shown_and_its_operations_are_measured() {
         let events = [
+            // An earlier loss.
             (100, "peer_suspected", json!({"node": "n4"})),
             (
                 110,
@@ -184,18 +231,20 @@ mod tests {
                 json!({"before": ["n1", "n2", "n3", "n4"], "members": ["n1", "n2", "n3"]}),
             ),
             (500, "power_check", json!({"exec_ms": 7})),
+            // The last loss. Its recurring monitor and its disk event are omitted.
             (8_990, "power_check", json!({"exec_ms": 9})),
             (9_000, "peer_suspected", json!({"node": "n2", "silent_ms": 400})),
             (9_010, "peer_suspected", json!({"node": "n3", "silent_ms": 400})),
             (9_020, "view_installed", json!({"before": ["n1", "n2", "n3"], "members": ["n1"]})),
             (9_030, "transition", json!({"phase": "start"})),
-            (9_040, "operation", start("start")),
+            (9_040, "operation", vip_start("start")),
             (9_050, "operation", json!({"phase": "done", "interval_ms": 10_000})),
             (9_060, "disk", json!({})),
-            (9_090, "operation", start("done")),
+            (9_090, "operation", vip_start("done")),
             (9_095, "transition", json!({"phase": "end"})),
+            // A later transition.
             (10_500, "transition", json!({"phase": "start"})),
-            (10_510, "operation", start("done")),
+            (10_510, "operation", vip_start("done")),
         ];
         let expected = [
             (0, "power_check", Some(9)),
@@ -208,7 +257,8 @@ mod tests {
             (95, "transition", Some(65)),
         ];
         assert_eq!(steps(&events), expected.map(|(at, code, took)| (at, code.to_owned(), took)));
-        assert!(steps(&events[7..]).is_empty());
+        let without_loss = &events[7..];
+        assert!(steps(without_loss).is_empty());
     }
 
     #[test]
@@ -216,7 +266,7 @@ mod tests {
         let events = [
             (10, "view_installed", json!({"before": ["n1", "n2"], "members": ["n1"]})),
             (20, "transition", json!({"phase": "start"})),
-            (90, "operation", start("done")),
+            (90, "operation", vip_start("done")),
             (95, "transition", json!({"phase": "end"})),
         ];
         let (failover, _) = last_failover(&events.each_ref().map(event)).unwrap();
@@ -225,7 +275,7 @@ mod tests {
 
     #[test]
     fn a_failed_resource_has_a_timeline_that_a_reboot_ends() {
-        let seen = steps(&[
+        let timeline = steps(&[
             (
                 1_000,
                 "operation",
@@ -233,8 +283,8 @@ mod tests {
             ),
             (1_005, "transition", json!({"phase": "start"})),
             (9_000, "started", json!({})),
-            (9_100, "operation", start("done")),
+            (9_100, "operation", vip_start("done")),
         ]);
-        assert_eq!(seen, [(0, "operation".into(), None), (5, "transition".into(), None)]);
+        assert_eq!(timeline, [(0, "operation".into(), None), (5, "transition".into(), None)]);
     }
 }

@@ -1,10 +1,14 @@
 //! `status --follow`: prints the status again whenever it changes.
 
+use super::full;
 use crate::Done;
 use crate::colour;
 use crate::context::Context;
+use crate::failure::Failure;
 use crate::output::json;
+use rhapsody_rest::state::Shown;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use serde_json::Value;
 use std::io::{IsTerminal, Write};
 
 const REFRESH_INTERVAL: Timespec = Timespec { tv_sec: 1, tv_nsec: 0 };
@@ -13,29 +17,44 @@ const RETRY_INTERVAL: Timespec = Timespec { tv_sec: 5, tv_nsec: 0 };
 const CLEAR_SCREEN: &[u8] = b"\x1b[H\x1b[2J";
 
 /// Runs until it is interrupted or stdout is closed. Only the first request must succeed.
-pub fn run(context: &mut Context, is_json: bool) -> Done {
-    let (mut next, mut last) = (Some(super::full::get(context)?), None);
+pub fn run(context: &mut Context, format: &str) -> Done {
+    let mut response = Some(full::fetch(context)?);
+    let mut previous_lines = None;
     loop {
-        let state = next.as_ref().map(|shown| without_time(&shown.text));
-        if let Some(shown) = next.as_ref().filter(|_| state != last) {
-            if is_json {
-                context.line(json::line(&shown.status));
-            } else {
-                if std::io::stdout().is_terminal() {
-                    let _ = std::io::stdout().write_all(CLEAR_SCREEN);
-                }
-                colour::print_status(context, &shown.text)?;
-            }
-            context.flush()?;
+        let lines = response.as_ref().map(|status| without_time(&status.text));
+        if let Some(status) = &response
+            && lines != previous_lines
+        {
+            print_status(context, status, format)?;
         }
-        last = state;
-        // No events are requested, so only a closed pipe or terminal ends the wait early.
-        let pause = if next.is_some() { REFRESH_INTERVAL } else { RETRY_INTERVAL };
-        if poll(&mut [PollFd::new(&std::io::stdout(), PollFlags::empty())], Some(&pause)) == Ok(1) {
+        previous_lines = lines;
+        let pause = if response.is_some() { REFRESH_INTERVAL } else { RETRY_INTERVAL };
+        if wait_for_closed_stdout(&pause) {
             return Ok(());
         }
-        next = super::full::get(context).map_err(|failure| failure.report()).ok();
+        response = full::fetch(context).map_err(Failure::report).ok();
     }
+}
+
+/// Prints JSON as one more line. Text replaces the contents of a terminal.
+fn print_status(context: &mut Context, shown: &Shown<Value>, format: &str) -> Done {
+    if format == "json" {
+        context.line(json::line(&shown.status));
+    } else {
+        if std::io::stdout().is_terminal() {
+            let _ = std::io::stdout().write_all(CLEAR_SCREEN);
+        }
+        colour::print_status(context, &shown.text)?;
+    }
+    context.flush()
+}
+
+/// Sleeps for `timeout`, but returns true as soon as stdout is closed.
+fn wait_for_closed_stdout(timeout: &Timespec) -> bool {
+    let stdout = std::io::stdout();
+    // No events are requested, so the descriptor is ready only if its pipe or terminal is closed.
+    let mut descriptors = [PollFd::new(&stdout, PollFlags::empty())];
+    poll(&mut descriptors, Some(timeout)).is_ok_and(|ready| ready == 1)
 }
 
 /// Drops the line that changes with every request, so that it does not count as a change.

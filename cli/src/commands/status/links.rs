@@ -1,7 +1,7 @@
 //! `status links`: prints the state of each link to each peer, and the counts of dropped packets.
 
 use crate::Done;
-use crate::commands::usage;
+use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::failure::Failure;
 use rhapsody_rest as rest;
@@ -35,9 +35,7 @@ struct Peer {
 }
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
+    no_arguments(words)?;
     let response = context.run(rest::CORE_STATISTICS, &Nothing {})?;
     let Statistics { links } = serde_json::from_value(response)
         .map_err(|error| Failure::Message(format!("unable to read the link statistics: {error}")))?;

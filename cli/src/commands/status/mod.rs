@@ -2,26 +2,28 @@
 
 mod failover;
 mod follow;
+mod from_files;
 mod full;
 mod links;
 pub mod model;
 mod query;
 mod sections;
 mod settle;
-mod state;
 
 use super::{Noun, Verb, booth, pcsd, qdevice, quorum};
 
 pub use model::{cib, get as model, now};
 pub use sections::cluster;
 
-const FULL: &[&str] = &["-f", "--corosync_conf", "--follow", "--full", "--hide-inactive", "--output-format"];
+/// The options of the command that prints the full status.
+const FULL_OPTIONS: &[&str] =
+    &["-f", "--corosync_conf", "--follow", "--full", "--hide-inactive", "--output-format"];
 
 pub const NOUN: Noun = Noun {
     name: "status",
     verbs: &[
-        Verb { words: "", options: FULL, run: full::run },
-        Verb { words: "status", options: FULL, run: full::run },
+        Verb { words: "", options: FULL_OPTIONS, run: full::run },
+        Verb { words: "status", options: FULL_OPTIONS, run: full::run },
         Verb {
             words: "resources",
             options: &["-f", "--hide-inactive"],

@@ -3,7 +3,7 @@
 use super::model;
 use crate::Done;
 use crate::commands::cluster::upgrade_warnings;
-use crate::commands::usage;
+use crate::commands::{no_arguments, refuse_options, usage};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_conf;
@@ -11,106 +11,82 @@ use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::hosts::PcsdStatus;
 use rhapsody_status::{Status, Surroundings};
+use std::fmt::Display;
 
 pub fn nodes(context: &mut Context, words: &[String]) -> Done {
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
-    match words.as_slice() {
+    let text = match words.as_slice() {
         [] => {
-            refuse(context, &["--corosync_conf"])?;
-            let status = model::get(context)?;
-            context.line(status.pcs_nodes_text().trim_end());
+            refuse_if_given(context, &["--corosync_conf"])?;
+            model::get(context)?.pcs_nodes_text()
         }
         ["corosync"] => {
-            refuse(context, &["--corosync_conf", "-f"])?;
-            let text = corosync_nodes(context)?;
-            context.line(text.trim_end());
+            refuse_if_given(context, &["--corosync_conf", "-f"])?;
+            corosync_nodes_text(context)?
         }
         ["both"] => {
-            refuse(context, &["--corosync_conf", "-f"])?;
-            let corosync = corosync_nodes(context)?;
-            let pacemaker = model::get(context)?.pcs_nodes_text();
-            context.line(format!("{corosync}{}", pacemaker.trim_end()));
+            refuse_if_given(context, &["--corosync_conf", "-f"])?;
+            corosync_nodes_text(context)? + &model::get(context)?.pcs_nodes_text()
         }
-        ["config"] => {
-            let text = configured_nodes(context)?;
-            context.line(text.trim_end());
-        }
+        ["config"] => configured_nodes_text(context)?,
         _ => return Err(usage()),
-    }
+    };
+    context.line(text.trim_end());
     Ok(())
 }
 
 /// Fails if one of `options` was given.
-fn refuse(context: &Context, options: &[&str]) -> Done {
-    let given: Vec<String> =
-        options.iter().filter(|name| context.options.has(name)).map(|name| format!("'{name}'")).collect();
-    match given.as_slice() {
-        [] => Ok(()),
-        [one] => Err(Failure::Message(format!("Specified option {one} is not supported in this command"))),
-        many => Err(Failure::Message(format!(
-            "Specified options {} are not supported in this command",
-            many.join(", ")
-        ))),
-    }
+fn refuse_if_given(context: &Context, options: &[&str]) -> Done {
+    refuse_options(options.iter().copied().filter(|option| context.options.has(option)))
 }
 
-/// The nodes that corosync.conf and the CIB name.
-fn configured_nodes(context: &mut Context) -> Result<String, Failure> {
-    let on_files = context.options.has("-f") || context.options.has("--corosync_conf");
-    let corosync: Vec<String> = match on_files {
-        true => target_conf::membership(context)?.map(|membership| membership.nodes).unwrap_or_default(),
-        false => members(context)?.into_iter().map(|(name, _)| name).collect(),
+/// Lists the nodes that corosync.conf names, and the cluster nodes that the CIB names.
+fn configured_nodes_text(context: &mut Context) -> Result<String, Failure> {
+    let corosync_nodes: Vec<String> = if context.options.has("-f") || context.options.has("--corosync_conf") {
+        target_conf::membership(context)?.map(|membership| membership.nodes).unwrap_or_default()
+    } else {
+        let members = context.run(rest::CORE_MEMBERS, &Nothing {})?.members;
+        members.into_iter().map(|member| member.name).collect()
     };
     let status = model::get(context)?;
-    let joined =
-        |names: &mut dyn Iterator<Item = &str>| -> String { names.map(|name| format!(" {name}")).collect() };
-    let corosync = joined(&mut corosync.iter().map(String::as_str));
-    let pacemaker = joined(&mut member_names(&status));
-    Ok(format!("Corosync Nodes:\n{corosync}\nPacemaker Nodes:\n{pacemaker}"))
+    let pacemaker_nodes = status.nodes.iter().filter(|node| !node.is_remote()).map(|node| &node.name);
+    Ok(format!(
+        "Corosync Nodes:\n{}\nPacemaker Nodes:\n{}",
+        name_list(&corosync_nodes),
+        name_list(pacemaker_nodes)
+    ))
 }
 
-fn member_names(status: &Status) -> impl Iterator<Item = &str> {
-    status.nodes.iter().filter(|n| !n.is_remote()).map(|n| n.name.as_str())
+/// Lists the online and the offline members, sorted by name.
+fn corosync_nodes_text(context: &mut Context) -> Result<String, Failure> {
+    let mut members = context.run(rest::CORE_MEMBERS, &Nothing {})?.members;
+    members.sort_by(|left, right| left.name.cmp(&right.name));
+    let online = members.iter().filter(|member| member.online).map(|member| &member.name);
+    let offline = members.iter().filter(|member| !member.online).map(|member| &member.name);
+    Ok(format!("Corosync Nodes:\n Online:{}\n Offline:{}\n", name_list(online), name_list(offline)))
 }
 
-/// Returns the name of each configured member, and whether it is online.
-fn members(context: &mut Context) -> Result<Vec<(String, bool)>, Failure> {
-    let response = context.run(rest::CORE_MEMBERS, &Nothing {})?;
-    Ok(response.members.into_iter().map(|member| (member.name, member.online)).collect())
-}
-
-fn corosync_nodes(context: &mut Context) -> Result<String, Failure> {
-    let members = members(context)?;
-    let names = |online: bool| -> String {
-        let mut names: Vec<&str> = members
-            .iter()
-            .filter(|(_, is_online)| *is_online == online)
-            .map(|(name, _)| name.as_str())
-            .collect();
-        names.sort_unstable();
-        names.into_iter().map(|name| format!(" {name}")).collect()
-    };
-    Ok(format!("Corosync Nodes:\n Online:{}\n Offline:{}\n", names(true), names(false)))
+/// Joins the names, with a blank before each.
+fn name_list(names: impl IntoIterator<Item = impl Display>) -> String {
+    names.into_iter().map(|name| format!(" {name}")).collect()
 }
 
 /// Runs `status cluster` and `cluster status`.
 pub fn cluster(context: &mut Context, words: &[String]) -> Done {
-    if !words.is_empty() {
-        return Err(usage());
-    }
-    let live = context.options.value("-f").is_none();
+    no_arguments(words)?;
     let cib = model::cib(context)?;
     let status = Status::new(&cib, model::now());
     let mut surroundings = Surroundings::default();
-    if live {
+    if context.options.value("-f").is_none() {
         surroundings.pcsd = context.run(rest::PCSD_STATUS, &PcsdStatus::default())?.into_iter().collect();
     }
+    // The warnings go between the section's title and its body.
     let text = status.pcs_cluster_text(&surroundings);
-    let (title, rest) = text.split_once('\n').unwrap_or((&text, ""));
+    let (title, body) = text.split_once('\n').unwrap_or((&text, ""));
     context.line(title);
     for warning in upgrade_warnings(&cib) {
         context.line(format!(" {warning}"));
     }
-    context.line(rest.trim_end());
+    context.line(body.trim_end());
     Ok(())
 }

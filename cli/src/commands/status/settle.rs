@@ -11,13 +11,14 @@ use rhapsody_rest::wait::{Idle, Wait};
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     let wait_value = match words {
         [] => Wait::AsLongAsUsual,
-        [timeout] => Wait::seconds(seconds(timeout)?),
+        [timeout] => Wait::seconds(parse_seconds(timeout)?),
         _ => return Err(usage()),
     };
     context.run(rest::CLUSTER_WAIT_FOR_PCMK_IDLE, &Idle { wait_value })
 }
 
-fn seconds(text: &str) -> Result<u64, Failure> {
+/// Parses a duration, and rounds it up to whole seconds.
+fn parse_seconds(text: &str) -> Result<u64, Failure> {
     duration::parse_exact_ms(text).map(|ms| ms.div_ceil(1000)).ok_or_else(|| {
         Failure::Message(format!(
             "'{text}' is not a valid interval value, use a number of seconds, or for example 2min"

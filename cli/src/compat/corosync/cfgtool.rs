@@ -1,10 +1,11 @@
 //! `corosync-cfgtool`: shows this node's links, reloads corosync.conf on all nodes, or stops the cluster on this node.
 
-use crate::compat::args::{Arg, Args, Opt};
+use super::links::{Link, links_of};
+use super::{parse_args, tool_error};
+use crate::compat::args::{Arg, Args, NO_LETTER, Opt};
 use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::store::{Store, unexpected};
 use rhapsody_api::core::{Member, Request, Response};
-use std::collections::BTreeMap;
 use std::fmt::Write;
 
 const OPTIONS: &[Opt] = &[
@@ -15,132 +16,176 @@ const OPTIONS: &[Opt] = &[
     ('R', "reload", Arg::No),
     ('a', "address", Arg::Yes),
     ('H', "shutdown", Arg::No),
-    ('\0', "force", Arg::No),
+    (NO_LETTER, "force", Arg::No),
     ('h', "help", Arg::No),
 ];
+/// The options that are commands. If several are given, the first in this list is run.
+const COMMANDS: [&str; 5] = ["status", "nodes", "reload", "address", "shutdown"];
+
 const HELP: &str = "\
 Usage: corosync-cfgtool -s [-b] [-i LINK]   links of this node
        corosync-cfgtool -n                  nodes and their links
-       corosync-cfgtool -R                  all nodes take this node's corosync.conf
+       corosync-cfgtool -R                  reload this node's corosync.conf on all nodes
        corosync-cfgtool -a NODEID           addresses of a node
        corosync-cfgtool -H --force          stop the cluster on this node";
 
 /// Pacemaker prevents Corosync from shutting down while it runs. Here one process has both roles, so `-H` needs
 /// `--force`.
-const BUSY: &str = "Could not shutdown (error = CS_ERR_BUSY): the resource manager runs; 'rhapsody cluster stop' \
-                    stops both on this node, and so does --force";
+const BUSY: &str = "Could not shutdown (error = CS_ERR_BUSY): the resource manager runs; \
+                    'rhapsody cluster stop' stops both on this node, and so does --force";
 
 pub fn run(words: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, words).map_err(|problem| Problem::new(Exit::Error, problem.text))?;
-    let command =
-        ["status", "nodes", "reload", "address", "shutdown"].into_iter().find(|name| args.has(name));
-    let Some(command) = command else {
+    let args = parse_args(OPTIONS, words)?;
+    let Some(command) = COMMANDS.into_iter().find(|name| args.has(name)) else {
         say!("{HELP}");
         return Ok(Exit::Ok);
     };
-    let mut core = Store::open("corosync-cfgtool")?;
+    let mut store = Store::open("corosync-cfgtool")?;
     match command {
-        "reload" => {
-            say!("Reloading corosync.conf...");
-            core.request(Request::Reload)?;
-            say!("Done");
-            return Ok(Exit::Ok);
-        }
-        "shutdown" => {
-            say!("Shutting down corosync");
-            if !args.has("force") {
-                return Err(Problem::new(Exit::Error, BUSY));
-            }
-            // Stop the service, because a core that merely exits is restarted.
-            let exit_code = crate::run(["cluster", "stop", "--force"].map(str::to_owned).to_vec());
-            return if exit_code == 0 { Ok(Exit::Ok) } else { Err(Problem::new(Exit::Error, "")) };
-        }
-        _ => {}
-    }
-    let (local, members) = match core.request(Request::Members)? {
-        Response::Members { local, members, .. } => (local, members),
-        other => return Err(unexpected(&other)),
-    };
-    let local_member = members.iter().find(|member| member.name == local);
-    let local_member =
-        local_member.ok_or_else(|| Problem::new(Exit::Error, format!("{local} is no member")))?;
-    match args.value("address") {
-        Some(id) => {
-            let node = members.iter().find(|member| id.parse() == Ok(member.id));
-            let node = node.ok_or_else(|| {
-                Problem::new(Exit::Error, format!("Could not get node address for nodeid {id}"))
-            })?;
-            say!("{}", node.addresses.join(" "));
-        }
-        None if command == "nodes" => say_part!("{}", node_status(local_member, &members)),
-        None => {
-            let link = args.value("interface");
-            let text = link_status(local_member, &members, args.has("brief"), link);
-            if link.is_some() && text.lines().count() < 2 {
-                let text = format!("there is no link {}", link.unwrap_or_default());
-                return Err(Problem::new(Exit::Error, text));
-            }
-            say_part!("{text}");
-        }
+        "reload" => reload(&mut store)?,
+        "shutdown" => shut_down(&args)?,
+        _ => say_part!("{}", query(&mut store, command, &args)?),
     }
     Ok(Exit::Ok)
 }
 
-/// Maps each link number of a node to its address and whether it is up.
-pub(super) fn links_of(node: &Member) -> BTreeMap<u8, (&str, bool)> {
-    let numbers = node.link_numbers.iter().copied().chain(node.link_numbers.len() as u8..);
-    let up = node.links.iter().copied().chain(std::iter::repeat(true));
-    let links = node.addresses.iter().zip(up).map(|(address, up)| (address.as_str(), up && node.online));
-    numbers.zip(links).collect()
+fn reload(store: &mut Store) -> Result<(), Problem> {
+    say!("Reloading corosync.conf...");
+    store.request(Request::Reload)?;
+    say!("Done");
+    Ok(())
 }
 
-fn is_up(node: &Member, link: u8) -> bool {
-    links_of(node).get(&link).is_some_and(|(_, up)| *up)
+fn shut_down(args: &Args) -> Result<(), Problem> {
+    say!("Shutting down corosync");
+    if !args.has("force") {
+        return Err(tool_error(BUSY));
+    }
+    // Stop the service, because a core that merely exits is restarted. The command prints its own errors.
+    let exit_code = crate::run(["cluster", "stop", "--force"].map(str::to_owned).to_vec());
+    if exit_code == 0 { Ok(()) } else { Err(tool_error("")) }
 }
 
-/// Formats the status of the links. `wanted` selects one link by its number or its local address.
-fn link_status(local_member: &Member, members: &[Member], brief: bool, wanted: Option<&str>) -> String {
-    let mut text = format!("Local node ID {}, transport knet\n", local_member.id);
-    for (link, (address, _)) in links_of(local_member) {
-        if wanted.is_some_and(|wanted| wanted != address && wanted != link.to_string()) {
-            continue;
-        }
-        let _ = write!(text, "LINK ID {link} udp\n\taddr\t= {address}\n\tstatus");
-        if brief {
-            text.push_str("\t= ");
+/// Returns the output of `--address`, `--nodes` or `--status`.
+fn query(store: &mut Store, command: &str, args: &Args) -> Result<String, Problem> {
+    let (local_name, members) = match store.request(Request::Members)? {
+        Response::Members { local, members, .. } => (local, members),
+        other => return Err(unexpected(&other)),
+    };
+    let Some(local) = members.iter().find(|member| member.name == local_name) else {
+        return Err(tool_error(format!("{local_name} is not a member")));
+    };
+    if let Some(id) = args.value("address") {
+        return addresses(&members, id);
+    }
+    if command == "nodes" {
+        return Ok(node_status(local, &members));
+    }
+    let layout = if args.has("brief") { Layout::Brief } else { Layout::Full };
+    link_status(local, &members, layout, args.value("interface"))
+}
+
+fn addresses(members: &[Member], node_id: &str) -> Result<String, Problem> {
+    match members.iter().find(|member| node_id.parse::<u32>() == Ok(member.id)) {
+        Some(member) => Ok(format!("{}\n", member.addresses.join(" "))),
+        None => Err(tool_error(format!("Could not get node address for nodeid {node_id}"))),
+    }
+}
+
+fn heading(local: &Member) -> String {
+    format!("Local node ID {}, transport knet\n", local.id)
+}
+
+#[derive(Clone, Copy)]
+enum Layout {
+    /// A line for each node.
+    Full,
+    /// A character for each node.
+    Brief,
+}
+
+/// The state of one link between this node and a member.
+#[derive(Clone, Copy)]
+enum LinkState {
+    Local,
+    Connected,
+    Disconnected,
+}
+
+impl LinkState {
+    fn between(local: &Member, member: &Member, link_number: u8) -> LinkState {
+        if member.id == local.id {
+            LinkState::Local
+        } else if links_of(member).get(&link_number).is_some_and(|link| link.is_up) {
+            LinkState::Connected
         } else {
-            text.push_str(":\n");
-        }
-        for node in members {
-            // The letters are those of Corosync's brief format.
-            let (word, letter) = match (node.id == local_member.id, is_up(node, link)) {
-                (true, _) => ("localhost", 'n'),
-                (_, true) => ("connected", '3'),
-                (_, false) => ("disconnected", '1'),
-            };
-            if brief {
-                text.push(letter);
-            } else {
-                let _ = writeln!(text, "\t\tnodeid: {:>10}:\t{word}", node.id);
-            }
-        }
-        if brief {
-            text.push('\n');
+            LinkState::Disconnected
         }
     }
-    text
+
+    fn word(self) -> &'static str {
+        match self {
+            LinkState::Local => "localhost",
+            LinkState::Connected => "connected",
+            LinkState::Disconnected => "disconnected",
+        }
+    }
+
+    /// Returns the character of Corosync's brief format.
+    fn symbol(self) -> char {
+        match self {
+            LinkState::Local => 'n',
+            LinkState::Connected => '3',
+            LinkState::Disconnected => '1',
+        }
+    }
 }
 
-fn node_status(local_member: &Member, members: &[Member]) -> String {
-    let mut text = format!("Local node ID {}, transport knet\n", local_member.id);
-    for node in members.iter().filter(|node| node.id != local_member.id) {
-        let _ =
-            writeln!(text, "nodeid: {} {}", node.id, if node.online { "reachable" } else { "unreachable" });
-        let remote = links_of(node);
-        for (link, (local_address, _)) in links_of(local_member) {
-            let Some((remote, up)) = remote.get(&link) else { continue };
-            let state = if *up { "connected" } else { "disconnected" };
-            let _ = writeln!(text, "   LINK: {link} udp ({local_address}->{remote}) enabled {state}");
+/// Formats the state of each link to each member. `interface` selects one link by its number or its local address.
+fn link_status(
+    local: &Member,
+    members: &[Member],
+    layout: Layout,
+    interface: Option<&str>,
+) -> Result<String, Problem> {
+    let mut links = links_of(local);
+    if let Some(interface) = interface {
+        links.retain(|number, link| link.address == interface || number.to_string() == interface);
+        if links.is_empty() {
+            return Err(tool_error(format!("there is no link {interface}")));
+        }
+    }
+    let mut text = heading(local);
+    for (number, link) in links {
+        let _ = writeln!(text, "LINK ID {number} udp\n\taddr\t= {}", link.address);
+        let state = |member: &Member| LinkState::between(local, member, number);
+        match layout {
+            Layout::Brief => {
+                let symbols: String = members.iter().map(|member| state(member).symbol()).collect();
+                let _ = writeln!(text, "\tstatus\t= {symbols}");
+            }
+            Layout::Full => {
+                text.push_str("\tstatus:\n");
+                for member in members {
+                    let _ = writeln!(text, "\t\tnodeid: {:>10}:\t{}", member.id, state(member).word());
+                }
+            }
+        }
+    }
+    Ok(text)
+}
+
+/// Formats each peer, with the links that it has in common with this node.
+fn node_status(local: &Member, members: &[Member]) -> String {
+    let mut text = heading(local);
+    for peer in members.iter().filter(|member| member.id != local.id) {
+        let reachability = if peer.online { "reachable" } else { "unreachable" };
+        let _ = writeln!(text, "nodeid: {} {reachability}", peer.id);
+        let peer_links = links_of(peer);
+        for (number, Link { address: from, .. }) in links_of(local) {
+            let Some(Link { address: to, .. }) = peer_links.get(&number) else { continue };
+            let state = LinkState::between(local, peer, number).word();
+            let _ = writeln!(text, "   LINK: {number} udp ({from}->{to}) enabled {state}");
         }
         text.push('\n');
     }
@@ -151,12 +196,13 @@ fn node_status(local_member: &Member, members: &[Member]) -> String {
 mod tests {
     use super::*;
 
-    fn member(id: u32, online: bool, links: &[bool]) -> Member {
+    /// Returns an online member with two addresses. `links` has the state of each link.
+    fn member(id: u32, links: &[bool]) -> Member {
         Member {
             id,
             name: format!("n{id}"),
             addresses: vec![format!("10.0.0.{id}"), format!("10.0.1.{id}")],
-            online,
+            online: true,
             incarnation: 1,
             cannot_persist: false,
             links: links.to_vec(),
@@ -164,33 +210,44 @@ mod tests {
         }
     }
 
-    #[test]
-    fn links_have_their_configured_numbers() {
-        let member = |id, links: &[bool]| Member { link_numbers: vec![0, 2], ..member(id, true, links) };
-        let members = [member(1, &[true, true]), member(2, &[false, true])];
-        let seen = link_status(&members[0], &members, true, None);
-        assert!(seen.contains("LINK ID 2 udp\n\taddr\t= 10.0.1.1\n\tstatus\t= n3\n"), "{seen}");
-        assert!(
-            node_status(&members[0], &members).contains("LINK: 2 udp (10.0.1.1->10.0.1.2) enabled connected")
-        );
+    /// Node 1 is the local node, link 1 to node 2 is down, and node 3 is offline.
+    fn three_members() -> [Member; 3] {
+        [member(1, &[]), member(2, &[true, false]), Member { online: false, ..member(3, &[]) }]
     }
 
-    /// The texts are those of Corosync 3.1, which scripts read.
     #[test]
-    fn link_status_has_corosyncs_format() {
-        let members = [member(1, true, &[]), member(2, true, &[true, false]), member(3, false, &[])];
-        let seen = link_status(&members[0], &members, false, Some("1"));
+    fn links_have_their_configured_numbers() {
+        let members = [member(1, &[true, true]), member(2, &[false, true])]
+            .map(|member| Member { link_numbers: vec![0, 2], ..member });
+        let links = link_status(&members[0], &members, Layout::Brief, None).unwrap();
+        assert!(links.contains("LINK ID 2 udp\n\taddr\t= 10.0.1.1\n\tstatus\t= n3\n"), "{links}");
+        let nodes = node_status(&members[0], &members);
+        assert!(nodes.contains("LINK: 2 udp (10.0.1.1->10.0.1.2) enabled connected"), "{nodes}");
+    }
+
+    // The texts in the following tests are those of Corosync 3.1, which scripts read.
+
+    #[test]
+    fn link_status_has_a_line_for_each_node() {
+        let members = three_members();
         let expected = "Local node ID 1, transport knet\nLINK ID 1 udp\n\taddr\t= 10.0.1.1\n\tstatus:\n\
                         \t\tnodeid:          1:\tlocalhost\n\t\tnodeid:          2:\tdisconnected\n\
                         \t\tnodeid:          3:\tdisconnected\n";
-        assert_eq!(seen, expected);
-        assert!(
-            link_status(&members[0], &members, true, None).contains("= 10.0.0.1\n\tstatus\t= n31\nLINK ID 1")
-        );
+        assert_eq!(link_status(&members[0], &members, Layout::Full, Some("1")).unwrap(), expected);
+    }
+
+    #[test]
+    fn brief_link_status_has_a_character_for_each_node() {
+        let members = three_members();
+        let text = link_status(&members[0], &members, Layout::Brief, None).unwrap();
+        assert!(text.contains("= 10.0.0.1\n\tstatus\t= n31\nLINK ID 1"), "{text}");
+    }
+
+    #[test]
+    fn node_status_lists_the_links_of_each_peer() {
+        let members = three_members();
         let text = node_status(&members[0], &members);
-        assert!(
-            text.contains("nodeid: 2 reachable\n   LINK: 0 udp (10.0.0.1->10.0.0.2) enabled connected\n"),
-            "{text}"
-        );
+        let expected = "nodeid: 2 reachable\n   LINK: 0 udp (10.0.0.1->10.0.0.2) enabled connected\n";
+        assert!(text.contains(expected), "{text}");
     }
 }

@@ -1,10 +1,11 @@
 //! `corosync-keygen`: generates a new key for the cluster's links.
 
-use crate::compat::args::{Arg, Args, Opt};
+use super::{parse_args, tool_error};
+use crate::compat::args::{Arg, Opt};
 use crate::compat::exit::{Exit, Outcome, Problem};
 use rhapsody_client::Paths;
 use std::fs::File;
-use std::io::Read;
+use std::io::{self, Read};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
@@ -16,44 +17,44 @@ const OPTIONS: &[Opt] = &[
     ('l', "less-secure", Arg::No),
     ('h', "help", Arg::No),
 ];
+
+/// The size of a key without `--size`.
 const DEFAULT_BYTES: usize = 256;
-const BYTES_ALLOWED: RangeInclusive<usize> = 128..=4096;
+/// The sizes that `--size` accepts.
+const ALLOWED_BYTES: RangeInclusive<usize> = 128..=4096;
 
 pub fn run(words: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, words).map_err(|problem| Problem::new(Exit::Error, problem.text))?;
+    let args = parse_args(OPTIONS, words)?;
     if args.has("help") {
         say!("Usage: corosync-keygen [-k KEYFILE] [-s BYTES] [-r RANDOMFILE] [-l] [-h]");
         return Ok(Exit::Ok);
     }
-    let bytes = match args.value("size").map(str::parse) {
-        None => DEFAULT_BYTES,
-        Some(Ok(bytes)) if BYTES_ALLOWED.contains(&bytes) => bytes,
-        Some(_) => {
-            let (least, most) = (BYTES_ALLOWED.start(), BYTES_ALLOWED.end());
-            return Err(Problem::new(
-                Exit::Error,
-                format!("Unsupported key size (supported <{least},{most}>)"),
-            ));
-        }
-    };
+    let bytes = args.value("size").map_or(Ok(DEFAULT_BYTES), parse_size)?;
     let source = args.value("random-file").unwrap_or("/dev/urandom");
     let path = args.value("key-file").map_or_else(|| Paths::from_env().corosync_authkey(), PathBuf::from);
     say!("Corosync Cluster Engine Authentication key generator.");
     say!("Gathering {} bits for key from {source}.", bytes * 8);
-    let failed = |path: &Path, error: std::io::Error| {
-        Problem::new(Exit::Error, format!("{}: {error}", path.display()))
-    };
-    let mut key = vec![0; bytes];
-    File::open(source)
-        .and_then(|mut file| file.read_exact(&mut key))
-        .map_err(|e| failed(source.as_ref(), e))?;
+    let key = read_random(source, bytes).map_err(|error| tool_error(format!("{source}: {error}")))?;
     say!("Writing corosync key to {}.", path.display());
-    write(&path, &key).map_err(|e| failed(&path, e))?;
+    write_key(&path, &key).map_err(|error| tool_error(format!("{}: {error}", path.display())))?;
     Ok(Exit::Ok)
 }
 
+fn parse_size(text: &str) -> Result<usize, Problem> {
+    text.parse::<usize>().ok().filter(|bytes| ALLOWED_BYTES.contains(bytes)).ok_or_else(|| {
+        let (min, max) = ALLOWED_BYTES.into_inner();
+        tool_error(format!("Unsupported key size (supported <{min},{max}>)"))
+    })
+}
+
+fn read_random(source: &str, bytes: usize) -> io::Result<Vec<u8>> {
+    let mut key = vec![0; bytes];
+    File::open(source)?.read_exact(&mut key)?;
+    Ok(key)
+}
+
 /// Writes the key atomically, readable only by its owner.
-fn write(path: &Path, key: &[u8]) -> std::io::Result<()> {
+fn write_key(path: &Path, key: &[u8]) -> io::Result<()> {
     // A missing directory is probably a typo, so it is not created.
     if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {
         std::fs::metadata(directory)?;
@@ -66,19 +67,29 @@ mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt;
 
+    fn generate(path: &Path, options: &str) -> Outcome {
+        let line = format!("-k {} {options}", path.display());
+        run(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
+    }
+
     #[test]
-    fn a_key_is_written_for_root_only() {
+    fn an_invalid_size_writes_no_key() {
         let temp = tempfile::tempdir().unwrap();
         let path = temp.path().join("authkey");
-        let run = |more: &str| {
-            let words = format!("-k {} {more}", path.display());
-            run(&words.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
-        };
-        assert!(run("-s 64").is_err() && run("-s many").is_err() && !path.exists());
-        for (more, length) in [("-l", 256), ("-s 1024", 1024)] {
-            run(more).unwrap();
-            let meta = std::fs::metadata(&path).unwrap();
-            assert_eq!((meta.len(), meta.permissions().mode() & 0o777), (length, 0o400));
+        assert!(generate(&path, "-s 64").is_err());
+        assert!(generate(&path, "-s many").is_err());
+        assert!(!path.exists());
+    }
+
+    #[test]
+    fn a_key_has_the_requested_size_and_only_its_owner_can_read_it() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("authkey");
+        for (options, length) in [("-l", 256), ("-s 1024", 1024)] {
+            generate(&path, options).unwrap();
+            let metadata = std::fs::metadata(&path).unwrap();
+            assert_eq!(metadata.len(), length);
+            assert_eq!(metadata.permissions().mode() & 0o777, 0o400);
         }
     }
 }

@@ -1,11 +1,12 @@
 //! `corosync-quorumtool`: prints the votes and the members, or sets the expected votes.
 
+use super::tool_error;
 use crate::compat::args::{Arg, Args, Opt};
 use crate::compat::exit::{Exit, Outcome, Problem};
+use crate::compat::now;
 use crate::compat::store::{Store, unexpected};
-use rhapsody_api::core::{Request, Response};
+use rhapsody_api::core::{Quorum, Request, Response};
 use rhapsody_status::{membership_device_text, membership_text, quorumtool_device_text, quorumtool_text};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 const OPTIONS: &[Opt] = &[
     ('s', "status", Arg::No),
@@ -26,30 +27,44 @@ pub fn run(words: &[String]) -> Outcome {
         return Ok(Exit::Ok);
     }
     if let Some(votes) = args.value("expected") {
-        let votes = votes.parse().ok().filter(|votes| *votes > 0);
-        let votes = votes.ok_or_else(|| Problem::new(Exit::Error, "-e needs a number of votes"))?;
-        Store::open("corosync-quorumtool")?.request(Request::ExpectedVotes { votes })?;
-        return Ok(Exit::Ok);
+        return set_expected_votes(votes);
     }
     if args.has("votes") {
-        let text = "the votes of a node are what corosync.conf says (quorum_votes in its nodelist); change them there, \
-                    then 'corosync-cfgtool -R' has all nodes take the file";
-        return Err(Problem::new(Exit::Error, text));
+        return Err(tool_error(
+            "a node's votes are set by quorum_votes in the nodelist of corosync.conf; change them there, \
+             then run 'corosync-cfgtool -R' to reload the file on all nodes",
+        ));
     }
-    let quorum = match Store::open("corosync-quorumtool")?.request(Request::Quorum) {
-        Ok(Response::Quorum(quorum)) => quorum,
-        Ok(other) => return Err(unexpected(&other)),
-        Err(problem) => return Err(Problem::new(Exit::Error, problem.text)),
-    };
-    let with_device = args.has("parseable");
-    if args.has("list") {
-        let text = if with_device { membership_device_text } else { membership_text };
-        say_part!("\n{}", text(&quorum));
-    } else {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| d.as_secs() as i64);
-        let text = if with_device { quorumtool_device_text } else { quorumtool_text };
-        say_part!("{}", text(&quorum, now));
-    }
+    let quorum = read_quorum()?;
+    say_part!("{}", status_text(&quorum, &args));
     // As in the original tool, the exit code shows whether there is quorum.
     Ok(if quorum.quorate { Exit::Ok } else { Exit::Unquorate })
+}
+
+fn set_expected_votes(text: &str) -> Outcome {
+    let votes = text.parse().ok().filter(|votes| *votes > 0);
+    let votes = votes.ok_or_else(|| tool_error("-e needs a number of votes"))?;
+    Store::open("corosync-quorumtool")?.request(Request::ExpectedVotes { votes })?;
+    Ok(Exit::Ok)
+}
+
+fn read_quorum() -> Result<Quorum, Problem> {
+    match Store::open("corosync-quorumtool")?.request(Request::Quorum) {
+        Ok(Response::Quorum(quorum)) => Ok(quorum),
+        Ok(other) => Err(unexpected(&other)),
+        Err(problem) => Err(tool_error(problem.text)),
+    }
+}
+
+/// Formats the whole status, or with `-l` only the members. `-p` selects the layout for a quorum device.
+fn status_text(quorum: &Quorum, args: &Args) -> String {
+    let with_device = args.has("parseable");
+    if args.has("list") {
+        let members = if with_device { membership_device_text(quorum) } else { membership_text(quorum) };
+        format!("\n{members}")
+    } else if with_device {
+        quorumtool_device_text(quorum, now())
+    } else {
+        quorumtool_text(quorum, now())
+    }
 }

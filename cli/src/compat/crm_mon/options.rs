@@ -1,22 +1,22 @@
 //! Parses crm_mon's options.
 
-use crate::compat::args::{Arg, Args, Opt};
+use crate::compat::args::{Arg, Args, NO_LETTER, Opt};
 use crate::compat::exit::{Exit, Problem};
 use rhapsody_cib::duration;
 use rhapsody_status::{Page, Section, Sections, Show};
 use std::time::Duration;
 
 const OPTIONS: &[Opt] = &[
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
-    ('\0', "html-title", Arg::Yes),
-    ('\0', "html-stylesheet", Arg::Yes),
-    ('\0', "html-cgi", Arg::No),
-    ('\0', "text-fancy", Arg::No),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
+    (NO_LETTER, "html-title", Arg::Yes),
+    (NO_LETTER, "html-stylesheet", Arg::Yes),
+    (NO_LETTER, "html-cgi", Arg::No),
+    (NO_LETTER, "text-fancy", Arg::No),
     ('I', "include", Arg::Yes),
     ('U', "exclude", Arg::Yes),
-    ('\0', "node", Arg::Yes),
-    ('\0', "resource", Arg::Yes),
+    (NO_LETTER, "node", Arg::Yes),
+    (NO_LETTER, "resource", Arg::Yes),
     ('n', "group-by-node", Arg::No),
     ('r', "inactive", Arg::No),
     ('f', "failcounts", Arg::No),
@@ -28,7 +28,7 @@ const OPTIONS: &[Opt] = &[
     ('A', "show-node-attributes", Arg::No),
     ('D', "hide-headers", Arg::No),
     ('R', "show-detail", Arg::No),
-    ('\0', "show-description", Arg::No),
+    (NO_LETTER, "show-description", Arg::No),
     ('b', "brief", Arg::No),
     ('j', "pending", Arg::No),
     ('s', "simple-status", Arg::No),

@@ -2,7 +2,7 @@
 
 mod devices;
 
-use super::args::{Arg, Args, Opt};
+use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::now;
 use super::store::Store;
@@ -17,8 +17,8 @@ use rhapsody_status::{FenceWords, fence_event_xml, fencings_found, newest_fencin
 use std::time::Duration;
 
 const OPTIONS: &[Opt] = &[
-    ('\0', "output-as", Arg::Yes),
-    ('\0', "output-to", Arg::Yes),
+    (NO_LETTER, "output-as", Arg::Yes),
+    (NO_LETTER, "output-to", Arg::Yes),
     ('l', "list", Arg::Yes),
     ('L', "list-registered", Arg::No),
     ('I', "list-installed", Arg::No),
@@ -38,7 +38,7 @@ const OPTIONS: &[Opt] = &[
     ('T', "tag", Arg::Yes),
     ('t', "timeout", Arg::Yes),
     ('y', "delay", Arg::Yes),
-    ('\0', "tolerance", Arg::Yes),
+    (NO_LETTER, "tolerance", Arg::Yes),
     ('c', "cleanup", Arg::No),
     ('b', "broadcast", Arg::No),
     ('V', "verbose", Arg::No),

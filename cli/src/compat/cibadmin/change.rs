@@ -1,0 +1,85 @@
+//! The commands of `cibadmin` that change the CIB. Those that take an element as input are in [`super::edit`].
+
+use super::{HELP, call_failed, edit, input_document, input_text};
+use crate::compat::args::Args;
+use crate::compat::crm_diff;
+use crate::compat::exit::{Exit, Problem};
+use crate::compat::store::Store;
+use rhapsody_cib::{Cib, xpath};
+
+pub fn run(store: &mut Store, args: &Args) -> Result<(), Problem> {
+    if args.has("bump") {
+        change_infallibly(store, bump_epoch)
+    } else if args.has("patch") {
+        let patch = input_text(args)?;
+        store.change(|cib| apply_patch(cib, &patch))
+    } else if args.has("erase") {
+        change_infallibly(store, erase)
+    } else if args.has("upgrade") {
+        change_infallibly(store, upgrade)
+    } else if args.has_any(&["delete", "delete-all"])
+        && let Some(path) = args.value("xpath")
+    {
+        store.change(|cib| delete_by_xpath(cib, path, args))
+    } else if args.has_any(&["create", "modify", "replace", "delete"]) {
+        let input = input_document(args)?;
+        store.change(|cib| edit::apply(cib, &input, args))
+    } else {
+        Err(Problem::usage(HELP))
+    }
+}
+
+/// [`Store::change`] for an edit that has no errors of its own.
+fn change_infallibly(store: &mut Store, change: fn(&mut Cib)) -> Result<(), Problem> {
+    store.change(|cib| {
+        change(cib);
+        Ok(())
+    })
+}
+
+fn bump_epoch(cib: &mut Cib) {
+    let mut version = cib.version();
+    version.epoch += 1;
+    cib.set_version(version);
+}
+
+fn apply_patch(cib: &mut Cib, patch: &str) -> Result<(), Problem> {
+    crm_diff::apply_to(cib, patch)
+        .map_err(|error| call_failed(Exit::Error, &format!("Application of update diff failed: {error}")))
+}
+
+/// Empties the configuration and the status. The attributes of `<cib>`, such as the version, remain.
+fn erase(cib: &mut Cib) {
+    let empty = Cib::empty();
+    for section in [Cib::configuration, Cib::status] {
+        let (Some(old), Some(new)) = (section(cib), section(&empty)) else { continue };
+        let root = cib.root();
+        let position = cib.position(old);
+        cib.remove(old);
+        cib.copy_from(root, position, &empty, new);
+    }
+}
+
+fn upgrade(cib: &mut Cib) {
+    *cib = cib.upgraded().into_owned();
+    // pcs upgrades a CIB in order to use newer syntax, and checks that the schema has changed.
+    if cib.schema_number().is_some_and(|number| Some(number) < Cib::empty().schema_number()) {
+        let root = cib.root();
+        cib.set_attr(root, "validate-with", rhapsody_cib::VALIDATE_WITH);
+    }
+}
+
+/// Deletes the first match, or with `--delete-all` every match. The root element is never deleted.
+fn delete_by_xpath(cib: &mut Cib, path: &str, args: &Args) -> Result<(), Problem> {
+    let mut elements = xpath::select(cib, path)
+        .map_err(|error| Problem::usage(format!("'{path}' is not understood: {error}")))?;
+    elements.retain(|element| *element != cib.root());
+    if !args.has("delete-all") {
+        elements.truncate(1);
+    }
+    // Remove descendants before their ancestors, so that each element still exists when it is removed.
+    for element in elements.into_iter().rev() {
+        cib.remove(element);
+    }
+    Ok(())
+}
