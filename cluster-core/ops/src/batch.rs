@@ -112,7 +112,7 @@ fn run_in_place(
     work.unrequested_validations = *validations;
     let result = execute(name, params, &mut work);
     *validations = work.unrequested_validations;
-    let may_have_changed = result.is_ok() && table::find(name).is_some_and(table::Row::changes);
+    let may_have_changed = result.is_ok() && table::find(name).is_some_and(table::Row::is_edit);
     let changed = may_have_changed && work.advance_version(work.cib.revision() != revision);
     std::mem::swap(cib, &mut work.cib);
     outcome(name, work, result, changed)

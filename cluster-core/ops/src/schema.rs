@@ -2,20 +2,20 @@
 
 use crate::work::Work;
 use rhapsody_api::{Report, messages};
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, NEWEST_SCHEMA, VALIDATE_WITH};
 
-/// The newest schema that is written to a file. Live clusters stay at the newest one that Debian's tools read.
-const LATEST_FILE: &str = "pacemaker-4.0";
-const LATEST_LIVE: &str = "pacemaker-3.9";
+/// The most schema violations that one report lists.
+const PROBLEMS_SHOWN_MAX: usize = 10;
 
 /// The major and minor version in a schema name such as `pacemaker-3.9`.
-fn schema_version(schema: Option<&str>) -> Option<(u32, u32)> {
+pub(crate) fn schema_version(schema: Option<&str>) -> Option<(u32, u32)> {
     let (major, minor) = schema?.strip_prefix("pacemaker-")?.split_once('.')?;
     Some((major.parse().ok()?, minor.parse().ok()?))
 }
 
 impl Work<'_> {
-    /// Upgrades the CIB to the latest schema, and reports that, if its schema is older than `needed`.
+    /// Upgrades the CIB to the latest schema, and reports that, if its schema is older than `needed`, which is a major
+    /// and a minor version. A CIB whose schema has no version is left alone.
     pub fn require_schema(&mut self, needed: (u32, u32)) {
         if schema_version(self.cib.schema()).is_none_or(|current| current >= needed) {
             return;
@@ -27,17 +27,19 @@ impl Work<'_> {
     /// Refuses a change that makes the CIB invalid, even if it is forced. Errors that `before` already has are
     /// ignored.
     pub(crate) fn check_schema(&mut self, before: &Cib) {
-        const SHOWN_MAX: usize = 10;
         let problems = self.cib.errors_since(before);
         if !problems.is_empty() {
-            let problems: Vec<String> = problems.iter().take(SHOWN_MAX).map(ToString::to_string).collect();
+            let problems: Vec<String> =
+                problems.iter().take(PROBLEMS_SHOWN_MAX).map(ToString::to_string).collect();
             self.error(messages::cib_push_error_problems(&problems));
         }
     }
 
-    /// Upgrades the CIB to the latest schema. Returns false if it already has that.
+    /// Upgrades the CIB to the latest schema, and starts a new `admin_epoch`. Returns false if the CIB already has that
+    /// schema or a newer one.
     pub fn upgrade(&mut self) -> bool {
-        let latest = if self.env.live { LATEST_LIVE } else { LATEST_FILE };
+        // A live cluster stays at the newest schema that Debian's tools read.
+        let latest = if self.env.live { VALIDATE_WITH } else { NEWEST_SCHEMA };
         if schema_version(self.cib.schema()) >= schema_version(Some(latest)) {
             return false;
         }

@@ -15,7 +15,7 @@ const ORDER: &[&str] = &[
     "tags",
     "alerts",
 ];
-/// The mandatory sections. Other tools always write them in this order.
+/// The sections that every CIB must have. Other tools always write them in this order.
 const MANDATORY: &[&str] = &["crm_config", "nodes", "resources", "constraints"];
 
 /// Returns a section if it exists.
@@ -23,22 +23,24 @@ pub fn get(doc: &Document, name: &str) -> Option<Element> {
     doc.child(doc.child(doc.root(), "configuration")?, name)
 }
 
-/// Returns a section, and creates it if it is missing.
+/// Returns a section, and creates it if it is missing. A mandatory section is inserted at its place in the schema's
+/// order, and an optional one is appended.
 pub fn make(doc: &mut Document, name: &str) -> Element {
     let root = doc.root();
-    let configuration = match doc.child(root, "configuration") {
-        Some(found) => found,
-        None => doc.insert(root, 0, "configuration"),
-    };
+    let configuration =
+        doc.child(root, "configuration").unwrap_or_else(|| doc.insert(root, 0, "configuration"));
     if let Some(section) = doc.child(configuration, name) {
         return section;
     }
     if !MANDATORY.contains(&name) {
         return doc.append(configuration, name);
     }
-    let rank = |name: &str| ORDER.iter().position(|known| *known == name).unwrap_or(ORDER.len());
-    let children: Vec<Element> = doc.children(configuration).collect();
     let position =
-        children.iter().position(|child| rank(doc.name(*child)) > rank(name)).unwrap_or(children.len());
+        doc.children(configuration).take_while(|child| rank(doc.name(*child)) <= rank(name)).count();
     doc.insert(configuration, position, name)
+}
+
+/// The index of a section in [`ORDER`]. Unknown sections come last.
+fn rank(name: &str) -> usize {
+    ORDER.iter().position(|section| *section == name).unwrap_or(ORDER.len())
 }

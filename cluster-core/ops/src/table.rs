@@ -1,14 +1,22 @@
 //! The table of operations: the declaration and the function of each, and the resources that a wait checks.
+//!
+//! A row has these parts. The last exists only under `changes!`, and is built from the functions of
+//! [`mod@crate::awaited`].
+//!
+//! ```text
+//! CONSTANT "name in the API" Permission
+//!     function: Request => Response
+//!     { declaration }, awaited resources;
+//! ```
 
 use crate::awaited::{Awaited, Wish, any, banned, clone_of, each, moved, nothing, started};
 use crate::call::{Permission, Signature};
 use crate::declaration::{Declaration, Effect};
 use crate::work::{Nothing, Stop, Work};
 use crate::{
-    acl, agents, alert, booth, cib_elements, cluster, configuration, constraint, defaults, dto, node,
+    acl, agents, alert, booth, cib_elements, cluster, configuration, constraint, defaults, dto, json, node,
     objects, property, resource, stonith, tag,
 };
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -23,7 +31,8 @@ pub(crate) struct Row {
 }
 
 impl Row {
-    pub fn changes(&self) -> bool {
+    /// Whether the operation may change the CIB.
+    pub fn is_edit(&self) -> bool {
         self.declaration.effect != Effect::Read
     }
 }
@@ -35,19 +44,19 @@ where
     T: Serialize,
     F: FnOnce(&mut Work<'_>, R) -> Result<T, Stop>,
 {
-    let params = if params.is_null() { Value::Object(serde_json::Map::new()) } else { params };
-    let request = match serde_json::from_value(params) {
-        Ok(request) => request,
-        Err(error) => return work.stop(messages::api_invalid_parameters(&error.to_string())),
-    };
-    let result = run(work, request)?;
-    serde_json::to_value(result).or_else(|error| work.stop(messages::api_invalid_result(&error.to_string())))
+    let request: R = json::parse_request(params, &mut work.reports)?;
+    let response = run(work, request)?;
+    json::serialize_response(response, &mut work.reports)
 }
 
-/// The rows of [`crate::commands!`], with the operation's function before the colon.
+/// Declares the operations that only read. A row is that of [`crate::commands!`], with the operation's function
+/// before the colon.
 macro_rules! reads {
-    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $response:ty { $($declared:tt)* };)*) => {
-        crate::commands!(READ_SCHEMAS, mod declared_reads; $($id $name $permission: $request => $response { $($declared)* };)*);
+    ($($id:ident $name:literal $permission:ident
+        $run:path: $request:ty => $response:ty
+        { $($declared:tt)* };)*) => {
+        crate::commands!(READ_SCHEMAS, mod declared_reads;
+            $($id $name $permission: $request => $response { $($declared)* };)*);
         static READS: &[Row] = &[$(Row {
             declaration: declared_reads::$id,
             run: |work, params| run_with_json::<$request, $response, _>(work, params, $run),
@@ -58,8 +67,11 @@ macro_rules! reads {
 
 /// As `reads!`, and each row ends with a function that returns the resources that a wait checks.
 macro_rules! changes {
-    ($($id:ident $name:literal $permission:ident $run:path: $request:ty => $response:ty { $($declared:tt)* }, $awaits:expr;)*) => {
-        crate::commands!(CHANGE_SCHEMAS, mod declared_changes; $($id $name $permission: $request => $response { $($declared)* };)*);
+    ($($id:ident $name:literal $permission:ident
+        $run:path: $request:ty => $response:ty
+        { $($declared:tt)* }, $awaits:expr;)*) => {
+        crate::commands!(CHANGE_SCHEMAS, mod declared_changes;
+            $($id $name $permission: $request => $response { $($declared)* };)*);
         static CHANGES: &[Row] = &[$(Row {
             declaration: declared_changes::$id,
             run: |work, params| run_with_json::<$request, $response, _>(work, params, $run),
@@ -72,132 +84,402 @@ macro_rules! changes {
 }
 
 reads! {
-    ACL_CONFIG "rhapsody.acl.config" Read acl::config: Nothing => acl::Acls { effect: Read };
-    ALERT_GET_CONFIG_DTO "alert.get_config_dto" Read alert::config: alert::ConfigRequest => alert::Alerts { effect: Read };
-    CIB_ELEMENT_DESCRIPTION_GET "cib.element_description_get" Read cib_elements::description: cib_elements::GetDescriptionRequest => String { effect: Read };
-    CIB_OPTIONS_OPERATION_DEFAULTS_CONFIG "cib_options.operation_defaults_config" Read defaults::operation_config: defaults::ConfigRequest => defaults::Defaults { effect: Read };
-    CIB_OPTIONS_RESOURCE_DEFAULTS_CONFIG "cib_options.resource_defaults_config" Read defaults::resource_config: defaults::ConfigRequest => defaults::Defaults { effect: Read };
-    CLUSTER_PROPERTY_GET_PROPERTIES "cluster_property.get_properties" Read property::config::run: property::config::Request => property::config::Properties { effect: Read };
-    CLUSTER_PROPERTY_GET_PROPERTIES_METADATA "cluster_property.get_properties_metadata" Read property::config::metadata: Nothing => property::config::Metadata { effect: Read };
-    CONFIGURATION_GET "rhapsody.configuration.get" Read configuration::get: Nothing => configuration::Configuration { effect: Read, exports };
-    CONSTRAINT_GET_CONFIG "constraint.get_config" Read constraint::config::run: constraint::config::Request => dto::constraints::Constraints { effect: Read };
-    FENCING_TOPOLOGY_GET_CONFIG_DTO "fencing_topology.get_config_dto" Read stonith::level::config: Nothing => dto::levels::Levels { effect: Read };
-    FENCING_TOPOLOGY_VERIFY "fencing_topology.verify" Read stonith::level::verify: Nothing => () { effect: Read };
-    NODE_CONFIG "rhapsody.node.config" Read node::attribute::config: Nothing => node::attribute::Nodes { effect: Read };
-    RESOURCE_AGENT_DESCRIBE_AGENT "resource_agent.describe_agent" Read agents::describe: agents::DescribeRequest => rhapsody_agents_catalog::Metadata { effect: Read, runs_agents, describes_agents };
-    RESOURCE_AGENT_GET_AGENTS_LIST "resource_agent.get_agents_list" Read agents::names: Nothing => dto::agents::AgentList { effect: Read, runs_agents };
-    RESOURCE_AGENT_GET_AGENT_METADATA "resource_agent.get_agent_metadata" Read agents::get_metadata: agents::MetadataRequest => dto::agents::AgentMetadata { effect: Read, runs_agents };
-    RESOURCE_AGENT_LIST_AGENTS "resource_agent.list_agents" Read agents::list: agents::ListRequest => Vec<agents::Listed> { effect: Read, runs_agents, describes_agents };
-    RESOURCE_AGENT_LIST_AGENTS_FOR_STANDARD_AND_PROVIDER "resource_agent.list_agents_for_standard_and_provider" Read agents::agents: agents::AgentsRequest => Vec<String> { effect: Read, runs_agents };
-    RESOURCE_AGENT_LIST_OCF_PROVIDERS "resource_agent.list_ocf_providers" Read agents::providers: Nothing => Vec<String> { effect: Read, runs_agents };
-    RESOURCE_AGENT_LIST_STANDARDS "resource_agent.list_standards" Read agents::standards: Nothing => Vec<String> { effect: Read, runs_agents };
-    RESOURCE_GET_CONFIGURED_RESOURCES "resource.get_configured_resources" Read resource::config::run: resource::config::Request => dto::resources::Resources { effect: Read };
-    RESOURCE_RELATIONS "rhapsody.resource.relations" Read resource::relations::run: resource::relations::Request => resource::relations::Node { effect: Read };
-    STONITH_AGENT_DESCRIBE_AGENT "stonith_agent.describe_agent" Read agents::stonith_describe: agents::DescribeRequest => rhapsody_agents_catalog::Metadata { effect: Read, runs_agents, describes_agents };
-    STONITH_AGENT_LIST_AGENTS "stonith_agent.list_agents" Read agents::stonith_list: agents::ListRequest => Vec<agents::Listed> { effect: Read, runs_agents, describes_agents };
-    TAG_GET_CONFIG_DTO "tag.get_config_dto" Read tag::config: tag::ConfigRequest => tag::Tags { effect: Read };
+    ACL_CONFIG "rhapsody.acl.config" Read
+        acl::config: Nothing => acl::Acls
+        { effect: Read };
+
+    ALERT_GET_CONFIG_DTO "alert.get_config_dto" Read
+        alert::config: alert::ConfigRequest => alert::Alerts
+        { effect: Read };
+
+    CIB_ELEMENT_DESCRIPTION_GET "cib.element_description_get" Read
+        cib_elements::description: cib_elements::GetDescriptionRequest => String
+        { effect: Read };
+    CIB_OPTIONS_OPERATION_DEFAULTS_CONFIG "cib_options.operation_defaults_config" Read
+        defaults::operation_config: defaults::ConfigRequest => defaults::Defaults
+        { effect: Read };
+    CIB_OPTIONS_RESOURCE_DEFAULTS_CONFIG "cib_options.resource_defaults_config" Read
+        defaults::resource_config: defaults::ConfigRequest => defaults::Defaults
+        { effect: Read };
+
+    CLUSTER_PROPERTY_GET_PROPERTIES "cluster_property.get_properties" Read
+        property::config::run: property::config::Request => property::config::Properties
+        { effect: Read };
+    CLUSTER_PROPERTY_GET_PROPERTIES_METADATA "cluster_property.get_properties_metadata" Read
+        property::config::metadata: Nothing => property::config::Metadata
+        { effect: Read };
+
+    CONFIGURATION_GET "rhapsody.configuration.get" Read
+        configuration::get: Nothing => configuration::Configuration
+        { effect: Read, exports };
+
+    CONSTRAINT_GET_CONFIG "constraint.get_config" Read
+        constraint::config::run: constraint::config::Request => dto::constraints::Constraints
+        { effect: Read };
+
+    FENCING_TOPOLOGY_GET_CONFIG_DTO "fencing_topology.get_config_dto" Read
+        stonith::level::config: Nothing => dto::levels::Levels
+        { effect: Read };
+    FENCING_TOPOLOGY_VERIFY "fencing_topology.verify" Read
+        stonith::level::verify: Nothing => ()
+        { effect: Read };
+
+    NODE_CONFIG "rhapsody.node.config" Read
+        node::attribute::config: Nothing => node::attribute::Nodes
+        { effect: Read };
+
+    RESOURCE_AGENT_DESCRIBE_AGENT "resource_agent.describe_agent" Read
+        agents::describe: agents::DescribeRequest => rhapsody_agents_catalog::Metadata
+        { effect: Read, runs_agents, describes_agents };
+    RESOURCE_AGENT_GET_AGENTS_LIST "resource_agent.get_agents_list" Read
+        agents::names: Nothing => dto::agents::AgentList
+        { effect: Read, runs_agents };
+    RESOURCE_AGENT_GET_AGENT_METADATA "resource_agent.get_agent_metadata" Read
+        agents::get_metadata: agents::MetadataRequest => dto::agents::AgentMetadata
+        { effect: Read, runs_agents };
+    RESOURCE_AGENT_LIST_AGENTS "resource_agent.list_agents" Read
+        agents::list: agents::ListRequest => Vec<agents::Listed>
+        { effect: Read, runs_agents, describes_agents };
+    RESOURCE_AGENT_LIST_AGENTS_FOR_STANDARD_AND_PROVIDER
+        "resource_agent.list_agents_for_standard_and_provider" Read
+        agents::agents: agents::AgentsRequest => Vec<String>
+        { effect: Read, runs_agents };
+    RESOURCE_AGENT_LIST_OCF_PROVIDERS "resource_agent.list_ocf_providers" Read
+        agents::providers: Nothing => Vec<String>
+        { effect: Read, runs_agents };
+    RESOURCE_AGENT_LIST_STANDARDS "resource_agent.list_standards" Read
+        agents::standards: Nothing => Vec<String>
+        { effect: Read, runs_agents };
+    RESOURCE_GET_CONFIGURED_RESOURCES "resource.get_configured_resources" Read
+        resource::config::run: resource::config::Request => dto::resources::Resources
+        { effect: Read };
+    RESOURCE_RELATIONS "rhapsody.resource.relations" Read
+        resource::relations::run: resource::relations::Request => resource::relations::Node
+        { effect: Read };
+
+    STONITH_AGENT_DESCRIBE_AGENT "stonith_agent.describe_agent" Read
+        agents::stonith_describe: agents::DescribeRequest => rhapsody_agents_catalog::Metadata
+        { effect: Read, runs_agents, describes_agents };
+    STONITH_AGENT_LIST_AGENTS "stonith_agent.list_agents" Read
+        agents::stonith_list: agents::ListRequest => Vec<agents::Listed>
+        { effect: Read, runs_agents, describes_agents };
+
+    TAG_GET_CONFIG_DTO "tag.get_config_dto" Read
+        tag::config: tag::ConfigRequest => tag::Tags
+        { effect: Read };
 }
 
 changes! {
-    ACL_ADD_PERMISSION "acl.add_permission" Grant acl::add_permission: acl::PermissionRequest => () { effect: Cib }, nothing;
-    ACL_ASSIGN_ROLE "rhapsody.acl.assign_role" Grant acl::assign_any: acl::AssignAny => () { effect: Cib }, nothing;
-    ACL_ASSIGN_ROLE_TO_GROUP "acl.assign_role_to_group" Grant acl::assign_group: acl::AssignGroup => () { effect: Cib }, nothing;
-    ACL_ASSIGN_ROLE_TO_TARGET "acl.assign_role_to_target" Grant acl::assign_target: acl::AssignTarget => () { effect: Cib }, nothing;
-    ACL_CREATE_GROUP "acl.create_group" Grant acl::create_group: acl::GroupRequest => () { effect: Cib }, nothing;
-    ACL_CREATE_ROLE "acl.create_role" Grant acl::create_role: acl::RoleRequest => () { effect: Cib }, nothing;
-    ACL_CREATE_TARGET "acl.create_target" Grant acl::create_target: acl::TargetRequest => () { effect: Cib }, nothing;
-    ACL_REMOVE_GROUP "acl.remove_group" Grant acl::remove_group: acl::RemoveGroup => () { effect: Cib }, nothing;
-    ACL_REMOVE_PERMISSION "acl.remove_permission" Grant acl::remove_permission: acl::RemovePermissionRequest => () { effect: Cib }, nothing;
-    ACL_REMOVE_ROLE "acl.remove_role" Grant acl::remove_role: acl::RemoveRoleRequest => () { effect: Cib }, nothing;
-    ACL_REMOVE_TARGET "acl.remove_target" Grant acl::remove_target: acl::RemoveTarget => () { effect: Cib }, nothing;
-    ACL_UNASSIGN_ROLE "rhapsody.acl.unassign_role" Grant acl::unassign_any: acl::AssignAny => () { effect: Cib }, nothing;
-    ACL_UNASSIGN_ROLE_FROM_GROUP "acl.unassign_role_from_group" Grant acl::unassign_group: acl::AssignGroup => () { effect: Cib }, nothing;
-    ACL_UNASSIGN_ROLE_FROM_TARGET "acl.unassign_role_from_target" Grant acl::unassign_target: acl::AssignTarget => () { effect: Cib }, nothing;
-    ALERT_ADD_RECIPIENT "alert.add_recipient" Write alert::add_recipient: alert::RecipientRequest => () { effect: Cib }, nothing;
-    ALERT_CREATE_ALERT "alert.create_alert" Write alert::create: alert::Request => () { effect: Cib }, nothing;
-    ALERT_REMOVE_ALERT "alert.remove_alert" Write alert::remove: alert::RemoveRequest => () { effect: Cib }, nothing;
-    ALERT_REMOVE_RECIPIENT "alert.remove_recipient" Write alert::remove_recipient: alert::RemoveRecipientRequest => () { effect: Cib }, nothing;
-    ALERT_UPDATE_ALERT "alert.update_alert" Write alert::update: alert::Request => () { effect: Cib }, nothing;
-    ALERT_UPDATE_RECIPIENT "alert.update_recipient" Write alert::update_recipient: alert::RecipientRequest => () { effect: Cib }, nothing;
-    BOOTH_CREATE "rhapsody.booth.create" Write booth::cib::create: booth::cib::Create => () { effect: Cib }, nothing;
-    BOOTH_REMOVE "rhapsody.booth.remove" Write booth::cib::remove: booth::cib::Remove => () { effect: Cib }, nothing;
-    CIB_ELEMENT_DESCRIPTION_SET "cib.element_description_set" Write cib_elements::describe: cib_elements::DescriptionRequest => () { effect: Cib }, nothing;
-    CIB_REMOVE_ELEMENTS "cib.remove_elements" Write cib_elements::remove: cib_elements::Request => () { effect: Cib, waits: Idle }, nothing;
-    CLUSTER_CIB_PUSH "rhapsody.cluster.cib_push" Full cluster::cib_push::run: cluster::cib_push::Request => bool { effect: Cib, replaces_cib }, nothing;
-    CLUSTER_CIB_UPGRADE "rhapsody.cluster.cib_upgrade" Full cluster::cib_upgrade::run: cluster::cib_upgrade::Request => () { effect: Cib }, nothing;
-    CLUSTER_NODE_ADD_GUEST "rhapsody.cluster.node_add_guest" Full cluster::node_guest::add: cluster::node_guest::Add => () { effect: Cib }, nothing;
-    CLUSTER_NODE_ADD_REMOTE "rhapsody.cluster.node_add_remote" Full cluster::node_remote::add: cluster::node_remote::Add => () { effect: Cib }, nothing;
-    CLUSTER_NODE_FORGET "rhapsody.cluster.node_forget" Write cluster::node_forget::run: cluster::node_forget::Request => () { effect: Cib }, nothing;
-    CLUSTER_NODE_REMOVE_GUEST "rhapsody.cluster.node_remove_guest" Full cluster::node_guest::remove: cluster::node_guest::Remove => () { effect: Cib }, nothing;
-    CLUSTER_NODE_REMOVE_REMOTE "rhapsody.cluster.node_remove_remote" Full cluster::node_remote::remove: cluster::node_remote::Remove => () { effect: Cib }, nothing;
-    CLUSTER_PROPERTY_SET_PROPERTIES "cluster_property.set_properties" Write property::set::run: property::set::Request => () { effect: Cib }, nothing;
-    CLUSTER_RENAME_NODE_CIB "cluster.rename_node_cib" Write cluster::rename_cib::run: cluster::rename_cib::Request => () { effect: Cib }, nothing;
-    CONSTRAINT_COLOCATION_ADD "rhapsody.constraint.colocation_add" Write constraint::colocation::run: constraint::colocation::Request => () { effect: Cib }, nothing;
-    CONSTRAINT_COLOCATION_CREATE_WITH_SET "constraint.colocation.create_with_set" Write constraint::set::colocation: constraint::set::Request => () { effect: Cib }, nothing;
-    CONSTRAINT_COLOCATION_REMOVE "rhapsody.constraint.colocation_remove" Write constraint::colocation::remove: constraint::colocation::RemoveRequest => () { effect: Cib }, nothing;
-    CONSTRAINT_LOCATION_ADD "rhapsody.constraint.location_add" Write constraint::location::run: constraint::location::Request => () { effect: Cib }, nothing;
-    CONSTRAINT_LOCATION_CREATE_WITH_RULE "constraint.location.create_with_rule" Write constraint::rule::create: constraint::rule::Request => () { effect: Cib }, nothing;
-    CONSTRAINT_ORDER_ADD "rhapsody.constraint.order_add" Write constraint::order::run: constraint::order::Request => () { effect: Cib }, nothing;
-    CONSTRAINT_ORDER_CREATE_WITH_SET "constraint.order.create_with_set" Write constraint::set::order: constraint::set::Request => () { effect: Cib }, nothing;
-    CONSTRAINT_ORDER_REMOVE "rhapsody.constraint.order_remove" Write constraint::remove::order: constraint::remove::OrderRequest => () { effect: Cib }, nothing;
-    CONSTRAINT_REMOVE "rhapsody.constraint.remove" Write constraint::remove::by_id: constraint::remove::Request => () { effect: Cib }, nothing;
-    CONSTRAINT_TICKET_CREATE "constraint.ticket.create" Write constraint::ticket::create: constraint::ticket::Request => () { effect: Cib }, nothing;
-    CONSTRAINT_TICKET_CREATE_WITH_SET "constraint.ticket.create_with_set" Write constraint::set::ticket: constraint::set::Request => () { effect: Cib }, nothing;
-    CONSTRAINT_TICKET_REMOVE "constraint.ticket.remove" Write constraint::ticket::remove_ticket: constraint::ticket::RemoveRequest => bool { effect: Cib }, nothing;
-    DEFAULTS_OPERATION_CREATE "rhapsody.defaults.operation_create" Write defaults::operation_create: defaults::CreateRequest => () { effect: Cib }, nothing;
-    DEFAULTS_OPERATION_REMOVE "rhapsody.defaults.operation_remove" Write defaults::operation_remove: defaults::RemoveRequest => () { effect: Cib }, nothing;
-    DEFAULTS_OPERATION_UPDATE "rhapsody.defaults.operation_update" Write defaults::operation_update: defaults::UpdateRequest => () { effect: Cib }, nothing;
-    DEFAULTS_RESOURCE_CREATE "rhapsody.defaults.resource_create" Write defaults::resource_create: defaults::CreateRequest => () { effect: Cib }, nothing;
-    DEFAULTS_RESOURCE_REMOVE "rhapsody.defaults.resource_remove" Write defaults::resource_remove: defaults::RemoveRequest => () { effect: Cib }, nothing;
-    DEFAULTS_RESOURCE_UPDATE "rhapsody.defaults.resource_update" Write defaults::resource_update: defaults::UpdateRequest => () { effect: Cib }, nothing;
-    FENCING_TOPOLOGY_ADD_LEVEL "fencing_topology.add_level" Write stonith::topology::add: stonith::topology::AddLevel => () { effect: Cib }, nothing;
-    FENCING_TOPOLOGY_REMOVE_LEVELS_BY_PARAMS "fencing_topology.remove_levels_by_params" Write stonith::topology::remove: stonith::topology::RemoveLevels => () { effect: Cib }, nothing;
-    FENCING_TOPOLOGY_REMOVE_ALL_LEVELS "fencing_topology.remove_all_levels" Write stonith::level::clear: Nothing => () { effect: Cib }, nothing;
-    ITEM_DELETE "rhapsody.item.delete" Write objects::items::delete: objects::items::ItemId => () { effect: Cib }, nothing;
-    ITEM_PATCH "rhapsody.item.patch" Write objects::items::patch: objects::items::ItemRequest => objects::Written { effect: Cib }, nothing;
-    ITEM_PUT "rhapsody.item.put" Write objects::items::put: objects::items::ItemRequest => objects::Written { effect: Cib, creates }, nothing;
-    NODE_ATTRIBUTE "rhapsody.node.attribute" Write node::attribute::set: node::attribute::Request => () { effect: Cib }, nothing;
-    NODE_MAINTENANCE_UNMAINTENANCE_ALL "node.maintenance_unmaintenance_all" Write node::standby::maintenance_all: node::standby::MaintenanceAll => () { effect: Cib }, nothing;
-    NODE_MAINTENANCE_UNMAINTENANCE_LIST "node.maintenance_unmaintenance_list" Write node::standby::maintenance_list: node::standby::MaintenanceList => () { effect: Cib }, nothing;
-    NODE_STANDBY_UNSTANDBY_ALL "node.standby_unstandby_all" Write node::standby::standby_all: node::standby::StandbyAll => () { effect: Cib }, nothing;
-    NODE_STANDBY_UNSTANDBY_LIST "node.standby_unstandby_list" Write node::standby::standby_list: node::standby::StandbyList => () { effect: Cib }, nothing;
-    NODE_UTILIZATION "rhapsody.node.utilization" Write node::attribute::utilization: node::attribute::Request => () { effect: Cib }, nothing;
-    OBJECT_PATCH "rhapsody.object.patch" Write objects::patch: objects::Request => objects::Written { effect: Cib }, objects::awaits;
-    OBJECT_PUT "rhapsody.object.put" Write objects::put: objects::Request => objects::Written { effect: Cib, creates }, objects::awaits;
-    RESOURCE_BAN "resource.ban" Write resource::moving::ban: resource::moving::Request => () { effect: Cib }, |r, _| banned(r);
-    RESOURCE_BUNDLE_CREATE "rhapsody.resource.bundle_create" Write resource::bundle_config::create: resource::bundle_config::Request => () { effect: Cib }, |r, _| any(&r.bundle_id);
-    RESOURCE_BUNDLE_RESET "rhapsody.resource.bundle_reset" Write resource::bundle_config::reset: resource::bundle_config::Request => () { effect: Cib }, |r, _| any(&r.bundle_id);
-    RESOURCE_BUNDLE_UPDATE "rhapsody.resource.bundle_update" Write resource::bundle_config::update: resource::bundle_config::Request => () { effect: Cib }, |r, _| any(&r.bundle_id);
-    RESOURCE_CLONE "rhapsody.resource.clone" Write resource::clone::run: resource::clone::Request => () { effect: Cib }, |r, cib| clone_of(&r.resource_id, cib);
-    RESOURCE_CHECK_ADD "rhapsody.resource.check_add" Write resource::check::add: resource::check::CheckRequest => () { effect: Cib }, |r, _| any(&r.resource_id);
-    RESOURCE_CHECK_STEER "rhapsody.resource.check_steer" Write resource::check::steer: resource::check::CheckRequest => () { effect: Cib }, |r, _| any(&r.resource_id);
-    RESOURCE_CREATE_SERVICE "rhapsody.resource.create_service" Write resource::check::create_service: resource::check::CheckRequest => () { effect: Cib }, |r, cib| started(&r.resource_id, cib);
-    RESOURCE_CREATE "resource.create" Write resource::create::run: resource::create::Request => () { effect: Cib }, |r, cib| started(&r.resource_id, cib);
-    RESOURCE_CREATE_AS_CLONE "resource.create_as_clone" Write resource::create_as_clone::run: resource::create_as_clone::Request => () { effect: Cib }, |r, cib| started(&r.primitive.resource_id, cib);
-    RESOURCE_CREATE_IN_BUNDLE "rhapsody.resource.create_in_bundle" Write resource::bundle::create_in: resource::bundle::CreateInRequest => () { effect: Cib }, |r, cib| started(&r.primitive.resource_id, cib);
-    RESOURCE_CREATE_IN_GROUP "resource.create_in_group" Write resource::group::create: resource::group::CreateRequest => () { effect: Cib }, |r, cib| started(&r.primitive.resource_id, cib);
-    RESOURCE_DISABLE "resource.disable" Write resource::switch::disable: resource::switch::Request => () { effect: Cib }, |r, cib| each(&r.resource_or_tag_ids, Wish::Stopped, cib);
-    RESOURCE_STOP "resource.stop" Write resource::switch::disable: resource::switch::Request => () { effect: Cib }, |r, cib| each(&r.resource_or_tag_ids, Wish::Stopped, cib);
-    RESOURCE_ENABLE "resource.enable" Write resource::switch::enable: resource::switch::Request => () { effect: Cib }, |r, cib| each(&r.resource_or_tag_ids, Wish::Running, cib);
-    RESOURCE_GROUP_ADD "resource.group_add" Write resource::group::add: resource::group::AddRequest => () { effect: Cib }, |r, _| any(&r.group_id);
-    RESOURCE_MANAGE "resource.manage" Write resource::switch::manage: resource::switch::ManageRequest => () { effect: Cib }, nothing;
-    RESOURCE_MOVE "resource.move" Write resource::moving::move_with_constraint: resource::moving::Request => () { effect: Cib }, |r, _| moved(r);
-    RESOURCE_OP_ADD "rhapsody.resource.op_add" Write resource::op::add: resource::op::AddRequest => () { effect: Cib }, nothing;
-    RESOURCE_OP_REMOVE "rhapsody.resource.op_remove" Write resource::op::remove: resource::op::RemoveRequest => () { effect: Cib }, nothing;
-    RESOURCE_UNCLONE "rhapsody.resource.unclone" Write resource::unclone::unclone: resource::unclone::Request => () { effect: Cib }, |r, _| any(&r.resource_id);
-    RESOURCE_UNGROUP "rhapsody.resource.ungroup" Write resource::unclone::ungroup: resource::unclone::UngroupRequest => () { effect: Cib }, nothing;
-    RESOURCE_UNMANAGE "resource.unmanage" Write resource::switch::unmanage: resource::switch::ManageRequest => () { effect: Cib }, nothing;
-    RESOURCE_UNMOVE_UNBAN "resource.unmove_unban" Write resource::moving::clear: resource::moving::ClearRequest => () { effect: Cib }, |r, _| any(&r.resource_id);
-    RESOURCE_UPDATE "rhapsody.resource.update" Write resource::update::run: resource::update::Request => () { effect: Cib }, |r, _| any(&r.resource_id);
-    RESOURCE_UPDATE_META "resource.update_meta" Write resource::update::meta: resource::update::MetaRequest => () { effect: Cib }, |r, _| any(&r.resource_id);
-    RESOURCE_UTILIZATION "rhapsody.resource.utilization" Write node::attribute::resource: node::attribute::Request => () { effect: Cib }, nothing;
-    STONITH_CREATE "stonith.create" Write stonith::create::run: stonith::create::Request => () { effect: Cib }, |r, cib| started(&r.stonith_id, cib);
-    STONITH_CREATE_IN_GROUP "stonith.create_in_group" Write stonith::create::in_group: stonith::create::InGroup => () { effect: Cib }, |r, cib| started(&r.device.stonith_id, cib);
-    STONITH_LEVEL_ADD "rhapsody.stonith.level_add" Write stonith::level::add: stonith::level::AddRequest => () { effect: Cib }, nothing;
-    STONITH_LEVEL_REMOVE "rhapsody.stonith.level_remove" Write stonith::level::remove: stonith::level::RemoveRequest => () { effect: Cib }, nothing;
-    TAG_CREATE "rhapsody.tag.create" Write tag::create: tag::CreateRequest => () { effect: Cib }, nothing;
-    TAG_REMOVE "rhapsody.tag.remove" Write tag::remove: tag::RemoveRequest => () { effect: Cib }, nothing;
-    TAG_UPDATE "rhapsody.tag.update" Write tag::update: tag::UpdateRequest => () { effect: Cib }, nothing;
+    ACL_ADD_PERMISSION "acl.add_permission" Grant
+        acl::add_permission: acl::PermissionRequest => ()
+        { effect: Cib }, nothing;
+    ACL_ASSIGN_ROLE "rhapsody.acl.assign_role" Grant
+        acl::assign_any: acl::AssignAny => ()
+        { effect: Cib }, nothing;
+    ACL_ASSIGN_ROLE_TO_GROUP "acl.assign_role_to_group" Grant
+        acl::assign_group: acl::AssignGroup => ()
+        { effect: Cib }, nothing;
+    ACL_ASSIGN_ROLE_TO_TARGET "acl.assign_role_to_target" Grant
+        acl::assign_target: acl::AssignTarget => ()
+        { effect: Cib }, nothing;
+    ACL_CREATE_GROUP "acl.create_group" Grant
+        acl::create_group: acl::GroupRequest => ()
+        { effect: Cib }, nothing;
+    ACL_CREATE_ROLE "acl.create_role" Grant
+        acl::create_role: acl::RoleRequest => ()
+        { effect: Cib }, nothing;
+    ACL_CREATE_TARGET "acl.create_target" Grant
+        acl::create_target: acl::TargetRequest => ()
+        { effect: Cib }, nothing;
+    ACL_REMOVE_GROUP "acl.remove_group" Grant
+        acl::remove_group: acl::RemoveGroup => ()
+        { effect: Cib }, nothing;
+    ACL_REMOVE_PERMISSION "acl.remove_permission" Grant
+        acl::remove_permission: acl::RemovePermissionRequest => ()
+        { effect: Cib }, nothing;
+    ACL_REMOVE_ROLE "acl.remove_role" Grant
+        acl::remove_role: acl::RemoveRoleRequest => ()
+        { effect: Cib }, nothing;
+    ACL_REMOVE_TARGET "acl.remove_target" Grant
+        acl::remove_target: acl::RemoveTarget => ()
+        { effect: Cib }, nothing;
+    ACL_UNASSIGN_ROLE "rhapsody.acl.unassign_role" Grant
+        acl::unassign_any: acl::AssignAny => ()
+        { effect: Cib }, nothing;
+    ACL_UNASSIGN_ROLE_FROM_GROUP "acl.unassign_role_from_group" Grant
+        acl::unassign_group: acl::AssignGroup => ()
+        { effect: Cib }, nothing;
+    ACL_UNASSIGN_ROLE_FROM_TARGET "acl.unassign_role_from_target" Grant
+        acl::unassign_target: acl::AssignTarget => ()
+        { effect: Cib }, nothing;
+
+    ALERT_ADD_RECIPIENT "alert.add_recipient" Write
+        alert::add_recipient: alert::RecipientRequest => ()
+        { effect: Cib }, nothing;
+    ALERT_CREATE_ALERT "alert.create_alert" Write
+        alert::create: alert::Request => ()
+        { effect: Cib }, nothing;
+    ALERT_REMOVE_ALERT "alert.remove_alert" Write
+        alert::remove: alert::RemoveRequest => ()
+        { effect: Cib }, nothing;
+    ALERT_REMOVE_RECIPIENT "alert.remove_recipient" Write
+        alert::remove_recipient: alert::RemoveRecipientRequest => ()
+        { effect: Cib }, nothing;
+    ALERT_UPDATE_ALERT "alert.update_alert" Write
+        alert::update: alert::Request => ()
+        { effect: Cib }, nothing;
+    ALERT_UPDATE_RECIPIENT "alert.update_recipient" Write
+        alert::update_recipient: alert::RecipientRequest => ()
+        { effect: Cib }, nothing;
+
+    BOOTH_CREATE "rhapsody.booth.create" Write
+        booth::cib::create: booth::cib::Create => ()
+        { effect: Cib }, nothing;
+    BOOTH_REMOVE "rhapsody.booth.remove" Write
+        booth::cib::remove: booth::cib::Remove => ()
+        { effect: Cib }, nothing;
+
+    CIB_ELEMENT_DESCRIPTION_SET "cib.element_description_set" Write
+        cib_elements::describe: cib_elements::DescriptionRequest => ()
+        { effect: Cib }, nothing;
+    CIB_REMOVE_ELEMENTS "cib.remove_elements" Write
+        cib_elements::remove: cib_elements::Request => ()
+        { effect: Cib, waits: Idle }, nothing;
+
+    CLUSTER_CIB_PUSH "rhapsody.cluster.cib_push" Full
+        cluster::cib_push::run: cluster::cib_push::Request => bool
+        { effect: Cib, replaces_cib }, nothing;
+    CLUSTER_CIB_UPGRADE "rhapsody.cluster.cib_upgrade" Full
+        cluster::cib_upgrade::run: cluster::cib_upgrade::Request => ()
+        { effect: Cib }, nothing;
+    CLUSTER_NODE_ADD_GUEST "rhapsody.cluster.node_add_guest" Full
+        cluster::node_guest::add: cluster::node_guest::Add => ()
+        { effect: Cib }, nothing;
+    CLUSTER_NODE_ADD_REMOTE "rhapsody.cluster.node_add_remote" Full
+        cluster::node_remote::add: cluster::node_remote::Add => ()
+        { effect: Cib }, nothing;
+    CLUSTER_NODE_FORGET "rhapsody.cluster.node_forget" Write
+        cluster::node_forget::run: cluster::node_forget::Request => ()
+        { effect: Cib }, nothing;
+    CLUSTER_NODE_REMOVE_GUEST "rhapsody.cluster.node_remove_guest" Full
+        cluster::node_guest::remove: cluster::node_guest::Remove => ()
+        { effect: Cib }, nothing;
+    CLUSTER_NODE_REMOVE_REMOTE "rhapsody.cluster.node_remove_remote" Full
+        cluster::node_remote::remove: cluster::node_remote::Remove => ()
+        { effect: Cib }, nothing;
+    CLUSTER_PROPERTY_SET_PROPERTIES "cluster_property.set_properties" Write
+        property::set::run: property::set::Request => ()
+        { effect: Cib }, nothing;
+    CLUSTER_RENAME_NODE_CIB "cluster.rename_node_cib" Write
+        cluster::rename_cib::run: cluster::rename_cib::Request => ()
+        { effect: Cib }, nothing;
+
+    CONSTRAINT_COLOCATION_ADD "rhapsody.constraint.colocation_add" Write
+        constraint::colocation::run: constraint::colocation::Request => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_COLOCATION_CREATE_WITH_SET "constraint.colocation.create_with_set" Write
+        constraint::set::colocation: constraint::set::Request => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_COLOCATION_REMOVE "rhapsody.constraint.colocation_remove" Write
+        constraint::colocation::remove: constraint::colocation::RemoveRequest => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_LOCATION_ADD "rhapsody.constraint.location_add" Write
+        constraint::location::run: constraint::location::Request => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_LOCATION_CREATE_WITH_RULE "constraint.location.create_with_rule" Write
+        constraint::rule::create: constraint::rule::Request => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_ORDER_ADD "rhapsody.constraint.order_add" Write
+        constraint::order::run: constraint::order::Request => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_ORDER_CREATE_WITH_SET "constraint.order.create_with_set" Write
+        constraint::set::order: constraint::set::Request => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_ORDER_REMOVE "rhapsody.constraint.order_remove" Write
+        constraint::remove::order: constraint::remove::OrderRequest => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_REMOVE "rhapsody.constraint.remove" Write
+        constraint::remove::by_id: constraint::remove::Request => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_TICKET_CREATE "constraint.ticket.create" Write
+        constraint::ticket::create: constraint::ticket::Request => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_TICKET_CREATE_WITH_SET "constraint.ticket.create_with_set" Write
+        constraint::set::ticket: constraint::set::Request => ()
+        { effect: Cib }, nothing;
+    CONSTRAINT_TICKET_REMOVE "constraint.ticket.remove" Write
+        constraint::ticket::remove_ticket: constraint::ticket::RemoveRequest => bool
+        { effect: Cib }, nothing;
+
+    DEFAULTS_OPERATION_CREATE "rhapsody.defaults.operation_create" Write
+        defaults::operation_create: defaults::CreateRequest => ()
+        { effect: Cib }, nothing;
+    DEFAULTS_OPERATION_REMOVE "rhapsody.defaults.operation_remove" Write
+        defaults::operation_remove: defaults::RemoveRequest => ()
+        { effect: Cib }, nothing;
+    DEFAULTS_OPERATION_UPDATE "rhapsody.defaults.operation_update" Write
+        defaults::operation_update: defaults::UpdateRequest => ()
+        { effect: Cib }, nothing;
+    DEFAULTS_RESOURCE_CREATE "rhapsody.defaults.resource_create" Write
+        defaults::resource_create: defaults::CreateRequest => ()
+        { effect: Cib }, nothing;
+    DEFAULTS_RESOURCE_REMOVE "rhapsody.defaults.resource_remove" Write
+        defaults::resource_remove: defaults::RemoveRequest => ()
+        { effect: Cib }, nothing;
+    DEFAULTS_RESOURCE_UPDATE "rhapsody.defaults.resource_update" Write
+        defaults::resource_update: defaults::UpdateRequest => ()
+        { effect: Cib }, nothing;
+
+    FENCING_TOPOLOGY_ADD_LEVEL "fencing_topology.add_level" Write
+        stonith::topology::add: stonith::topology::AddLevel => ()
+        { effect: Cib }, nothing;
+    FENCING_TOPOLOGY_REMOVE_LEVELS_BY_PARAMS "fencing_topology.remove_levels_by_params" Write
+        stonith::topology::remove: stonith::topology::RemoveLevels => ()
+        { effect: Cib }, nothing;
+    FENCING_TOPOLOGY_REMOVE_ALL_LEVELS "fencing_topology.remove_all_levels" Write
+        stonith::level::clear: Nothing => ()
+        { effect: Cib }, nothing;
+
+    ITEM_DELETE "rhapsody.item.delete" Write
+        objects::items::delete: objects::items::ItemId => ()
+        { effect: Cib }, nothing;
+    ITEM_PATCH "rhapsody.item.patch" Write
+        objects::items::patch: objects::items::ItemRequest => objects::Written
+        { effect: Cib }, nothing;
+    ITEM_PUT "rhapsody.item.put" Write
+        objects::items::put: objects::items::ItemRequest => objects::Written
+        { effect: Cib, creates }, nothing;
+
+    NODE_ATTRIBUTE "rhapsody.node.attribute" Write
+        node::attribute::set: node::attribute::Request => ()
+        { effect: Cib }, nothing;
+    NODE_MAINTENANCE_UNMAINTENANCE_ALL "node.maintenance_unmaintenance_all" Write
+        node::standby::maintenance_all: node::standby::MaintenanceAll => ()
+        { effect: Cib }, nothing;
+    NODE_MAINTENANCE_UNMAINTENANCE_LIST "node.maintenance_unmaintenance_list" Write
+        node::standby::maintenance_list: node::standby::MaintenanceList => ()
+        { effect: Cib }, nothing;
+    NODE_STANDBY_UNSTANDBY_ALL "node.standby_unstandby_all" Write
+        node::standby::standby_all: node::standby::StandbyAll => ()
+        { effect: Cib }, nothing;
+    NODE_STANDBY_UNSTANDBY_LIST "node.standby_unstandby_list" Write
+        node::standby::standby_list: node::standby::StandbyList => ()
+        { effect: Cib }, nothing;
+    NODE_UTILIZATION "rhapsody.node.utilization" Write
+        node::attribute::utilization: node::attribute::Request => ()
+        { effect: Cib }, nothing;
+
+    OBJECT_PATCH "rhapsody.object.patch" Write
+        objects::patch: objects::Request => objects::Written
+        { effect: Cib }, objects::awaits;
+    OBJECT_PUT "rhapsody.object.put" Write
+        objects::put: objects::Request => objects::Written
+        { effect: Cib, creates }, objects::awaits;
+
+    RESOURCE_BAN "resource.ban" Write
+        resource::moving::ban: resource::moving::Request => ()
+        { effect: Cib }, |request, _| banned(request);
+    RESOURCE_BUNDLE_CREATE "rhapsody.resource.bundle_create" Write
+        resource::bundle_config::create: resource::bundle_config::Request => ()
+        { effect: Cib }, |request, _| any(&request.bundle_id);
+    RESOURCE_BUNDLE_RESET "rhapsody.resource.bundle_reset" Write
+        resource::bundle_config::reset: resource::bundle_config::Request => ()
+        { effect: Cib }, |request, _| any(&request.bundle_id);
+    RESOURCE_BUNDLE_UPDATE "rhapsody.resource.bundle_update" Write
+        resource::bundle_config::update: resource::bundle_config::Request => ()
+        { effect: Cib }, |request, _| any(&request.bundle_id);
+    RESOURCE_CLONE "rhapsody.resource.clone" Write
+        resource::clone::run: resource::clone::Request => ()
+        { effect: Cib }, |request, cib| clone_of(&request.resource_id, cib);
+    RESOURCE_CHECK_ADD "rhapsody.resource.check_add" Write
+        resource::check::add: resource::check::CheckRequest => ()
+        { effect: Cib }, |request, _| any(&request.resource_id);
+    RESOURCE_CHECK_STEER "rhapsody.resource.check_steer" Write
+        resource::check::steer: resource::check::CheckRequest => ()
+        { effect: Cib }, |request, _| any(&request.resource_id);
+    RESOURCE_CREATE_SERVICE "rhapsody.resource.create_service" Write
+        resource::check::create_service: resource::check::CheckRequest => ()
+        { effect: Cib }, |request, cib| started(&request.resource_id, cib);
+    RESOURCE_CREATE "resource.create" Write
+        resource::create::run: resource::create::Request => ()
+        { effect: Cib }, |request, cib| started(&request.resource_id, cib);
+    RESOURCE_CREATE_AS_CLONE "resource.create_as_clone" Write
+        resource::create_as_clone::run: resource::create_as_clone::Request => ()
+        { effect: Cib }, |request, cib| started(&request.primitive.resource_id, cib);
+    RESOURCE_CREATE_IN_BUNDLE "rhapsody.resource.create_in_bundle" Write
+        resource::bundle::create_in: resource::bundle::CreateInRequest => ()
+        { effect: Cib }, |request, cib| started(&request.primitive.resource_id, cib);
+    RESOURCE_CREATE_IN_GROUP "resource.create_in_group" Write
+        resource::group::create: resource::group::CreateRequest => ()
+        { effect: Cib }, |request, cib| started(&request.primitive.resource_id, cib);
+    RESOURCE_DISABLE "resource.disable" Write
+        resource::switch::disable: resource::switch::Request => ()
+        { effect: Cib }, |request, cib| each(&request.resource_or_tag_ids, Wish::Stopped, cib);
+    RESOURCE_STOP "resource.stop" Write
+        resource::switch::disable: resource::switch::Request => ()
+        { effect: Cib }, |request, cib| each(&request.resource_or_tag_ids, Wish::Stopped, cib);
+    RESOURCE_ENABLE "resource.enable" Write
+        resource::switch::enable: resource::switch::Request => ()
+        { effect: Cib }, |request, cib| each(&request.resource_or_tag_ids, Wish::Running, cib);
+    RESOURCE_GROUP_ADD "resource.group_add" Write
+        resource::group::add: resource::group::AddRequest => ()
+        { effect: Cib }, |request, _| any(&request.group_id);
+    RESOURCE_MANAGE "resource.manage" Write
+        resource::switch::manage: resource::switch::ManageRequest => ()
+        { effect: Cib }, nothing;
+    RESOURCE_MOVE "resource.move" Write
+        resource::moving::move_with_constraint: resource::moving::Request => ()
+        { effect: Cib }, |request, _| moved(request);
+    RESOURCE_OP_ADD "rhapsody.resource.op_add" Write
+        resource::op::add: resource::op::AddRequest => ()
+        { effect: Cib }, nothing;
+    RESOURCE_OP_REMOVE "rhapsody.resource.op_remove" Write
+        resource::op::remove: resource::op::RemoveRequest => ()
+        { effect: Cib }, nothing;
+    RESOURCE_UNCLONE "rhapsody.resource.unclone" Write
+        resource::unclone::unclone: resource::unclone::Request => ()
+        { effect: Cib }, |request, _| any(&request.resource_id);
+    RESOURCE_UNGROUP "rhapsody.resource.ungroup" Write
+        resource::unclone::ungroup: resource::unclone::UngroupRequest => ()
+        { effect: Cib }, nothing;
+    RESOURCE_UNMANAGE "resource.unmanage" Write
+        resource::switch::unmanage: resource::switch::ManageRequest => ()
+        { effect: Cib }, nothing;
+    RESOURCE_UNMOVE_UNBAN "resource.unmove_unban" Write
+        resource::moving::clear: resource::moving::ClearRequest => ()
+        { effect: Cib }, |request, _| any(&request.resource_id);
+    RESOURCE_UPDATE "rhapsody.resource.update" Write
+        resource::update::run: resource::update::Request => ()
+        { effect: Cib }, |request, _| any(&request.resource_id);
+    RESOURCE_UPDATE_META "resource.update_meta" Write
+        resource::update::meta: resource::update::MetaRequest => ()
+        { effect: Cib }, |request, _| any(&request.resource_id);
+    RESOURCE_UTILIZATION "rhapsody.resource.utilization" Write
+        node::attribute::resource: node::attribute::Request => ()
+        { effect: Cib }, nothing;
+
+    STONITH_CREATE "stonith.create" Write
+        stonith::create::run: stonith::create::Request => ()
+        { effect: Cib }, |request, cib| started(&request.stonith_id, cib);
+    STONITH_CREATE_IN_GROUP "stonith.create_in_group" Write
+        stonith::create::in_group: stonith::create::InGroup => ()
+        { effect: Cib }, |request, cib| started(&request.device.stonith_id, cib);
+    STONITH_LEVEL_ADD "rhapsody.stonith.level_add" Write
+        stonith::level::add: stonith::level::AddRequest => ()
+        { effect: Cib }, nothing;
+    STONITH_LEVEL_REMOVE "rhapsody.stonith.level_remove" Write
+        stonith::level::remove: stonith::level::RemoveRequest => ()
+        { effect: Cib }, nothing;
+
+    TAG_CREATE "rhapsody.tag.create" Write
+        tag::create: tag::CreateRequest => ()
+        { effect: Cib }, nothing;
+    TAG_REMOVE "rhapsody.tag.remove" Write
+        tag::remove: tag::RemoveRequest => ()
+        { effect: Cib }, nothing;
+    TAG_UPDATE "rhapsody.tag.update" Write
+        tag::update: tag::UpdateRequest => ()
+        { effect: Cib }, nothing;
 }
 
 fn all_rows() -> impl Iterator<Item = &'static Row> {
@@ -226,7 +508,7 @@ pub fn declaration(name: &str) -> Option<&'static Declaration> {
 /// Whether an operation may run programs of this machine. Every change may: agents validate their options, and a
 /// user who may write can have the cluster run any agent anyway. The caller gives other operations no agents.
 pub fn runs_programs(name: &str) -> bool {
-    find(name).is_some_and(|operation| operation.changes() || operation.declaration.runs_agents)
+    find(name).is_some_and(|operation| operation.is_edit() || operation.declaration.runs_agents)
 }
 
 /// The signatures of all operations, for the documentation and for tests of completeness.
@@ -241,11 +523,25 @@ mod tests {
 
     #[test]
     fn operation_names_are_unique() {
-        let all: HashSet<&str> = signatures().map(|operation| operation.name).collect();
-        assert_eq!(all.len(), signatures().count());
+        let names: HashSet<&str> = signatures().map(|operation| operation.name).collect();
+        assert_eq!(names.len(), signatures().count());
+    }
+
+    #[test]
+    fn only_a_known_operation_has_a_permission() {
         assert_eq!(permission("resource.create"), Some(Permission::Write));
         assert_eq!(permission("nothing"), None);
-        assert!(!READS.iter().any(Row::changes) && CHANGES.iter().all(Row::changes));
-        assert!(runs_programs("stonith.create") && !runs_programs("resource.get_configured_resources"));
+    }
+
+    #[test]
+    fn each_row_is_in_the_table_that_matches_its_effect() {
+        assert!(!READS.iter().any(Row::is_edit));
+        assert!(CHANGES.iter().all(Row::is_edit));
+    }
+
+    #[test]
+    fn a_change_runs_programs_and_a_plain_read_does_not() {
+        assert!(runs_programs("stonith.create"));
+        assert!(!runs_programs("resource.get_configured_resources"));
     }
 }

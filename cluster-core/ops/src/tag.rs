@@ -4,7 +4,7 @@ use crate::resource::{references, tree};
 use crate::sections;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -29,51 +29,52 @@ pub struct ConfigRequest {
     pub tag_filter: Vec<String>,
 }
 
+/// `tag config`: reads the requested tags.
+pub fn config(work: &mut Work<'_>, request: ConfigRequest) -> Result<Tags, Stop> {
+    let elements: Vec<Element> = if request.tag_filter.is_empty() {
+        tag_elements(work)
+    } else {
+        let requested: Vec<Element> =
+            request.tag_filter.iter().filter_map(|id| work.named(id, &["tag"])).collect();
+        work.check()?;
+        requested
+    };
+    Ok(Tags { tags: elements.into_iter().map(|tag| read_tag(&work.cib, tag)).collect() })
+}
+
 fn tag_elements(work: &Work<'_>) -> Vec<Element> {
     let doc = &work.cib;
     sections::get(doc, "tags").map(|section| doc.children_named(section, "tag").collect()).unwrap_or_default()
 }
 
-fn members(work: &Work<'_>, tag: Element) -> Vec<String> {
-    let doc = &work.cib;
+fn read_tag(doc: &Document, tag: Element) -> Tag {
+    Tag { id: tree::id(doc, tag), idref_list: member_ids(doc, tag) }
+}
+
+/// The ids of the tagged resources.
+pub(crate) fn member_ids(doc: &Document, tag: Element) -> Vec<String> {
     doc.children_named(tag, "obj_ref")
         .filter_map(|member| doc.attr(member, "id"))
         .map(str::to_owned)
         .collect()
 }
 
-pub fn config(work: &mut Work<'_>, request: ConfigRequest) -> Result<Tags, Stop> {
-    let read =
-        |work: &Work<'_>, tag: Element| Tag { id: tree::id(&work.cib, tag), idref_list: members(work, tag) };
-    if request.tag_filter.is_empty() {
-        return Ok(Tags { tags: tag_elements(work).into_iter().map(|tag| read(work, tag)).collect() });
-    }
-    let mut tags = Vec::new();
-    for id in &request.tag_filter {
-        if let Some(tag) = work.named(id, &["tag"]) {
-            tags.push(read(work, tag));
-        }
-    }
-    work.check()?;
-    Ok(Tags { tags })
-}
-
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct CreateRequest {
     pub tag_id: String,
+    /// The ids of the resources to tag.
     pub idref_list: Vec<String>,
 }
 
+/// `tag create`: creates a tag of existing resources.
 pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
     work.check_new_id(&request.tag_id, "id");
     if request.idref_list.contains(&request.tag_id) {
         work.error(messages::tag_cannot_contain_itself());
     }
-    check_unique(work, &request.idref_list, true);
-    for id in &request.idref_list {
-        work.named(id, tree::KINDS);
-    }
+    check_unique(work, &request.idref_list, Change::Add);
+    check_resources_exist(work, &request.idref_list);
     work.check()?;
     let section = sections::make(&mut work.cib, "tags");
     let tag = work.cib.append(section, "tag");
@@ -85,8 +86,15 @@ pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Reports repeated ids. `is_addition` says whether they are to be added or removed, for the message.
-fn check_unique(work: &mut Work<'_>, ids: &[String], is_addition: bool) {
+/// The change that a request makes to a list of members.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Change {
+    Add,
+    Remove,
+}
+
+/// Reports repeated ids, in the order of their first repetition.
+fn check_unique(work: &mut Work<'_>, ids: &[String], change: Change) {
     let mut duplicates: Vec<&String> = Vec::new();
     for (index, id) in ids.iter().enumerate() {
         if ids[..index].contains(id) && !duplicates.contains(&id) {
@@ -94,7 +102,13 @@ fn check_unique(work: &mut Work<'_>, ids: &[String], is_addition: bool) {
         }
     }
     if !duplicates.is_empty() {
-        work.error(messages::tag_add_remove_ids_duplication(&duplicates, is_addition));
+        work.error(messages::tag_add_remove_ids_duplication(&duplicates, change == Change::Add));
+    }
+}
+
+fn check_resources_exist(work: &mut Work<'_>, ids: &[String]) {
+    for id in ids {
+        work.named(id, tree::KINDS);
     }
 }
 
@@ -104,51 +118,72 @@ pub struct RemoveRequest {
     pub tag_ids: Vec<String>,
 }
 
+/// `tag remove`: removes tags that no constraint refers to.
 pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
-    let mut found = Vec::new();
+    let mut tags: Vec<Element> = Vec::new();
     for id in &request.tag_ids {
-        found.extend(work.named(id, &["tag"]).filter(|tag| !found.contains(tag)));
-    }
-    for tag in &found {
-        let id = tree::id(&work.cib, *tag);
-        let constraint_ids: Vec<String> = references::constraints_naming(&work.cib, &id)
-            .into_iter()
-            .map(|constraint| tree::id(&work.cib, constraint))
-            .collect();
-        if !constraint_ids.is_empty() {
-            work.error(messages::tag_cannot_remove_tag_referenced_in_constraints(&id, &constraint_ids));
+        if let Some(tag) = work.named(id, &["tag"])
+            && !tags.contains(&tag)
+        {
+            tags.push(tag);
         }
     }
+    for tag in &tags {
+        check_unreferenced(work, *tag);
+    }
     work.check()?;
-    for tag in found {
+    for tag in tags {
         work.cib.remove(tag);
     }
     Ok(())
+}
+
+fn check_unreferenced(work: &mut Work<'_>, tag: Element) {
+    let id = tree::id(&work.cib, tag);
+    let constraint_ids: Vec<String> = references::constraints_naming(&work.cib, &id)
+        .into_iter()
+        .map(|constraint| tree::id(&work.cib, constraint))
+        .collect();
+    if !constraint_ids.is_empty() {
+        work.error(messages::tag_cannot_remove_tag_referenced_in_constraints(&id, &constraint_ids));
+    }
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct UpdateRequest {
     pub tag_id: String,
+    /// The resources to add. With `adjacent_idref`, they may be members already, and are then moved.
     pub idref_add: Vec<String>,
+    /// The members to remove.
     pub idref_remove: Vec<String>,
     /// The member next to which `idref_add` is inserted. Without it, they are appended.
     pub adjacent_idref: Option<String>,
+    /// Inserts after the adjacent member, not before it.
     pub put_after_adjacent: bool,
 }
 
+/// `tag update`: adds, moves and removes members.
 pub fn update(work: &mut Work<'_>, request: UpdateRequest) -> Result<(), Stop> {
     let tag = work.named(&request.tag_id, &["tag"]);
+    check_update_request(work, &request);
+    let tag = tag.ok_or(Stop)?;
+    check_against_tag(work, &request, tag);
+    work.check()?;
+    apply_update(&mut work.cib, &request, tag);
+    Ok(())
+}
+
+/// Checks that the request does not contradict itself, and that the resources to add exist.
+fn check_update_request(work: &mut Work<'_>, request: &UpdateRequest) {
     let added_and_removed: Vec<&String> =
         request.idref_add.iter().filter(|id| request.idref_remove.contains(id)).collect();
     if !added_and_removed.is_empty() {
         work.error(messages::tag_cannot_add_and_remove_ids_at_the_same_time(&added_and_removed));
     }
-    check_unique(work, &request.idref_add, true);
-    check_unique(work, &request.idref_remove, false);
-    for id in &request.idref_add {
-        work.named(id, tree::KINDS);
-    }
+    check_unique(work, &request.idref_add, Change::Add);
+    check_unique(work, &request.idref_remove, Change::Remove);
+    check_resources_exist(work, &request.idref_add);
     if let Some(adjacent) = &request.adjacent_idref {
         if request.idref_add.contains(adjacent) {
             work.error(messages::tag_cannot_put_id_next_to_itself(adjacent));
@@ -157,16 +192,11 @@ pub fn update(work: &mut Work<'_>, request: UpdateRequest) -> Result<(), Stop> {
             work.error(messages::tag_cannot_remove_adjacent_id(adjacent));
         }
     }
-    let Some(tag) = tag else { return Err(Stop) };
-    check_against_tag(work, &request, tag);
-    work.check()?;
-    apply_update(work, &request, tag);
-    Ok(())
 }
 
 /// Checks the request against the tag's current members.
 fn check_against_tag(work: &mut Work<'_>, request: &UpdateRequest, tag: Element) {
-    let current = members(work, tag);
+    let current = member_ids(&work.cib, tag);
     let id = &request.tag_id;
     let missing: Vec<&String> =
         request.idref_remove.iter().filter(|member| !current.contains(member)).collect();
@@ -188,23 +218,24 @@ fn check_against_tag(work: &mut Work<'_>, request: &UpdateRequest, tag: Element)
     }
 }
 
-fn apply_update(work: &mut Work<'_>, request: &UpdateRequest, tag: Element) {
-    let find = |work: &Work<'_>, id: &String| {
-        let doc = &work.cib;
-        doc.children_named(tag, "obj_ref").find(|member| doc.attr(*member, "id") == Some(id))
-    };
+fn apply_update(doc: &mut Document, request: &UpdateRequest, tag: Element) {
+    // An added resource that is already a member is removed first, so that it moves.
     for id in request.idref_remove.iter().chain(&request.idref_add) {
-        if let Some(member) = find(work, id) {
-            work.cib.remove(member);
+        if let Some(member) = find_member(doc, tag, id) {
+            doc.remove(member);
         }
     }
-    let adjacent = request.adjacent_idref.as_ref().and_then(|id| find(work, id));
+    let adjacent = request.adjacent_idref.as_ref().and_then(|id| find_member(doc, tag, id));
     let position = match adjacent {
-        Some(adjacent) => work.cib.position(adjacent) + usize::from(request.put_after_adjacent),
-        None => work.cib.children(tag).count(),
+        Some(adjacent) => doc.position(adjacent) + usize::from(request.put_after_adjacent),
+        None => doc.children(tag).count(),
     };
     for (index, id) in request.idref_add.iter().enumerate() {
-        let member = work.cib.insert(tag, position + index, "obj_ref");
-        work.cib.set_attr(member, "id", id);
+        let member = doc.insert(tag, position + index, "obj_ref");
+        doc.set_attr(member, "id", id);
     }
+}
+
+fn find_member(doc: &Document, tag: Element, id: &str) -> Option<Element> {
+    doc.children_named(tag, "obj_ref").find(|member| doc.attr(*member, "id") == Some(id))
 }

@@ -1,6 +1,7 @@
 //! The state of a running operation: a copy of the CIB, its environment and its reports.
 
 use crate::reports::Reports;
+pub use crate::request::{ForceFlags, Nothing};
 use rhapsody_agents_catalog::Agents;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::{Cib, Version};
@@ -11,6 +12,7 @@ const UNREQUESTED_VALIDATIONS_MAX: usize = 100;
 
 /// The external input of an operation.
 pub struct Env<'a> {
+    /// The installed agents, with their metadata.
     pub agents: &'a dyn Agents,
     /// Seconds since 1970, for rules.
     pub now: i64,
@@ -37,7 +39,7 @@ pub struct Work<'a> {
     pub env: &'a Env<'a>,
     pub reports: Reports,
     /// The number of epochs to advance beyond the usual one.
-    more_epochs: u64,
+    extra_epochs: u64,
     /// Whether a CIB file is written even if nothing changed.
     touched: bool,
     /// Overrides the version that a change would otherwise get.
@@ -52,7 +54,7 @@ impl<'a> Work<'a> {
             cib,
             env,
             reports: Reports::default(),
-            more_epochs: 0,
+            extra_epochs: 0,
             touched: false,
             exact_version: None,
             unrequested_validations: 0,
@@ -64,7 +66,9 @@ impl<'a> Work<'a> {
     }
 
     pub fn report_all(&mut self, reports: impl IntoIterator<Item = Report>) {
-        reports.into_iter().for_each(|report| self.report(report));
+        for report in reports {
+            self.report(report);
+        }
     }
 
     pub fn error(&mut self, message: Message) {
@@ -87,20 +91,21 @@ impl<'a> Work<'a> {
 
     /// Advances the epoch by `changes` instead of by one, as if each change were written separately.
     pub fn count_changes(&mut self, changes: usize) {
-        self.more_epochs = u64::try_from(changes.saturating_sub(1)).unwrap_or(0);
+        self.extra_epochs = u64::try_from(changes.saturating_sub(1)).unwrap_or(0);
     }
 
-    /// Has a CIB file written, with a higher `num_updates`, even if nothing changed.
+    /// Forces a CIB file to be written, with a higher `num_updates`, even if nothing changed.
     pub fn touch(&mut self) {
         self.touched = true;
     }
 
-    /// The version after this operation, instead of the next epoch.
+    /// Sets the version that the CIB gets if the operation changes it, instead of the next epoch.
     pub fn set_exact_version(&mut self, version: Version) {
         self.exact_version = Some(version);
     }
 
-    /// Whether the agent is to validate its options now. Warns once when a batch stops doing so.
+    /// Whether an agent may run `validate-all` now. A validation that the user has `requested` always may. Any other
+    /// counts against the limit of the batch, and the first one over the limit adds a warning.
     pub fn may_validate(&mut self, requested: bool) -> bool {
         if requested {
             return true;
@@ -112,6 +117,7 @@ impl<'a> Work<'a> {
         self.unrequested_validations <= UNREQUESTED_VALIDATIONS_MAX
     }
 
+    /// Whether an error has been reported.
     pub fn failed(&self) -> bool {
         self.reports.failed()
     }
@@ -132,7 +138,7 @@ impl<'a> Work<'a> {
 
     /// Restores hidden secrets from `old`, so that the placeholder is never stored as a password. Reports one that
     /// cannot be restored.
-    pub(crate) fn keep_secrets(&mut self, old: &Cib) {
+    pub(crate) fn restore_secrets(&mut self, old: &Cib) {
         if let Err(lost) = rhapsody_cib::secrets::put_back(old, &mut self.cib) {
             self.error(messages::secret_is_hidden(&lost.name, &lost.owner));
         }
@@ -143,7 +149,7 @@ impl<'a> Work<'a> {
     pub(crate) fn advance_version(&mut self, changed: bool) -> bool {
         let mut version = self.cib.version();
         if changed {
-            version.epoch += 1 + self.more_epochs;
+            version.epoch += 1 + self.extra_epochs;
             version.num_updates = 0;
             version = self.exact_version.unwrap_or(version);
         } else if self.touched && !self.env.live {
@@ -153,32 +159,5 @@ impl<'a> Work<'a> {
         }
         self.cib.set_version(version);
         true
-    }
-}
-
-/// The request of an operation that needs none.
-#[derive(Debug, Clone, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
-pub struct Nothing {}
-
-/// Force flags as pcs's commands take them, such as `["FORCE"]`.
-#[derive(
-    Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize, schemars::JsonSchema,
-)]
-#[serde(transparent)]
-pub struct ForceFlags(pub Vec<String>);
-
-impl ForceFlags {
-    pub fn force(&self) -> bool {
-        self.0.iter().any(|flag| flag == "FORCE")
-    }
-
-    pub fn skip_offline(&self) -> bool {
-        self.0.iter().any(|flag| flag == "SKIP_OFFLINE_NODES")
-    }
-}
-
-impl From<Vec<&'static str>> for ForceFlags {
-    fn from(flags: Vec<&'static str>) -> Self {
-        ForceFlags(flags.into_iter().map(str::to_owned).collect())
     }
 }

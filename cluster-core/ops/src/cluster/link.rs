@@ -1,10 +1,10 @@
 //! `cluster link`: adds or removes a link, or changes its addresses and options.
 
 use super::config::{Node, links, named_nodes, transport};
-use super::setup_nodes::repeated;
 use super::{link_check, link_sections, setup_links};
 use crate::conf::{ConfWork, tables};
 use crate::options::{Check, Options};
+use crate::values::repeated;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::{Message, messages};
 use rhapsody_conf::{Transport, defaults};

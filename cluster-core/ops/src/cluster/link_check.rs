@@ -1,9 +1,10 @@
 //! Checks the node addresses of one link against the nodes and the other addresses in corosync.conf.
 
 use super::config::Node;
-use super::setup_nodes::{LinkAddresses, check_ip_versions, check_resolvable, repeated};
+use super::setup_nodes::{LinkAddresses, check_ip_versions, check_resolvable};
 use crate::conf::ConfWork;
 use crate::options::{FORBIDDEN, Options};
+use crate::values::repeated;
 use rhapsody_api::messages;
 use rhapsody_conf::{Section, Transport};
 

@@ -3,11 +3,12 @@
 use super::config::{Node as ExistingNode, address_key, named_nodes, transport};
 use super::setup::{Node, with_default_addresses};
 use super::setup_nodes::{
-    LinkAddresses, check_address_list, check_ip_versions, check_resolvable, name_problem, repeated,
+    LinkAddresses, check_address_list, check_ip_versions, check_resolvable, name_problem,
 };
 use crate::conf::ConfWork;
 use crate::options::FORBIDDEN;
 use crate::quorum::update_two_node;
+use crate::values::repeated;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
 use rhapsody_conf::{Conf, Section, SetupNode, Transport};

@@ -6,7 +6,7 @@ use super::config_update::{check_cipher_has_hash, refuse_knet_options};
 use super::{setup_links, setup_nodes};
 use crate::conf::{ConfWork, Env, tables};
 use crate::options::{Check, FORBIDDEN, Options, Table};
-use crate::quorum::update::window_needs_last_man;
+use crate::quorum::update::require_last_man_standing;
 use crate::reports::Reports;
 use crate::work::{ForceFlags, Stop};
 use rhapsody_api::messages;
@@ -160,7 +160,7 @@ fn check_quorum_options(options: &Options, reports: &mut Reports) {
     check_options("quorum", tables::QUORUM, options, reports);
     if options.contains_key("last_man_standing_window") {
         let last_man = options.get("last_man_standing");
-        window_needs_last_man(last_man.map(String::as_str), reports);
+        require_last_man_standing(last_man.map(String::as_str), reports);
     }
 }
 

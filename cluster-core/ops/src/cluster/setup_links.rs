@@ -1,9 +1,9 @@
 //! Checks the options of links, and assigns link numbers.
 
-use super::setup_nodes::repeated;
 use crate::conf::tables;
 use crate::options::{Check, Options};
 use crate::reports::Reports;
+use crate::values::repeated;
 use rhapsody_api::messages;
 use rhapsody_conf::{Transport, defaults};
 use std::collections::BTreeSet;

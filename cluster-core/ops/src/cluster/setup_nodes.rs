@@ -4,6 +4,7 @@
 use crate::conf::Env;
 use crate::options::FORBIDDEN;
 use crate::reports::Reports;
+use crate::values::repeated;
 use rhapsody_api::{Message, messages};
 use rhapsody_conf::{Section, SetupNode, Transport, defaults};
 use std::collections::BTreeSet;
@@ -96,13 +97,6 @@ fn check_duplicate_addresses(nodes: &[SetupNode], reports: &mut Reports) {
     if !duplicates.is_empty() {
         reports.error(messages::node_addresses_duplication(&duplicates));
     }
-}
-
-/// The values that occur more than once, sorted and without duplicates.
-pub(super) fn repeated<'a>(values: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
-    let mut seen = BTreeSet::new();
-    let duplicates: BTreeSet<&str> = values.filter(|value| !seen.insert(*value)).collect();
-    duplicates.into_iter().collect()
 }
 
 /// Reports the addresses that are neither IP addresses nor host names that resolve.

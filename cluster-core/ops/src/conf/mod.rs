@@ -10,7 +10,7 @@ use crate::call::{Permission, Signature};
 use crate::declaration::{Declaration, Effect};
 use crate::reports::Reports;
 use crate::work::Stop;
-use crate::{Outcome, cluster, quorum};
+use crate::{Outcome, cluster, json, quorum};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use serde::Serialize;
@@ -100,14 +100,9 @@ where
     T: Serialize,
     F: FnOnce(&mut ConfWork<'_>, R) -> Result<T, Stop>,
 {
-    let params = if params.is_null() { Value::Object(serde_json::Map::new()) } else { params };
-    let request = match serde_json::from_value(params) {
-        Ok(request) => request,
-        Err(error) => return work.reports.stop(messages::api_invalid_parameters(&error.to_string())),
-    };
-    let result = run(work, request)?;
-    serde_json::to_value(result)
-        .or_else(|error| work.reports.stop(messages::api_invalid_result(&error.to_string())))
+    let request: R = json::parse_request(params, &mut work.reports)?;
+    let response = run(work, request)?;
+    json::serialize_response(response, &mut work.reports)
 }
 
 fn find(name: &str) -> Option<&'static Row> {

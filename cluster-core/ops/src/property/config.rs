@@ -10,15 +10,19 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Request {
+    /// Accepted for compatibility with pcs's API, and ignored.
     pub evaluate_expired: bool,
 }
 
+/// The configured cluster properties.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Properties {
+    /// One entry for each `cluster_property_set`.
     pub nvsets: Vec<Nvset>,
 }
 
+/// `property config`: reads all sets of cluster properties.
 pub fn run(work: &mut Work<'_>, _request: Request) -> Result<Properties, Stop> {
     let section = sections::get(&work.cib, "crm_config");
     let nvsets =
@@ -26,9 +30,11 @@ pub fn run(work: &mut Work<'_>, _request: Request) -> Result<Properties, Stop> {
     Ok(Properties { nvsets })
 }
 
+/// The descriptions of all cluster properties.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Metadata {
     pub properties_metadata: Vec<Parameter>,
+    /// The names of the properties that the cluster writes itself.
     pub readonly_properties: Vec<String>,
 }
 
@@ -36,7 +42,7 @@ pub struct Metadata {
 pub const READONLY: &[&str] =
     &["cluster-infrastructure", "cluster-name", "dc-version", "have-watchdog", "last-lrm-refresh"];
 
-/// `property describe`, `property defaults`.
+/// `property describe` and `property defaults`: the type, default and description of each property.
 pub fn metadata(work: &mut Work<'_>, _request: Nothing) -> Result<Metadata, Stop> {
     let described = work.env.agents.described(Described::ClusterProperties);
     Ok(Metadata {

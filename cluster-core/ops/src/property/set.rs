@@ -1,19 +1,22 @@
 //! `property set` and `property unset`: validate and write cluster properties.
 
 use super::config::READONLY;
-use crate::options::{Check, Kind};
+use crate::options::{Check, Kind, Options};
 use crate::values::{self, INTERVAL_HINT};
 use crate::work::{ForceFlags, Stop, Work};
 use crate::{nvset, sections};
-use indexmap::IndexMap;
-use rhapsody_agents_catalog::{Described, Parameter};
+use rhapsody_agents_catalog::{Described, Metadata, Parameter};
+use rhapsody_api::readiness::ACKNOWLEDGED_PREFIX;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, boolean, nvpair, unsupported};
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The id of the property set that is created if the CIB has none.
 const BOOTSTRAP_SET_ID: &str = "cib-bootstrap-options";
+/// Names the options in messages.
+const OPTION_KIND: &str = "cluster property";
 /// The properties that only Rhapsody has.
 const NOT_IN_PCS: [&str; 1] = ["fencing-power-check"];
 
@@ -21,92 +24,103 @@ const NOT_IN_PCS: [&str; 1] = ["fencing-power-check"];
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     /// An empty value removes the property.
-    pub cluster_properties: IndexMap<String, String>,
+    pub cluster_properties: Options,
     pub force_flags: ForceFlags,
 }
 
+/// Sets and removes properties in the first property set.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
+    let given = &request.cluster_properties;
     let force = request.force_flags.force();
-    check_names(work, &request.cluster_properties, force);
-    check_values(work, &request.cluster_properties, force);
-    check_removed(work, &request.cluster_properties, force);
+    check_names(work, given, force);
+    check_values(work, given, force);
+    check_removed(work, given, force);
     work.check()?;
-    warn_fencing_off(work, &request.cluster_properties);
-    warn_without_effect(work, &request.cluster_properties);
-    warn_of_quorum_policy(work, request.cluster_properties.get("no-quorum-policy").map(String::as_str));
-    let section = sections::make(&mut work.cib, "crm_config");
-    let block = match first_block(work, section) {
-        Some(block) => block,
-        None => {
-            let block = work.cib.append(section, "cluster_property_set");
-            work.cib.set_attr(block, "id", BOOTSTRAP_SET_ID);
-            block
-        }
-    };
-    for (name, value) in &request.cluster_properties {
-        nvset::set_short(&mut work.cib, block, name, value);
+    warn_fencing_off(work, given);
+    warn_without_effect(work, given);
+    warn_of_quorum_policy(work, given.get("no-quorum-policy").map(String::as_str));
+    let set = first_set_or_new(&mut work.cib);
+    for (name, value) in given {
+        nvset::set_short(&mut work.cib, set, name, value);
     }
     Ok(())
 }
 
 /// The first property set, which is the one that this command writes.
-fn first_block(work: &Work<'_>, section: Element) -> Option<Element> {
-    work.cib.children_named(section, "cluster_property_set").next()
+fn first_set(doc: &Document) -> Option<Element> {
+    doc.child(sections::get(doc, "crm_config")?, "cluster_property_set")
 }
 
-fn current_value<'a>(work: &'a Work<'_>, name: &str) -> Option<&'a str> {
-    let section = sections::get(&work.cib, "crm_config")?;
-    nvpair::get(&work.cib, first_block(work, section)?, name)
+fn first_set_or_new(doc: &mut Document) -> Element {
+    if let Some(set) = first_set(doc) {
+        return set;
+    }
+    let section = sections::make(doc, "crm_config");
+    let set = doc.append(section, "cluster_property_set");
+    doc.set_attr(set, "id", BOOTSTRAP_SET_ID);
+    set
 }
 
-/// Reports read-only, unknown and deprecated properties.
-fn check_names(work: &mut Work<'_>, given: &IndexMap<String, String>, force: bool) {
-    let described = work.env.agents.described(Described::ClusterProperties);
-    let has_value = |name: &&String| !given[name.as_str()].is_empty();
-    let is_readonly = |name: &&String| READONLY.contains(&name.as_str());
-    let readonly: Vec<&String> = given.keys().filter(is_readonly).collect();
-    let is_unknown = |name: &&String| !is_readonly(name) && described.parameter(name).is_none();
-    let is_not_acknowledgement =
-        |name: &&String| !name.starts_with(rhapsody_api::readiness::ACKNOWLEDGED_PREFIX);
-    let invalid: Vec<&String> =
-        given.keys().filter(has_value).filter(is_not_acknowledgement).filter(is_unknown).collect();
-    let known = described.parameters.iter().map(|parameter| &parameter.name);
-    // Leave out the properties that only Rhapsody has, so that the message matches pcs's exactly.
-    let known = known.filter(|name| !NOT_IN_PCS.contains(&name.as_str()));
-    let allowed: Vec<&String> = known.filter(|name| !is_readonly(name)).collect();
+fn current_value<'a>(doc: &'a Document, name: &str) -> Option<&'a str> {
+    nvpair::get(doc, first_set(doc)?, name)
+}
+
+fn is_readonly(name: &str) -> bool {
+    READONLY.contains(&name)
+}
+
+/// Whether the cluster does not know the property. The acknowledgements of `cluster check` are known by their prefix.
+fn is_unknown(metadata: &Metadata, name: &str) -> bool {
+    !name.starts_with(ACKNOWLEDGED_PREFIX) && !is_readonly(name) && metadata.parameter(name).is_none()
+}
+
+/// The names that an error lists as allowed. Those that only Rhapsody has are left out, so that the message matches
+/// pcs's exactly.
+fn allowed_names(metadata: &Metadata) -> Vec<&str> {
+    let names = metadata.parameters.iter().map(|parameter| parameter.name.as_str());
+    names.filter(|name| !NOT_IN_PCS.contains(name) && !is_readonly(name)).collect()
+}
+
+/// Reports read-only, unknown and deprecated properties. Unknown and deprecated ones may be removed without a report.
+fn check_names(work: &mut Work<'_>, given: &Options, force: bool) {
+    let metadata = work.env.agents.described(Described::ClusterProperties);
+    let allowed = allowed_names(&metadata);
+    let readonly: Vec<&String> = given.keys().filter(|name| is_readonly(name)).collect();
     if !readonly.is_empty() {
-        work.error(messages::invalid_options("cluster property", &readonly, &allowed));
+        work.error(messages::invalid_options(OPTION_KIND, &readonly, &allowed));
     }
-    if !invalid.is_empty() {
-        work.forceable(force, messages::invalid_options("cluster property", &invalid, &allowed));
+    let assigned: Vec<&str> =
+        given.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name.as_str()).collect();
+    let unknown: Vec<&str> = assigned.iter().copied().filter(|name| is_unknown(&metadata, name)).collect();
+    if !unknown.is_empty() {
+        work.forceable(force, messages::invalid_options(OPTION_KIND, &unknown, &allowed));
     }
-    for name in given.keys().filter(has_value) {
-        if let Some(parameter) = described.parameter(name).filter(|parameter| parameter.deprecated) {
-            work.warning(messages::deprecated_option("cluster property", name, &parameter.deprecated_by));
+    for name in assigned {
+        if let Some(parameter) = metadata.parameter(name).filter(|parameter| parameter.deprecated) {
+            work.warning(messages::deprecated_option(OPTION_KIND, name, &parameter.deprecated_by));
         }
     }
 }
 
-fn check_values(work: &mut Work<'_>, given: &IndexMap<String, String>, force: bool) {
-    let described = work.env.agents.described(Described::ClusterProperties);
-    let check = Check { update: true, force: Some(force), ..Check::new("cluster property", &[]) };
-    for (name, value) in given.iter().filter(|(name, _)| !READONLY.contains(&name.as_str())) {
-        match described.parameter(name) {
-            Some(Parameter { kind, enum_values, .. }) if kind == "select" => {
-                let allowed: Vec<&str> = enum_values.iter().flatten().map(String::as_str).collect();
-                if !value.is_empty() && !allowed.contains(&value.as_str()) {
-                    let message = messages::invalid_option_value(name, value, allowed.as_slice());
-                    work.forceable(force, message);
-                }
+/// Reports values that do not have the type of their property.
+fn check_values(work: &mut Work<'_>, given: &Options, force: bool) {
+    let metadata = work.env.agents.described(Described::ClusterProperties);
+    let check = Check { update: true, force: Some(force), ..Check::new(OPTION_KIND, &[]) };
+    for (name, value) in given.iter().filter(|(name, _)| !is_readonly(name)) {
+        let Some(parameter) = metadata.parameter(name) else { continue };
+        if parameter.kind == "select" {
+            let allowed: Vec<&str> = parameter.enum_values.iter().flatten().map(String::as_str).collect();
+            if !value.is_empty() && !allowed.contains(&value.as_str()) {
+                work.forceable(force, messages::invalid_option_value(name, value, allowed.as_slice()));
             }
-            Some(parameter) => check.value(name, kind_of(parameter), value, &mut work.reports),
-            None => {}
+        } else {
+            check.value(name, value_kind(parameter), value, &mut work.reports);
         }
     }
 }
 
 /// The valid values of a property, according to the type in its metadata.
-fn kind_of(parameter: &Parameter) -> Kind {
+fn value_kind(parameter: &Parameter) -> Kind {
     match parameter.kind.as_str() {
         "boolean" => Kind::Fits(
             |value| boolean::parse(value).is_some(),
@@ -128,10 +142,10 @@ fn kind_of(parameter: &Parameter) -> Kind {
 }
 
 /// Reports properties that are to be removed, but are not set.
-fn check_removed(work: &mut Work<'_>, given: &IndexMap<String, String>, force: bool) {
+fn check_removed(work: &mut Work<'_>, given: &Options, force: bool) {
     let missing: Vec<String> = given
         .iter()
-        .filter(|(name, value)| value.is_empty() && current_value(work, name).is_none())
+        .filter(|(name, value)| value.is_empty() && current_value(&work.cib, name).is_none())
         .map(|(name, _)| name.clone())
         .collect();
     if !missing.is_empty() {
@@ -148,13 +162,15 @@ pub fn risk_of_quorum_policy(cib: &Cib, policy: Option<&str>) -> Option<Message>
     (policy == Some("ignore") && nodes > 2).then(|| messages::quorum_ignored(nodes))
 }
 
+/// Reports the [`risk_of_quorum_policy`], if there is one.
 pub(crate) fn warn_of_quorum_policy(work: &mut Work<'_>, policy: Option<&str>) {
     if let Some(message) = risk_of_quorum_policy(&work.cib, policy) {
         work.warning(message);
     }
 }
 
-fn warn_without_effect(work: &mut Work<'_>, given: &IndexMap<String, String>) {
+/// Warns of the properties that Rhapsody accepts, but ignores.
+fn warn_without_effect(work: &mut Work<'_>, given: &Options) {
     for (name, value) in given.iter().filter(|(_, value)| !value.is_empty()) {
         if unsupported::is_ignored_property(name, value) {
             work.warning(messages::property_without_effect(name));
@@ -163,7 +179,7 @@ fn warn_without_effect(work: &mut Work<'_>, given: &IndexMap<String, String>) {
 }
 
 /// Warns when fencing is disabled, because a resource may then run on two nodes at once.
-fn warn_fencing_off(work: &mut Work<'_>, given: &IndexMap<String, String>) {
+fn warn_fencing_off(work: &mut Work<'_>, given: &Options) {
     for name in ["fencing-enabled", "stonith-enabled"] {
         if let Some(value) = given.get(name).filter(|value| boolean::parse(value) == Some(false)) {
             work.warning(messages::no_stonith_means_would_be_left_due_to_properties(name, value));

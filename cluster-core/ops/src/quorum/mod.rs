@@ -2,9 +2,14 @@
 
 pub mod config;
 pub mod device;
+mod device_check;
 pub mod update;
 
 use rhapsody_conf::{Conf, Section};
+
+/// The options of `quorum` that cannot be combined with a quorum device.
+const INCOMPATIBLE_WITH_DEVICE: &[&str] =
+    &["auto_tie_breaker", "last_man_standing", "last_man_standing_window"];
 
 /// Whether a quorum device is defined.
 pub(crate) fn has_device(conf: &Conf) -> bool {

@@ -4,13 +4,14 @@ use crate::dto::levels::{self, Levels};
 use crate::options::Kind;
 use crate::resource::tree;
 use crate::work::{Nothing, Stop, Work};
-use crate::{ids, sections};
+use crate::{ids, node, sections};
 use rhapsody_api::{Message, messages};
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
-/// `stonith level config`.
+/// `stonith level config`: reads all fencing levels.
 pub fn config(work: &mut Work<'_>, _request: Nothing) -> Result<Levels, Stop> {
     Ok(levels::read(&work.cib))
 }
@@ -57,59 +58,64 @@ impl Target {
     }
 }
 
+/// A new fencing level.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddRequest {
+    /// The index of the level, from 1 to 9.
     pub level: String,
     pub target: Target,
     pub devices: Vec<String>,
+    /// The id of the level. Without it, one is generated.
     #[serde(default)]
     pub level_id: Option<String>,
+    /// Allows a node and devices that do not exist.
     #[serde(default)]
     pub force: bool,
 }
 
+/// `stonith level add`: adds a level, unless an equal one exists.
 pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
-    let force_node = request.force;
-    add_forcing(work, request, force_node)
+    add_with_force_node(work, &request, request.force)
 }
 
 /// As [`add`], but `request.force` covers only the devices, and `force_node` covers the target.
-pub(super) fn add_forcing(work: &mut Work<'_>, request: AddRequest, force_node: bool) -> Result<(), Stop> {
-    check_level(work, &request.level);
+pub(super) fn add_with_force_node(
+    work: &mut Work<'_>,
+    request: &AddRequest,
+    force_node: bool,
+) -> Result<(), Stop> {
+    check_index(work, &request.level);
     check_node(work, &request.target, force_node);
-    let mut malformed = false;
-    for device in &request.devices {
-        if let Some(message) = ids::problem(device, "device id") {
-            malformed = true;
-            work.error(message);
-        }
-    }
-    if let Some(message) = missing_devices_error(work, &request.devices).filter(|_| !malformed) {
+    let ids_are_valid = check_device_ids(work, &request.devices, "device id");
+    if ids_are_valid && let Some(message) = missing_devices_error(&work.cib, request.devices.iter()) {
         work.forceable(request.force, message);
     }
     if let Some(id) = &request.level_id {
         work.check_new_id(id, "fencing level id");
     }
     work.check()?;
-    let duplicates = find_levels(work, Some(&request.level), Some(&request.target), &request.devices);
-    if !duplicates.is_empty() {
-        let (kind, target) = request.target.type_and_value();
-        return work.stop(messages::cib_fencing_level_already_exists(
-            &request.level,
-            (kind, &target),
-            &request.devices,
-        ));
+    refuse_duplicate(work, request)?;
+    append_level(&mut work.cib, request);
+    Ok(())
+}
+
+fn refuse_duplicate(work: &mut Work<'_>, request: &AddRequest) -> Result<(), Stop> {
+    let AddRequest { level, target, devices, .. } = request;
+    let filter = Filter { index: Some(level.as_str()), target: Some(target), devices };
+    if filter.levels(&work.cib).is_empty() {
+        return Ok(());
     }
-    let id = match &request.level_id {
-        Some(id) => id.clone(),
-        None => {
-            let base = format!("fl-{}-{}", request.target.id_part(), request.level);
-            ids::free(&work.cib, &ids::sanitized(&base, ""))
-        }
-    };
-    let section = sections::make(&mut work.cib, "fencing-topology");
-    let doc = &mut work.cib;
+    let (target_type, target_value) = target.type_and_value();
+    work.stop(messages::cib_fencing_level_already_exists(level, (target_type, &target_value), devices))
+}
+
+fn append_level(doc: &mut Document, request: &AddRequest) {
+    let id = request.level_id.clone().unwrap_or_else(|| {
+        let base = format!("fl-{}-{}", request.target.id_part(), request.level);
+        ids::free(doc, &ids::sanitized(&base, ""))
+    });
+    let section = sections::make(doc, "fencing-topology");
     let level = doc.append(section, "fencing-level");
     doc.set_attr(level, "id", &id);
     for (name, value) in request.target.attributes() {
@@ -117,54 +123,9 @@ pub(super) fn add_forcing(work: &mut Work<'_>, request: AddRequest, force_node: 
     }
     doc.set_attr(level, "index", &request.level);
     doc.set_attr(level, "devices", &request.devices.join(","));
-    Ok(())
 }
 
-/// Reports an index outside 1 to 9. Leading zeros are allowed.
-fn check_level(work: &mut Work<'_>, level: &str) {
-    let is_level = |text: &str| matches!(text.trim_start_matches('0').as_bytes(), [b'1'..=b'9']);
-    Kind::Fits(is_level, "1..9").check("level", level, &mut work.reports);
-}
-
-fn check_node(work: &mut Work<'_>, target: &Target, force: bool) {
-    if let Target::Node(name) = target
-        && crate::node::find(work, name).is_none()
-        && !crate::node::addresses(work).contains(name)
-    {
-        work.forceable(force, messages::node_not_found(name));
-    }
-}
-
-/// The error for those ids that are not fence devices, if there are any.
-fn missing_devices_error(work: &Work<'_>, devices: &[String]) -> Option<Message> {
-    let doc = &work.cib;
-    let is_device = |id: &String| tree::find(doc, id).is_some_and(|found| tree::is_stonith(doc, found));
-    let missing: Vec<String> = devices.iter().filter(|id| !is_device(id)).cloned().collect();
-    (!missing.is_empty()).then(|| messages::stonith_resources_do_not_exist(&missing))
-}
-
-/// The levels that match all given criteria.
-fn find_levels(
-    work: &Work<'_>,
-    level: Option<&str>,
-    target: Option<&Target>,
-    devices: &[String],
-) -> Vec<Element> {
-    let doc = &work.cib;
-    let Some(section) = sections::get(doc, "fencing-topology") else { return Vec::new() };
-    let number = |text: &str| text.trim_start_matches('0').to_owned();
-    doc.children_named(section, "fencing-level")
-        .filter(|found| {
-            let index = doc.attr(*found, "index").unwrap_or("");
-            level.is_none_or(|level| number(level) == number(index))
-                && target.is_none_or(|target| {
-                    target.attributes().iter().all(|(name, value)| doc.attr(*found, name) == Some(value))
-                })
-                && (devices.is_empty() || levels::devices(doc, *found) == devices)
-        })
-        .collect()
-}
-
+/// Selects the fencing levels to remove. A level must match every field that is given.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RemoveRequest {
@@ -175,26 +136,23 @@ pub struct RemoveRequest {
     pub ignore_missing: bool,
 }
 
+/// `stonith level remove`: removes the matching levels.
 pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
-    if let Some(level) = &request.level {
-        check_level(work, level);
+    if let Some(index) = &request.level {
+        check_index(work, index);
     }
-    for device in &request.devices {
-        if let Some(message) = ids::problem(device, "stonith id") {
-            work.error(message);
-        }
-    }
+    check_device_ids(work, &request.devices, "stonith id");
     work.check()?;
-    let found = find_levels(work, request.level.as_deref(), request.target.as_ref(), &request.devices);
-    if found.is_empty() && !request.ignore_missing {
-        let target = request.target.as_ref().map(Target::type_and_value);
-        return work.stop(messages::cib_fencing_level_does_not_exist(
-            request.level.as_deref(),
-            target.as_ref().map(|(kind, value)| (*kind, value.as_str())),
-            &request.devices,
-        ));
+    let filter = Filter {
+        index: request.level.as_deref(),
+        target: request.target.as_ref(),
+        devices: &request.devices,
+    };
+    let matching = filter.levels(&work.cib);
+    if matching.is_empty() && !request.ignore_missing {
+        return work.stop(filter.no_match_error());
     }
-    for level in found {
+    for level in matching {
         work.cib.remove(level);
     }
     Ok(())
@@ -202,36 +160,97 @@ pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
 
 /// Removes all levels.
 pub fn clear(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
-    for level in find_levels(work, None, None, &[]) {
+    for level in Filter::default().levels(&work.cib) {
         work.cib.remove(level);
     }
     Ok(())
 }
 
-/// Checks that the nodes and devices of all levels exist.
+/// `stonith level verify`: checks that the nodes and devices of all levels exist.
 pub fn verify(work: &mut Work<'_>, _request: Nothing) -> Result<(), Stop> {
     let configured = levels::read(&work.cib);
-    let mut devices: Vec<String> = configured
-        .target_node
-        .iter()
-        .map(|level| &level.devices)
-        .chain(configured.target_regex.iter().map(|level| &level.devices))
-        .chain(configured.target_attribute.iter().map(|level| &level.devices))
-        .flatten()
-        .cloned()
-        .collect();
-    devices.sort();
-    devices.dedup();
-    if let Some(message) = missing_devices_error(work, &devices) {
+    let mut devices: BTreeSet<&String> = BTreeSet::new();
+    devices.extend(configured.target_node.iter().flat_map(|level| &level.devices));
+    devices.extend(configured.target_regex.iter().flat_map(|level| &level.devices));
+    devices.extend(configured.target_attribute.iter().flat_map(|level| &level.devices));
+    if let Some(message) = missing_devices_error(&work.cib, devices.into_iter()) {
         work.error(message);
     }
-    let mut nodes: Vec<String> = configured.target_node.iter().map(|level| level.target.clone()).collect();
-    nodes.sort();
-    nodes.dedup();
-    for node in nodes {
-        if crate::node::find(work, &node).is_none() {
-            work.error(messages::node_not_found(&node));
+    let nodes: BTreeSet<&String> = configured.target_node.iter().map(|level| &level.target).collect();
+    for name in nodes {
+        if node::find(work, name).is_none() {
+            work.error(messages::node_not_found(name));
         }
     }
     work.check()
+}
+
+/// Criteria for fencing levels. One that is absent or empty matches every level.
+#[derive(Default)]
+struct Filter<'a> {
+    index: Option<&'a str>,
+    target: Option<&'a Target>,
+    /// All devices of the level, in their order.
+    devices: &'a [String],
+}
+
+impl Filter<'_> {
+    /// The levels that match all criteria.
+    fn levels(&self, doc: &Document) -> Vec<Element> {
+        let Some(section) = sections::get(doc, "fencing-topology") else { return Vec::new() };
+        doc.children_named(section, "fencing-level").filter(|level| self.matches(doc, *level)).collect()
+    }
+
+    fn matches(&self, doc: &Document, level: Element) -> bool {
+        let level_index = doc.attr(level, "index").unwrap_or("");
+        let has_target = |target: &Target| {
+            target.attributes().into_iter().all(|(name, value)| doc.attr(level, name) == Some(value))
+        };
+        self.index.is_none_or(|index| without_leading_zeros(index) == without_leading_zeros(level_index))
+            && self.target.is_none_or(has_target)
+            && (self.devices.is_empty() || levels::devices(doc, level) == self.devices)
+    }
+
+    fn no_match_error(&self) -> Message {
+        let target = self.target.map(Target::type_and_value);
+        let target = target.as_ref().map(|(target_type, value)| (*target_type, value.as_str()));
+        messages::cib_fencing_level_does_not_exist(self.index, target, self.devices)
+    }
+}
+
+fn without_leading_zeros(index: &str) -> &str {
+    index.trim_start_matches('0')
+}
+
+/// Reports an index outside 1 to 9. Leading zeros are allowed.
+fn check_index(work: &mut Work<'_>, index: &str) {
+    let is_index = |text: &str| matches!(without_leading_zeros(text).as_bytes(), [b'1'..=b'9']);
+    Kind::Fits(is_index, "1..9").check("level", index, &mut work.reports);
+}
+
+/// Reports a target that names an unknown node.
+fn check_node(work: &mut Work<'_>, target: &Target, force: bool) {
+    if let Target::Node(name) = target
+        && node::find(work, name).is_none()
+        && !node::addresses(work).contains(name)
+    {
+        work.forceable(force, messages::node_not_found(name));
+    }
+}
+
+/// Reports malformed ids, which `description` names in the message. Returns whether all ids are well-formed.
+fn check_device_ids(work: &mut Work<'_>, devices: &[String], description: &str) -> bool {
+    let mut are_valid = true;
+    for message in devices.iter().filter_map(|id| ids::problem(id, description)) {
+        work.error(message);
+        are_valid = false;
+    }
+    are_valid
+}
+
+/// The error for those ids that are not fence devices, if there are any.
+fn missing_devices_error<'a>(doc: &Document, devices: impl Iterator<Item = &'a String>) -> Option<Message> {
+    let is_device = |id: &str| tree::find(doc, id).is_some_and(|resource| tree::is_stonith(doc, resource));
+    let missing: Vec<String> = devices.filter(|id| !is_device(id)).cloned().collect();
+    (!missing.is_empty()).then(|| messages::stonith_resources_do_not_exist(&missing))
 }
