@@ -1,4 +1,5 @@
-//! The alerts of a CIB, and the command that runs one. The core runs them for events, and pcsd for summaries and tests.
+//! Selects the alerts of a CIB for an event, and builds the commands that run their agents. The core runs alerts for
+//! events, and pcsd for summaries and tests.
 
 use crate::exec::{Command, End};
 use crate::local_secrets::PLACEHOLDER;
@@ -6,15 +7,17 @@ use crate::surroundings::Surroundings;
 use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair};
 use std::collections::BTreeMap;
 
-const TIMEOUT_MS: u64 = 30_000;
-/// The default timestamp format, in the syntax of `date`.
-const TIMESTAMP_FORMAT: &str = "%H:%M:%S.%06N";
+pub use crate::alert_account::as_account;
 
-/// Alerts run as this account, as in Pacemaker, or as [`NOBODY`] if it does not exist.
-const ACCOUNT: &str = "hacluster";
-const NOBODY: &str = "65534";
-/// The Pacemaker version that is reported to agents. It is the one that the tools print.
-const VERSION: &str = "3.0.2";
+const DEFAULT_TIMEOUT_MS: u64 = 30_000;
+/// In the syntax of `date`.
+const DEFAULT_TIMESTAMP_FORMAT: &str = "%H:%M:%S.%06N";
+/// The value of `CRM_alert_version`: the Pacemaker version that our low-level tools print too.
+const PACEMAKER_VERSION: &str = "3.0.2";
+
+// The exit codes of setpriv if it cannot execute the agent.
+const EXIT_NOT_EXECUTABLE: i32 = 126;
+const EXIT_NOT_FOUND: i32 = 127;
 
 /// The kind of an alert, which agents get as `CRM_alert_kind`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,7 +43,8 @@ impl Kind {
         }
     }
 
-    fn select(self) -> Option<&'static str> {
+    /// The child of an alert's `select` element that enables this kind.
+    fn select_element(self) -> Option<&'static str> {
         Some(match self {
             Kind::Node => "select_nodes",
             Kind::Fencing => "select_fencing",
@@ -51,13 +55,15 @@ impl Kind {
     }
 }
 
-/// One program, for one recipient.
+/// One run of an alert agent: an alert combined with one of its recipients, or the alert alone if it has none.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Target {
     /// The ids of the alert and of the recipient, separated by a space.
     pub id: String,
+    /// The path of the alert agent.
     pub path: String,
+    /// The recipient's `value`, such as a mail address.
     pub recipient: Option<String>,
     pub timeout_ms: u64,
     /// The `timestamp-format`, in the syntax of `date`.
@@ -84,8 +90,9 @@ impl Target {
         let mut command = as_account(command, &self.path);
         command.env.extend(self.options.clone().into_iter().filter(|(_, value)| value != PLACEHOLDER));
         let recipient = self.recipient.clone().map(|value| ("recipient", value));
-        for (name, value) in variables.into_iter().chain([("version", VERSION.to_owned())]).chain(recipient) {
-            // The second name is that of scripts for ocf:pacemaker:ClusterMon.
+        let version = ("version", PACEMAKER_VERSION.to_owned());
+        for (name, value) in variables.into_iter().chain([version]).chain(recipient) {
+            // Scripts that were written for ocf:pacemaker:ClusterMon expect the prefix `CRM_notify_`.
             command.env.insert(format!("CRM_notify_{name}"), value.clone());
             command.env.insert(format!("CRM_alert_{name}"), value);
         }
@@ -98,11 +105,14 @@ pub fn subject(target: &str) -> &str {
     target.split_whitespace().next_back().unwrap_or_default()
 }
 
-/// Why a run has failed, without the program's output, which may have secrets.
+/// The reason why an agent's run failed, or `None` if it succeeded. The agent's output is left out, because it may
+/// have secrets.
 pub fn failure(end: &End) -> Option<String> {
     Some(match end {
         End::Exited(0) => return None,
-        End::Exited(code @ (126 | 127)) => format!("its program cannot be executed (exit status {code})"),
+        End::Exited(code @ (EXIT_NOT_EXECUTABLE | EXIT_NOT_FOUND)) => {
+            format!("its program cannot be executed (exit status {code})")
+        }
         End::Exited(code) => format!("its program exited with status {code}"),
         End::Signaled(signal) => format!("its program was killed by signal {signal}"),
         End::TimedOut => "its program did not end in time".to_owned(),
@@ -110,59 +120,37 @@ pub fn failure(end: &End) -> Option<String> {
     })
 }
 
-/// Gives a command of setpriv the arguments that run `program` as the account of alerts.
-pub fn as_account(mut setpriv: Command, program: &str) -> Command {
-    set_account(&mut setpriv, &std::fs::read_to_string(rhapsody_host::system::PASSWD).unwrap_or_default());
-    setpriv.arg("--").arg(program)
-}
-
-/// Makes setpriv run the agent as the alerts' account from `passwd`, with that account's home.
-fn set_account(command: &mut Command, passwd: &str) {
-    let entry =
-        passwd.lines().map(|line| line.split(':').collect::<Vec<_>>()).find(|entry| entry[0] == ACCOUNT);
-    let (name, user, group, home, groups) = match entry.as_deref() {
-        Some([name, _, user, group, _, home, ..]) => (*name, *user, *group, *home, "--init-groups"),
-        _ => ("nobody", NOBODY, NOBODY, "/", "--clear-groups"),
-    };
-    command.args = vec![format!("--reuid={user}"), format!("--regid={group}"), groups.to_owned()];
-    for (variable, value) in [("HOME", home), ("USER", name), ("LOGNAME", name)] {
-        command.env.insert(variable.to_owned(), value.to_owned());
-    }
-}
-
-/// The targets of an event. `name` is that of the attribute that changed.
+/// The enabled targets of an event. `name` is the node attribute that changed, for [`Kind::Attribute`]. Rules are
+/// evaluated at `now`, in seconds since 1970.
 pub fn targets(cib: &Cib, kind: Kind, name: Option<&str>, now: i64) -> Vec<Target> {
     let Some(section) = cib.alerts() else { return Vec::new() };
     let mut targets = Vec::new();
     for alert in cib.children_named(section, "alert").filter(|alert| is_selected(cib, *alert, kind, name)) {
-        let alert_settings = Settings::default().with(cib, alert, now);
-        let recipients: Vec<Element> = cib.children_named(alert, "recipient").collect();
-        if recipients.is_empty() {
-            targets.extend(alert_settings.clone().target(cib, alert, None));
+        let alert_settings = Settings::default().overridden_by(cib, alert, now);
+        if cib.child(alert, "recipient").is_none() {
+            targets.extend(alert_settings.into_target(cib, alert, None));
+            continue;
         }
-        for recipient in recipients {
-            targets.extend(alert_settings.clone().with(cib, recipient, now).target(
-                cib,
-                alert,
-                Some(recipient),
-            ));
+        for recipient in cib.children_named(alert, "recipient") {
+            let settings = alert_settings.clone().overridden_by(cib, recipient, now);
+            targets.extend(settings.into_target(cib, alert, Some(recipient)));
         }
     }
     targets
 }
 
 /// Whether an alert selects this event. Without a `select` element, it gets everything but attributes.
-fn is_selected(cib: &Cib, alert: Element, kind: Kind, name: Option<&str>) -> bool {
-    let Some(element) = kind.select() else { return true };
+fn is_selected(cib: &Cib, alert: Element, kind: Kind, attribute: Option<&str>) -> bool {
+    let Some(element_name) = kind.select_element() else { return true };
     let Some(select) = cib.child(alert, "select") else { return kind != Kind::Attribute };
-    let Some(selected) = cib.child(select, element) else { return false };
-    let mut names = cib
-        .children_named(selected, "attribute")
-        .filter_map(|attribute| cib.attr(attribute, "name"))
-        .peekable();
-    names.peek().is_none() || names.any(|attribute| Some(attribute) == name)
+    let Some(filter) = cib.child(select, element_name) else { return false };
+    // A filter that lists no attributes accepts all events of its kind.
+    let mut names =
+        cib.children_named(filter, "attribute").filter_map(|listed| cib.attr(listed, "name")).peekable();
+    names.peek().is_none() || names.any(|name| Some(name) == attribute)
 }
 
+/// The meta attributes and instance attributes of an alert or a recipient.
 #[derive(Clone, Default)]
 struct Settings {
     meta: BTreeMap<String, String>,
@@ -170,37 +158,34 @@ struct Settings {
 }
 
 impl Settings {
-    /// Adds the settings of an element. Those of a recipient are added last, and override those of its alert.
-    fn with(mut self, cib: &Cib, element: Element, now: i64) -> Settings {
+    /// Adds the settings of an element, which replace earlier ones of the same name.
+    fn overridden_by(mut self, cib: &Cib, element: Element, now: i64) -> Settings {
         let rules = RuleContext::at(now);
-        let values_of = |kind: &str| {
-            nvpair::resolve(cib, element, kind, &rules).into_iter().map(|(n, v)| (n.into(), v.into()))
+        let values_of = |set: &str| {
+            nvpair::resolve(cib, element, set, &rules)
+                .into_iter()
+                .map(|(name, value)| (name.into(), value.into()))
         };
         self.meta.extend(values_of("meta_attributes"));
         self.options.extend(values_of("instance_attributes"));
         self
     }
 
-    fn target(self, cib: &Cib, alert: Element, recipient: Option<Element>) -> Option<Target> {
+    /// The target with these settings, or `None` if they disable it.
+    fn into_target(self, cib: &Cib, alert: Element, recipient: Option<Element>) -> Option<Target> {
         if self.meta.get("enabled").is_some_and(|text| rhapsody_cib::boolean::parse(text) == Some(false)) {
             return None;
         }
-        let text = |element: Element, name: &str| cib.attr(element, name).unwrap_or_default().to_owned();
-        let timeout = self.meta.get("timeout").and_then(|text| duration::parse_ms(text));
+        let attr = |element: Element, name: &str| cib.attr(element, name).unwrap_or_default().to_owned();
+        let recipient_id = recipient.map(|recipient| attr(recipient, "id")).unwrap_or_default();
+        let timeout_ms = self.meta.get("timeout").and_then(|text| duration::parse_ms(text));
+        let timestamp = self.meta.get("timestamp-format").map_or(DEFAULT_TIMESTAMP_FORMAT, String::as_str);
         Some(Target {
-            id: format!(
-                "{} {}",
-                text(alert, "id"),
-                recipient.map(|element| text(element, "id")).unwrap_or_default()
-            ),
-            path: text(alert, "path"),
-            recipient: recipient.map(|element| text(element, "value")),
-            timeout_ms: timeout.filter(|ms| *ms > 0).unwrap_or(TIMEOUT_MS),
-            timestamp: self
-                .meta
-                .get("timestamp-format")
-                .cloned()
-                .unwrap_or_else(|| TIMESTAMP_FORMAT.to_owned()),
+            id: format!("{} {recipient_id}", attr(alert, "id")),
+            path: attr(alert, "path"),
+            recipient: recipient.map(|recipient| attr(recipient, "value")),
+            timeout_ms: timeout_ms.filter(|ms| *ms > 0).unwrap_or(DEFAULT_TIMEOUT_MS),
+            timestamp: timestamp.to_owned(),
             options: self.options,
         })
     }
@@ -211,50 +196,60 @@ mod tests {
     use super::*;
 
     const CIB: &str = r#"<cib><configuration><alerts>
-        <alert id="all" path="/x/all"/>
-        <alert id="some" path="/x/some"><select><select_nodes/><select_attributes><attribute id="a" name="ping"/></select_attributes></select>
+        <alert id="plain" path="/x/plain"/>
+        <alert id="filtered" path="/x/filtered">
+          <select>
+            <select_nodes/>
+            <select_attributes><attribute id="a" name="ping"/></select_attributes>
+          </select>
           <meta_attributes id="m"><nvpair id="m1" name="timeout" value="5s"/></meta_attributes>
-          <instance_attributes id="i"><nvpair id="i1" name="debug" value="no"/><nvpair id="i2" name="from" value="me"/></instance_attributes>
-          <recipient id="r1" value="one"/>
-          <recipient id="r2" value="two"><meta_attributes id="n"><nvpair id="n1" name="timestamp-format" value="%s"/></meta_attributes>
-            <instance_attributes id="j"><nvpair id="j1" name="debug" value="yes"/></instance_attributes></recipient>
-          <recipient id="r3" value="three"><meta_attributes id="o"><nvpair id="o1" name="enabled" value="false"/></meta_attributes></recipient>
+          <instance_attributes id="i">
+            <nvpair id="i1" name="debug" value="no"/>
+            <nvpair id="i2" name="from" value="me"/>
+          </instance_attributes>
+          <recipient id="inherits" value="one"/>
+          <recipient id="overrides" value="two">
+            <meta_attributes id="n"><nvpair id="n1" name="timestamp-format" value="%s"/></meta_attributes>
+            <instance_attributes id="j"><nvpair id="j1" name="debug" value="yes"/></instance_attributes>
+          </recipient>
+          <recipient id="disabled" value="three">
+            <meta_attributes id="o"><nvpair id="o1" name="enabled" value="false"/></meta_attributes>
+          </recipient>
         </alert></alerts></configuration></cib>"#;
 
-    #[test]
-    fn agents_get_the_home_of_their_account() {
-        let root = "root:x:0:0:root:/root:/bin/sh\n";
-        let both = format!("{root}hacluster:x:105:109::/var/lib/pacemaker:/bin/false\n");
-        for (passwd, expected) in [
-            (both.as_str(), ["--reuid=105", "hacluster", "/var/lib/pacemaker"]),
-            (root, ["--reuid=65534", "nobody", "/"]),
-        ] {
-            let mut command = Command::new("setpriv").env("HOME", "/root");
-            set_account(&mut command, passwd);
-            assert_eq!([&command.args[0], &command.env["USER"], &command.env["HOME"]], expected);
-        }
+    fn target_ids(kind: Kind, attribute: Option<&str>) -> Vec<String> {
+        targets(&Cib::parse(CIB).unwrap(), kind, attribute, 0).into_iter().map(|target| target.id).collect()
+    }
+
+    fn node_target(id: &str) -> Target {
+        targets(&Cib::parse(CIB).unwrap(), Kind::Node, None, 0)
+            .into_iter()
+            .find(|target| target.id == id)
+            .unwrap()
     }
 
     #[test]
     fn alerts_are_selected_by_kind_and_called_for_each_recipient() {
-        let cib = Cib::parse(CIB).unwrap();
-        let ids =
-            |kind, name| -> Vec<String> { targets(&cib, kind, name, 0).into_iter().map(|t| t.id).collect() };
-        assert_eq!(ids(Kind::Resource, None), ["all "]);
-        assert_eq!(ids(Kind::Node, None), ["all ", "some r1", "some r2"]);
-        assert_eq!(ids(Kind::Attribute, Some("ping")), ["some r1", "some r2"]);
-        assert_eq!(ids(Kind::Attribute, Some("other")), [""; 0]);
-        let found = targets(&cib, Kind::Node, None, 0);
-        assert_eq!(
-            (found[0].timeout_ms, found[0].timestamp.as_str(), &found[0].recipient),
-            (30_000, TIMESTAMP_FORMAT, &None)
-        );
-        let two = &found[2];
-        assert_eq!(
-            (two.timeout_ms, two.timestamp.as_str(), two.recipient.as_deref()),
-            (5_000, "%s", Some("two"))
-        );
-        assert_eq!((two.options["debug"].as_str(), two.options["from"].as_str()), ("yes", "me"));
-        assert_eq!(found[1].options["debug"], "no");
+        assert_eq!(target_ids(Kind::Resource, None), ["plain "]);
+        assert_eq!(target_ids(Kind::Node, None), ["plain ", "filtered inherits", "filtered overrides"]);
+        assert_eq!(target_ids(Kind::Attribute, Some("ping")), ["filtered inherits", "filtered overrides"]);
+        assert!(target_ids(Kind::Attribute, Some("other")).is_empty());
+    }
+
+    #[test]
+    fn an_alert_without_settings_gets_the_defaults() {
+        let target = node_target("plain ");
+        assert_eq!(target.timeout_ms, 30_000);
+        assert_eq!(target.timestamp, DEFAULT_TIMESTAMP_FORMAT);
+        assert_eq!(target.recipient, None);
+    }
+
+    #[test]
+    fn a_recipient_inherits_the_settings_that_it_does_not_override() {
+        assert_eq!(node_target("filtered inherits").options["debug"], "no");
+        let target = node_target("filtered overrides");
+        assert_eq!(target.recipient.as_deref(), Some("two"));
+        assert_eq!((target.timestamp.as_str(), target.options["debug"].as_str()), ("%s", "yes"));
+        assert_eq!((target.timeout_ms, target.options["from"].as_str()), (5_000, "me"));
     }
 }

@@ -1,6 +1,6 @@
-//! Requests to a fence device that switch nothing: `status`, `list` and `monitor`.
+//! Read-only requests to a fence device: `status`, `list` and `monitor`. They must never power a machine off or on.
 
-use crate::exec::{self, Command, End};
+use crate::exec::{self, Command, End, Finished};
 use crate::installed::{Installed, LIST_BYTES_MAX};
 use crate::local_secrets;
 use crate::surroundings::Surroundings;
@@ -10,11 +10,13 @@ use std::collections::BTreeMap;
 
 /// The exit status of `status` for a machine that is off.
 const EXIT_OFF: i32 = 2;
-/// A `pcmk_ACTION_action` may name anything, and only these are known to switch nothing.
+/// The agent actions that are known to be read-only. Any other is refused, because an option such as
+/// `pcmk_status_action` could map a query to `off`.
 const READ_ONLY_ACTIONS: &[&str] =
     &["status", "stat", "monitor", "list", "list-status", "gethosts", "hostlist", "metadata", "validate-all"];
 
-/// The end of the error text for a refused query. Such an error implies nothing about the device.
+/// The end of the error text for a query whose action is not read-only. The agent was not run, so such an error says
+/// nothing about the device's health.
 pub const NOT_RUN: &str = "could switch the machine, so it was not run";
 
 /// A read-only request to a fence device.
@@ -24,7 +26,7 @@ pub struct Query<'a> {
     pub agent: &'a AgentName,
     /// The cluster's name of the action: `status`, `list` or `monitor`.
     pub action: &'a str,
-    /// The agent's input, with its own name for the action.
+    /// The agent's parameters. They must include `action`, with the agent's own name for the action.
     pub params: BTreeMap<String, String>,
     pub timeout_ms: u64,
 }
@@ -58,41 +60,58 @@ impl Installed {
         let mut command = Command { args, ..Command::new(program) }.timeout_ms(timeout_ms);
         surroundings.give_to_fence_agent(&mut command);
         command.stdout_bytes_max = LIST_BYTES_MAX;
-        let unsafe_action = || format!("pcmk_{action}_action {NOT_RUN}");
-        command.stdin = Some(input(params).ok_or_else(unsafe_action)?);
-        let finished = exec::run_announced(&command, started);
-        match finished.end {
-            _ if finished.stdout.len() >= LIST_BYTES_MAX => {
-                Err(format!("the answer to '{action}' is longer than {} MiB", LIST_BYTES_MAX >> 20))
-            }
-            End::Exited(code) if code == 0 || (code == EXIT_OFF && action == "status") => {
-                Ok(Reply { stdout: finished.stdout, is_off: code == EXIT_OFF })
-            }
-            End::TimedOut => Err(format!("no answer to '{action}' within {} s", timeout_ms / 1000)),
-            _ => Err(format!("'{action}' failed: {}", finished.stderr.trim())),
-        }
+        let input = read_only_input(params).ok_or_else(|| format!("pcmk_{action}_action {NOT_RUN}"))?;
+        command.stdin = Some(input);
+        into_reply(exec::run_announced(&command, started), action, timeout_ms)
     }
 }
 
-/// Builds the agent's stdin. `None` if the action could switch the machine.
-fn input(mut params: BTreeMap<String, String>) -> Option<String> {
-    // A line break would begin another parameter, and `option` is the older name of `action`.
+/// Builds the agent's stdin. `None` if the action is missing, or is not one of [`READ_ONLY_ACTIONS`].
+fn read_only_input(mut params: BTreeMap<String, String>) -> Option<String> {
+    // Drop whatever could set a second action: a line break begins another parameter, and `option` is the older name
+    // of `action`.
     params.retain(|name, value| name != "option" && !name.contains(['\n', '=']) && !value.contains('\n'));
     let action = params.remove("action")?;
-    let is_safe = READ_ONLY_ACTIONS.contains(&action.trim().trim_matches('"').to_lowercase().as_str());
+    let normalized_action = action.trim().trim_matches('"').to_lowercase();
+    if !READ_ONLY_ACTIONS.contains(&normalized_action.as_str()) {
+        return None;
+    }
     let lines: String = params.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
-    is_safe.then(|| format!("{lines}action={action}\n"))
+    Some(format!("{lines}action={action}\n"))
+}
+
+fn into_reply(finished: Finished, action: &str, timeout_ms: u64) -> Result<Reply, String> {
+    // Output that has reached the limit may be incomplete.
+    if finished.stdout.len() >= LIST_BYTES_MAX {
+        return Err(format!("the answer to '{action}' is longer than {} MiB", LIST_BYTES_MAX >> 20));
+    }
+    match finished.end {
+        End::Exited(0) => Ok(Reply { stdout: finished.stdout, is_off: false }),
+        End::Exited(EXIT_OFF) if action == "status" => Ok(Reply { stdout: finished.stdout, is_off: true }),
+        End::TimedOut => Err(format!("no answer to '{action}' within {} s", timeout_ms / 1000)),
+        _ => Err(format!("'{action}' failed: {}", finished.stderr.trim())),
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+
+    /// The input for `action`, on a device with two parameters that would each power the machine off.
+    fn input_for(action: &str) -> Option<String> {
+        let params = [("action", action), ("option", "off"), ("x", "\naction=off"), ("port", "7")];
+        read_only_input(params.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+    }
+
     #[test]
-    fn a_query_never_switches() {
-        let input = |action| {
-            let params = [("action", action), ("option", "off"), ("x", "\naction=off"), ("port", "7")];
-            super::input(params.map(|(name, value): (&str, &str)| (name.into(), value.into())).into())
-        };
-        assert_eq!(input("status").unwrap(), "port=7\naction=status\n");
-        assert_eq!(["Off ", "", "status\naction=off", "shutdown"].map(input), [None, None, None, None]);
+    fn parameters_that_set_another_action_are_dropped() {
+        assert_eq!(input_for("status").unwrap(), "port=7\naction=status\n");
+    }
+
+    #[test]
+    fn only_read_only_actions_are_run() {
+        for action in ["Off ", "", "status\naction=off", "shutdown"] {
+            assert_eq!(input_for(action), None, "{action:?}");
+        }
     }
 }

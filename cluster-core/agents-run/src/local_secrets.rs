@@ -1,7 +1,7 @@
 //! Parameters whose value in the CIB is `lrm://`. Pacemaker's `cibsecret` keeps the real value in a file on each
 //! node, and that is what the agent must get.
 
-use crate::installed::plain_name;
+use crate::programs::plain_name;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -21,37 +21,43 @@ pub fn resolve(
         if value != PLACEHOLDER {
             return true;
         }
-        let file = resource_directory(directory, resource)
-            .zip(plain_name(name))
-            .map(|(secrets, name)| secrets.join(name));
-        let secret =
-            file.ok_or_else(|| "its name is not that of a file".to_owned()).and_then(|file| read(&file));
-        match secret {
-            Ok(secret) => *value = secret,
+        match read_parameter(directory, resource, name) {
+            Ok(secret) => {
+                *value = secret;
+                true
+            }
             Err(reason) => {
                 result = Err(format!(
                     "parameter '{name}' is a secret ({PLACEHOLDER}) that this node lacks: {reason}"
                 ));
-                return false;
+                false
             }
         }
-        true
     });
     result
 }
 
-/// All secrets of a resource, to be hidden in what its agent prints.
+/// All readable secrets of a resource, to be hidden in what its agent prints.
 pub fn values(directory: &Path, resource: &str) -> impl Iterator<Item = String> + use<> {
-    let files = resource_directory(directory, resource).and_then(|secrets| fs::read_dir(secrets).ok());
-    files.into_iter().flatten().flatten().filter_map(|file| read(&file.path()).ok())
+    let listing = resource_directory(directory, resource).and_then(|secrets| fs::read_dir(secrets).ok());
+    listing.into_iter().flatten().filter_map(|entry| read_secret(&entry.ok()?.path()).ok())
 }
 
-/// The directory with a resource's secrets. The instances of a clone share their secrets.
+/// The directory with a resource's secrets. The instances of a clone, such as `db:1`, share their secrets.
 fn resource_directory(directory: &Path, resource: &str) -> Option<PathBuf> {
-    Some(directory.join(plain_name(resource.split(':').next()?)?))
+    let primitive = resource.split_once(':').map_or(resource, |(primitive, _instance)| primitive);
+    Some(directory.join(plain_name(primitive)?))
 }
 
-fn read(file: &Path) -> Result<String, String> {
+fn read_parameter(directory: &Path, resource: &str, name: &str) -> Result<String, String> {
+    match (resource_directory(directory, resource), plain_name(name)) {
+        (Some(secrets), Some(file)) => read_secret(&secrets.join(file)),
+        _ => Err("its name is not a valid file name".to_owned()),
+    }
+}
+
+/// The secret is the file's first line, without trailing white space.
+fn read_secret(file: &Path) -> Result<String, String> {
     let text = fs::read_to_string(file).map_err(|error| format!("{}: {error}", file.display()))?;
     Ok(text.lines().next().unwrap_or_default().trim_end().to_owned())
 }
@@ -60,21 +66,39 @@ fn read(file: &Path) -> Result<String, String> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_placeholder_is_replaced_or_reported() {
+    /// A directory in which the resource `db` has the secret `password`.
+    fn secrets() -> tempfile::TempDir {
         let temp = tempfile::tempdir().unwrap();
-        let root = temp.path();
-        fs::create_dir_all(root.join("db")).unwrap();
-        fs::write(root.join("db/password"), "tiger\n").unwrap();
-        let resolved = |name: &str| {
-            let mut params = BTreeMap::from([(name.to_owned(), PLACEHOLDER.to_owned())]);
-            (resolve(root, "db:1", &mut params), params.into_values().collect::<Vec<_>>())
-        };
-        assert_eq!(resolved("password"), (Ok(()), vec!["tiger".to_owned()]));
+        fs::create_dir(temp.path().join("db")).unwrap();
+        fs::write(temp.path().join("db/password"), "tiger\n").unwrap();
+        temp
+    }
+
+    fn placeholder_for(name: &str) -> BTreeMap<String, String> {
+        BTreeMap::from([(name.to_owned(), PLACEHOLDER.to_owned())])
+    }
+
+    #[test]
+    fn a_clone_instance_gets_the_secret_of_its_primitive() {
+        let mut params = placeholder_for("password");
+        assert_eq!(resolve(secrets().path(), "db:1", &mut params), Ok(()));
+        assert_eq!(params["password"], "tiger");
+    }
+
+    #[test]
+    fn an_unavailable_secret_is_removed_and_reported() {
+        let directory = secrets();
         for name in ["key", "../db/password"] {
-            let (result, left) = resolved(name);
-            assert!(result.unwrap_err().contains(name) && left.is_empty());
+            let mut params = placeholder_for(name);
+            let error = resolve(directory.path(), "db:1", &mut params).unwrap_err();
+            assert!(error.contains(name), "{error}");
+            assert!(params.is_empty());
         }
-        assert_eq!(values(root, "db").collect::<Vec<_>>(), ["tiger"]);
+    }
+
+    #[test]
+    fn the_secrets_of_a_resource_are_listed() {
+        let directory = secrets();
+        assert_eq!(values(directory.path(), "db").collect::<Vec<_>>(), ["tiger"]);
     }
 }

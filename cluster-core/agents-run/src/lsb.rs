@@ -1,24 +1,18 @@
 //! Exit codes of init scripts, translated to those of OCF.
 
-const OK: i32 = 0;
-const GENERIC: i32 = 1;
-const PERM: i32 = 4;
-const INSTALLED: i32 = 5;
-const NOT_RUNNING: i32 = 7;
+use crate::ocf;
 
 // Pacemaker's extensions, from the range that LSB reserves for applications.
-const LSB_NOT_INSTALLED: i32 = 150;
-const LSB_INSUFFICIENT_PRIVILEGES: i32 = 151;
+const NOT_INSTALLED: i32 = 150;
+const INSUFFICIENT_PRIVILEGES: i32 = 151;
 
 /// Translates the exit code of the `status` action.
 pub fn status_rc(code: i32) -> i32 {
     match code {
-        0 => OK,
+        0 => ocf::SUCCESS,
         // Dead with a pid file, dead with a lock file, not running.
-        1..=3 => NOT_RUNNING,
-        LSB_NOT_INSTALLED => INSTALLED,
-        LSB_INSUFFICIENT_PRIVILEGES => PERM,
-        _ => GENERIC,
+        1..=3 => ocf::NOT_RUNNING,
+        _ => extension_rc(code),
     }
 }
 
@@ -27,8 +21,15 @@ pub fn action_rc(code: i32) -> i32 {
     match code {
         // Codes 0 to 7 mean the same for init scripts and in OCF.
         0..=7 => code,
-        LSB_NOT_INSTALLED => INSTALLED,
-        LSB_INSUFFICIENT_PRIVILEGES => PERM,
-        _ => GENERIC,
+        _ => extension_rc(code),
+    }
+}
+
+/// Translates Pacemaker's extensions. Any other code is a generic error.
+fn extension_rc(code: i32) -> i32 {
+    match code {
+        NOT_INSTALLED => ocf::ERR_INSTALLED,
+        INSUFFICIENT_PRIVILEGES => ocf::ERR_PERM,
+        _ => ocf::ERR_GENERIC,
     }
 }

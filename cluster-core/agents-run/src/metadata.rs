@@ -8,12 +8,14 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// Entries of another version are ignored.
-const VERSION: u32 = 1;
+/// The format of an [`Entry`]. Entries of another format are ignored.
+const FORMAT_VERSION: u32 = 1;
 
+/// The content of a cache file.
 #[derive(Serialize, Deserialize)]
 struct Entry {
     version: u32,
+    /// The path, modification time and size of the agent that printed the metadata.
     path: PathBuf,
     mtime_ns: i64,
     size: u64,
@@ -27,16 +29,10 @@ pub struct Cache {
 }
 
 impl Cache {
-    /// `/var/cache/rhapsody/agents` (below `RHAPSODY_ROOT`), or the user's own cache.
+    /// Uses `/var/cache/rhapsody/agents` (below `RHAPSODY_ROOT`), and creates it if need be. A user who cannot write
+    /// there gets a cache in their home directory.
     pub fn system() -> Self {
-        let root = std::env::var_os("RHAPSODY_ROOT").map(PathBuf::from).unwrap_or_else(|| PathBuf::from("/"));
-        let system = root.join("var/cache/rhapsody/agents");
-        let home = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
-        let home = home.or_else(|| std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cache")));
-        let writable = fs::create_dir_all(&system).is_ok()
-            && rustix::fs::access(&system, rustix::fs::Access::WRITE_OK).is_ok();
-        let directory = if writable { Some(system) } else { home.map(|home| home.join("rhapsody/agents")) };
-        Cache { directory }
+        Cache { directory: create_system_directory().or_else(user_directory) }
     }
 
     /// A cache that stores nothing.
@@ -49,19 +45,18 @@ impl Cache {
         Cache { directory: Some(directory.into()) }
     }
 
-    fn file(&self, name: &str) -> Option<PathBuf> {
-        let plain: String = name
-            .chars()
-            .map(|c| if c.is_ascii_alphanumeric() || "._-@:".contains(c) { c } else { '_' })
-            .collect();
-        Some(self.directory.as_ref()?.join(format!("{plain}.json")))
+    /// The cache file for the agent `name`. Unusual characters are replaced, so that the name cannot lead out of the
+    /// directory.
+    fn entry_path(&self, name: &str) -> Option<PathBuf> {
+        let stem = name.replace(|c: char| !c.is_ascii_alphanumeric() && !"._-@:".contains(c), "_");
+        Some(self.directory.as_ref()?.join(format!("{stem}.json")))
     }
 
     /// The cached metadata of the agent at `path`, unless that file has changed.
     pub fn get(&self, name: &str, path: &Path) -> Option<Metadata> {
-        let entry: Entry = serde_json::from_slice(&fs::read(self.file(name)?).ok()?).ok()?;
+        let entry: Entry = serde_json::from_slice(&fs::read(self.entry_path(name)?).ok()?).ok()?;
         let stat = fs::metadata(path).ok()?;
-        let is_current = entry.version == VERSION
+        let is_current = entry.version == FORMAT_VERSION
             && entry.path == path
             && entry.size == stat.size()
             && entry.mtime_ns == mtime_ns(&stat);
@@ -70,9 +65,9 @@ impl Cache {
 
     /// Stores an agent's metadata. The cache file is written atomically.
     pub fn put(&self, name: &str, path: &Path, metadata: &Metadata) {
-        let (Some(file), Ok(stat)) = (self.file(name), fs::metadata(path)) else { return };
+        let (Some(file), Ok(stat)) = (self.entry_path(name), fs::metadata(path)) else { return };
         let entry = Entry {
-            version: VERSION,
+            version: FORMAT_VERSION,
             path: path.to_owned(),
             mtime_ns: mtime_ns(&stat),
             size: stat.size(),
@@ -81,6 +76,24 @@ impl Cache {
         let Ok(text) = serde_json::to_vec(&entry) else { return };
         let _ = rhapsody_host::files::write_volatile(&file, &text, 0o644);
     }
+}
+
+/// Creates the system's cache directory, and returns it if this user can write to it.
+fn create_system_directory() -> Option<PathBuf> {
+    let root = std::env::var_os("RHAPSODY_ROOT").map_or_else(|| PathBuf::from("/"), PathBuf::from);
+    let directory = root.join("var/cache/rhapsody/agents");
+    fs::create_dir_all(&directory).ok()?;
+    rustix::fs::access(&directory, rustix::fs::Access::WRITE_OK).ok()?;
+    Some(directory)
+}
+
+/// The user's cache directory, by the XDG Base Directory Specification.
+fn user_directory() -> Option<PathBuf> {
+    let cache_home = match std::env::var_os("XDG_CACHE_HOME") {
+        Some(cache_home) => PathBuf::from(cache_home),
+        None => PathBuf::from(std::env::var_os("HOME")?).join(".cache"),
+    };
+    Some(cache_home.join("rhapsody/agents"))
 }
 
 fn mtime_ns(stat: &fs::Metadata) -> i64 {

@@ -1,11 +1,37 @@
 //! The environment of an agent, whichever program runs it: the cluster's tools, directories and variables.
 
 use crate::exec::Command;
-use crate::installed::is_program;
+use crate::programs::{current_program_directory, find_program};
 use rhapsody_host::Paths;
 use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+
+/// The standard directories of programs, which are always in the PATH of agents.
+const STANDARD_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/// The directories in which Rhapsody's programs may be installed.
+const PROGRAM_DIRECTORIES: &[&str] =
+    &["/usr/lib/rhapsody", "/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin"];
+/// The directory of tools that our packages install.
+const PACKAGED_TOOLS: &str = "/usr/lib/rhapsody/tools";
+
+/// The variables that the administrator may override.
+const DEFAULT_VARIABLES: &[(&str, &str)] = &[
+    ("LANG", "C"),
+    ("HOME", "/root"),
+    // The functions of resource-agents call "$SHELL" with process substitution, which sh may lack.
+    ("SHELL", "/bin/bash"),
+    ("HA_debug", "0"),
+    ("PCMK_debug", "0"),
+];
+/// The variables by which agents recognize the cluster stack. The administrator cannot override them.
+const STACK_VARIABLES: &[(&str, &str)] = &[
+    ("HA_cluster_type", "corosync"),
+    ("HA_quorum_type", "corosync"),
+    ("PCMK_cluster_type", "corosync"),
+    ("PCMK_quorum_type", "corosync"),
+    ("HA_use_logd", "off"),
+];
 
 /// The paths and variables that make up the environment of every agent on this machine.
 #[derive(Debug, Clone)]
@@ -16,9 +42,9 @@ pub struct Surroundings {
     pub sbin: PathBuf,
     /// The variables that the administrator has set for all agents.
     pub environment: BTreeMap<String, String>,
-    /// See [`local_secrets`](crate::local_secrets).
+    /// The directory of the [local secrets](crate::local_secrets).
     pub secrets: PathBuf,
-    /// `HA_RSCTMP`: state of agents that a reboot must clear.
+    /// `HA_RSCTMP`: the directory for the agents' state that a reboot must clear.
     pub temporary: PathBuf,
     /// `HA_LOGFILE`: the file to which agents log.
     pub log_file: PathBuf,
@@ -30,13 +56,12 @@ pub struct Surroundings {
 
 impl Surroundings {
     /// Inspects the machine, and creates the directories that agents expect. `run` and `log` are the cluster's
-    /// runtime and log directories.
+    /// runtime and log directories. `temporary` and `root` become the fields of those names.
     pub fn find(run: &Path, log: &Path, temporary: PathBuf, root: Option<&Path>) -> Surroundings {
         let _ = std::fs::DirBuilder::new().recursive(true).mode(0o755).create(&temporary);
-        let program_directory = program_directory();
         let paths = root.map(Paths::below).unwrap_or_default();
         Surroundings {
-            tools: tools(run, program_directory.as_deref(), program("rhapsody")),
+            tools: find_or_create_tools(run),
             sbin: run.join("sbin"),
             environment: crate::environment::load(&paths),
             secrets: paths.local_secrets(),
@@ -63,89 +88,94 @@ impl Surroundings {
         command.env.insert("PCMK_service".to_owned(), "pacemaker-fenced".to_owned());
     }
 
-    /// Adds the variables that every agent gets to a command.
+    /// Adds the variables that every agent gets to a command. It also updates the links in [`sbin`](Self::sbin).
     pub fn give(&self, command: &mut Command) {
-        let path = |path: &Path| path.to_string_lossy().into_owned();
-        let default_path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-        let mut set = |name: &str, value: &str| command.env.insert(name.to_owned(), value.to_owned());
-        set("LANG", "C");
-        set("HOME", "/root");
-        // The functions of resource-agents call "$SHELL" with process substitution, which sh may lack.
-        set("SHELL", "/bin/bash");
-        for name in ["HA_debug", "PCMK_debug"] {
-            set(name, "0");
+        let env = &mut command.env;
+        set_all(env, DEFAULT_VARIABLES);
+        env.extend(self.environment.clone());
+        // The administrator may override the variables above, and none of those below.
+        set_all(env, STACK_VARIABLES);
+        env.insert("PATH".to_owned(), self.search_path());
+        set_path(env, "HA_SBIN_DIR", self.update_sbin());
+        set_path(env, "HA_RSCTMP", &self.temporary);
+        set_path(env, "HA_LOGFILE", &self.log_file);
+        // With another file for debugging, even /dev/null, an agent runs `date` twice for each line that it logs.
+        set_path(env, "HA_DEBUGLOG", &self.log_file);
+        if self.syslog {
+            set_all(env, &[("HA_LOGFACILITY", "daemon"), ("HA_logfacility", "daemon")]);
         }
-        // The administrator may change the variables above, and none of those below.
-        for (name, value) in &self.environment {
-            set(name, value);
+        if let Some(root) = &self.root {
+            set_path(env, "RHAPSODY_ROOT", root);
         }
+    }
+
+    /// The PATH of agents: the cluster's tools, then the absolute directories of the administrator's PATH, then the
+    /// standard directories that it lacks.
+    fn search_path(&self) -> String {
         let configured = self.environment.get("PATH").map_or("", String::as_str);
         let configured: Vec<&str> =
             configured.split(':').filter(|directory| directory.starts_with('/')).collect();
-        let missing = default_path.split(':').filter(|directory| !configured.contains(directory));
-        let search: Vec<&str> = configured.iter().copied().chain(missing).collect();
-        set("PATH", &format!("{}:{}", self.tools.display(), search.join(":")));
-        for name in ["HA_cluster_type", "HA_quorum_type", "PCMK_cluster_type", "PCMK_quorum_type"] {
-            set(name, "corosync");
-        }
-        set("HA_use_logd", "off");
-        // If the links cannot be made, as on a full /run, the tools alone are the best fallback.
-        let merged =
-            crate::sbin::merge(&self.sbin, &[Path::new("/sbin"), Path::new("/usr/sbin"), &self.tools]);
-        set("HA_SBIN_DIR", &path(if merged.is_ok() { &self.sbin } else { &self.tools }));
-        set("HA_RSCTMP", &path(&self.temporary));
-        // With another file for debugging, even /dev/null, an agent runs `date` twice for each line that it logs.
-        for name in ["HA_LOGFILE", "HA_DEBUGLOG"] {
-            set(name, &path(&self.log_file));
-        }
-        if self.syslog {
-            for name in ["HA_LOGFACILITY", "HA_logfacility"] {
-                set(name, "daemon");
-            }
-        }
-        if let Some(root) = &self.root {
-            set("RHAPSODY_ROOT", &path(root));
-        }
+        let missing = STANDARD_PATH.split(':').filter(|directory| !configured.contains(directory));
+        let directories: Vec<&str> = configured.iter().copied().chain(missing).collect();
+        format!("{}:{}", self.tools.display(), directories.join(":"))
+    }
+
+    /// Updates the links in `sbin`, and returns the directory for `HA_SBIN_DIR`. If the links cannot be made, as on a
+    /// full /run, the tools alone are the best fallback.
+    fn update_sbin(&self) -> &Path {
+        let sources = [Path::new("/sbin"), Path::new("/usr/sbin"), self.tools.as_path()];
+        if crate::sbin::merge(&self.sbin, &sources).is_ok() { &self.sbin } else { &self.tools }
     }
 }
 
-/// The directory of the running program.
-fn program_directory() -> Option<PathBuf> {
-    std::env::current_exe().ok().and_then(|exe| exe.parent().map(Path::to_owned))
+fn set_all(env: &mut BTreeMap<String, String>, variables: &[(&str, &str)]) {
+    env.extend(variables.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())));
+}
+
+fn set_path(env: &mut BTreeMap<String, String>, name: &str, path: &Path) {
+    env.insert(name.to_owned(), path.to_string_lossy().into_owned());
 }
 
 /// Finds one of Rhapsody's programs: next to the running one, or else in an installed location.
 pub fn program(name: &str) -> Option<PathBuf> {
-    let installed = ["/usr/lib/rhapsody", "/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin"];
-    let directories = program_directory().into_iter().chain(installed.map(PathBuf::from));
-    directories.map(|directory| directory.join(name)).find(|program| is_program(program))
+    find_program(name, PROGRAM_DIRECTORIES)
 }
 
-/// The installed directory of tools that belongs to this program. For a program that is not installed, one is created
-/// in `run`.
-fn tools(run: &Path, program_directory: Option<&Path>, cli: Option<PathBuf>) -> PathBuf {
-    let in_prefix = program_directory.and_then(Path::parent).map(|prefix| prefix.join("lib/rhapsody/tools"));
-    if let Some(directory) = in_prefix.filter(|directory| directory.is_dir()) {
-        return directory;
+/// The installed directory of tools that belongs to the running program. For a program that is not installed, one is
+/// created in `run`.
+fn find_or_create_tools(run: &Path) -> PathBuf {
+    let program_directory = current_program_directory();
+    if let Some(prefix) = program_directory.as_deref().and_then(Path::parent) {
+        let tools = prefix.join("lib/rhapsody/tools");
+        if tools.is_dir() {
+            return tools;
+        }
     }
-    let installed = PathBuf::from("/usr/lib/rhapsody/tools");
-    let Some(cli) = cli.filter(|cli| program_directory == cli.parent() || !installed.is_dir()) else {
-        return installed;
-    };
-    let directory = run.join("tools");
-    // The CLI has the list of its tools, so it creates the links itself.
-    let _ = std::process::Command::new(&cli)
+    let packaged = PathBuf::from(PACKAGED_TOOLS);
+    let Some(cli) = program("rhapsody") else { return packaged };
+    // A CLI next to the running program takes precedence over the packaged tools.
+    if cli.parent() != program_directory.as_deref() && packaged.is_dir() {
+        return packaged;
+    }
+    let tools = run.join("tools");
+    link_tools(&cli, &tools);
+    tools
+}
+
+/// Has the CLI create a link to itself in `directory` for each tool, because only the CLI has their list.
+fn link_tools(cli: &Path, directory: &Path) {
+    let _ = std::process::Command::new(cli)
         .args(["tools", "--install"])
-        .arg(&directory)
+        .arg(directory)
         .arg("--program")
-        .arg(&cli)
+        .arg(cli)
         .output();
-    directory
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::programs::is_program;
 
     #[test]
     fn agents_get_the_administrators_variables_and_the_systems_programs() {
