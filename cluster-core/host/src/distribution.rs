@@ -1,10 +1,14 @@
 //! The paths that differ by distribution, from the table that the installers use too.
 
-use crate::Paths;
+use crate::{Paths, system};
 use std::path::PathBuf;
+use std::str::SplitWhitespace;
 
 const TABLE: &str = include_str!("../../../packaging/distributions");
+/// The id of the row for all distributions that have none of their own.
+const FALLBACK_ID: &str = "other";
 
+/// The first three columns of a line in [`TABLE`].
 struct Row {
     /// Values of `ID` or `ID_LIKE`, separated by commas.
     ids: &'static str,
@@ -22,13 +26,17 @@ fn rows() -> impl Iterator<Item = Row> {
 }
 
 /// The row for the distribution that an `os-release` file describes: by `ID`, then by `ID_LIKE`, then `other`.
-fn row_of(os_release: &str) -> Option<Row> {
-    let words = |key: &'static str| {
-        let value = os_release.lines().filter_map(|line| line.strip_prefix(key)).next_back();
-        value.unwrap_or_default().trim().trim_matches(['"', '\'']).split_whitespace()
-    };
-    let mut ids = words("ID=").chain(words("ID_LIKE=")).chain(["other"]);
-    ids.find_map(|id| rows().find(|row| row.ids.split(',').any(|known| known == id)))
+fn find_row(os_release: &str) -> Option<Row> {
+    let mut ids = os_release_words(os_release, "ID")
+        .chain(os_release_words(os_release, "ID_LIKE"))
+        .chain([FALLBACK_ID]);
+    ids.find_map(|id| rows().find(|row| row.ids.split(',').any(|row_id| row_id == id)))
+}
+
+/// The words in the value of an os-release(5) variable. The last assignment counts.
+fn os_release_words<'a>(os_release: &'a str, variable: &str) -> SplitWhitespace<'a> {
+    let value = os_release.lines().rev().find_map(|line| line.strip_prefix(variable)?.strip_prefix('='));
+    value.unwrap_or_default().trim().trim_matches(['"', '\'']).split_whitespace()
 }
 
 impl Paths {
@@ -36,8 +44,8 @@ impl Paths {
     /// root.
     pub fn corosync_log_directory(&self) -> &'static str {
         let read = |path| std::fs::read_to_string(self.at(path)).ok();
-        let os_release = read("/etc/os-release").or_else(|| read("/usr/lib/os-release"));
-        row_of(&os_release.unwrap_or_default()).map_or("/var/log/corosync", |row| row.corosync_logs)
+        let os_release = read(system::OS_RELEASE).or_else(|| read("/usr/lib/os-release"));
+        find_row(&os_release.unwrap_or_default()).map_or("/var/log/corosync", |row| row.corosync_logs)
     }
 
     /// The `logfile` of a new corosync.conf.
@@ -45,7 +53,7 @@ impl Paths {
         format!("{}/corosync.log", self.corosync_log_directory())
     }
 
-    /// The main file of pcs's own pcsd, at its path on each distribution.
+    /// The paths at which distributions install the main file of pcs's own pcsd.
     pub fn original_pcsd(&self) -> impl Iterator<Item = PathBuf> {
         rows().map(|row| self.at(row.pcsd).join("pcsd.rb"))
     }
@@ -56,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_derivative_gets_the_row_of_its_parent() {
+    fn a_row_is_found_by_id_then_by_id_like() {
         for (os_release, ids) in [
             ("NAME=Debian\nID=debian\n", "debian"),
             ("ID=ubuntu\nID_LIKE=debian\n", "ubuntu"),
@@ -66,13 +74,13 @@ mod tests {
             ("ID=", "other"),
             ("", "other"),
         ] {
-            assert_eq!(row_of(os_release).unwrap().ids, ids, "{os_release}");
+            assert_eq!(find_row(os_release).unwrap().ids, ids, "{os_release}");
         }
     }
 
     #[test]
-    fn red_hats_paths_are_known() {
-        assert_eq!(row_of("ID=rhel").unwrap().corosync_logs, "/var/log/cluster");
+    fn red_hat_has_its_own_paths() {
+        assert_eq!(find_row("ID=rhel").unwrap().corosync_logs, "/var/log/cluster");
         assert!(Paths::default().original_pcsd().any(|path| path.ends_with("usr/lib64/pcsd/pcsd.rb")));
     }
 }

@@ -26,7 +26,8 @@ impl FenceMarks {
         FenceMarks(serde_json::from_slice(&bytes).unwrap_or_default())
     }
 
-    /// Hides the history of `target` (`None`: of all nodes) up to `until_ms`.
+    /// Updates the file to hide the history of `target` up to `until_ms`. Without a target, the mark applies to all
+    /// nodes, and replaces all earlier marks.
     pub fn add(paths: &Paths, target: Option<&str>, until_ms: u64) -> std::io::Result<()> {
         let FenceMarks(mut marks) = FenceMarks::read(paths);
         if target.is_none() {

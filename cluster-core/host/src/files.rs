@@ -1,4 +1,4 @@
-//! Writes state files atomically, and reads them with a size limit.
+//! Handles state files: writes them atomically, reads them with a size limit, and makes their changes durable.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{self, Read, Write};
@@ -8,12 +8,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Durability {
+    /// The file survives a power cut.
     Synced,
+    /// The file survives only a crash of the process.
     Volatile,
 }
 
 /// The size limit for state files, such as keys, tokens, corosync.conf and known hosts.
 pub const FILE_BYTES_MAX: u64 = 64 << 20;
+/// The usual mode of a new directory, which the umask then restricts.
+const DEFAULT_DIRECTORY_MODE: u32 = 0o777;
+const PRIVATE_DIRECTORY_MODE: u32 = 0o750;
 
 /// Writes a temporary file and renames it, so that a reader sees either the old or the new content. After a failure
 /// the old file is unchanged, and no temporary file is left. A missing directory is created. The content is on the
@@ -29,34 +34,51 @@ pub fn write_volatile(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
 }
 
 fn write(path: &Path, bytes: &[u8], mode: u32, durability: Durability) -> io::Result<()> {
-    // Keeps the temporary names of concurrent writes in this process apart.
-    static NUMBER: AtomicU64 = AtomicU64::new(0);
-    let durable = durability == Durability::Synced;
-    let directory =
-        path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let directory = containing_directory(path);
     if !directory.is_dir() {
-        if durable { create_directories(directory, 0o777)? } else { fs::create_dir_all(directory)? }
+        match durability {
+            Durability::Synced => create_directories(directory, DEFAULT_DIRECTORY_MODE)?,
+            Durability::Volatile => fs::create_dir_all(directory)?,
+        }
     }
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let number = NUMBER.fetch_add(1, Ordering::Relaxed);
-    let temporary = directory.join(format!(".{name}.{}-{number}.new", std::process::id()));
-    let write_and_rename = || -> io::Result<()> {
-        let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&temporary)?;
-        // The umask has restricted the mode that `open` was given.
-        file.set_permissions(Permissions::from_mode(mode))?;
-        file.write_all(bytes)?;
-        if durable {
-            file.sync_all()?;
-        }
-        fs::rename(&temporary, path)?;
-        if durable {
-            File::open(directory)?.sync_all()?;
-        }
-        Ok(())
-    };
-    write_and_rename().inspect_err(|_| {
+    let temporary = temporary_path(path);
+    write_and_rename(&temporary, path, bytes, mode, durability).inspect_err(|_| {
         let _ = fs::remove_file(&temporary);
     })
+}
+
+/// A hidden name next to `path`, which no concurrent write uses, in this process or another.
+fn temporary_path(path: &Path) -> PathBuf {
+    static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
+    containing_directory(path).join(format!(".{name}.{}-{number}.new", std::process::id()))
+}
+
+fn write_and_rename(
+    temporary: &Path,
+    path: &Path,
+    bytes: &[u8],
+    mode: u32,
+    durability: Durability,
+) -> io::Result<()> {
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(mode).open(temporary)?;
+    // The umask has restricted the mode that `open` was given.
+    file.set_permissions(Permissions::from_mode(mode))?;
+    file.write_all(bytes)?;
+    if durability == Durability::Synced {
+        file.sync_all()?;
+    }
+    fs::rename(temporary, path)?;
+    if durability == Durability::Synced {
+        sync_parent(path)?;
+    }
+    Ok(())
+}
+
+/// The parent of `path`, or `.` if the path is only a file name.
+pub(crate) fn containing_directory(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 /// Reads a file. `None` if it does not exist.
@@ -96,9 +118,9 @@ pub fn set_aside(path: &Path) -> PathBuf {
     if fs::rename(path, &aside).is_ok() { aside } else { path.to_owned() }
 }
 
-/// Creates a directory, and any missing parents, without access for other users.
+/// Creates a directory and any missing parents, with access only for their owner and group.
 pub fn private_folder(path: &Path) -> io::Result<()> {
-    create_directories(path, 0o750)
+    create_directories(path, PRIVATE_DIRECTORY_MODE)
 }
 
 /// Creates a directory and its missing parents, and syncs each new entry. Otherwise a power cut could lose a synced
@@ -111,20 +133,29 @@ fn create_directories(path: &Path, mode: u32) -> io::Result<()> {
 
 /// Makes the creation or removal of `path` durable.
 pub fn sync_parent(path: &Path) -> io::Result<()> {
-    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-    File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
+    File::open(containing_directory(path))?.sync_all()
 }
 
-/// Syncs the files that another program has written below `path`. Links are not followed.
+/// Syncs the files that another program has written below `path`. Links are not followed, and files that do not exist
+/// or that vanish meanwhile are skipped.
 pub fn sync_tree(path: &Path) -> io::Result<()> {
-    let sync = || {
-        let metadata = path.symlink_metadata()?;
-        if metadata.is_dir() {
-            fs::read_dir(path)?.try_for_each(|entry| sync_tree(&entry?.path()))?;
+    match sync_existing_tree(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        result => result,
+    }
+}
+
+fn sync_existing_tree(path: &Path) -> io::Result<()> {
+    let metadata = path.symlink_metadata()?;
+    if metadata.is_dir() {
+        for entry in fs::read_dir(path)? {
+            sync_tree(&entry?.path())?;
         }
-        if metadata.is_dir() || metadata.is_file() { File::open(path)?.sync_all() } else { Ok(()) }
-    };
-    sync().or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+    }
+    if metadata.is_dir() || metadata.is_file() {
+        File::open(path)?.sync_all()?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -132,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_replaced_whole_with_its_mode_or_stays() {
+    fn a_write_creates_directories_and_replaces_content_and_mode() {
         let temp = tempfile::tempdir().unwrap();
         let directory = temp.path().join("private");
         private_folder(&directory).unwrap();
@@ -141,10 +172,24 @@ mod tests {
         write_volatile(&path, b"two", 0o400).unwrap();
         assert_eq!(read_optional(&path).unwrap().unwrap(), b"two");
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o400);
-        let blocked = directory.join("deep/d");
-        fs::create_dir_all(blocked.join("x")).unwrap();
-        assert!(write_whole(&blocked, b"text", 0o600).is_err());
-        assert_eq!(fs::read_dir(directory.join("deep")).unwrap().count(), 2, "no temporary file is left");
+        assert_eq!(fs::read_dir(directory.join("deep")).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_failed_write_leaves_no_temporary_file() {
+        let temp = tempfile::tempdir().unwrap();
+        // A file cannot be renamed over a directory.
+        let path = temp.path().join("directory");
+        fs::create_dir_all(path.join("content")).unwrap();
+        assert!(write_whole(&path, b"text", 0o600).is_err());
+        assert_eq!(fs::read_dir(temp.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_missing_file_is_no_error() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("file");
+        write_whole(&path, b"text", 0o600).unwrap();
         assert!(remove(&path).unwrap());
         assert!(!remove(&path).unwrap());
         assert_eq!(read_optional(&path).unwrap(), None);

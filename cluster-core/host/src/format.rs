@@ -7,10 +7,14 @@
 use crate::{Paths, files};
 use serde::Deserialize;
 use std::io::{Error, ErrorKind, Result};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The format that this program writes, and the newest that it reads.
 pub const CURRENT: u32 = 1;
+/// The format of data that has no marker.
+const UNMARKED: u32 = 0;
+/// The name of the file that holds the format of its directory.
+const MARKER_FILE: &str = "format";
 
 /// Fails with [`ErrorKind::Unsupported`] if `found` is newer than `supported`.
 pub fn check(found: u32, supported: u32) -> Result<()> {
@@ -31,23 +35,23 @@ pub fn check_json(document: &[u8], supported: u32) -> Result<Option<u32>> {
     struct Marker {
         format_version: u32,
     }
-    let found = serde_json::from_slice::<Marker>(document).ok().map(|marker| marker.format_version);
-    check(found.unwrap_or(0), supported)?;
-    Ok(found)
+    let version = serde_json::from_slice::<Marker>(document).ok().map(|marker| marker.format_version);
+    check(version.unwrap_or(UNMARKED), supported)?;
+    Ok(version)
 }
 
-fn directories(paths: &Paths) -> [PathBuf; 3] {
+fn marked_directories(paths: &Paths) -> [PathBuf; 3] {
     [paths.state(), paths.log(), paths.run()]
 }
 
-fn read_marker(directory: &std::path::Path) -> Option<u32> {
-    std::fs::read_to_string(directory.join("format")).ok()?.trim().parse().ok()
+fn read_marker(directory: &Path) -> Option<u32> {
+    std::fs::read_to_string(directory.join(MARKER_FILE)).ok()?.trim().parse().ok()
 }
 
 /// Fails if a newer version has written the state, log or runtime directory.
 pub fn check_directories(paths: &Paths) -> Result<()> {
-    for directory in directories(paths) {
-        check(read_marker(&directory).unwrap_or(0), CURRENT).map_err(|error| {
+    for directory in marked_directories(paths) {
+        check(read_marker(&directory).unwrap_or(UNMARKED), CURRENT).map_err(|error| {
             Error::new(error.kind(), format!("cannot use {}: {error}", directory.display()))
         })?;
     }
@@ -57,10 +61,10 @@ pub fn check_directories(paths: &Paths) -> Result<()> {
 /// Writes the `format` file into each of the state, log and runtime directories that exists. Errors are ignored: a full
 /// disk must not keep a node from starting.
 pub fn mark_directories(paths: &Paths) {
-    for directory in directories(paths) {
-        if directory.is_dir() && read_marker(&directory) < Some(CURRENT) {
+    for directory in marked_directories(paths) {
+        if directory.is_dir() && read_marker(&directory).unwrap_or(UNMARKED) < CURRENT {
             let _ =
-                files::write_volatile(&directory.join("format"), format!("{CURRENT}\n").as_bytes(), 0o644);
+                files::write_volatile(&directory.join(MARKER_FILE), format!("{CURRENT}\n").as_bytes(), 0o644);
         }
     }
 }

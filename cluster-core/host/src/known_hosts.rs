@@ -18,8 +18,10 @@ pub const HOSTS_MAX: usize = 1024;
 /// The version of pcs's file format.
 const FORMAT_VERSION: u32 = 1;
 
+/// An address at which a host's pcsd listens.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Destination {
+    /// A host name or IP address. If it is empty, the name of the host is used.
     #[serde(default)]
     pub addr: String,
     #[serde(default = "default_port")]
@@ -30,13 +32,16 @@ fn default_port() -> u16 {
     DEFAULT_PORT
 }
 
+/// The addresses and credentials of one authenticated host.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Host {
+    /// The addresses to try, in order.
     #[serde(default)]
     pub dest_list: Vec<Destination>,
+    /// The secret that authenticates requests to this host.
     #[serde(default)]
     pub token: String,
-    /// SHA-256 of the certificate (DER), hex; learned at `host auth`.
+    /// The pin of the host's certificate: the SHA-256 of its DER encoding, in hex. `host auth` records it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cert_sha256: Option<String>,
 }
@@ -68,16 +73,19 @@ impl Host {
     }
 }
 
+/// The content of a `known-hosts` file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HostsFile {
     pub format_version: u32,
+    /// A counter that each change increases.
     #[serde(default)]
     pub data_version: u64,
+    /// The hosts by name.
     #[serde(default)]
     pub known_hosts: BTreeMap<String, Host>,
     /// Unknown fields from later versions, which are preserved.
     #[serde(flatten)]
-    rest: Map<String, Value>,
+    unknown_fields: Map<String, Value>,
 }
 
 impl Default for HostsFile {
@@ -86,7 +94,7 @@ impl Default for HostsFile {
             format_version: FORMAT_VERSION,
             data_version: 0,
             known_hosts: BTreeMap::new(),
-            rest: Map::new(),
+            unknown_fields: Map::new(),
         }
     }
 }
@@ -101,6 +109,7 @@ impl HostsFile {
         }
     }
 
+    /// Parses the text of a file, with the same errors as [`HostsFile::read`].
     pub fn parse(text: &str) -> Result<HostsFile> {
         crate::format::check_json(text.as_bytes(), FORMAT_VERSION)?;
         let file: HostsFile = serde_json::from_str(text)?;
@@ -119,6 +128,7 @@ impl HostsFile {
         files::write_whole(path, self.text().as_bytes(), 0o600)
     }
 
+    /// The file as JSON, including the tokens.
     pub fn text(&self) -> String {
         // Strings, numbers and maps with string keys always encode.
         serde_json::to_string_pretty(self).unwrap_or_default()
@@ -139,39 +149,54 @@ mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt;
 
+    const FROM_PCS: &str = r#"{"format_version": 1, "data_version": 3, "known_hosts": {
+        "n1": {"dest_list": [{"addr": "10.0.0.1", "port": 2224}], "token": "secret-token"},
+        "n2": {"dest_list": [{"addr": ""}], "token": "t"},
+        "n3": {"token": "t"}}}"#;
+
     #[test]
-    fn files_of_pcs_are_read() {
-        let text = r#"{"format_version":1,"data_version":3,"known_hosts":{
-            "n1":{"dest_list":[{"addr":"10.0.0.1","port":2224}],"token":"secret-token"},
-            "n2":{"dest_list":[{"addr":""}],"token":"t"},"n3":{"token":"t"}}}"#;
-        let file = HostsFile::parse(text).unwrap();
+    fn a_missing_address_or_port_gets_its_default() {
+        let file = HostsFile::parse(FROM_PCS).unwrap();
         assert_eq!(file.known_hosts["n1"].destinations("n1")[0].addr, "10.0.0.1");
         assert_eq!(file.known_hosts["n2"].destinations("n2")[0].addr, "n2");
         assert_eq!(file.known_hosts["n3"].destinations("n3")[0].port, 2224);
-        assert!(HostsFile::parse(r#"{"format_version":2,"data_version":3,"known_hosts":{}}"#).is_err());
+    }
+
+    #[test]
+    fn debug_output_has_no_token() {
+        let file = HostsFile::parse(FROM_PCS).unwrap();
         assert!(!format!("{file:?}").contains("secret-token"));
     }
 
     #[test]
-    fn a_host_is_found_by_name_and_by_address_and_survives_a_round_trip() {
+    fn a_host_is_found_by_name_or_address() {
+        let file = HostsFile::parse(FROM_PCS).unwrap();
+        for name in ["n1", "10.0.0.1:2224", "10.0.0.1"] {
+            assert_eq!(file.find(name), Some(&file.known_hosts["n1"]), "{name}");
+        }
+        assert_eq!(file.find("n4"), None);
+    }
+
+    #[test]
+    fn a_new_file_is_private_and_is_read_back() {
         let temp = tempfile::tempdir().unwrap();
-        let directory = temp.path().join("pcsd");
-        let path = directory.join("known-hosts");
+        let path = temp.path().join("pcsd/known-hosts");
         let mut file = HostsFile::read(&path).unwrap();
-        let n1 = Host {
+        let host = Host {
             dest_list: vec![Destination { addr: "10.0.0.1".into(), port: 2224 }],
             token: "t".into(),
             cert_sha256: Some("ab".into()),
         };
-        file.known_hosts.insert("n1".into(), n1.clone());
+        file.known_hosts.insert("n1".into(), host);
         file.write(&path).unwrap();
         assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
-        let again = HostsFile::read(&path).unwrap();
-        for name in ["n1", "10.0.0.1:2224", "10.0.0.1"] {
-            assert_eq!(again.find(name), Some(&n1), "{name}");
-        }
-        assert_eq!(again.find("n2"), None);
-        std::fs::write(&path, "garbage").unwrap();
-        assert_eq!(HostsFile::read(&path).unwrap_err().kind(), ErrorKind::InvalidData);
+        assert_eq!(HostsFile::read(&path).unwrap(), file);
+    }
+
+    #[test]
+    fn a_newer_format_is_distinguished_from_a_damaged_file() {
+        let newer = r#"{"format_version": 2, "data_version": 3, "known_hosts": {}}"#;
+        assert_eq!(HostsFile::parse(newer).unwrap_err().kind(), ErrorKind::Unsupported);
+        assert_eq!(HostsFile::parse("garbage").unwrap_err().kind(), ErrorKind::InvalidData);
     }
 }

@@ -9,6 +9,11 @@ use std::time::{Duration, Instant};
 
 /// The unit of the times in /proc, which does not depend on the kernel's own tick rate.
 const TICKS_PER_SECOND: f64 = 100.0;
+// The numbers of two fields of /proc/PID/stat, counted from 1 as in proc(5).
+const STATE_FIELD: usize = 3;
+const START_TIME_FIELD: usize = 22;
+/// The pause between two checks in [`Process::wait_dead`].
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// A process that can be told apart from a later one with the same pid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +23,27 @@ pub struct Process {
     pub started: u64,
 }
 
+/// The part of /proc/PID/stat that we use.
+struct Stat {
+    process: Process,
+    /// The process has exited, but its parent has not reaped it.
+    is_zombie: bool,
+}
+
+impl Stat {
+    fn read(pid: u32) -> Option<Stat> {
+        let line = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+        // The state follows the name in parentheses, which may contain anything, also parentheses.
+        let (_, after_name) = line.rsplit_once(')')?;
+        let mut fields = after_name.split_ascii_whitespace();
+        let state = fields.next()?;
+        let started = fields.nth(START_TIME_FIELD - STATE_FIELD - 1)?.parse().ok()?;
+        Some(Stat { process: Process { pid, started }, is_zombie: matches!(state, "Z" | "X") })
+    }
+}
+
 impl Process {
+    /// The calling process. Its start time is 0 if /proc cannot be read.
     pub fn current() -> Process {
         Process::of(std::process::id()).unwrap_or(Process { pid: std::process::id(), started: 0 })
     }
@@ -26,27 +51,15 @@ impl Process {
     /// The process that has this pid; `None` if there is none or it is a zombie. A zombie counts as dead even if it is
     /// the init of a PID namespace, because all other processes of that namespace have then exited.
     pub fn of(pid: u32) -> Option<Process> {
-        let (process, zombie) = Process::read_stat(pid)?;
-        (!zombie).then_some(process)
+        let Stat { process, is_zombie } = Stat::read(pid)?;
+        (!is_zombie).then_some(process)
     }
 
     /// A child that has not been reaped, with a descriptor that becomes readable when it exits. It may have exited
     /// already, because its pid is not reused until it is reaped.
     pub fn child(pid: u32) -> Option<(Process, OwnedFd)> {
-        let (process, _) = Process::read_stat(pid)?;
+        let process = Stat::read(pid)?.process;
         Some((process, process.open_pidfd()?))
-    }
-
-    /// Reads a process from /proc. Also returns whether it is a zombie.
-    fn read_stat(pid: u32) -> Option<(Process, bool)> {
-        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The name in parentheses may contain anything, also parentheses.
-        let rest = stat.rsplit_once(')')?.1;
-        let mut fields = rest.split_ascii_whitespace();
-        let state = fields.next()?;
-        // Field 22 of the line; the state is field 3.
-        let started = fields.nth(18)?.parse().ok()?;
-        Some((Process { pid, started }, matches!(state, "Z" | "X")))
     }
 
     fn raw_pid(self) -> Option<Pid> {
@@ -57,6 +70,7 @@ impl Process {
         pidfd_open(self.raw_pid()?, PidfdFlags::empty()).ok()
     }
 
+    /// Whether this process still runs. A zombie does not, and a later process with the same pid does not count.
     pub fn is_alive(self) -> bool {
         Process::of(self.pid) == Some(self)
     }
@@ -83,7 +97,8 @@ impl Process {
         }
     }
 
-    /// Signals the process group that this process leads.
+    /// Signals the process group that this process leads or has led. Unlike [`Process::signal`], it does not check the
+    /// start time.
     pub fn signal_group(self, signal: Signal) {
         if let Some(group) = self.raw_pid() {
             let _ = kill_process_group(group, signal);
@@ -97,7 +112,7 @@ impl Process {
             if Instant::now() >= deadline {
                 return false;
             }
-            std::thread::sleep(Duration::from_millis(1));
+            std::thread::sleep(POLL_INTERVAL);
         }
         true
     }
@@ -126,14 +141,24 @@ mod tests {
 
     #[test]
     fn a_process_is_identified_by_pid_and_start_time() {
-        let me = Process::current();
-        assert!(me.is_alive() && me.watch().is_some());
-        assert_eq!(me.to_string().parse(), Ok(me));
-        assert!(me.age().unwrap() < Duration::from_secs(3600));
-        assert!(Process::of(1).unwrap().age() >= me.age());
-        let other = Process { started: me.started + 1, ..me };
-        assert!(!other.is_alive() && other.watch().is_none());
+        let current = Process::current();
+        assert!(current.is_alive() && current.watch().is_some());
+        let same_pid = Process { started: current.started + 1, ..current };
+        assert!(!same_pid.is_alive() && same_pid.watch().is_none());
+    }
+
+    #[test]
+    fn the_text_form_has_both_pid_and_start_time() {
+        let current = Process::current();
+        assert_eq!(current.to_string().parse(), Ok(current));
         assert!("12".parse::<Process>().is_err());
+    }
+
+    #[test]
+    fn the_test_process_is_recent_and_no_older_than_init() {
+        let age = Process::current().age().unwrap();
+        assert!(age < Duration::from_secs(3600));
+        assert!(Process::of(1).unwrap().age().unwrap() >= age);
     }
 
     #[test]

@@ -1,8 +1,9 @@
 //! Reads and replaces text files that a user names. A replaced file keeps its owner, mode and links.
 
+use crate::files::containing_directory;
 use rhapsody_text::input::{self, Kind};
 use rustix::fs::{FlockOperation, OFlags};
-use std::fs::{self, File};
+use std::fs::{self, File, Metadata};
 use std::io::{ErrorKind, Result, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
@@ -20,48 +21,53 @@ pub fn read_settings(path: impl AsRef<Path>) -> Result<String> {
 /// Writes a temporary file and renames it, so that no reader sees a partial text. A file that cannot be replaced this
 /// way, because of permissions or hard links, is written in place.
 pub fn replace(path: &Path, text: &str) -> Result<()> {
-    let target = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+    let target = resolve_links(path);
     let old = fs::metadata(&target).ok();
     if old.as_ref().is_some_and(|old| !old.is_file() || old.nlink() > 1) {
         return write_in_place(&target, text);
     }
-    let mut name = target.file_name().unwrap_or_default().to_os_string();
-    name.push(format!(".{}.new", std::process::id()));
-    let temporary = target.with_file_name(name);
-    let write_and_rename = || -> Result<()> {
-        let mut file = create_temporary(&temporary, old.is_some())?;
-        file.write_all(text.as_bytes())?;
-        if let Some(old) = &old {
-            let new = file.metadata()?;
-            if (new.uid(), new.gid()) != (old.uid(), old.gid()) {
-                fchown(&file, Some(old.uid()), Some(old.gid()))?;
-            }
-            file.set_permissions(old.permissions())?;
-        }
-        fs::rename(&temporary, &target)
-    };
-    match write_and_rename() {
-        Ok(()) => Ok(()),
-        Err(error) => {
-            let _ = fs::remove_file(&temporary);
-            match error.kind() {
-                ErrorKind::PermissionDenied => write_in_place(&target, text),
-                _ => Err(error),
-            }
-        }
-    }
+    let temporary = temporary_path(&target);
+    let Err(error) = write_and_rename(&temporary, &target, text, old.as_ref()) else { return Ok(()) };
+    let _ = fs::remove_file(&temporary);
+    if error.kind() == ErrorKind::PermissionDenied { write_in_place(&target, text) } else { Err(error) }
 }
 
-/// The replacement of an existing file is private until it gets that file's owner and mode, because the text may be
+/// The path without symbolic links, or `path` itself if it cannot be resolved, as for a file that does not exist yet.
+fn resolve_links(path: &Path) -> PathBuf {
+    fs::canonicalize(path).unwrap_or_else(|_| path.to_owned())
+}
+
+fn temporary_path(target: &Path) -> PathBuf {
+    let mut name = target.file_name().unwrap_or_default().to_os_string();
+    name.push(format!(".{}.new", std::process::id()));
+    target.with_file_name(name)
+}
+
+/// `old` describes the file that is replaced, whose owner and mode the new one gets.
+fn write_and_rename(temporary: &Path, target: &Path, text: &str, old: Option<&Metadata>) -> Result<()> {
+    let mut file = create_temporary(temporary, old)?;
+    file.write_all(text.as_bytes())?;
+    if let Some(old) = old {
+        let new = file.metadata()?;
+        if (new.uid(), new.gid()) != (old.uid(), old.gid()) {
+            fchown(&file, Some(old.uid()), Some(old.gid()))?;
+        }
+        file.set_permissions(old.permissions())?;
+    }
+    fs::rename(temporary, target)
+}
+
+/// The replacement of an `old` file is private until it gets that file's owner and mode, because the text may be
 /// secret. A new file has the default mode.
-fn create_temporary(path: &Path, replaces_file: bool) -> Result<File> {
-    let mode = if replaces_file { 0o600 } else { 0o666 };
+fn create_temporary(path: &Path, old: Option<&Metadata>) -> Result<File> {
+    let mode = if old.is_some() { 0o600 } else { 0o666 };
     fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(path)
 }
 
 /// Overwrites a file. The old content is restored if that fails, as on a full disk.
 fn write_in_place(path: &Path, text: &str) -> Result<()> {
-    let old = fs::metadata(path).is_ok_and(|old| old.is_file()).then(|| fs::read(path)).transpose()?;
+    // A device or a pipe has no content to restore.
+    let old = if path.is_file() { Some(fs::read(path)?) } else { None };
     fs::write(path, text).inspect_err(|_| {
         if let Some(old) = &old {
             let _ = fs::write(path, old);
@@ -76,20 +82,19 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// Waits for the lock. If locking is impossible, as with an unreadable directory or a file system without locks,
-    /// the caller proceeds without it.
+    /// Waits for the lock on the file `path`. If locking is impossible, as with an unreadable directory or a file
+    /// system without locks, the caller proceeds without it.
     pub fn of(path: &Path) -> Lock {
-        let target = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-        let directory = match target.parent() {
-            Some(directory) if !directory.as_os_str().is_empty() => directory.to_owned(),
-            _ => PathBuf::from("."),
-        };
-        let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
-        let open = rustix::fs::open(&directory, flags, rustix::fs::Mode::empty()).ok().map(File::from);
-        Lock {
-            _directory: open.filter(|open| rustix::fs::flock(open, FlockOperation::LockExclusive).is_ok()),
-        }
+        Lock { _directory: lock_directory(containing_directory(&resolve_links(path))) }
     }
+}
+
+/// Waits for an exclusive lock, which lasts until the returned file is closed.
+fn lock_directory(directory: &Path) -> Option<File> {
+    let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
+    let file = File::from(rustix::fs::open(directory, flags, rustix::fs::Mode::empty()).ok()?);
+    rustix::fs::flock(&file, FlockOperation::LockExclusive).ok()?;
+    Some(file)
 }
 
 #[cfg(test)]
@@ -98,7 +103,7 @@ mod tests {
     use std::os::unix::fs::{PermissionsExt, symlink};
 
     #[test]
-    fn a_replaced_file_keeps_its_mode_its_links_and_its_names() {
+    fn a_replaced_file_keeps_its_mode_and_its_symbolic_and_hard_links() {
         let temp = tempfile::tempdir().unwrap();
         let directory = temp.path();
         let file = directory.join("a");
@@ -121,10 +126,11 @@ mod tests {
         let temp = tempfile::tempdir().unwrap();
         let path = |name: &str| temp.path().join(name);
         let mode = |name: &str| fs::metadata(path(name)).unwrap().permissions().mode() & 0o777;
-        create_temporary(&path("replacement"), true).unwrap();
+        fs::write(path("default"), "text").unwrap();
+        let old = fs::metadata(path("default")).unwrap();
+        create_temporary(&path("replacement"), Some(&old)).unwrap();
         assert_eq!(mode("replacement"), 0o600);
         replace(&path("new"), "text").unwrap();
-        fs::write(path("default"), "text").unwrap();
         assert_eq!(mode("new"), mode("default"));
     }
 
@@ -132,11 +138,16 @@ mod tests {
     fn binary_input_is_refused_without_filling_the_memory() {
         assert_eq!(read(Path::new("/dev/zero")).unwrap_err().to_string(), "it is no text");
         let temp = tempfile::tempdir().unwrap();
-        let directory = temp.path();
-        let file = directory.join("a");
+        let file = temp.path().join("a");
         fs::write(&file, b"a\xff").unwrap();
         assert!(read(&file).unwrap_err().to_string().starts_with("it is not UTF-8"));
-        assert!(read(directory).is_err() && read(&directory.join("none")).is_err());
+    }
+
+    #[test]
+    fn an_empty_file_is_read_but_a_directory_or_missing_file_is_an_error() {
+        let temp = tempfile::tempdir().unwrap();
+        assert!(read(temp.path()).is_err());
+        assert!(read(&temp.path().join("missing")).is_err());
         assert_eq!(read(Path::new("/dev/null")).unwrap(), "");
     }
 }
