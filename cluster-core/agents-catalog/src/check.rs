@@ -5,12 +5,19 @@
 use crate::metadata::{Metadata, Parameter};
 use rhapsody_api::{Report, messages};
 
-/// The context of a check. `kind` names the options in messages: `resource`, `stonith` or `cluster property`.
+/// The context of a check.
 #[derive(Debug, Clone, Copy)]
 pub struct Subject<'a> {
+    /// The type of the options, as messages name it: `resource`, `stonith` or `cluster property`.
     pub kind: &'a str,
     /// Turns the errors that a user may override into warnings.
     pub force: bool,
+}
+
+impl Subject<'_> {
+    fn is_fence_device(&self) -> bool {
+        self.kind == "stonith"
+    }
 }
 
 /// Reports the `invalid` options, if there are any, and lists the allowed ones.
@@ -29,9 +36,7 @@ pub fn new_options(
     given: &[(String, String)],
 ) -> Vec<Report> {
     let mut reports = known_only(subject, metadata, extra, given);
-    reports.extend(required(subject, metadata, |name| {
-        given.iter().any(|(known, value)| known == name && !value.is_empty())
-    }));
+    reports.extend(required(subject, metadata, |name| has_value(given, name)));
     reports.extend(deprecated(subject, metadata, given));
     reports
 }
@@ -43,15 +48,15 @@ pub fn known_only(
     extra: &[Parameter],
     given: &[(String, String)],
 ) -> Vec<Report> {
-    let known = || metadata.parameters.iter().chain(extra);
+    let parameters = || metadata.parameters.iter().chain(extra);
     let invalid: Vec<String> = given
         .iter()
-        .filter(|(name, _)| !known().any(|parameter| parameter.name == *name))
+        .filter(|(name, _)| !parameters().any(|parameter| parameter.name == *name))
         .map(|(name, _)| name.clone())
         .collect();
     // Deprecated names are suggested only for fence devices.
-    let allowed: Vec<String> = known()
-        .filter(|parameter| subject.kind == "stonith" || !parameter.deprecated)
+    let allowed: Vec<String> = parameters()
+        .filter(|parameter| subject.is_fence_device() || !parameter.deprecated)
         .map(|parameter| parameter.name.clone())
         .collect();
     invalid_options(subject, &invalid, &allowed).into_iter().collect()
@@ -59,107 +64,103 @@ pub fn known_only(
 
 /// Reports the given options that are deprecated, with their replacements.
 pub fn deprecated(subject: Subject<'_>, metadata: &Metadata, given: &[(String, String)]) -> Vec<Report> {
-    let stonith = subject.kind == "stonith";
-    // The cluster chooses a fence device's action, so `action` must not be set or recommended as a replacement.
-    let about_action = |old: &Parameter| {
-        stonith && (old.name == "action" || old.deprecated_by.iter().any(|new| new == "action"))
-    };
+    // The cluster chooses a fence device's action, so `action` has a report of its own, and is never recommended.
     let mut reports: Vec<Report> = given
         .iter()
         .filter_map(|(name, _)| metadata.parameter(name))
-        .filter(|parameter| parameter.deprecated && !about_action(parameter))
+        .filter(|parameter| parameter.deprecated && !(subject.is_fence_device() && selects_action(parameter)))
         .map(|old| messages::deprecated_option(subject.kind, &old.name, &old.deprecated_by))
         .map(Report::warning)
         .collect();
-    if stonith && given.iter().any(|(name, value)| name == "action" && !value.is_empty()) {
+    if subject.is_fence_device() && has_value(given, "action") {
         reports.push(Report::unless_forced(subject.force, messages::stonith_deprecated_action()));
     }
     reports
 }
 
-/// Reports missing required options. `is_given` tells whether the user has set an option. A deprecated name satisfies
+/// Whether this is the parameter `action`, or one of its former names.
+fn selects_action(parameter: &Parameter) -> bool {
+    parameter.name == "action" || parameter.deprecated_by.iter().any(|replacement| replacement == "action")
+}
+
+/// Whether an option is given with a value that is not empty.
+fn has_value(given: &[(String, String)], name: &str) -> bool {
+    given.iter().any(|(option, value)| option == name && !value.is_empty())
+}
+
+/// Reports missing required options. `is_given` returns whether the user has set an option. A deprecated name satisfies
 /// the requirement for its replacement.
+///
+/// The first report lists all missing options that have only one name. Each of the others gets its own report.
 pub fn required(subject: Subject<'_>, metadata: &Metadata, is_given: impl Fn(&str) -> bool) -> Vec<Report> {
-    let mut missing: Vec<String> = Vec::new();
+    let required_parameters = || metadata.parameters.iter().filter(|parameter| parameter.required);
+    let mut missing: Vec<&str> = Vec::new();
     let mut reports: Vec<Report> = Vec::new();
-    for parameter in
-        metadata.parameters.iter().filter(|parameter| parameter.required && !parameter.deprecated)
-    {
-        let former_names: Vec<&str> = metadata
-            .parameters
-            .iter()
-            .filter(|old| old.deprecated_by.contains(&parameter.name))
-            .map(|old| old.name.as_str())
-            .collect();
-        if is_given(&parameter.name) || former_names.iter().any(|name| is_given(name)) {
+    for parameter in required_parameters().filter(|parameter| !parameter.deprecated) {
+        let name = parameter.name.as_str();
+        let former_names = former_names_of(metadata, parameter);
+        if is_given(name) || former_names.iter().copied().any(&is_given) {
             continue;
         }
         if former_names.is_empty() {
-            missing.push(parameter.name.clone());
-            continue;
+            missing.push(name);
+        } else {
+            let message =
+                messages::required_option_of_alternatives_is_missing(subject.kind, name, &former_names);
+            reports.push(Report::unless_forced(subject.force, message));
         }
-        let message = messages::required_option_of_alternatives_is_missing(
-            subject.kind,
-            &parameter.name,
-            &former_names,
-        );
-        reports.push(Report::unless_forced(subject.force, message));
     }
     // A required option that is deprecated but has no replacement must still be given under its own name.
-    let unreplaced = metadata.parameters.iter().filter(|parameter| {
-        parameter.required
-            && parameter.deprecated
-            && parameter.deprecated_by.is_empty()
-            && !is_given(&parameter.name)
-    });
-    missing.extend(unreplaced.map(|parameter| parameter.name.clone()));
-    if missing.is_empty() {
-        return reports;
+    for parameter in required_parameters() {
+        if parameter.deprecated && parameter.deprecated_by.is_empty() && !is_given(&parameter.name) {
+            missing.push(&parameter.name);
+        }
     }
-    let message = messages::required_options_are_missing(subject.kind, &missing);
-    reports.insert(0, Report::unless_forced(subject.force, message));
+    if !missing.is_empty() {
+        let message = messages::required_options_are_missing(subject.kind, &missing);
+        reports.insert(0, Report::unless_forced(subject.force, message));
+    }
     reports
+}
+
+/// The names of the parameters that `parameter` replaces.
+fn former_names_of<'a>(metadata: &'a Metadata, parameter: &Parameter) -> Vec<&'a str> {
+    let replaced = metadata.parameters.iter().filter(|old| old.deprecated_by.contains(&parameter.name));
+    replaced.map(|old| old.name.as_str()).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// An agent whose only option is the required `ip`, which used to be `ipaddr`.
+    const AGENT: &str = r#"<resource-agent name="x"><parameters>
+        <parameter name="ip" required="1" obsoletes="ipaddr"/>
+        <parameter name="ipaddr" deprecated="1"/>
+    </parameters></resource-agent>"#;
+
+    /// The messages for a new resource that has only this option.
+    fn messages_for(option: &str) -> Vec<String> {
+        let metadata = Metadata::parse_any(AGENT).unwrap();
+        let subject = Subject { kind: "resource", force: false };
+        let reports = new_options(subject, &metadata, &[], &[(option.to_owned(), "1".to_owned())]);
+        reports.into_iter().map(|report| report.message.message).collect()
+    }
+
     #[test]
     fn unknown_and_missing_options_are_named() {
-        let metadata = Metadata {
-            name: "x".to_owned(),
-            shortdesc: None,
-            longdesc: None,
-            parameters: vec![
-                Parameter { name: "ip".to_owned(), required: true, ..Parameter::default() },
-                Parameter {
-                    name: "ipaddr".to_owned(),
-                    deprecated: true,
-                    deprecated_by: vec!["ip".to_owned()],
-                    ..Parameter::default()
-                },
-            ],
-            actions: Vec::new(),
-            ocf_1_1: true,
-        };
-        let subject = Subject { kind: "resource", force: false };
-        let texts = |given: &[(&str, &str)]| -> Vec<String> {
-            let given: Vec<(String, String)> =
-                given.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-            new_options(subject, &metadata, &[], &given)
-                .into_iter()
-                .map(|report| report.message.message)
-                .collect()
-        };
         assert_eq!(
-            texts(&[("x", "1")]),
+            messages_for("x"),
             [
                 "invalid resource option 'x', allowed option is 'ip'",
                 "resource option 'ip' or 'ipaddr' (deprecated) has to be specified"
             ]
         );
-        assert_eq!(texts(&[("ip", "1")]), Vec::<String>::new());
-        assert_eq!(texts(&[("ipaddr", "1")]).len(), 1);
+    }
+
+    #[test]
+    fn a_required_option_may_be_given_under_its_current_or_its_deprecated_name() {
+        assert!(messages_for("ip").is_empty());
+        assert_eq!(messages_for("ipaddr"), ["resource option 'ipaddr' is deprecated, use 'ip' instead"]);
     }
 }

@@ -9,6 +9,7 @@ const STANDARDS: &[&str] = &["ocf", "lsb", "heartbeat", "stonith", "upstart", "s
 /// An agent's full name, `standard[:provider]:type`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct AgentName {
+    /// The `class` attribute in the CIB, such as `ocf` or `systemd`.
     pub standard: String,
     /// Set for `ocf` and for nothing else.
     pub provider: Option<String>,
@@ -17,6 +18,7 @@ pub struct AgentName {
 }
 
 impl AgentName {
+    /// Builds a name from its parts, without checking them.
     pub fn new(standard: &str, provider: Option<&str>, kind: &str) -> Self {
         AgentName {
             standard: standard.to_owned(),
@@ -25,6 +27,7 @@ impl AgentName {
         }
     }
 
+    /// The name of a fence agent, such as `fence_ipmilan`.
     pub fn stonith(kind: &str) -> Self {
         AgentName::new("stonith", None, kind)
     }
@@ -33,24 +36,19 @@ impl AgentName {
     pub fn parse(text: &str) -> Result<Self, Message> {
         let malformed = || messages::invalid_resource_agent_name(text);
         let (standard, rest) = text.split_once(':').ok_or_else(malformed)?;
-        if !STANDARDS.contains(&standard) || rest.is_empty() {
+        if !STANDARDS.contains(&standard) {
             return Err(malformed());
         }
-        if standard == "ocf" {
+        let (provider, kind) = if standard == "ocf" {
             let (provider, kind) = rest.split_once(':').ok_or_else(malformed)?;
-            if provider.is_empty() || kind.is_empty() || kind.contains(':') {
-                return Err(malformed());
-            }
-            return Ok(AgentName::new(standard, Some(provider), kind));
-        }
-        let is_systemd_unit = matches!(standard, "systemd" | "service");
-        // systemd rejects unit names with any other character.
-        let is_unit_char = |c: char| c.is_ascii_alphanumeric() || ":-_.\\@".contains(c);
-        let may_have_colon = is_systemd_unit && rest.contains('@');
-        if (rest.contains(':') && !may_have_colon) || (is_systemd_unit && !rest.chars().all(is_unit_char)) {
+            (Some(provider), kind)
+        } else {
+            (None, rest)
+        };
+        if provider == Some("") || !is_valid_type(standard, kind) {
             return Err(malformed());
         }
-        Ok(AgentName::new(standard, None, rest))
+        Ok(AgentName::new(standard, provider, kind))
     }
 
     /// Resolves a full name, or a bare type that exactly one installed OCF agent has, ignoring case. The returned
@@ -90,6 +88,19 @@ impl AgentName {
     }
 }
 
+fn is_valid_type(standard: &str, kind: &str) -> bool {
+    if kind.is_empty() {
+        return false;
+    }
+    if !matches!(standard, "systemd" | "service") {
+        return !kind.contains(':');
+    }
+    // systemd rejects unit names with any other character.
+    let is_unit_name = kind.chars().all(|c| c.is_ascii_alphanumeric() || ":-_.\\@".contains(c));
+    let is_instance = kind.contains('@');
+    is_unit_name && (is_instance || !kind.contains(':'))
+}
+
 impl fmt::Display for AgentName {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}:", self.standard)?;
@@ -105,9 +116,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn full_names() {
+    fn full_names_are_parsed() {
         assert_eq!(AgentName::parse("ocf:heartbeat:IPaddr2").unwrap().to_string(), "ocf:heartbeat:IPaddr2");
         assert_eq!(AgentName::parse("systemd:a@b:c").unwrap().kind, "a@b:c");
+    }
+
+    #[test]
+    fn malformed_names_are_refused() {
         for bad in [
             "ocf:x",
             "x",
