@@ -11,6 +11,7 @@
 use crate::capture::Capture;
 use crate::child;
 use crate::running::Running;
+use crate::surroundings::STANDARD_PATH;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io;
@@ -39,7 +40,7 @@ impl Command {
     /// A command with a minimal environment and the default limits: a timeout of 20 s, 5 s of grace, and 64 KiB of
     /// each stream.
     pub fn new(program: impl Into<PathBuf>) -> Command {
-        let env = [("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"), ("LANG", "C")];
+        let env = [("PATH", STANDARD_PATH), ("LANG", "C")];
         Command {
             program: program.into(),
             args: Vec::new(),
