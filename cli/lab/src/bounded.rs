@@ -26,22 +26,23 @@ pub fn output(command: &mut Command, input: &[u8], timeout: Duration) -> Result<
     thread::scope(|scope| {
         let writer = scope.spawn(move || {
             if let Some(mut stdin) = stdin {
+                // The command may exit without reading its input.
                 let _ = stdin.write_all(input);
             }
         });
         let stdout_reader = scope.spawn(move || read_all(stdout_pipe));
         let stderr_reader = scope.spawn(move || read_all(stderr_pipe));
-        let ended = exits_within(&child, timeout);
-        if !ended {
+        let has_exited = exits_within(&child, timeout);
+        if !has_exited {
             let _ = child.kill();
         }
         let status = child.wait()?;
         let _ = writer.join();
         let stdout = stdout_reader.join().unwrap_or_default();
         let stderr = stderr_reader.join().unwrap_or_default();
-        if !ended {
+        if !has_exited {
             bail!(
-                "{name} did not end within {} s and was killed; it had said: {}",
+                "{name} did not end within {} s and was killed; its stderr: {}",
                 timeout.as_secs(),
                 String::from_utf8_lossy(&stderr).trim()
             );
@@ -59,21 +60,22 @@ fn read_all(pipe: Option<impl Read>) -> Vec<u8> {
 }
 
 /// Runs a tool that must succeed. On failure, the error includes its stderr.
-pub fn tool(command: &mut Command) -> Result<()> {
-    tool_with_input(command, b"")
+pub fn run_tool(command: &mut Command) -> Result<()> {
+    run_tool_with_input(command, b"")
 }
 
-/// Like [`tool`], with `input` on its stdin.
-pub fn tool_with_input(command: &mut Command, input: &[u8]) -> Result<()> {
-    let out = output(command, input, TOOL_TIMEOUT)?;
-    if !out.status.success() {
-        let words: Vec<String> = std::iter::once(command.get_program())
-            .chain(command.get_args())
-            .map(|w| w.to_string_lossy().into_owned())
-            .collect();
-        bail!("`{}` failed: {}", words.join(" "), String::from_utf8_lossy(&out.stderr).trim());
+/// Like [`run_tool`], with `input` on its stdin.
+pub fn run_tool_with_input(command: &mut Command, input: &[u8]) -> Result<()> {
+    let result = output(command, input, TOOL_TIMEOUT)?;
+    if !result.status.success() {
+        bail!("`{}` failed: {}", command_line(command), String::from_utf8_lossy(&result.stderr).trim());
     }
     Ok(())
+}
+
+fn command_line(command: &Command) -> String {
+    let words = std::iter::once(command.get_program()).chain(command.get_args());
+    words.map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ")
 }
 
 /// Waits for the child to exit, without reaping it. Returns false only after `timeout`; if the child cannot be watched,
@@ -90,7 +92,7 @@ fn exits_within(child: &Child, timeout: Duration) -> bool {
     let mut fds = [PollFd::new(&fd, PollFlags::IN)];
     loop {
         match poll(&mut fds, Some(&timeout)) {
-            Ok(n) => return n > 0,
+            Ok(ready_count) => return ready_count > 0,
             Err(rustix::io::Errno::INTR) => {}
             Err(_) => return true,
         }
@@ -103,14 +105,22 @@ mod tests {
     use std::time::Instant;
 
     #[test]
+    fn input_is_passed_in_and_output_is_collected() {
+        let result = output(&mut Command::new("cat"), b"hello", TOOL_TIMEOUT).unwrap();
+        assert_eq!(result.stdout, b"hello");
+    }
+
+    #[test]
     fn a_command_is_killed_at_its_timeout() {
-        let out = output(&mut Command::new("cat"), b"hello", TOOL_TIMEOUT).unwrap();
-        assert_eq!(out.stdout, b"hello");
         let began = Instant::now();
-        let error = output(Command::new("sleep").arg("60"), b"", Duration::from_millis(50));
-        assert!(error.unwrap_err().to_string().contains("sleep did not end"));
+        let error = output(Command::new("sleep").arg("60"), b"", Duration::from_millis(50)).unwrap_err();
+        assert!(error.to_string().contains("sleep did not end"));
         assert!(began.elapsed() < Duration::from_secs(10));
-        let error = tool(Command::new("sh").args(["-c", "echo why >&2; exit 3"]));
-        assert!(error.unwrap_err().to_string().contains("why"));
+    }
+
+    #[test]
+    fn the_error_of_a_failed_tool_includes_its_stderr() {
+        let error = run_tool(Command::new("sh").args(["-c", "echo why >&2; exit 3"])).unwrap_err();
+        assert!(error.to_string().ends_with("failed: why"), "{error}");
     }
 }

@@ -8,18 +8,25 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-/// The time allowed for the kernel to kill and release the processes of a group.
-const KILL_TIMEOUT: Duration = Duration::from_secs(10);
+use crate::process::KILL_TIMEOUT;
+
+/// The pause between two attempts to remove a group whose processes are still exiting.
+const RETRY_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Returns the mount point of the host's cgroup v2 hierarchy.
 fn root() -> Result<PathBuf> {
     let mounts = fs::read_to_string("/proc/mounts").context("cannot read the mounts")?;
     let mount_point = mounts.lines().find_map(|line| {
-        let mut words = line.split(' ');
-        let path = words.nth(1)?;
-        (words.next()? == "cgroup2").then(|| PathBuf::from(path))
+        let mut fields = line.split(' ');
+        let (_device, path, fs_type) = (fields.next()?, fields.next()?, fields.next()?);
+        (fs_type == "cgroup2").then(|| PathBuf::from(path))
     });
     mount_point.context("nodes with a systemd need control groups of version 2, and none are mounted here")
+}
+
+/// Checks that the host has a cgroup v2 hierarchy.
+pub fn check_available() -> Result<()> {
+    root().map(drop)
 }
 
 /// Returns the path of the group that contains the groups of a lab's nodes.
@@ -27,10 +34,15 @@ pub fn lab_group(lab: &str) -> Result<PathBuf> {
     Ok(root()?.join("rhapsody-lab").join(lab))
 }
 
-/// Creates a node's group and moves this process, which `0` stands for in `cgroup.procs`, into it. Later children
-/// inherit the group.
+/// Returns the path of a node's group.
+pub fn node_group(lab: &str, node: &str) -> Result<PathBuf> {
+    Ok(lab_group(lab)?.join(node))
+}
+
+/// Creates a node's group and moves this process into it. Later children inherit the group.
 pub fn enter(lab: &str, node: &str) -> Result<()> {
-    let group = lab_group(lab)?.join(node);
+    let group = node_group(lab, node)?;
+    // In `cgroup.procs`, 0 stands for the writing process.
     fs::create_dir_all(&group)
         .and_then(|()| fs::write(group.join("cgroup.procs"), "0"))
         .with_context(|| format!("cannot use the control group {}", group.display()))
@@ -45,12 +57,14 @@ pub fn destroy(group: &Path) -> Result<()> {
     let deadline = Instant::now() + KILL_TIMEOUT;
     while !remove_tree(group) {
         if Instant::now() >= deadline {
-            bail!("the processes in {} do not end", group.display());
+            bail!("the processes in {} did not exit", group.display());
         }
-        sleep(Duration::from_millis(2));
+        sleep(RETRY_INTERVAL);
     }
     // This succeeds only if the parent has no other groups left.
-    let _ = group.parent().map(fs::remove_dir);
+    if let Some(parent) = group.parent() {
+        let _ = fs::remove_dir(parent);
+    }
     Ok(())
 }
 

@@ -1,54 +1,49 @@
 //! The first process in each set of namespaces. `__init` is PID 1 of a node, and `__hold` keeps the namespaces of the
 //! bridge or the client alive.
 
-use std::io::Write;
 use std::time::Duration;
 
 use anyhow::Result;
+use rustix::io::Errno;
 use rustix::process::{WaitOptions, wait};
 
-use crate::disk;
 use crate::paths::Dir;
 use crate::state::State;
-use crate::systemd;
+use crate::{disk, startup, systemd};
 
-/// Mounts the node's files, prints `ready`, and reaps orphans until it is killed. In a systemd node it executes systemd
-/// instead.
-pub fn init(dir: &Dir, node: &str) -> Result<()> {
+/// How often an init without children checks for orphans. Nothing signals their arrival.
+const ORPHAN_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// `__init`: mounts the node's files, reports that it is ready, and reaps orphans until it is killed. In a systemd node
+/// it executes systemd instead.
+pub fn run(dir: &Dir, node: &str) -> Result<()> {
     let _ = rustix::process::setsid();
-    let mounted = State::load(dir).and_then(|mut state| {
-        if state.systemd {
-            systemd::become_init(dir, &mut state, node)
-        } else {
-            disk::mount_all(dir, &state, node)
-        }
-    });
-    if let Err(e) = mounted {
-        notify_parent(&format!("error {e:#}"));
-        return Err(e);
-    }
+    set_up_node(dir, node).inspect_err(startup::report_error)?;
     std::env::set_current_dir("/")?;
-    notify_parent("ready");
+    startup::report_ready();
     loop {
         match wait(WaitOptions::empty()) {
-            Ok(_) | Err(rustix::io::Errno::INTR) => {}
-            // `wait` fails while there are no children, and nothing signals the arrival of an orphan, so poll.
-            Err(_) => std::thread::sleep(Duration::from_millis(100)),
+            Ok(_) | Err(Errno::INTR) => {}
+            // `wait` fails while there are no children.
+            Err(_) => std::thread::sleep(ORPHAN_POLL_INTERVAL),
         }
     }
 }
 
-/// Prints `ready`, and sleeps until it is killed.
+fn set_up_node(dir: &Dir, node: &str) -> Result<()> {
+    let mut state = State::load(dir)?;
+    if state.systemd {
+        systemd::become_init(dir, &mut state, node)
+    } else {
+        disk::mount_all(dir, &state, node)
+    }
+}
+
+/// `__hold`: reports that it is ready, and sleeps until it is killed.
 pub fn hold() -> ! {
     let _ = rustix::process::setsid();
-    notify_parent("ready");
+    startup::report_ready();
     loop {
         std::thread::park();
     }
-}
-
-fn notify_parent(line: &str) {
-    let mut out = std::io::stdout();
-    let _ = writeln!(out, "{line}");
-    let _ = out.flush();
 }

@@ -8,9 +8,8 @@ use std::process::Command;
 use anyhow::Result;
 
 use crate::bounded;
-use crate::disk::replace;
-use crate::overlay::make_dir;
-use crate::power::PASSWORD;
+use crate::daemons::PASSWORD;
+use crate::files::{make_dir, replace, replace_symlink};
 use crate::programs;
 use crate::state::State;
 
@@ -18,6 +17,10 @@ use crate::state::State;
 /// host, and leaves it mounted until the end of a shutdown.
 pub const PROGRAMS: &str = "/run/host/rhapsody";
 
+/// The link whose existence makes systemd start pcsd at boot, relative to the node's root.
+pub const PCSD_ENABLE_LINK: &str = "etc/systemd/system/multi-user.target.wants/rhapsody-pcsd.service";
+
+/// The plain files of the packages: the path relative to the node's root, and the content.
 const PACKAGED_FILES: [(&str, &str); 5] = [
     (
         "usr/lib/systemd/system/rhapsody-core.service",
@@ -38,10 +41,9 @@ const PACKAGED_FILES: [(&str, &str); 5] = [
     ("etc/pam.d/rhapsody", include_str!("../../../packaging/pam.d/rhapsody")),
 ];
 
-const GENERATOR: (&str, &str) = (
-    "usr/lib/systemd/system-generators/rhapsody-sbd-generator",
-    include_str!("../../../packaging/systemd/rhapsody-sbd-generator"),
-);
+/// The systemd generator for sbd, which is an executable script.
+const GENERATOR_PATH: &str = "usr/lib/systemd/system-generators/rhapsody-sbd-generator";
+const GENERATOR_SCRIPT: &str = include_str!("../../../packaging/systemd/rhapsody-sbd-generator");
 
 /// Each program, with the directory in which the packages install it.
 const INSTALL_DIRS: [(&str, &str); 4] = [
@@ -57,46 +59,64 @@ const AGENT_LINKS: [(&str, &[&str]); 2] = [
     ("usr/lib/rhapsody/alerts", &["webhook", "mail"]),
 ];
 
-/// Installs the files into the node's root directory `root`.
-pub fn files(root: &Path, state: &State) -> Result<()> {
-    for (path, text) in PACKAGED_FILES.into_iter().chain([GENERATOR]) {
+/// Installs Rhapsody under the node's root directory `root` as the packages do, and enables pcsd.
+pub fn install_files(root: &Path, state: &State) -> Result<()> {
+    write_packaged_files(root)?;
+    link_programs(root, &state.program)?;
+    link_agents(root)?;
+    let enable_link = root.join(PCSD_ENABLE_LINK);
+    make_parent(&enable_link)?;
+    symlink("/lib/systemd/system/rhapsody-pcsd.service", enable_link)?;
+    Ok(())
+}
+
+fn write_packaged_files(root: &Path) -> Result<()> {
+    for (path, text) in PACKAGED_FILES.into_iter().chain([(GENERATOR_PATH, GENERATOR_SCRIPT)]) {
         let path = root.join(path);
-        path.parent().map_or(Ok(()), make_dir)?;
+        make_parent(&path)?;
         replace(&path, text)?;
     }
-    fs::set_permissions(root.join(GENERATOR.0), fs::Permissions::from_mode(0o755))?;
-    let program_dir = programs::directory(&state.program);
+    fs::set_permissions(root.join(GENERATOR_PATH), fs::Permissions::from_mode(0o755))?;
+    Ok(())
+}
+
+/// Links the programs under test to the paths at which the packages install them. Missing programs are skipped.
+fn link_programs(root: &Path, lab_program: &Path) -> Result<()> {
+    let program_dir = programs::directory(lab_program);
     for (name, install_dir) in INSTALL_DIRS {
-        let Some(program) = programs::find(&state.program, name) else { continue };
+        let Some(program) = programs::find(lab_program, name) else { continue };
         // A program that is installed on the host has the same path in the node.
         let target = if program.parent() == program_dir { Path::new(PROGRAMS).join(name) } else { program };
         let installed_path = Path::new(install_dir).join(name);
         if target != installed_path {
-            let link = root.join(installed_path.strip_prefix("/")?);
-            let _ = fs::remove_file(&link);
-            symlink(target, link)?;
+            replace_symlink(&target, &root.join(installed_path.strip_prefix("/")?))?;
         }
     }
-    for (directory, names) in AGENT_LINKS {
-        make_dir(&root.join(directory))?;
-        for link in names.iter().map(|name| root.join(directory).join(name)) {
-            let _ = fs::remove_file(&link);
-            symlink("/usr/sbin/rhapsody-agent", link)?;
-        }
-    }
-    let wants_dir = root.join("etc/systemd/system/multi-user.target.wants");
-    make_dir(&wants_dir)?;
-    symlink("/lib/systemd/system/rhapsody-pcsd.service", wants_dir.join("rhapsody-pcsd.service"))?;
     Ok(())
 }
 
+fn link_agents(root: &Path) -> Result<()> {
+    for (directory, names) in AGENT_LINKS {
+        let directory = root.join(directory);
+        make_dir(&directory)?;
+        for name in names {
+            replace_symlink(Path::new("/usr/sbin/rhapsody-agent"), &directory.join(name))?;
+        }
+    }
+    Ok(())
+}
+
+fn make_parent(path: &Path) -> Result<()> {
+    path.parent().map_or(Ok(()), make_dir)
+}
+
 /// Creates `hacluster` and sets its password. Must run after the change of root, or it would alter the host's accounts.
-pub fn account() -> Result<()> {
+pub fn create_account() -> Result<()> {
     let script = "getent group haclient > /dev/null || groupadd --system haclient\n\
                   getent passwd hacluster > /dev/null || \
                   useradd --system --gid haclient --no-create-home --shell /usr/sbin/nologin hacluster\n\
                   exec chpasswd";
     let mut command = Command::new("sh");
     command.args(["-ec", script]).env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin");
-    bounded::tool_with_input(&mut command, format!("hacluster:{PASSWORD}\n").as_bytes())
+    bounded::run_tool_with_input(&mut command, format!("hacluster:{PASSWORD}\n").as_bytes())
 }

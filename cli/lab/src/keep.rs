@@ -12,8 +12,9 @@ const RESTART_DELAY: Duration = Duration::from_millis(100);
 const CRASHES_MAX: usize = 10;
 const CRASH_WINDOW: Duration = Duration::from_secs(10);
 
-pub fn run(words: &[String]) -> Result<()> {
-    let [program, args @ ..] = words else {
+/// Runs `command`, a program with its arguments, until it exits by itself or has crashed too often.
+pub fn run(command: &[String]) -> Result<()> {
+    let [program, args @ ..] = command else {
         bail!("no program was named");
     };
     let mut crashes: Vec<Instant> = Vec::new();
@@ -23,7 +24,7 @@ pub fn run(words: &[String]) -> Result<()> {
         let Some(signal) = status.signal() else {
             return Ok(());
         };
-        crashes.retain(|d| d.elapsed() < CRASH_WINDOW);
+        crashes.retain(|crash| crash.elapsed() < CRASH_WINDOW);
         crashes.push(Instant::now());
         if crashes.len() >= CRASHES_MAX {
             bail!("{program} died {CRASHES_MAX} times within {CRASH_WINDOW:?}, at last by signal {signal}");

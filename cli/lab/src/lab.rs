@@ -6,37 +6,25 @@ use std::process::{Command, Output};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use rustix::process::Signal;
 
-use crate::background;
-use crate::bounded;
-use crate::cgroup;
-use crate::disk;
-use crate::enter;
+use crate::files::make_dir;
+use crate::firewall::{self, Cut};
 use crate::net::{self, NODES_MAX};
 use crate::paths::{self, Dir};
-use crate::power;
 use crate::probe::{Probe, ProbeOptions};
-use crate::process;
-use crate::programs;
-use crate::state::{BRIDGE, CLIENT, NodeState, State, lock};
-use crate::systemd;
-use crate::unshare::Kind;
-use crate::watchdog;
-use rhapsody_host::Process;
+use crate::state::{BRIDGE, CLIENT, State, lock};
+use crate::unshare::{self, Kind};
+use crate::{
+    background, bounded, daemons, disk, enter, power, process, programs, systemd, teardown, watchdog,
+};
 
 /// The default timeout of a command in a node.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The time allowed for a killed process to exit.
-const KILL_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The internal subcommands by which `down` recognises the lab's processes.
-const INTERNAL_COMMANDS: &[&str] = &["__spawn", "__init", "__hold", "__supervise", "__machine", "__probe"];
-
 /// The settings of a new lab.
 #[derive(Debug, Clone)]
 pub struct Options {
+    /// Lowercase letters, digits, `-` and `_`.
     pub name: String,
     /// The number of nodes, which are named n1, n2 and so on.
     pub nodes: u8,
@@ -55,6 +43,7 @@ pub struct Options {
 }
 
 impl Options {
+    /// Options for a lab whose nodes run pcsd, without systemd or watchdogs.
     pub fn new(name: &str, nodes: u8) -> Self {
         Options {
             name: name.to_owned(),
@@ -72,6 +61,26 @@ impl Options {
     pub fn bare(name: &str, nodes: u8) -> Self {
         Options { bare: true, ..Self::new(name, nodes) }
     }
+
+    /// Checks that the options are valid and that this host and user can create the lab.
+    fn check(&self) -> Result<()> {
+        paths::check_name(&self.name)?;
+        programs::check_tools()?;
+        if self.nodes == 0 || self.nodes > NODES_MAX {
+            bail!("a lab has 1 to {NODES_MAX} nodes, not {}", self.nodes);
+        }
+        if Dir::for_lab(&self.name).state_file().exists() {
+            bail!("there is a lab {0} already; end it with: rhapsody lab down --name {0}", self.name);
+        }
+        disk::check_private(&self.private)?;
+        if self.systemd {
+            systemd::check()?;
+        }
+        if self.watchdog {
+            watchdog::open_fuse()?;
+        }
+        Ok(())
+    }
 }
 
 /// A running lab. One created by [`Lab::up`] is removed when it is dropped, unless [`Lab::keep`] was called.
@@ -86,86 +95,56 @@ pub struct Lab {
 impl Lab {
     /// Creates a lab and boots its nodes. On failure, everything created so far is removed.
     pub fn up(options: &Options) -> Result<Lab> {
-        paths::check_name(&options.name)?;
-        programs::check_tools()?;
-        if options.nodes == 0 || options.nodes > NODES_MAX {
-            bail!("a lab has 1 to {NODES_MAX} nodes, not {}", options.nodes);
-        }
-        let dir = Dir::of(&options.name);
-        if dir.state().exists() {
-            bail!("there is a lab {0} already; end it with: rhapsody lab down --name {0}", options.name);
-        }
-        disk::check_private(&options.private)?;
-        if options.systemd {
-            systemd::check()?;
-        }
-        if options.watchdog {
-            watchdog::open_fuse()?;
-        }
+        options.check()?;
         let program = match &options.program {
             Some(path) => path.clone(),
-            None => programs::current()?,
+            None => programs::find_lab_program()?,
         };
-        let lab = Lab { dir, name: options.name.clone(), owned: true };
-        lab.create(options, program)?;
+        let lab = Lab { dir: Dir::for_lab(&options.name), name: options.name.clone(), owned: true };
+        let mut state = State::new(options, program);
+        lab.create_files(&state)?;
+        lab.start_infrastructure(&mut state)?;
+        lab.boot_all_nodes(&state)?;
         Ok(lab)
     }
 
-    fn create(&self, options: &Options, program: PathBuf) -> Result<()> {
-        let disks = paths::disks(&self.name);
-        disk::remove(&disks)?; // left over if the host rebooted while a lab was up
-        for directory in [self.dir.path(), &self.dir.shared(), &disks] {
-            fs::create_dir_all(directory).with_context(|| format!("cannot make {}", directory.display()))?;
-        }
-        let node = |number: u8| {
-            let node = NodeState {
-                number,
-                address: net::address(net::host_of(number)),
-                init: None,
-                link: true,
-                paused: false,
-                watchdog_expired: false,
-            };
-            (format!("n{number}"), node)
-        };
-        let mut state = State {
-            name: self.name.clone(),
-            program,
-            rootless: !paths::is_root(),
-            bare: options.bare,
-            systemd: options.systemd,
-            watchdog: options.watchdog,
-            token_ms: options.token_ms,
-            private: options.private.clone(),
-            disks,
-            supervisor: None,
-            bridge: None,
-            client: None,
-            nodes: (1..=options.nodes).map(node).collect(),
-            cuts: Vec::new(),
-        };
+    fn create_files(&self, state: &State) -> Result<()> {
+        disk::remove(&state.disks)?; // left over if the host rebooted while a lab was up
+        make_dir(self.dir.path())?;
+        make_dir(&self.dir.shared())?;
+        make_dir(&state.disks)?;
+        state.save(&self.dir)
+    }
+
+    /// Starts the bridge, the client and the supervisor, and records each in the state file.
+    fn start_infrastructure(&self, state: &mut State) -> Result<()> {
+        state.bridge = Some(unshare::spawn(&self.dir, state, Kind::Bridge, BRIDGE)?);
         state.save(&self.dir)?;
-        state.bridge = Some(power::spawn(&self.dir, &state, Kind::Bridge, BRIDGE)?);
+        net::create_bridge(state)?;
+
+        state.client = Some(unshare::spawn(&self.dir, state, Kind::Client, CLIENT)?);
         state.save(&self.dir)?;
-        net::make_bridge(&state)?;
-        state.client = Some(power::spawn(&self.dir, &state, Kind::Client, CLIENT)?);
-        state.save(&self.dir)?;
-        net::wire(&state, CLIENT)?;
-        let words = ["__supervise", &self.dir.path().to_string_lossy()];
-        let supervisor = background::start(&self.dir, &state, &words, "supervisor");
+        net::connect(state, CLIENT)?;
+
+        let args = ["__supervise", &self.dir.path().to_string_lossy()];
+        let supervisor = background::start(&self.dir, state, &args, "supervisor");
         state.supervisor = Some(supervisor.context("cannot start the supervisor")?);
-        state.save(&self.dir)?;
+        state.save(&self.dir)
+    }
+
+    fn boot_all_nodes(&self, state: &State) -> Result<()> {
         for name in state.nodes.keys() {
             power::boot(&self.dir, name)?;
         }
-        if !options.bare && !options.systemd && power::pcsd_missing(&state).is_none() {
-            let state = self.state()?;
-            for name in state.nodes.keys() {
-                power::set_password(&state, name)?;
+        // A systemd node sets the password itself, at its first boot.
+        if !state.bare && !state.systemd && daemons::missing_pcsd_warning(state).is_none() {
+            let booted_state = self.state()?;
+            for name in booted_state.nodes.keys() {
+                daemons::set_password(&booted_state, name)?;
             }
         }
         for name in state.nodes.keys() {
-            power::start_daemons(&self.dir, name)?;
+            daemons::start(&self.dir, name)?;
         }
         Ok(())
     }
@@ -173,7 +152,7 @@ impl Lab {
     /// Opens an existing lab.
     pub fn open(name: &str) -> Result<Lab> {
         paths::check_name(name)?;
-        let lab = Lab { dir: Dir::of(name), name: name.to_owned(), owned: false };
+        let lab = Lab { dir: Dir::for_lab(name), name: name.to_owned(), owned: false };
         State::load(&lab.dir)?;
         Ok(lab)
     }
@@ -185,8 +164,8 @@ impl Lab {
         };
         let mut names: Vec<String> = entries
             .flatten()
-            .filter_map(|e| e.file_name().into_string().ok())
-            .filter(|n| Dir::of(n).path().is_dir() && paths::check_name(n).is_ok())
+            .filter_map(|entry| entry.file_name().into_string().ok())
+            .filter(|name| Dir::for_lab(name).path().is_dir() && paths::check_name(name).is_ok())
             .collect();
         names.sort();
         names
@@ -218,8 +197,7 @@ impl Lab {
 
     /// Returns the host's path to a file of a running node.
     pub fn path(&self, node: &str, path: &str) -> Result<PathBuf> {
-        let pid = self.state()?.holder(node)?.pid;
-        Ok(PathBuf::from(format!("/proc/{pid}/root")).join(path.trim_start_matches('/')))
+        Ok(process::path_on_host(self.state()?.holder(node)?, path))
     }
 
     /// Builds a command that runs in a node, or in `client`. The caller adds the program and its arguments.
@@ -241,7 +219,7 @@ impl Lab {
 
     /// Starts a program as a child of the node's init. Its output goes to the file `log` in /var/log/rhapsody.
     pub fn spawn(&self, node: &str, words: &[&str], log: &str) -> Result<()> {
-        power::spawn_daemon(&self.state()?, node, words, log)
+        daemons::spawn(&self.state()?, node, words, log)
     }
 
     /// Cuts a node's power. Returns the monotonic time, in microseconds, after which the node sent no more packets.
@@ -252,7 +230,7 @@ impl Lab {
     /// Powers a node on and, unless the lab is bare, starts its pcsd.
     pub fn boot(&self, node: &str) -> Result<()> {
         power::boot(&self.dir, node)?;
-        power::start_daemons(&self.dir, node)
+        daemons::start(&self.dir, node)
     }
 
     /// Pulls the cable or plugs it in. Returns the monotonic time in microseconds when that was done.
@@ -263,22 +241,21 @@ impl Lab {
         if state.node(node)?.is_on() {
             net::set_link(&state, node, up)?;
         }
-        let at = crate::monotonic_us();
+        let changed_us = crate::monotonic_us();
         state.save(&self.dir)?;
-        Ok(at)
+        Ok(changed_us)
     }
 
     /// Drops frames between groups such as `n1,n2 / n3`, while the links stay up. Replaces any earlier partition.
     pub fn partition(&self, groups: &str) -> Result<()> {
-        self.set_cuts(|state| net::partition(state, groups))
+        self.set_cuts(|state| firewall::partition_cuts(state, groups))
     }
 
     /// Drops frames from `from` to `to`, in that direction only. Existing cuts remain.
     pub fn cut(&self, from: &str, to: &str) -> Result<()> {
         self.set_cuts(|state| {
-            for name in [from, to].into_iter().filter(|n| *n != CLIENT) {
-                state.node(name)?;
-            }
+            firewall::check_endpoint(state, from)?;
+            firewall::check_endpoint(state, to)?;
             let mut cuts = state.cuts.clone();
             cuts.push((from.to_owned(), to.to_owned()));
             Ok(cuts)
@@ -290,11 +267,12 @@ impl Lab {
         self.set_cuts(|_| Ok(Vec::new()))
     }
 
-    fn set_cuts(&self, cuts: impl FnOnce(&State) -> Result<Vec<(String, String)>>) -> Result<()> {
+    /// Replaces the cuts with those that `new_cuts` derives from the current state.
+    fn set_cuts(&self, new_cuts: impl FnOnce(&State) -> Result<Vec<Cut>>) -> Result<()> {
         let _lock = lock(&self.dir)?;
         let mut state = self.state()?;
-        state.cuts = cuts(&state)?;
-        net::apply_rules(&state)?;
+        state.cuts = new_cuts(&state)?;
+        firewall::apply(&state)?;
         state.save(&self.dir)
     }
 
@@ -327,59 +305,8 @@ impl Lab {
     /// Kills all processes of a lab and deletes its files. This also works if its own processes were killed or its
     /// state is damaged.
     pub fn down(name: &str) -> Result<()> {
-        paths::check_name(name)?;
-        let dir = Dir::of(name);
-        if !dir.path().is_dir() {
-            bail!("there is no lab {name}; see `rhapsody lab list`");
-        }
-        // Kill all nodes together and before anything slow, so that no node reacts to the loss of another.
-        let nodes = |state: &State| state.nodes.values().filter_map(|n| n.init).collect::<Vec<_>>();
-        let inits: Vec<Process> = State::load(&dir).iter().flat_map(nodes).collect();
-        inits.iter().for_each(|init| init.signal(Signal::KILL));
-        inits.into_iter().flat_map(process::visitors).for_each(|nsenter| nsenter.signal(Signal::KILL));
-        // Kill these before taking the lock, because its holder may be waiting for one of them.
-        kill_all(process::working_for(dir.path(), &["__supervise", "__machine"]))?;
-        let _lock = lock(&dir)?;
-        let state = State::load(&dir).ok();
-        let mut to_kill = Vec::new();
-        if let Some(state) = &state {
-            to_kill.extend(nodes(state));
-            to_kill.extend(state.supervisor);
-        }
-        let own_net = process::namespace(std::process::id(), "net");
-        let holders = process::working_for(dir.path(), INTERNAL_COMMANDS);
-        for holder in &holders {
-            // Include other processes in the holder's network namespace, such as probes and shells in the client.
-            if let Some(net) = process::namespace(holder.pid, "net").filter(|n| Some(n) != own_net.as_ref()) {
-                to_kill.extend(process::in_namespace("net", &net));
-            }
-        }
-        to_kill.extend(holders);
-        kill_all(to_kill)?;
-        if let Ok(group) = cgroup::lab_group(name) {
-            cgroup::destroy(&group)?;
-        }
-        disk::remove(&paths::disks(name))?;
-        fs::remove_dir_all(dir.path()).with_context(|| format!("cannot remove {}", dir.path().display()))?;
-        // These succeed only if this was the last lab.
-        let _ = fs::remove_dir(paths::base());
-        if let Some(disks) = paths::disks(name).parent() {
-            let _ = fs::remove_dir(disks);
-        }
-        Ok(())
+        teardown::remove_lab(name)
     }
-}
-
-fn kill_all(processes: Vec<Process>) -> Result<()> {
-    for process in &processes {
-        process.signal(Signal::KILL);
-    }
-    for process in processes {
-        if !process.wait_dead(KILL_TIMEOUT) {
-            bail!("process {} does not die; try again later", process.pid);
-        }
-    }
-    Ok(())
 }
 
 impl Drop for Lab {

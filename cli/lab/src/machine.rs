@@ -6,26 +6,35 @@ use std::os::unix::net::UnixDatagram;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
+use rhapsody_host::Process;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, Signal, WaitOptions, pidfd_open, waitpid};
 
 use crate::paths::Dir;
 use crate::process;
 use crate::state::{BRIDGE, State, lock};
-use crate::unshare::Kind;
-use crate::{cgroup, net, power, systemd};
-use rhapsody_host::Process;
+use crate::unshare::{self, Kind};
+use crate::{cgroup, net, startup, systemd};
 
 /// A boot that takes longer than this is treated as hung.
 const BOOT_TIMEOUT: Duration = Duration::from_secs(60);
+/// How often to check whether the boot has finished.
+const BOOT_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// How often to check whether the node is shutting down.
-const POLL_INTERVAL: Timespec = Timespec { tv_sec: 0, tv_nsec: 300_000_000 };
+const SHUTDOWN_POLL_INTERVAL: Timespec = Timespec { tv_sec: 0, tv_nsec: 300_000_000 };
 
 /// The size of the buffer for one `sd_notify` message.
 const NOTIFICATION_BYTES_MAX: usize = 4096;
 /// The name of systemd-shutdown, as the kernel truncates it.
 const SHUTDOWN_PROCESS: &str = "systemd-shutdow";
+
+/// How a node's PID 1 has ended.
+enum Exit {
+    Reboot,
+    /// A shutdown, a power cut or a crash of PID 1.
+    PowerOff,
+}
 
 /// The marker file that exists once the node's systemd has finished booting.
 fn booted_marker(dir: &Dir, node: &str) -> PathBuf {
@@ -38,15 +47,15 @@ pub fn wait_booted(dir: &Dir, node: &str) -> Result<()> {
     let deadline = Instant::now() + BOOT_TIMEOUT;
     while !booted_marker(dir, node).exists() {
         if !init.is_alive() {
-            anyhow::bail!("node {node} went off while it booted; see {}", dir.log(node).display());
+            bail!("node {node} went off while it booted; see {}", dir.log(node).display());
         }
         if Instant::now() >= deadline {
-            anyhow::bail!(
-                "node {node} still boots after {} s; `systemctl list-jobs` in there says what it waits for",
+            bail!(
+                "node {node} has not booted after {} s; `systemctl list-jobs` there says what it waits for",
                 BOOT_TIMEOUT.as_secs()
             );
         }
-        std::thread::sleep(Duration::from_millis(5));
+        std::thread::sleep(BOOT_POLL_INTERVAL);
     }
     Ok(())
 }
@@ -62,38 +71,35 @@ pub fn run(dir: &Dir, node: &str) -> Result<()> {
         .with_context(|| format!("cannot listen on {}", socket_path.display()))?;
     socket.set_nonblocking(true)?;
     let mut previous_init = None;
-    while let Some(init) = switch_on(dir, node, previous_init)? {
-        println!("ready"); // the caller reads this only after the first boot
-        if watch(dir, node, init, &socket)? != Some(Signal::HUP.as_raw()) {
-            return switch_off(dir, node, init);
+    while let Some(init) = power_on(dir, node, previous_init)? {
+        startup::report_ready(); // the parent reads this only after the first boot
+        match wait_for_exit(dir, node, init, &socket)? {
+            Exit::Reboot => previous_init = Some(init),
+            Exit::PowerOff => return record_power_off(dir, node, init),
         }
-        previous_init = Some(init);
     }
     Ok(())
 }
 
-/// Boots the node. For a reboot, `previous_init` is its last PID 1, and nothing is done if the node's power has been
-/// cut or switched since.
-fn switch_on(dir: &Dir, node: &str, previous_init: Option<Process>) -> Result<Option<Process>> {
+/// Boots the node, and returns its PID 1. For a reboot, `previous_init` is the last PID 1. Returns `None` without
+/// booting if another process has cut or restored the node's power since.
+fn power_on(dir: &Dir, node: &str, previous_init: Option<Process>) -> Result<Option<Process>> {
     let _lock = lock(dir)?;
     let mut state = State::load(dir)?;
     if previous_init.is_some() && state.node(node)?.init != previous_init {
         return Ok(None);
     }
     let _ = fs::remove_file(booted_marker(dir, node));
-    cgroup::destroy(&cgroup::lab_group(&state.name)?.join(node))?;
-    state.holder(BRIDGE)?;
-    let init = power::spawn(dir, &state, Kind::Node, node)?;
-    let entry = state.node_mut(node)?;
-    entry.init = Some(init);
-    entry.watchdog_expired = false;
-    entry.paused = false;
+    cgroup::destroy(&cgroup::node_group(&state.name, node)?)?;
+    state.holder(BRIDGE)?; // fails if the bridge is gone
+    let init = unshare::spawn(dir, &state, Kind::Node, node)?;
+    state.node_mut(node)?.record_boot(init);
     state.save(dir)?;
     Ok(Some(init))
 }
 
-/// Waits until PID 1 ends, and returns its terminating signal. The kernel reports a reboot as `SIGHUP`.
-fn watch(dir: &Dir, node: &str, init: Process, socket: &UnixDatagram) -> Result<Option<i32>> {
+/// Waits until PID 1 ends, and meanwhile handles its notifications on `socket`.
+fn wait_for_exit(dir: &Dir, node: &str, init: Process, socket: &UnixDatagram) -> Result<Exit> {
     let pid = Pid::from_raw(i32::try_from(init.pid)?).context("no pid")?;
     let pidfd = pidfd_open(pid, PidfdFlags::empty())?;
     loop {
@@ -102,30 +108,38 @@ fn watch(dir: &Dir, node: &str, init: Process, socket: &UnixDatagram) -> Result<
             // systemd-shutdown stops all processes before it kills them, and `nsenter` stops along with its child.
             process::visitors(init).into_iter().for_each(|nsenter| nsenter.signal(Signal::CONT));
         }
-        match poll(&mut fds, Some(&POLL_INTERVAL)) {
+        match poll(&mut fds, Some(&SHUTDOWN_POLL_INTERVAL)) {
             Err(rustix::io::Errno::INTR) => continue,
             result => result?,
         };
         let has_exited = !fds[0].revents().is_empty();
-        let mut notice = [0; NOTIFICATION_BYTES_MAX];
-        while let Ok(length) = socket.recv(&mut notice) {
-            if String::from_utf8_lossy(&notice[..length]).lines().any(|line| line == "READY=1") {
-                fs::write(booted_marker(dir, node), "")?;
-            }
-        }
+        handle_notifications(dir, node, socket)?;
         if has_exited {
             let status = waitpid(Some(pid), WaitOptions::empty())?;
-            return Ok(status.and_then(|(_, status)| status.terminating_signal()));
+            let signal = status.and_then(|(_, status)| status.terminating_signal());
+            // The kernel reports the reboot of a PID namespace as the death of its init by SIGHUP.
+            return Ok(if signal == Some(Signal::HUP.as_raw()) { Exit::Reboot } else { Exit::PowerOff });
         }
     }
 }
 
+/// Reads the pending `sd_notify` messages, and creates the [`booted_marker`] when systemd reports that it is ready.
+fn handle_notifications(dir: &Dir, node: &str, socket: &UnixDatagram) -> Result<()> {
+    let mut buffer = [0; NOTIFICATION_BYTES_MAX];
+    while let Ok(length) = socket.recv(&mut buffer) {
+        if String::from_utf8_lossy(&buffer[..length]).lines().any(|line| line == "READY=1") {
+            fs::write(booted_marker(dir, node), "")?;
+        }
+    }
+    Ok(())
+}
+
 /// Records that the node is off, unless it has already been booted again.
-fn switch_off(dir: &Dir, node: &str, init: Process) -> Result<()> {
+fn record_power_off(dir: &Dir, node: &str, init: Process) -> Result<()> {
     let _lock = lock(dir)?;
     let mut state = State::load(dir)?;
     if state.node(node)?.init == Some(init) {
-        net::unplug(&state, node);
+        net::disconnect(&state, node);
         state.node_mut(node)?.init = None;
         state.save(dir)?;
     }

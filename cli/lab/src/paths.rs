@@ -16,7 +16,7 @@ pub fn base() -> PathBuf {
     if is_root() {
         return PathBuf::from("/run/rhapsody-lab");
     }
-    match std::env::var_os("XDG_RUNTIME_DIR").filter(|d| !d.is_empty()) {
+    match std::env::var_os("XDG_RUNTIME_DIR").filter(|dir| !dir.is_empty()) {
         Some(dir) => PathBuf::from(dir).join("rhapsody-lab"),
         None => std::env::temp_dir().join(format!("rhapsody-lab-run-{}", uid())),
     }
@@ -31,12 +31,11 @@ fn uid() -> u32 {
     rustix::process::geteuid().as_raw()
 }
 
+/// Checks that a lab's name is safe to use as a component of paths.
 pub fn check_name(name: &str) -> Result<()> {
     let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_';
     if name.is_empty() || name.len() > NAME_CHARS_MAX || !name.chars().all(is_allowed) {
-        bail!(
-            "{name:?} is no name for a lab; use up to {NAME_CHARS_MAX} of a-z, 0-9, - and _, for example demo"
-        );
+        bail!("invalid lab name {name:?}; use up to {NAME_CHARS_MAX} of a-z, 0-9, - and _, for example demo");
     }
     Ok(())
 }
@@ -46,12 +45,13 @@ pub fn check_name(name: &str) -> Result<()> {
 pub struct Dir(PathBuf);
 
 impl Dir {
-    pub fn of(name: &str) -> Self {
+    /// The directory of the lab with this name, which need not exist.
+    pub fn for_lab(name: &str) -> Self {
         Dir(base().join(name))
     }
 
     /// Opens the directory that was passed to an internal subcommand.
-    pub fn at(path: PathBuf) -> Result<Self> {
+    pub fn open(path: PathBuf) -> Result<Self> {
         if !path.is_absolute() || !path.is_dir() {
             bail!("{} is not a lab's directory", path.display());
         }
@@ -62,14 +62,15 @@ impl Dir {
         &self.0
     }
 
-    pub fn state(&self) -> PathBuf {
+    pub fn state_file(&self) -> PathBuf {
         self.0.join("state.json")
     }
 
-    pub fn lock(&self) -> PathBuf {
+    pub fn lock_file(&self) -> PathBuf {
         self.0.join("lock")
     }
 
+    /// The file for the stderr of a node, the client, the bridge or the supervisor.
     pub fn log(&self, name: &str) -> PathBuf {
         self.0.join(format!("{name}.log"))
     }
@@ -79,7 +80,7 @@ impl Dir {
         self.0.join("shared")
     }
 
-    pub fn socket(&self) -> PathBuf {
+    pub fn supervisor_socket(&self) -> PathBuf {
         self.shared().join("supervisor.sock")
     }
 }

@@ -1,8 +1,13 @@
-//! Finding processes: in a namespace, or by their arguments.
+//! Inspects processes through /proc, and finds them by their namespace or their arguments.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use rhapsody_host::Process;
-use std::fs;
-use std::path::Path;
+
+/// The time allowed for killed processes to exit.
+pub(crate) const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Whether a process has this program name, which the kernel truncates to 15 bytes.
 pub fn is_called(process: Process, name: &str) -> bool {
@@ -15,15 +20,20 @@ pub fn namespace(pid: u32, kind: &str) -> Option<String> {
     Some(link.to_string_lossy().into_owned())
 }
 
+/// Returns the host's path to the file that `process` sees as `path` in its mount namespace.
+pub(crate) fn path_on_host(process: Process, path: &str) -> PathBuf {
+    PathBuf::from(format!("/proc/{}/root", process.pid)).join(path.trim_start_matches('/'))
+}
+
 /// All pids of the machine.
 fn pids() -> Vec<u32> {
     let Ok(entries) = fs::read_dir("/proc") else {
         return Vec::new();
     };
-    entries.filter_map(|e| e.ok()?.file_name().to_str()?.parse().ok()).collect()
+    entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect()
 }
 
-/// Every process in the namespace of this kind and name.
+/// Finds the processes in a namespace. `kind` is a file name in /proc/PID/ns, and `name` comes from [`namespace`].
 pub fn in_namespace(kind: &str, name: &str) -> Vec<Process> {
     pids()
         .into_iter()
@@ -32,31 +42,29 @@ pub fn in_namespace(kind: &str, name: &str) -> Vec<Process> {
         .collect()
 }
 
-/// Finds a lab's own processes: those with one of `words` followed by `dir` in their arguments. This includes processes
-/// that were never recorded in the state because their parent was killed.
-pub fn working_for(dir: &Path, words: &[&str]) -> Vec<Process> {
+/// Finds a lab's own processes: those with one of `subcommands` followed by `dir` in their arguments. This includes
+/// processes that were never recorded in the state because their parent was killed.
+pub fn working_for(dir: &Path, subcommands: &[&str]) -> Vec<Process> {
     let dir = dir.to_string_lossy();
-    find_by_args(|args| args.windows(2).any(|w| words.contains(&w[0]) && w[1] == dir))
+    find_by_args(|args| args.windows(2).any(|pair| subcommands.contains(&pair[0]) && pair[1] == dir))
 }
 
 /// Finds the `nsenter` processes that have entered a node. Each waits for a child in the node, so while one is stopped,
 /// the node's PID 1 cannot exit.
 pub fn visitors(init: Process) -> Vec<Process> {
     let pid = init.pid.to_string();
-    find_by_args(|args| args.windows(3).any(|w| w[0] == "nsenter" && w[1] == "-t" && w[2] == pid))
+    find_by_args(|args| {
+        args.windows(3).any(|words| matches!(words, ["nsenter", "-t", target] if *target == pid))
+    })
 }
 
 /// Finds the processes whose arguments satisfy `is_match`.
 fn find_by_args(is_match: impl Fn(&[&str]) -> bool) -> Vec<Process> {
-    pids()
-        .into_iter()
-        .filter(|pid| {
-            let Ok(line) = fs::read(format!("/proc/{pid}/cmdline")) else {
-                return false;
-            };
-            let line = String::from_utf8_lossy(&line).into_owned();
-            is_match(&line.split('\0').collect::<Vec<&str>>())
-        })
-        .filter_map(Process::of)
-        .collect()
+    let has_matching_args = |pid: &u32| {
+        let Ok(bytes) = fs::read(format!("/proc/{pid}/cmdline")) else { return false };
+        let command_line = String::from_utf8_lossy(&bytes);
+        let args: Vec<&str> = command_line.split('\0').collect();
+        is_match(&args)
+    };
+    pids().into_iter().filter(has_matching_args).filter_map(Process::of).collect()
 }

@@ -1,26 +1,33 @@
 //! Programs that the lab calls: its own binary again, the cluster's daemons, the system's tools.
 
-use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 
 use crate::state::State;
 
+/// The `PATH` of a machine without Rhapsody.
+pub const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+/// The directories with the links for tools such as `crm_mon`, in a node without systemd and in one with it. Only the
+/// latter has a private /usr. It needs persistent links, because it can reboot without the lab's help.
+pub const TOOLS_DIR: &str = "/run/rhapsody/tools";
+pub const SYSTEMD_TOOLS_DIR: &str = "/usr/lib/rhapsody/tools";
+/// The directories in which installations put Rhapsody's programs.
+const INSTALL_DIRS: [&str; 3] = ["/usr/sbin", "/usr/local/sbin", "/usr/lib/rhapsody"];
+
 /// Finds the program that calls [`crate::main`]. The lab runs it again for each node's PID 1, the supervisor and
 /// probes.
-pub fn current() -> Result<PathBuf> {
+pub fn find_lab_program() -> Result<PathBuf> {
     let exe = std::env::current_exe().context("cannot find my own program")?;
-    let named = |p: &Path, n: &str| p.file_name() == Some(OsStr::new(n));
-    if named(&exe, "rhapsody") || named(&exe, "lab") {
+    // `lab` is this crate's cargo example.
+    if exe.file_name().is_some_and(|name| name == "rhapsody" || name == "lab") {
         return Ok(exe);
     }
     if let Some(dir) = std::env::var_os("RHAPSODY_BIN_DIR") {
         return Ok(PathBuf::from(dir).join("rhapsody"));
     }
-    // A test executable lies in target/debug/deps.
-    let directories = exe.parent().into_iter().chain(exe.parent().and_then(Path::parent));
-    for dir in directories {
+    // Search two levels, because a test executable is in target/debug/deps.
+    for dir in exe.ancestors().skip(1).take(2) {
         for name in ["rhapsody", "examples/lab"] {
             let path = dir.join(name);
             if path.is_file() {
@@ -29,7 +36,7 @@ pub fn current() -> Result<PathBuf> {
         }
     }
     bail!(
-        "the program `rhapsody` is not beside {}; build it, or say where it is with RHAPSODY_BIN_DIR",
+        "the program `rhapsody` is not next to {}; build it, or set RHAPSODY_BIN_DIR to its directory",
         exe.display()
     )
 }
@@ -41,27 +48,23 @@ pub fn directory(lab_program: &Path) -> Option<&Path> {
 
 /// Finds one of Rhapsody's programs, next to `lab_program` or else where packages install it.
 pub fn find(lab_program: &Path, name: &str) -> Option<PathBuf> {
-    let dirs = [
-        directory(lab_program),
-        Some(Path::new("/usr/sbin")),
-        Some(Path::new("/usr/local/sbin")),
-        Some(Path::new("/usr/lib/rhapsody")),
-    ];
-    dirs.into_iter().flatten().map(|d| d.join(name)).find(|p| p.is_file())
+    let directories = directory(lab_program).into_iter().chain(INSTALL_DIRS.map(Path::new));
+    directories.map(|dir| dir.join(name)).find(|path| path.is_file())
 }
 
 /// Checks that the required system tools are installed, before anything is created.
 pub fn check_tools() -> Result<()> {
     for (tool, package) in [("ip", "iproute2"), ("nsenter", "util-linux"), ("setsid", "util-linux")] {
-        if !on_path(tool) {
+        if !is_installed(tool) {
             bail!("the program {tool} is missing; install {package}");
         }
     }
     Ok(())
 }
 
+/// Checks that `nft` is installed. Only partitions and pauses need it.
 pub fn check_nft() -> Result<()> {
-    if !on_path("nft") {
+    if !is_installed("nft") {
         bail!("partitions and pauses need the program nft; install nftables");
     }
     Ok(())
@@ -75,12 +78,13 @@ pub fn search_path(state: &State) -> String {
         path = format!("{dir}:");
     }
     if !state.bare {
-        path += "/run/rhapsody/tools:/usr/lib/rhapsody/tools:";
+        path += &format!("{TOOLS_DIR}:{SYSTEMD_TOOLS_DIR}:");
     }
-    path + "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+    path + SYSTEM_PATH
 }
 
-fn on_path(name: &str) -> bool {
+/// Whether a program is in `PATH` or in an sbin directory, which the `PATH` of an ordinary user may lack.
+fn is_installed(name: &str) -> bool {
     let path = std::env::var("PATH").unwrap_or_default();
-    path.split(':').chain(["/usr/sbin", "/sbin"]).any(|d| Path::new(d).join(name).is_file())
+    path.split(':').chain(["/usr/sbin", "/sbin"]).any(|dir| Path::new(dir).join(name).is_file())
 }

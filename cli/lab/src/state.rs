@@ -6,11 +6,13 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
+use rhapsody_host::{Process, files};
 use rustix::fs::{FlockOperation, flock};
 use serde::{Deserialize, Serialize};
 
-use crate::paths::Dir;
-use rhapsody_host::{Process, files};
+use crate::lab::Options;
+use crate::net;
+use crate::paths::{self, Dir};
 
 /// The settings of a lab, and the processes that hold its namespaces.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -41,6 +43,7 @@ pub struct State {
     pub bridge: Option<Process>,
     /// The process that keeps the client's namespaces alive.
     pub client: Option<Process>,
+    /// The nodes by name.
     pub nodes: BTreeMap<String, NodeState>,
     /// Pairs of names: frames from the first to the second are dropped.
     pub cuts: Vec<(String, String)>,
@@ -51,11 +54,13 @@ pub struct State {
 pub struct NodeState {
     /// The node's number, from 1, which determines its address.
     pub number: u8,
+    /// The IPv4 address.
     pub address: String,
     /// The node's init, while it is on.
     pub init: Option<Process>,
     /// Whether the link is up. `link NODE down` clears it.
     pub link: bool,
+    /// The node's processes are stopped, and its frames are dropped.
     pub paused: bool,
     /// The watchdog has cut the power, and the node was not booted since.
     #[serde(default)]
@@ -63,8 +68,27 @@ pub struct NodeState {
 }
 
 impl NodeState {
+    fn new(number: u8) -> NodeState {
+        NodeState {
+            number,
+            address: net::node_address(number),
+            init: None,
+            link: true,
+            paused: false,
+            watchdog_expired: false,
+        }
+    }
+
+    /// Whether the node has power, that is, its init is running.
     pub fn is_on(&self) -> bool {
         self.init.is_some_and(Process::is_alive)
+    }
+
+    /// Records the start of a boot with `init` as its PID 1.
+    pub(crate) fn record_boot(&mut self, init: Process) {
+        self.init = Some(init);
+        self.watchdog_expired = false;
+        self.paused = false;
     }
 }
 
@@ -74,31 +98,55 @@ pub const CLIENT: &str = "client";
 pub const BRIDGE: &str = "bridge";
 
 impl State {
+    /// The state of a lab that has no processes yet.
+    pub(crate) fn new(options: &Options, program: PathBuf) -> State {
+        State {
+            name: options.name.clone(),
+            program,
+            rootless: !paths::is_root(),
+            bare: options.bare,
+            systemd: options.systemd,
+            watchdog: options.watchdog,
+            token_ms: options.token_ms,
+            private: options.private.clone(),
+            disks: paths::disks(&options.name),
+            supervisor: None,
+            bridge: None,
+            client: None,
+            nodes: (1..=options.nodes).map(|number| (format!("n{number}"), NodeState::new(number))).collect(),
+            cuts: Vec::new(),
+        }
+    }
+
+    /// Reads the state file. A caller that will save a change must hold the lab's lock.
     pub fn load(dir: &Dir) -> Result<Self> {
-        let text = match fs::read(dir.state()) {
+        let text = match fs::read(dir.state_file()) {
             Ok(text) => text,
             Err(e) if e.kind() == ErrorKind::NotFound => {
                 let name = dir.path().file_name().unwrap_or_default().to_string_lossy();
                 bail!(
-                    "there is no lab {name}; see `rhapsody lab list`, or make it: rhapsody lab up --name {name}"
+                    "there is no lab {name}; see `rhapsody lab list`, \
+                     or make it: rhapsody lab up --name {name}"
                 )
             }
             Err(e) => return Err(e).context("cannot read the lab's state"),
         };
-        serde_json::from_slice(&text).with_context(|| format!("{} is damaged", dir.state().display()))
+        serde_json::from_slice(&text).with_context(|| format!("{} is damaged", dir.state_file().display()))
     }
 
     /// Replaces the state file atomically.
     pub fn save(&self, dir: &Dir) -> Result<()> {
-        let path = dir.state();
+        let path = dir.state_file();
         let text = serde_json::to_vec_pretty(self)?;
         files::write_volatile(&path, &text, 0o644).with_context(|| format!("cannot write {}", path.display()))
     }
 
+    /// Looks up a node. The error lists the names that exist.
     pub fn node(&self, name: &str) -> Result<&NodeState> {
         self.nodes.get(name).ok_or_else(|| self.unknown_node(name))
     }
 
+    /// Like [`State::node`], for changing the node.
     pub fn node_mut(&mut self, name: &str) -> Result<&mut NodeState> {
         let error = self.unknown_node(name);
         self.nodes.get_mut(name).ok_or(error)
@@ -116,7 +164,7 @@ impl State {
             BRIDGE => self.bridge,
             _ => self.node(name)?.init,
         };
-        match process.filter(|p| p.is_alive()) {
+        match process.filter(|process| process.is_alive()) {
             Some(process) => Ok(process),
             None if name == CLIENT || name == BRIDGE => {
                 bail!("the lab's {name} is dead; end the lab with: rhapsody lab down --name {}", self.name)
@@ -127,16 +175,18 @@ impl State {
 }
 
 /// The lab's lock, which keeps the fence agent and a user from changing a node at the same time.
-pub struct Locked(#[allow(dead_code)] File);
+pub struct LockGuard {
+    _file: File,
+}
 
 /// Blocks until the lab's lock is free, and takes it. It is released on drop.
-pub fn lock(dir: &Dir) -> Result<Locked> {
+pub fn lock(dir: &Dir) -> Result<LockGuard> {
     let file = File::options()
         .create(true)
         .truncate(false)
         .write(true)
-        .open(dir.lock())
-        .with_context(|| format!("cannot open {}", dir.lock().display()))?;
+        .open(dir.lock_file())
+        .with_context(|| format!("cannot open {}", dir.lock_file().display()))?;
     flock(&file, FlockOperation::LockExclusive)?;
-    Ok(Locked(file))
+    Ok(LockGuard { _file: file })
 }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use rhapsody_host::Process;
 use rustix::net::{
     self, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage,
@@ -20,22 +20,23 @@ use rustix::net::{
 };
 
 use crate::paths::Dir;
-use crate::power;
 use crate::state::State;
-use crate::watchdog;
+use crate::{daemons, power, startup, watchdog};
 
 const CONNECTIONS_MAX: usize = 64;
 const REQUEST_BYTES_MAX: u64 = 256;
 const IO_TIMEOUT: Duration = Duration::from_secs(5);
+/// The beginning of the request by which a node's init hands over its watchdog. The node's name follows.
+const WATCHDOG_PREFIX: &str = "watchdog ";
 
+/// `__supervise`: serves each connection on its own thread, until the process is killed.
 pub fn run(dir: Dir) -> Result<()> {
     let _ = rustix::process::setsid();
-    let path = dir.socket();
+    let path = dir.supervisor_socket();
     let _ = std::fs::remove_file(&path);
     let listener =
         UnixListener::bind(&path).with_context(|| format!("cannot listen on {}", path.display()))?;
-    println!("ready");
-    std::io::stdout().flush()?;
+    startup::report_ready();
     let dir = Arc::new(dir);
     let connections = Arc::new(AtomicUsize::new(0));
     for stream in listener.incoming() {
@@ -56,35 +57,38 @@ pub fn run(dir: Dir) -> Result<()> {
 }
 
 /// Serves one connection: either a request of the fence agent, or the handover of a node's watchdog.
-fn serve(dir: &Dir, stream: &UnixStream) -> Result<()> {
+fn serve(dir: &Dir, mut stream: &UnixStream) -> Result<()> {
     stream.set_read_timeout(Some(IO_TIMEOUT))?;
     stream.set_write_timeout(Some(IO_TIMEOUT))?;
-    let fuse = peek_descriptor(stream)?;
+    let descriptor = peek_descriptor(stream)?;
     let mut line = String::new();
     BufReader::new(stream.take(REQUEST_BYTES_MAX)).read_line(&mut line)?;
     let line = line.trim();
-    if let Some((node, fuse)) = line.strip_prefix("watchdog ").zip(fuse) {
-        let pid = net::sockopt::socket_peercred(stream)?.pid.as_raw_nonzero().get();
-        let init =
-            Process::of(pid.try_into()?).with_context(|| format!("{node} went off while it booted"))?;
-        let (dir, node) = (dir.clone(), node.to_owned());
-        std::thread::spawn(move || watchdog::serve(&dir, &node, init, fuse.into()));
-        return Ok(());
+    if let Some((node, fuse)) = line.strip_prefix(WATCHDOG_PREFIX).zip(descriptor) {
+        return accept_watchdog(dir, node, stream, fuse);
     }
     let response = match handle_request(dir, line) {
         Ok(text) => format!("ok {text}\n"),
         Err(e) => format!("error {}\n", format!("{e:#}").replace('\n', " ")),
     };
     eprint!("{} us {line}: {response}", crate::monotonic_us());
-    let mut stream = stream;
     stream.write_all(response.as_bytes())?;
+    Ok(())
+}
+
+/// Starts serving the FUSE connection of a node's watchdog. The peer of `stream` is the node's init.
+fn accept_watchdog(dir: &Dir, node: &str, stream: &UnixStream, fuse: OwnedFd) -> Result<()> {
+    let pid = net::sockopt::socket_peercred(stream)?.pid.as_raw_nonzero().get();
+    let init = Process::of(pid.try_into()?).with_context(|| format!("{node} went off while it booted"))?;
+    let (dir, node) = (dir.clone(), node.to_owned());
+    std::thread::spawn(move || watchdog::serve(&dir, &node, init, fuse.into()));
     Ok(())
 }
 
 /// Passes the FUSE connection of a watchdog from a node's init to the supervisor.
 pub fn pass_watchdog(dir: &Dir, node: &str, fuse: BorrowedFd) -> Result<()> {
-    let stream = UnixStream::connect(dir.socket())?;
-    let (line, descriptors) = (format!("watchdog {node}\n"), [fuse]);
+    let stream = UnixStream::connect(dir.supervisor_socket())?;
+    let (line, descriptors) = (format!("{WATCHDOG_PREFIX}{node}\n"), [fuse]);
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
     let mut control = SendAncillaryBuffer::new(&mut space);
     control.push(SendAncillaryMessage::ScmRights(&descriptors));
@@ -104,6 +108,7 @@ fn peek_descriptor(stream: &UnixStream) -> Result<Option<OwnedFd>> {
     }))
 }
 
+/// Carries out a request of the fence agent, and returns the text of the response.
 fn handle_request(dir: &Dir, line: &str) -> Result<String> {
     let words: Vec<&str> = line.split(' ').collect();
     match words[..] {
@@ -118,26 +123,32 @@ fn handle_request(dir: &Dir, line: &str) -> Result<String> {
             status(dir, node)
         }
         ["on", node] => {
-            let state = State::load(dir)?;
-            if !state.node(node)?.is_on() {
-                power::boot(dir, node)?;
-                if !state.bare {
-                    // Start the daemons in the background: the fence agent only needs the power to be on.
-                    let (dir, node) = (dir.clone(), node.to_owned());
-                    std::thread::spawn(move || {
-                        if let Err(e) = power::start_daemons(&dir, &node) {
-                            eprintln!("{e:#}");
-                        }
-                    });
-                }
-            }
+            power_on(dir, node)?;
             status(dir, node)
         }
-        _ => anyhow::bail!("{line:?} is none of: list, status NODE, on NODE, off NODE"),
+        _ => bail!("{line:?} is none of: list, status NODE, on NODE, off NODE"),
     }
 }
 
+/// Boots a node unless it is on. Its daemons start in the background, because the fence agent only waits for the power.
+fn power_on(dir: &Dir, node: &str) -> Result<()> {
+    let state = State::load(dir)?;
+    if state.node(node)?.is_on() {
+        return Ok(());
+    }
+    power::boot(dir, node)?;
+    if !state.bare {
+        let (dir, node) = (dir.clone(), node.to_owned());
+        std::thread::spawn(move || {
+            if let Err(e) = daemons::start(&dir, &node) {
+                eprintln!("{e:#}");
+            }
+        });
+    }
+    Ok(())
+}
+
 fn status(dir: &Dir, node: &str) -> Result<String> {
-    let on = State::load(dir)?.node(node)?.is_on();
-    Ok(if on { "on" } else { "off" }.to_owned())
+    let is_on = State::load(dir)?.node(node)?.is_on();
+    Ok(if is_on { "on" } else { "off" }.to_owned())
 }

@@ -1,6 +1,8 @@
 //! The requests of the FUSE protocol (`linux/fuse.h`) that a single file receives. A FUSE library would add a dozen
 //! crates to every build for these few.
 
+use std::ops::Range;
+
 use rustix::io::{Errno, Result};
 
 use super::device::Device;
@@ -8,13 +10,32 @@ use super::device::Device;
 /// The smallest read buffer that the kernel accepts.
 pub const REQUEST_BYTES_MAX: usize = 8192;
 const WRITE_BYTES_MAX: u32 = 4096;
-const REQUEST_HEADER_BYTES: usize = 40;
-const REPLY_HEADER_BYTES: usize = 16;
-/// The sizes of `fuse_write_in` and `fuse_ioctl_in`, which the request's data follow.
-const WRITE_IN_BYTES: usize = 40;
-const IOCTL_IN_BYTES: usize = 32;
+/// The version of the protocol that this server speaks.
+const VERSION_MAJOR: u32 = 7;
+const VERSION_MINOR: u32 = 31;
 /// `FOPEN_DIRECT_IO | FOPEN_NONSEEKABLE`
 const OPEN_FLAGS: u32 = 5;
+/// `S_IFREG | 0600`
+const FILE_MODE: u32 = 0o100_600;
+const ROOT_INODE: u32 = 1;
+
+// The layout of `fuse_in_header`. `unique` identifies the request, and the reply repeats it.
+const IN_HEADER_BYTES: usize = 40;
+const OPCODE_OFFSET: usize = 4;
+const UNIQUE_RANGE: Range<usize> = 8..16;
+/// The offset of `cmd` in `fuse_ioctl_in`.
+const IOCTL_CMD_OFFSET: usize = 12;
+
+// The sizes of the structures `fuse_write_in`, `fuse_ioctl_in`, `fuse_out_header` and so on.
+const WRITE_IN_BYTES: usize = 40;
+const IOCTL_IN_BYTES: usize = 32;
+const OUT_HEADER_BYTES: usize = 16;
+const INIT_OUT_BYTES: usize = 64;
+const ATTR_OUT_BYTES: usize = 104;
+const STATFS_OUT_BYTES: usize = 80;
+const OPEN_OUT_BYTES: usize = 16;
+const WRITE_OUT_BYTES: usize = 8;
+const IOCTL_OUT_BYTES: usize = 16;
 
 // The opcodes of `enum fuse_opcode`.
 const FORGET: u32 = 2;
@@ -32,58 +53,80 @@ const BATCH_FORGET: u32 = 42;
 
 /// Handles one request from the kernel, and returns the reply. Returns `None` for a request that takes no reply.
 pub fn reply(device: &mut Device, request: &[u8]) -> Option<Vec<u8>> {
-    let (header, body) = request.split_at_checked(REQUEST_HEADER_BYTES)?;
-    // fuse_in_header: len, opcode, unique
-    let opcode = field(header, 4).filter(|opcode| ![FORGET, INTERRUPT, BATCH_FORGET].contains(opcode))?;
-    let (error, body) = match handle(device, opcode, body) {
-        Ok(body) => (0, body),
+    let (header, body) = request.split_at_checked(IN_HEADER_BYTES)?;
+    let opcode = read_u32(header, OPCODE_OFFSET)?;
+    if matches!(opcode, FORGET | INTERRUPT | BATCH_FORGET) {
+        return None;
+    }
+    let (error, reply_body) = match handle(device, opcode, body) {
+        Ok(reply_body) => (0, reply_body),
         Err(errno) => (-errno.raw_os_error(), Vec::new()),
     };
-    let (length, unique) = ((REPLY_HEADER_BYTES + body.len()) as u32, &header[8..16]);
-    Some([&length.to_ne_bytes()[..], &error.to_ne_bytes(), unique, &body].concat())
+    let length = (OUT_HEADER_BYTES + reply_body.len()) as u32;
+    Some([&length.to_ne_bytes()[..], &error.to_ne_bytes(), &header[UNIQUE_RANGE], &reply_body].concat())
 }
 
+/// Applies a request to the device, and returns the body of the reply.
 fn handle(device: &mut Device, opcode: u32, body: &[u8]) -> Result<Vec<u8>> {
-    Ok(match opcode {
-        // fuse_init_out: major, minor, max_write
-        INIT => record(64, &[(0, 7), (4, 31), (20, WRITE_BYTES_MAX)]),
-        // fuse_attr_out: ino, mode, nlink
-        GETATTR | SETATTR => record(104, &[(16, 1), (76, 0o100_600), (80, 1)]),
-        // fuse_statfs_out
-        STATFS => record(80, &[]),
-        // fuse_open_out: open_flags
-        OPEN => device.open().map(|()| record(16, &[(8, OPEN_FLAGS)]))?,
-        READ => return Err(Errno::INVAL),
+    match opcode {
+        INIT => Ok(init_out()),
+        // Changes of the attributes are ignored.
+        GETATTR | SETATTR => Ok(attr_out()),
+        STATFS => Ok(vec![0; STATFS_OUT_BYTES]),
+        OPEN => device.open().map(|()| open_out()),
+        // A watchdog device cannot be read.
+        READ => Err(Errno::INVAL),
         WRITE => {
             let data = body.get(WRITE_IN_BYTES..).ok_or(Errno::INVAL)?;
             device.write(data);
-            // fuse_write_out: size
-            record(8, &[(0, data.len() as u32)])
+            Ok(write_out(data.len() as u32))
         }
         RELEASE => {
             device.close();
-            Vec::new()
+            Ok(Vec::new())
         }
         IOCTL => {
-            // fuse_ioctl_in: cmd
-            let request = field(body, 12).ok_or(Errno::INVAL)?;
-            // fuse_ioctl_out, and the returned data
-            [record(16, &[]), device.ioctl(request as u16, field(body, IOCTL_IN_BYTES))?].concat()
+            let request = read_u32(body, IOCTL_CMD_OFFSET).ok_or(Errno::INVAL)?;
+            let argument = read_u32(body, IOCTL_IN_BYTES);
+            let data = device.ioctl(request as u16, argument)?;
+            Ok([vec![0; IOCTL_OUT_BYTES], data].concat())
         }
-        _ => return Err(Errno::NOSYS),
-    })
+        _ => Err(Errno::NOSYS),
+    }
 }
 
-/// Reads the 32-bit field at this byte offset.
-fn field(bytes: &[u8], offset: usize) -> Option<u32> {
+fn init_out() -> Vec<u8> {
+    let mut out = vec![0; INIT_OUT_BYTES];
+    write_u32(&mut out, 0, VERSION_MAJOR); // major
+    write_u32(&mut out, 4, VERSION_MINOR); // minor
+    write_u32(&mut out, 20, WRITE_BYTES_MAX); // max_write
+    out
+}
+
+fn attr_out() -> Vec<u8> {
+    let mut out = vec![0; ATTR_OUT_BYTES];
+    write_u32(&mut out, 16, ROOT_INODE); // attr.ino
+    write_u32(&mut out, 76, FILE_MODE); // attr.mode
+    write_u32(&mut out, 80, 1); // attr.nlink
+    out
+}
+
+fn open_out() -> Vec<u8> {
+    let mut out = vec![0; OPEN_OUT_BYTES];
+    write_u32(&mut out, 8, OPEN_FLAGS); // open_flags
+    out
+}
+
+fn write_out(bytes_written: u32) -> Vec<u8> {
+    let mut out = vec![0; WRITE_OUT_BYTES];
+    write_u32(&mut out, 0, bytes_written); // size
+    out
+}
+
+fn read_u32(bytes: &[u8], offset: usize) -> Option<u32> {
     Some(u32::from_ne_bytes(*bytes.get(offset..)?.first_chunk()?))
 }
 
-/// A structure of zeros, except for these (offset, value) pairs.
-fn record(size: usize, fields: &[(usize, u32)]) -> Vec<u8> {
-    let mut bytes = vec![0; size];
-    for &(offset, value) in fields {
-        bytes[offset..offset + 4].copy_from_slice(&value.to_ne_bytes());
-    }
-    bytes
+fn write_u32(bytes: &mut [u8], offset: usize, value: u32) {
+    bytes[offset..offset + size_of::<u32>()].copy_from_slice(&value.to_ne_bytes());
 }

@@ -1,0 +1,134 @@
+//! Starts pcsd and other background programs in a node.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use rhapsody_host::Process;
+
+use crate::files::open_log;
+use crate::paths::Dir;
+use crate::process::path_on_host;
+use crate::state::State;
+use crate::{bounded, enter, install, machine, programs};
+
+/// The password of `hacluster` in every node.
+pub const PASSWORD: &str = "rhapsody";
+
+const PCSD_START_TIMEOUT: Duration = Duration::from_secs(10);
+const PCSD_POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// The log for the output of pcsd in a node without systemd.
+const PCSD_LOG: &str = "pcsd.out";
+/// Limits for the excerpt of a log in an error message.
+const TAIL_LINES: usize = 5;
+const TAIL_READ_BYTES_MAX: u64 = 1 << 20;
+
+fn find_pcsd(state: &State) -> Option<PathBuf> {
+    programs::find(&state.program, "rhapsody-pcsd")
+}
+
+/// Returns a warning for the user if `rhapsody-pcsd` cannot be found.
+pub fn missing_pcsd_warning(state: &State) -> Option<String> {
+    find_pcsd(state).is_none().then(|| {
+        format!(
+            "no rhapsody-pcsd beside {}: the nodes run without daemons; build it and boot them again",
+            state.program.display()
+        )
+    })
+}
+
+/// Sets the password of `hacluster` in a new node without systemd. Does nothing without pcsd.
+pub fn set_password(state: &State, node: &str) -> Result<()> {
+    let Some(pcsd) = find_pcsd(state) else { return Ok(()) };
+    let mut command = enter::command(state, node)?;
+    command.arg(pcsd).args(["passwd", "hacluster"]);
+    bounded::run_tool_with_input(&mut command, format!("{PASSWORD}\n").as_bytes())
+        .with_context(|| format!("cannot set the password of hacluster on {node}"))
+}
+
+/// Starts a node's pcsd, or lets its systemd do so, and waits until it accepts connections. Does not wait for the
+/// cluster.
+pub fn start(dir: &Dir, node: &str) -> Result<()> {
+    let state = State::load(dir)?;
+    if state.systemd {
+        machine::wait_booted(dir, node)?;
+    }
+    let init = state.holder(node)?;
+    let Some(pcsd) = find_pcsd(&state).filter(|_| !state.bare) else { return Ok(()) };
+    if state.systemd {
+        let is_enabled = fs::symlink_metadata(path_on_host(init, install::PCSD_ENABLE_LINK)).is_ok();
+        if !is_enabled {
+            return Ok(());
+        }
+    } else {
+        let (lab_program, pcsd) = (state.program.to_string_lossy(), pcsd.to_string_lossy());
+        spawn(&state, node, &[&*lab_program, "lab", "__keep", &*pcsd], PCSD_LOG)?;
+    }
+    wait_for_pcsd(node, init)?;
+    link_tools(&state, node)
+}
+
+fn wait_for_pcsd(node: &str, init: Process) -> Result<()> {
+    let socket = path_on_host(init, "/run/rhapsody/pcsd.sock");
+    let deadline = Instant::now() + PCSD_START_TIMEOUT;
+    while UnixStream::connect(&socket).is_err() {
+        if !init.is_alive() {
+            bail!("node {node} went off while its pcsd started");
+        }
+        if Instant::now() >= deadline {
+            bail!(
+                "rhapsody-pcsd on {node} takes no connections after {} s; its output: {}",
+                PCSD_START_TIMEOUT.as_secs(),
+                tail(&log_path(init, PCSD_LOG))
+            );
+        }
+        std::thread::sleep(PCSD_POLL_INTERVAL);
+    }
+    Ok(())
+}
+
+/// Links `pcs`, `crm`, `crm_mon` and the other tools to Rhapsody, as the packages do. Otherwise a user who follows a
+/// guide in a node would find none, or the host's.
+fn link_tools(state: &State, node: &str) -> Result<()> {
+    if programs::find(&state.program, "rhapsody").is_none() {
+        return Ok(());
+    }
+    let directory = if state.systemd { programs::SYSTEMD_TOOLS_DIR } else { programs::TOOLS_DIR };
+    let mut command = enter::command(state, node)?;
+    // Remove the links for daemons: Rhapsody's versions only describe themselves, and would hide the host's real ones.
+    let script = "rhapsody tools --install $0 && ln -sf crm $0/pcs && rm $0/corosync $0/pacemaker*";
+    command.args(["sh", "-c", script, directory]);
+    bounded::run_tool(&mut command).with_context(|| format!("cannot link the names of the tools on {node}"))
+}
+
+/// Starts a program as a child of the node's init. Its output goes to `log_name` in the node's /var/log/rhapsody.
+pub fn spawn(state: &State, node: &str, words: &[&str], log_name: &str) -> Result<()> {
+    let path = log_path(state.holder(node)?, log_name);
+    let log = open_log(&path)?;
+    let mut command = enter::command(state, node)?;
+    command.args(["setsid", "-f"]).args(words).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+    // setsid returns as soon as it has forked.
+    let status = command.status().context("cannot run nsenter")?;
+    if !status.success() {
+        bail!("cannot start {} on {node}: {}", words.join(" "), tail(&path));
+    }
+    Ok(())
+}
+
+fn log_path(init: Process, name: &str) -> PathBuf {
+    path_on_host(init, "/var/log/rhapsody").join(name)
+}
+
+/// Returns the last lines of a short log as one line.
+fn tail(path: &Path) -> String {
+    let mut text = String::new();
+    if let Ok(file) = File::open(path) {
+        let _ = file.take(TAIL_READ_BYTES_MAX).read_to_string(&mut text);
+    }
+    let lines: Vec<&str> = text.lines().collect();
+    lines[lines.len().saturating_sub(TAIL_LINES)..].join(" | ")
+}

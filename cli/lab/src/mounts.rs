@@ -1,0 +1,55 @@
+//! The kinds of mounts from which a node's file system is built.
+
+use std::ffi::{CStr, CString};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use anyhow::{Context, Result};
+use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_bind_recursive, mount_change};
+
+use crate::copy;
+use crate::files::make_dir;
+
+/// Keeps later mounts in this mount namespace from propagating to the host.
+pub fn detach_from_host() -> Result<()> {
+    mount_change("/", MountPropagationFlags::REC | MountPropagationFlags::PRIVATE)
+        .context("cannot detach from the host's mounts")
+}
+
+/// Bind-mounts `from` on `to`, together with the mounts below it.
+pub fn bind(from: &Path, to: &Path) -> Result<()> {
+    mount_bind_recursive(from, to)
+        .map_err(io::Error::from)
+        .with_context(|| format!("cannot mount {} on {}", from.display(), to.display()))
+}
+
+pub fn tmpfs(at: &Path, options: &CStr) -> Result<()> {
+    mount("tmpfs", at, "tmpfs", MountFlags::NOSUID | MountFlags::NODEV, Some(options))
+        .with_context(|| format!("cannot mount a tmpfs on {}", at.display()))
+}
+
+/// Mounts a /proc that shows only the processes of this PID namespace.
+pub fn procfs() -> Result<()> {
+    mount("proc", "/proc", "proc", MountFlags::empty(), None).context("cannot mount the node's /proc")
+}
+
+/// Mounts an overlay of the host's directory `host_dir` on `at`. Writes go to `layer`.
+pub fn overlay(host_dir: &Path, layer: &Path, at: &Path) -> Result<()> {
+    let (upper, work) = (layer.join("files"), layer.join("work"));
+    make_dir(&upper)?;
+    make_dir(&work)?;
+    make_dir(at)?;
+    // The root of an overlay has the owner and mode of the upper directory.
+    copy::owner_and_mode(host_dir, &upper);
+    let options =
+        format!("lowerdir={},upperdir={},workdir={}", host_dir.display(), upper.display(), work.display());
+    mount("overlay", at, "overlay", MountFlags::empty(), Some(&*CString::new(options)?))
+        .with_context(|| format!("cannot put an overlay of {} into a node", host_dir.display()))
+}
+
+/// Lists the mount points of this process.
+pub fn mount_points() -> Result<Vec<PathBuf>> {
+    const MOUNT_POINT_FIELD: usize = 4;
+    let table = fs::read_to_string("/proc/self/mountinfo").context("cannot read the mounts")?;
+    Ok(table.lines().filter_map(|line| line.split(' ').nth(MOUNT_POINT_FIELD)).map(PathBuf::from).collect())
+}
