@@ -12,6 +12,7 @@ pub mod server;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
+/// The `nodeid` of a node in corosync.conf.
 pub type NodeId = u32;
 
 /// A view of the cluster: its number, and the node that proposed it.
@@ -21,15 +22,17 @@ pub type Ring = (u64, NodeId);
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
+    /// The name or address of the witness.
     pub host: String,
     pub port: u16,
     /// 4 or 6; `None` for either.
     pub ip_version: Option<u8>,
     pub tls: Tls,
+    /// The number of votes that the witness adds to a partition.
     pub votes: u32,
     pub algorithm: Algorithm,
     pub tie_breaker: TieBreaker,
-    /// Between two equal partitions, the one that had the vote keeps it.
+    /// `keep_active_partition_tie_breaker`: between two equal partitions, the one that had the vote keeps it.
     pub keep_active: bool,
     /// The witness drops a client that is silent for 1.5 times this.
     pub heartbeat_ms: u64,
@@ -37,6 +40,7 @@ pub struct Settings {
     pub lease_ms: u64,
     /// The longest that a node keeps its resources while it waits for the vote.
     pub vote_wait_ms: u64,
+    /// The time allowed for connecting and for the handshake.
     pub connect_timeout_ms: u64,
     pub heuristics: Option<Heuristics>,
 }
@@ -44,10 +48,14 @@ pub struct Settings {
 impl Settings {
     /// Whether clients with these settings compete for the same vote.
     pub fn is_same_witness(&self, other: &Settings) -> bool {
-        (&self.host, self.port, self.tls == Tls::Off) == (&other.host, other.port, other.tls == Tls::Off)
+        // The witness keeps clusters with TLS apart from those without, even under the same name.
+        self.host == other.host
+            && self.port == other.port
+            && (self.tls == Tls::Off) == (other.tls == Tls::Off)
     }
 }
 
+/// Commands that test a node's health. The witness prefers a partition in which they pass.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Heuristics {
@@ -56,25 +64,32 @@ pub struct Heuristics {
     pub sync_timeout_ms: u64,
     /// The timeout of regular runs.
     pub timeout_ms: u64,
-    /// `None`: there are no regular runs.
+    /// The time between regular runs, or `None` if there are none.
     pub interval_ms: Option<u64>,
 }
 
+/// Whether one end of the connection uses TLS.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Tls {
     Off,
+    /// Use TLS if the other end supports it.
     #[default]
     On,
+    /// Refuse a connection without TLS.
     Required,
 }
 
+/// The rule by which the witness chooses a partition.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Algorithm {
+    /// `ffsplit`: the vote decides between two halves of the cluster.
     #[default]
     FiftyFiftySplit,
+    /// `lms`: even a single node can have quorum with the vote.
     LastManStanding,
 }
 
+/// The node whose partition wins between otherwise equal ones, by its id.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TieBreaker {
     #[default]
@@ -94,10 +109,17 @@ pub struct Revision {
     pub digest: u64,
 }
 
+impl Revision {
+    /// Whether this stands for the absence of a configuration.
+    pub(crate) fn is_unset(&self) -> bool {
+        self.version == (0, 0)
+    }
+}
+
 /// How recent a node's configuration is.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Position {
-    /// The latest quorate view in which it was in force.
+    /// The latest quorate view in which the configuration was in force.
     pub since: Ring,
     pub revision: Revision,
 }
@@ -113,12 +135,12 @@ impl Position {
 /// The effect of the vote on a partition's quorum.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Need {
-    /// It has no quorum even with the vote.
+    /// The partition has no quorum even with the vote.
     #[default]
     Insufficient,
-    /// It has quorum only with the vote.
+    /// The partition has quorum only with the vote.
     Decisive,
-    /// It has quorum without the vote.
+    /// The partition has quorum without the vote.
     Redundant,
 }
 

@@ -1,130 +1,44 @@
 //! The clients of one cluster, and the steps by which the vote moves between them.
 //!
-//! Refusals go out first. The winner gets the vote when they are confirmed, no lost client can still count it, and the
-//! decision is on disk. A failing disk does not hold up a vote whose view numbers it has stored ahead.
+//! Refusals go out first. The winner gets the vote when they are confirmed, no disconnected client can still count the
+//! vote, and the decision is on disk. A failing disk does not hold up a vote whose view numbers it has stored ahead.
 
+use super::client::{Client, Decision, Views, silence_timeout_ms};
 use super::disk::Disk;
 use super::election::{self, Candidate};
 use super::{ClusterId, ConnectionId, Memory, Output};
-use crate::message::{Health, Kind, List, Message, Vote, error};
-use crate::{Algorithm, Need, NodeId, Partition, Position, Revision, Ring, TieBreaker};
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
+use crate::message::{Health, Kind, Message, error};
+use crate::{Need, NodeId, Partition, Position};
+use std::collections::BTreeMap;
 
-const HEARTBEAT_MS: RangeInclusive<u32> = 1000..=120_000;
-/// The view numbers that one vote is valid for.
+/// The number of views after its first for which a vote remains valid.
 const VIEWS_PER_GRANT: u64 = 8;
 
 #[derive(Debug, Default)]
 pub struct Cluster {
     id: ClusterId,
     is_persistent: bool,
+    /// The latest state, which may not be on disk yet.
     memory: Memory,
     pub disk: Disk,
     clients: BTreeMap<NodeId, Client>,
-    /// The last winner, with its view numbers.
-    winner: Option<(Partition, (u64, u64))>,
+    last_winner: Option<Winner>,
     /// A holder that has disconnected may count the vote until this time.
     reserved_until: Option<u64>,
 }
 
-#[derive(Debug, Default)]
-pub struct Client {
-    pub connection: ConnectionId,
-    pub extended: bool,
-    pub algorithm: Algorithm,
-    pub tie_breaker: TieBreaker,
-    pub keep_active: bool,
-    pub heartbeat_ms: u64,
-    /// The nodes in the client's corosync.conf.
-    pub configured: BTreeSet<NodeId>,
-    pub config_version: u64,
-    pub ring: Ring,
-    pub partition: Option<Partition>,
-    pub position: Option<Position>,
-    pub health: Health,
-    /// An administrator accepts the loss of changes. It counts for one grant.
-    pub forced: bool,
-    /// The decision that was sent for its current partition.
-    pub decision: Option<Decision>,
-    last_message_at: u64,
-    /// The sequence number of the last vote that was sent.
-    sequence: u32,
-    /// It got the vote, and has not confirmed a refusal since.
-    may_hold: bool,
-    /// The reply to its last `Record`, held back until the change is on disk.
-    pending_reply: Option<Vec<u8>>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Decision {
-    Granted((u64, u64)),
-    Refused,
-    Stale(Revision),
-}
-
-/// The silence after which a client is dropped: 1.5 heartbeats.
-fn silence_timeout_ms(heartbeat_ms: u64) -> u64 {
-    heartbeat_ms.min((*HEARTBEAT_MS.end()).into()) * 3 / 2
-}
-
-impl Client {
-    pub fn expires(&self) -> u64 {
-        self.last_message_at + silence_timeout_ms(self.heartbeat_ms)
-    }
-
-    fn send(&mut self, decision: Decision, out: &mut Vec<Output>) {
-        if self.decision.replace(decision) == Some(decision) {
-            return;
-        }
-        let (vote, views, revision) = match decision {
-            Decision::Granted(views) => (Vote::Yes, Some(views), None),
-            Decision::Refused => (Vote::No, None, None),
-            Decision::Stale(revision) => (Vote::No, None, Some(revision)),
-        };
-        self.may_hold |= vote == Vote::Yes;
-        self.forced = false;
-        self.sequence = self.sequence.wrapping_add(1);
-        let message = Message {
-            sequence: Some(self.sequence),
-            ring: Some(self.ring),
-            vote: Some(vote),
-            views: views.filter(|_| self.extended),
-            revision: revision.filter(|_| self.extended),
-            ..Message::new(Kind::VoteInfo)
-        };
-        out.push(Output::Send(self.connection, message.encode()));
-    }
-
-    /// Handles a node list, and returns the vote for the reply. Decisions always follow as separate messages.
-    fn handle_list(&mut self, message: &Message, node: NodeId) -> Option<Vote> {
-        let nodes: BTreeSet<NodeId> = message.nodes.iter().copied().collect();
-        match message.list? {
-            List::FirstConfiguration | List::ChangedConfiguration => {
-                (self.configured, self.config_version) = (nodes, message.config_version.unwrap_or(0));
-            }
-            List::Members => {
-                self.ring = message.ring.filter(|_| nodes.contains(&node))?;
-                self.forced = message.forced.unwrap_or_default();
-                self.partition = Some(Partition {
-                    ring: self.ring,
-                    members: nodes,
-                    need: message.need.unwrap_or_default(),
-                });
-                (self.position, self.decision) = (message.position.filter(|_| self.extended), None);
-                self.health = message.health.unwrap_or_default();
-                return Some(Vote::Wait);
-            }
-            List::Quorum => {}
-        }
-        Some(Vote::Unchanged)
-    }
+/// A partition that has won an election, and the view numbers assigned to it.
+#[derive(Debug)]
+struct Winner {
+    partition: Partition,
+    views: Views,
 }
 
 impl Cluster {
     /// Restores a cluster from its persisted state. With `None`, the cluster persists nothing.
     pub fn new(now: u64, id: ClusterId, memory: Option<Memory>) -> Cluster {
         let (is_persistent, memory) = (memory.is_some(), memory.unwrap_or_default());
+        // The holders from before a restart may still count the vote.
         let reserved_until =
             (!memory.holders.is_empty()).then(|| now + silence_timeout_ms(memory.heartbeat_ms));
         Cluster { id, is_persistent, memory, reserved_until, ..Cluster::default() }
@@ -138,6 +52,7 @@ impl Cluster {
         &self.memory
     }
 
+    /// Whether the cluster has neither clients nor state to keep.
     pub fn is_unused(&self) -> bool {
         self.clients.is_empty() && (!self.is_persistent || self.memory == Memory::default())
     }
@@ -150,41 +65,30 @@ impl Cluster {
         init: &Message,
         extended: bool,
     ) -> Result<NodeId, u16> {
-        let Message {
-            node: Some(node),
-            algorithm: Some(algorithm),
-            tie_breaker: Some(tie_breaker),
-            ring: Some(ring),
-            ..
-        } = *init
-        else {
-            return Err(error::UNEXPECTED);
-        };
-        let heartbeat_ms =
-            init.heartbeat_ms.filter(|ms| HEARTBEAT_MS.contains(ms)).ok_or(error::HEARTBEAT)?.into();
-        match self.clients.values().next() {
-            Some(other) if other.algorithm != algorithm => return Err(error::ALGORITHM_DIFFERS),
-            Some(other) if other.tie_breaker != tie_breaker => return Err(error::TIE_BREAKER_DIFFERS),
-            _ if self.clients.contains_key(&node) => return Err(error::DUPLICATE_NODE),
-            _ => {}
+        let (node, client) = Client::from_init(now, connection, init, extended)?;
+        if let Some(other) = self.clients.values().next() {
+            if other.algorithm != client.algorithm {
+                return Err(error::ALGORITHM_DIFFERS);
+            }
+            if other.tie_breaker != client.tie_breaker {
+                return Err(error::TIE_BREAKER_DIFFERS);
+            }
         }
-        let client = Client {
-            connection,
-            extended,
-            algorithm,
-            tie_breaker,
-            heartbeat_ms,
-            ring,
-            last_message_at: now,
-            ..Client::default()
-        };
+        if self.clients.contains_key(&node) {
+            return Err(error::DUPLICATE_NODE);
+        }
         self.clients.insert(node, client);
         Ok(node)
     }
 
+    /// Removes a client. If it may hold the vote, a persistent witness reserves the vote until the client's timeout.
     pub fn leave(&mut self, now: u64, node: NodeId, out: &mut Vec<Output>) {
-        let holder = self.clients.remove(&node).filter(|client| client.may_hold && self.is_persistent);
-        self.reserved_until = self.reserved_until.max(holder.map(|client| client.expires()));
+        if let Some(client) = self.clients.remove(&node)
+            && client.may_hold_vote()
+            && self.is_persistent
+        {
+            self.reserved_until = self.reserved_until.max(Some(client.expires()));
+        }
         self.decide(now, out);
     }
 
@@ -192,68 +96,49 @@ impl Cluster {
     pub fn handle(&mut self, now: u64, node: NodeId, message: &Message, out: &mut Vec<Output>) -> Option<()> {
         let client = self.clients.get_mut(&node)?;
         client.last_message_at = now;
-        let with_vote =
-            |kind, ring, vote| Message { ring: Some(ring), vote: Some(vote), ..message.reply(kind) };
-        let reply = match message.kind {
+        match message.kind {
             Kind::Echo => {
                 let health = (client.extended && self.disk.is_failing(now)).then_some(Health::Fail);
-                out.push(Output::Send(
-                    client.connection,
-                    Message { health, ..message.reply(Kind::EchoReply) }.encode(),
-                ));
-                return Some(());
+                client.send(&Message { health, ..message.reply(Kind::EchoReply) }, out);
             }
-            Kind::SetOption => {
-                let Message { heartbeat_ms, keep_active, .. } = *message;
-                if let Some(ms) = heartbeat_ms {
-                    client.heartbeat_ms = HEARTBEAT_MS.contains(&ms).then_some(ms)?.into();
-                }
-                client.keep_active = keep_active.unwrap_or(client.keep_active);
-                Some(Message { heartbeat_ms, keep_active, ..message.reply(Kind::SetOptionReply) })
+            Kind::Record if client.extended => self.handle_record(now, node, message, out)?,
+            _ => {
+                client.handle(node, message, out)?;
+                self.decide(now, out);
             }
-            Kind::NodeList => {
-                let vote = client.handle_list(message, node)?;
-                Some(Message { list: message.list, ..with_vote(Kind::NodeListReply, client.ring, vote) })
-            }
-            Kind::Heuristics => {
-                client.health = message.health?;
-                Some(Message {
-                    health: message.health,
-                    ..with_vote(Kind::HeuristicsReply, client.ring, Vote::Unchanged)
-                })
-            }
-            Kind::AskForVote => Some(with_vote(Kind::AskForVoteReply, client.ring, Vote::Unchanged)),
-            Kind::VoteInfoReply => {
-                let is_refusal = matches!(client.decision, Some(Decision::Refused | Decision::Stale(_)));
-                client.may_hold &= !(is_refusal && message.sequence == Some(client.sequence));
-                None
-            }
-            Kind::Record if client.extended => return self.record(now, node, message, out),
-            _ => return None,
-        };
-        out.extend(reply.map(|reply| Output::Send(client.connection, reply.encode())));
-        self.decide(now, out);
+        }
         Some(())
     }
 
-    /// Persists a change, but only while all members of the winner hold the vote. Otherwise there is no reply, and the
-    /// client's request times out.
-    fn record(&mut self, now: u64, node: NodeId, message: &Message, out: &mut Vec<Output>) -> Option<()> {
-        let revision = message.revision?;
-        let holds_vote = |id| {
-            self.clients.get(id).is_some_and(|client| matches!(client.decision, Some(Decision::Granted(_))))
-        };
-        let members = self.winner.as_ref().map(|(winner, _)| &winner.members);
-        if members.is_some_and(|members| members.contains(&node) && members.iter().all(holds_vote)) {
+    /// Persists a change, but only while all members of the client's partition hold the vote. Otherwise there is no
+    /// reply, and the client's request times out.
+    fn handle_record(
+        &mut self,
+        now: u64,
+        node: NodeId,
+        request: &Message,
+        out: &mut Vec<Output>,
+    ) -> Option<()> {
+        let revision = request.revision?;
+        if self.is_in_granted_partition(node) {
             let client = self.clients.get_mut(&node)?;
             client.position = Some(Position { since: revision.made_in, revision });
             client.pending_reply =
-                Some(Message { revision: Some(revision), ..message.reply(Kind::RecordReply) }.encode());
+                Some(Message { revision: Some(revision), ..request.reply(Kind::RecordReply) }.encode());
             self.store(now, Memory { revision, ..self.memory.clone() }, out);
         }
         Some(())
     }
 
+    /// Whether `node` is a member of the last winner, and all of the winner's members hold the vote.
+    fn is_in_granted_partition(&self, node: NodeId) -> bool {
+        let Some(winner) = &self.last_winner else { return false };
+        let members = &winner.partition.members;
+        members.contains(&node)
+            && members.iter().all(|id| self.clients.get(id).is_some_and(Client::is_granted))
+    }
+
+    /// Replaces the cluster's state, and requests its write if the witness is persistent.
     fn store(&mut self, now: u64, memory: Memory, out: &mut Vec<Output>) {
         self.memory = memory.clone();
         if self.is_persistent {
@@ -263,10 +148,12 @@ impl Cluster {
     }
 
     /// Handles the completion of the write with this number.
-    pub fn stored(&mut self, now: u64, number: u64, out: &mut Vec<Output>) {
+    pub fn handle_stored(&mut self, now: u64, number: u64, out: &mut Vec<Output>) {
         self.disk.handle_written(now, number);
-        for client in self.clients.values_mut().filter(|_| self.disk.is_current()) {
-            out.extend(client.pending_reply.take().map(|reply| Output::Send(client.connection, reply)));
+        if self.disk.is_current() {
+            for client in self.clients.values_mut() {
+                out.extend(client.pending_reply.take().map(|reply| Output::Send(client.connection, reply)));
+            }
         }
         self.decide(now, out);
     }
@@ -287,67 +174,101 @@ impl Cluster {
         self.reserved_until.take_if(|until| now >= *until);
         let Some(candidates) = election::candidates(&self.clients, &self.memory) else { return };
         let winner = election::winner(&candidates);
+        // While a disconnected holder may count the vote, only a partition that overlaps the last winner can get it.
         if self.reserved_until.is_some() && winner.is_some_and(|winner| !winner.is_active) {
             return;
         }
-        let mut is_contested = false;
-        for loser in candidates
-            .iter()
-            .filter(|candidate| winner.is_none_or(|winner| winner.partition != candidate.partition))
+        let is_contested = self.refuse_losers(&candidates, winner, out);
+        if let Some(winner) = winner
+            && !is_contested
         {
-            let decision =
-                if loser.is_stale { Decision::Stale(self.memory.revision) } else { Decision::Refused };
-            // Its other members may be about to connect, and a refusal would stop its resources.
-            if winner.is_some() || !loser.awaits_members {
-                for client in self.members_of(loser) {
-                    client.send(decision, out);
-                    is_contested |= client.may_hold;
-                }
-            }
-        }
-        if let Some(winner) = winner.filter(|_| !is_contested) {
             self.grant(now, winner, out);
         }
     }
 
+    /// Sends a refusal to the members of all candidates but the winner. Returns whether one may still hold the vote.
+    fn refuse_losers(
+        &mut self,
+        candidates: &[Candidate],
+        winner: Option<&Candidate>,
+        out: &mut Vec<Output>,
+    ) -> bool {
+        let mut is_contested = false;
+        for candidate in candidates {
+            let has_lost = match winner {
+                Some(winner) => winner.partition != candidate.partition,
+                // The missing members may be about to connect, and a refusal would stop the partition's resources.
+                None => !candidate.awaits_members,
+            };
+            if !has_lost {
+                continue;
+            }
+            let decision =
+                if candidate.is_stale { Decision::Stale(self.memory.revision) } else { Decision::Refused };
+            for client in self.members_of(candidate) {
+                client.send_decision(decision, out);
+                is_contested |= client.may_hold_vote();
+            }
+        }
+        is_contested
+    }
+
     /// Assigns view numbers to the winner and persists them. The vote is sent when the disk allows it.
     fn grant(&mut self, now: u64, winner: &Candidate, out: &mut Vec<Output>) {
-        let (partition, mut memory) = (&winner.partition, self.memory.clone());
-        let views = match &self.winner {
-            Some((last, views)) if last == partition => *views,
+        let partition = &winner.partition;
+        let views = match &self.last_winner {
+            Some(last) if last.partition == *partition => last.views,
             _ => {
-                // A majority of the nodes shares a member with every quorum, which already orders their views.
-                let floor = if partition.need == Need::Decisive { memory.views } else { 0 };
-                let first = floor.saturating_add(1).max(partition.ring.0);
-                out.push(Output::Log(format!(
-                    "cluster {:?}: the vote goes to {:?}",
-                    self.id.name, partition.members
-                )));
-                (first, first.saturating_add(VIEWS_PER_GRANT))
+                let text = format!("cluster {:?}: the vote goes to {:?}", self.id.name, partition.members);
+                out.push(Output::Log(text));
+                self.next_views(partition)
             }
         };
-        self.winner = Some((partition.clone(), views));
-        (memory.holders, memory.heartbeat_ms) = (partition.members.clone(), winner.heartbeat_ms);
-        memory.views = memory.views.max(views.1);
-        if let Some((revision, config_version)) = winner.latest {
-            if winner.overrides_memory || memory.revision.version == (0, 0) {
-                (memory.revision, memory.config_version) = (revision, config_version);
-            }
-            memory.config_version = memory.config_version.max(config_version);
-        }
-        if memory != self.memory || self.disk.is_untested() {
-            // Clients do not rely on the stored holders: they wait one lease on every new connection.
-            let is_required =
-                Memory { holders: self.memory.holders.clone(), views: self.memory.views, ..memory.clone() }
-                    != self.memory;
-            self.store(now, memory, out);
-            if is_required {
-                self.disk.require_last_write();
-            }
-        }
+        self.last_winner = Some(Winner { partition: partition.clone(), views });
+        self.store_grant(now, winner, views, out);
         let is_stored = self.disk.allows_vote(self.memory.views);
+        // Clients without the extension get no view numbers, so they need not wait for the disk.
         for client in self.members_of(winner).filter(|client| is_stored || !client.extended) {
-            client.send(Decision::Granted(views), out);
+            client.send_decision(Decision::Granted(views), out);
+        }
+    }
+
+    /// Chooses the view numbers for a new winner.
+    fn next_views(&self, partition: &Partition) -> Views {
+        // A majority of the nodes shares a member with every quorum, which already orders their views.
+        let floor = if partition.need == Need::Decisive { self.memory.views } else { 0 };
+        let (current_view, _) = partition.ring;
+        let first = floor.saturating_add(1).max(current_view);
+        Views { first, last: first.saturating_add(VIEWS_PER_GRANT) }
+    }
+
+    /// Updates the cluster's state for a grant, and requests a write if one is needed.
+    fn store_grant(&mut self, now: u64, winner: &Candidate, views: Views, out: &mut Vec<Output>) {
+        let mut memory = Memory {
+            holders: winner.partition.members.clone(),
+            heartbeat_ms: winner.heartbeat_ms,
+            views: self.memory.views.max(views.last),
+            ..self.memory
+        };
+        if let Some(latest) = &winner.latest {
+            if winner.overrides_memory || memory.revision.is_unset() {
+                memory.revision = latest.revision;
+                memory.config_version = latest.config_version;
+            } else {
+                memory.config_version = memory.config_version.max(latest.config_version);
+            }
+        }
+        if memory == self.memory && !self.disk.needs_first_write() {
+            return;
+        }
+        // The other fields need not delay the vote. View numbers are reserved ahead, and clients do not rely on the
+        // stored holders: they wait for one lease period on every new connection.
+        let is_required = memory.heartbeat_ms != self.memory.heartbeat_ms
+            || memory.revision != self.memory.revision
+            || memory.config_version != self.memory.config_version;
+        self.store(now, memory, out);
+        if is_required {
+            self.disk.require_last_write();
         }
     }
 

@@ -8,18 +8,21 @@ use super::Memory;
 const VIEWS_AHEAD: u64 = 4096;
 /// A vote waits this long for a write that is not required.
 const OPTIONAL_WRITE_TIMEOUT_MS: u64 = 300;
-/// A write that takes this long is reported.
+/// If a write takes this long, clients learn that the disk is failing.
 const FAILING_AFTER_MS: u64 = 3000;
 
 /// The progress of one cluster's writes.
 #[derive(Debug, Default)]
 pub struct Disk {
-    /// Write numbers: the last one requested, the last one that a vote requires, and the last one completed.
+    /// The number of the last write that was requested. Writes are numbered from 1.
     requested: u64,
+    /// The number of the last write that must complete before a vote.
     required: u64,
+    /// The number of the last write that has completed.
     written: u64,
-    /// The highest view number in the last write, and on the disk.
+    /// The highest view number that the last requested write reserves.
     requested_views: u64,
+    /// The highest view number that is known to be reserved on the disk.
     written_views: u64,
     /// The time since which a write has been pending without progress.
     busy_since: Option<u64>,
@@ -30,7 +33,7 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Registers a write. Returns its number and its content.
+    /// Registers a write. Returns its number and its content, which is `memory` with view numbers reserved ahead.
     pub fn begin_write(&mut self, now: u64, memory: Memory) -> (u64, Memory) {
         self.requested += 1;
         self.requested_views = memory.views.saturating_add(VIEWS_AHEAD);
@@ -43,16 +46,19 @@ impl Disk {
         self.required = self.requested;
     }
 
+    /// Registers the completion of the write with this number.
     pub fn handle_written(&mut self, now: u64, number: u64) {
         self.written = self.written.max(number);
         self.busy_since = Some(now);
         if self.is_current() {
-            (self.written_views, self.busy_since, self.is_overdue) = (self.requested_views, None, false);
+            self.written_views = self.requested_views;
+            self.busy_since = None;
+            self.is_overdue = false;
         }
     }
 
     /// Whether this process has yet to reserve view numbers. An earlier process may have used all stored ones.
-    pub fn is_untested(&self) -> bool {
+    pub fn needs_first_write(&self) -> bool {
         self.requested == 0
     }
 
@@ -68,10 +74,12 @@ impl Disk {
             || (self.is_overdue && self.written >= self.required && last_view <= self.written_views)
     }
 
+    /// Whether the disk is unwritable, or a write is stuck.
     pub fn is_failing(&self, now: u64) -> bool {
         self.is_unwritable || self.busy_since.is_some_and(|since| now >= since + FAILING_AFTER_MS)
     }
 
+    /// The time at which the pending write becomes overdue.
     pub fn deadline(&self) -> Option<u64> {
         self.busy_since.filter(|_| !self.is_overdue).map(|since| since + OPTIONAL_WRITE_TIMEOUT_MS)
     }

@@ -4,7 +4,10 @@
 //! Unknown options are skipped. Numbers from [`EXTENSION`] up are ours, and are sent only to a peer that has listed
 //! that option as known.
 
+mod wire;
+
 use crate::{Algorithm, Need, NodeId, Position, Revision, Ring, TieBreaker, Tls};
+use wire::{ListedNode, Wire, decode_exact, put_option, take_option};
 
 /// The size limit of a message.
 pub const BYTES_MAX: usize = 32_768;
@@ -12,18 +15,25 @@ pub const BYTES_MAX: usize = 32_768;
 pub const NODES_MAX: usize = 256;
 /// The first option number of Rhapsody's extension. A peer that lists it as known supports the extension.
 pub const EXTENSION: u16 = 0x5200;
-const NAME_BYTES_MAX: usize = 255;
+/// The number of the option for an entry of a node list. It is the only option that may be repeated.
+const NODE_OPTION: u16 = 17;
+/// The code of `HeuristicsReply`, which is the highest message type in corosync-qnetd's protocol.
+const PLAIN_KIND_MAX: u16 = 17;
+/// The size of a message's type and length.
 const HEADER_BYTES: usize = 6;
 
 /// Values of the option `error`.
 pub mod error {
     pub const NONE: u16 = 0;
+    /// A message is out of place, or lacks an option.
     pub const UNEXPECTED: u16 = 9;
+    /// The heartbeat interval is missing or out of range.
     pub const HEARTBEAT: u16 = 13;
     pub const TIE_BREAKER_DIFFERS: u16 = 15;
     pub const ALGORITHM_DIFFERS: u16 = 16;
     pub const DUPLICATE_NODE: u16 = 17;
 
+    /// Describes an error code for the user.
     pub fn text(code: u16) -> String {
         match code {
             HEARTBEAT => "the heartbeat interval is out of range".to_owned(),
@@ -35,26 +45,35 @@ pub mod error {
     }
 }
 
-/// The type of a message.
+/// The type of a message. The client sends each request and the witness replies, except for `VoteInfo`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Kind {
+    /// Opens the handshake with the cluster's name. The reply says whether the witness offers TLS.
     #[default]
     Hello,
     HelloReply,
+    /// Switches the stream to TLS. It has no reply.
     StartTls,
+    /// Ends the handshake with the client's node id and settings.
     Init,
     InitReply,
+    /// Rejects a request with an [`error`] code.
     Error,
+    /// Changes the heartbeat interval or `keep_active`.
     SetOption,
     SetOptionReply,
+    /// The heartbeat. Its reply renews the client's lease.
     Echo,
     EchoReply,
+    /// Reports one of the lists of [`List`].
     NodeList,
     NodeListReply,
     AskForVote,
     AskForVoteReply,
+    /// The witness announces its vote, and the client confirms it.
     VoteInfo,
     VoteInfoReply,
+    /// Reports a changed result of the heuristics.
     Heuristics,
     HeuristicsReply,
     /// The witness should persist this revision. It replies only when it has.
@@ -65,209 +84,37 @@ pub enum Kind {
 /// The content of a `NodeList` message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum List {
+    /// The nodes in corosync.conf, after connecting.
     FirstConfiguration,
+    /// The nodes in corosync.conf, after a reload.
     ChangedConfiguration,
+    /// The members of the client's partition.
     Members,
+    /// A quorum report of corosync-qdevice, which our witness ignores.
     Quorum,
 }
 
+/// The witness's vote for a client's partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Vote {
     Yes,
     No,
+    /// Undecided; the client should send `AskForVote` later.
     AskLater,
+    /// Undecided; a `VoteInfo` will follow.
     Wait,
+    /// The previous vote still holds.
     Unchanged,
 }
 
 /// The result of a node's heuristics.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Health {
+    /// The node has no heuristics.
     #[default]
     Undefined,
     Pass,
     Fail,
-}
-
-/// A type with an encoding in the protocol. `decode_from` advances `bytes` past the value.
-trait Wire: Sized {
-    fn encode_to(&self, out: &mut Vec<u8>);
-    fn decode_from(bytes: &mut &[u8]) -> Option<Self>;
-}
-
-/// Implements [`Wire`] for integers.
-macro_rules! numbers {
-    ($($type:ty)*) => {$(
-        impl Wire for $type {
-            fn encode_to(&self, out: &mut Vec<u8>) {
-                out.extend(self.to_be_bytes());
-            }
-
-            fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
-                Some(Self::from_be_bytes(bytes.split_off(..size_of::<Self>())?.try_into().ok()?))
-            }
-        }
-    )*};
-}
-numbers!(u8 u16 u32 u64);
-
-/// Implements [`Wire`] for an enum, with the code of each variant.
-macro_rules! codes {
-    ($type:ident as $number:ident: $($name:ident $code:literal),*) => {
-        impl Wire for $type {
-            fn encode_to(&self, out: &mut Vec<u8>) {
-                $number::encode_to(&match self { $($type::$name => $code),* }, out);
-            }
-
-            fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
-                match $number::decode_from(bytes)? {
-                    $($code => Some($type::$name),)*
-                    _ => None,
-                }
-            }
-        }
-    };
-}
-codes!(Kind as u16: Hello 0, HelloReply 1, StartTls 2, Init 3, InitReply 4, Error 5, SetOption 6, SetOptionReply 7,
-    Echo 8, EchoReply 9, NodeList 10, NodeListReply 11, AskForVote 12, AskForVoteReply 13, VoteInfo 14,
-    VoteInfoReply 15, Heuristics 16, HeuristicsReply 17, Record 0x5200, RecordReply 0x5201);
-codes!(List as u8: FirstConfiguration 0, ChangedConfiguration 1, Members 2, Quorum 3);
-codes!(Vote as u8: Yes 1, No 2, AskLater 3, Wait 4, Unchanged 5);
-codes!(Health as u8: Undefined 0, Pass 1, Fail 2);
-codes!(Tls as u8: Off 0, On 1, Required 2);
-codes!(Algorithm as u16: FiftyFiftySplit 1, LastManStanding 3);
-codes!(Need as u8: Insufficient 0, Decisive 1, Redundant 2);
-
-/// Implements [`Wire`] for a struct, as its fields in the given order.
-macro_rules! fields {
-    ($type:ident: $($field:ident)*) => {
-        impl Wire for $type {
-            fn encode_to(&self, out: &mut Vec<u8>) {
-                $(self.$field.encode_to(out);)*
-            }
-
-            fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
-                Some($type { $($field: Wire::decode_from(bytes)?),* })
-            }
-        }
-    };
-}
-fields!(Revision: made_in version digest);
-fields!(Position: since revision);
-
-impl Wire for bool {
-    fn encode_to(&self, out: &mut Vec<u8>) {
-        out.push(u8::from(*self));
-    }
-
-    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
-        Some(u8::decode_from(bytes)? != 0)
-    }
-}
-
-impl Wire for Ring {
-    fn encode_to(&self, out: &mut Vec<u8>) {
-        self.1.encode_to(out);
-        self.0.encode_to(out);
-    }
-
-    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
-        let node = u32::decode_from(bytes)?;
-        Some((u64::decode_from(bytes)?, node))
-    }
-}
-
-impl Wire for (u64, u64) {
-    fn encode_to(&self, out: &mut Vec<u8>) {
-        self.0.encode_to(out);
-        self.1.encode_to(out);
-    }
-
-    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
-        Some((u64::decode_from(bytes)?, u64::decode_from(bytes)?))
-    }
-}
-
-impl Wire for TieBreaker {
-    fn encode_to(&self, out: &mut Vec<u8>) {
-        let (mode, node) = match *self {
-            TieBreaker::Lowest => (1, 0),
-            TieBreaker::Highest => (2, 0),
-            TieBreaker::Node(node) => (3, node),
-        };
-        out.push(mode);
-        node.encode_to(out);
-    }
-
-    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
-        match (u8::decode_from(bytes)?, u32::decode_from(bytes)?) {
-            (1, _) => Some(TieBreaker::Lowest),
-            (2, _) => Some(TieBreaker::Highest),
-            (3, node) => Some(TieBreaker::Node(node)),
-            _ => None,
-        }
-    }
-}
-
-impl Wire for String {
-    fn encode_to(&self, out: &mut Vec<u8>) {
-        out.extend(self.as_bytes());
-    }
-
-    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
-        let text = str::from_utf8(std::mem::take(bytes)).ok()?;
-        (1..=NAME_BYTES_MAX).contains(&text.len()).then(|| text.to_owned())
-    }
-}
-
-impl Wire for Vec<u16> {
-    fn encode_to(&self, out: &mut Vec<u8>) {
-        self.iter().for_each(|number| number.encode_to(out));
-    }
-
-    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
-        Some(std::iter::from_fn(|| u16::decode_from(bytes)).collect())
-    }
-}
-
-/// An entry of a node list, which nests options.
-struct ListedNode(NodeId);
-/// The numbers of the options for an entry of a node list, and for the node id within it.
-const NODE: u16 = 17;
-const NODE_ID: u16 = 9;
-
-impl Wire for ListedNode {
-    fn encode_to(&self, out: &mut Vec<u8>) {
-        put_option(out, NODE_ID, &self.0);
-    }
-
-    fn decode_from(bytes: &mut &[u8]) -> Option<Self> {
-        let mut id = None;
-        while !bytes.is_empty() {
-            if let (NODE_ID, value) = take_option(bytes)? {
-                id = decode_exact(value);
-            }
-        }
-        id.map(ListedNode)
-    }
-}
-
-fn put_option(out: &mut Vec<u8>, number: u16, value: &impl Wire) {
-    let mut bytes = Vec::new();
-    value.encode_to(&mut bytes);
-    number.encode_to(out);
-    (bytes.len() as u16).encode_to(out);
-    out.extend(bytes);
-}
-
-fn take_option<'a>(bytes: &mut &'a [u8]) -> Option<(u16, &'a [u8])> {
-    let (number, length) = (u16::decode_from(bytes)?, u16::decode_from(bytes)?);
-    Some((number, bytes.split_off(..usize::from(length))?))
-}
-
-/// Decodes a value that must fill all of `bytes`.
-fn decode_exact<T: Wire>(mut bytes: &[u8]) -> Option<T> {
-    T::decode_from(&mut bytes).filter(|_| bytes.is_empty())
 }
 
 /// Declares [`Message`], with one optional field for each option number.
@@ -277,6 +124,7 @@ macro_rules! options {
         #[derive(Debug, Clone, Default, PartialEq, Eq)]
         pub struct Message {
             pub kind: Kind,
+            /// The entries of a node list.
             pub nodes: Vec<NodeId>,
             $($(#[$doc])* pub $name: Option<$type>,)*
         }
@@ -284,14 +132,15 @@ macro_rules! options {
         impl Message {
             fn put_options(&self, out: &mut Vec<u8>) {
                 $(self.$name.iter().for_each(|value| put_option(out, $number, value));)*
-                self.nodes.iter().for_each(|id| put_option(out, NODE, &ListedNode(*id)));
+                self.nodes.iter().for_each(|id| put_option(out, NODE_OPTION, &ListedNode(*id)));
             }
 
+            /// Returns `None` if the value is invalid, or the node list is full.
             fn set_option(&mut self, number: u16, value: &[u8]) -> Option<()> {
                 match number {
                     $($number => self.$name = Some(decode_exact(value)?),)*
-                    NODE if self.nodes.len() == NODES_MAX => return None,
-                    NODE => self.nodes.push(decode_exact::<ListedNode>(value)?.0),
+                    NODE_OPTION if self.nodes.len() == NODES_MAX => return None,
+                    NODE_OPTION => self.nodes.push(decode_exact::<ListedNode>(value)?.0),
                     _ => {}
                 }
                 Some(())
@@ -301,12 +150,14 @@ macro_rules! options {
 }
 
 options! {
+    /// The number of a request, which its reply repeats.
     0 sequence: u32,
     1 cluster: String,
     2 tls: Tls,
     3 wants_certificate: bool,
     4 known_messages: Vec<u16>,
     5 known_options: Vec<u16>,
+    /// One of the codes in [`error`].
     6 error: u16,
     7 request_bytes_max: u32,
     8 reply_bytes_max: u32,
@@ -315,14 +166,19 @@ options! {
     11 algorithm: Algorithm,
     12 heartbeat_ms: u32,
     13 ring: Ring,
+    /// The `config_version` of corosync.conf.
     14 config_version: u64,
     18 list: List,
     19 vote: Vote,
     21 tie_breaker: TieBreaker,
+    /// The result of the heuristics. In an extended `EchoReply`, `Fail` means that the witness's disk is failing.
     22 health: Health,
     23 keep_active: bool,
+    /// With a list of members: how recent the client's configuration is.
     0x5200 position: Position,
+    /// With a list of members: the effect that the vote would have.
     0x5201 need: Need,
+    /// With a list of members: an administrator accepts the loss of the changes that the partition lacks.
     0x5202 forced: bool,
     /// With a vote: the view numbers that may use it.
     0x5203 views: (u64, u64),
@@ -335,7 +191,7 @@ pub const KEEP_ACTIVE: u16 = 23;
 
 /// The codes of corosync-qnetd's message types, from `Hello` to `HeuristicsReply`.
 pub fn known_messages() -> Vec<u16> {
-    (0..=17).collect()
+    (0..=PLAIN_KIND_MAX).collect()
 }
 
 /// The numbers of corosync-qnetd's options, and with `extended` also [`EXTENSION`].
@@ -344,6 +200,7 @@ pub fn known_options(extended: bool) -> Vec<u16> {
 }
 
 impl Message {
+    /// A message without options.
     pub fn new(kind: Kind) -> Message {
         Message { kind, ..Message::default() }
     }
@@ -355,7 +212,7 @@ impl Message {
 
     /// Whether the sender has listed this option as known.
     pub fn knows(&self, option: u16) -> bool {
-        self.known_options.as_ref().is_some_and(|known| known.contains(&option))
+        self.known_options.as_ref().is_some_and(|options| options.contains(&option))
     }
 
     pub fn encode(&self) -> Vec<u8> {
@@ -373,6 +230,7 @@ impl Message {
 pub struct Decoder(Vec<u8>);
 
 impl Decoder {
+    /// Appends bytes that were received.
     pub fn push(&mut self, bytes: &[u8]) {
         self.0.extend(bytes);
     }
@@ -382,12 +240,13 @@ impl Decoder {
         std::mem::take(&mut self.0)
     }
 
-    /// `None` until a whole message has arrived. After an error the stream is unusable.
+    /// Decodes the next message, or returns `None` until all of it has arrived. After an error, such as a message
+    /// longer than `bytes_max`, the stream is unusable.
     pub fn next_message(&mut self, bytes_max: usize) -> Result<Option<Message>, String> {
         let mut bytes = &self.0[..];
-        let (kind, Some(length)) = (Kind::decode_from(&mut bytes), u32::decode_from(&mut bytes)) else {
-            return Ok(None);
-        };
+        let kind = Kind::decode_from(&mut bytes);
+        // An unknown type is an error only once the whole header has arrived.
+        let Some(length) = u32::decode_from(&mut bytes) else { return Ok(None) };
         let mut message = Message::new(kind.ok_or("a message has an unknown type")?);
         let length = length as usize;
         if length.saturating_add(HEADER_BYTES) > bytes_max {
