@@ -43,16 +43,9 @@ pub(super) fn read(cib: &Cib, primitive: Element) -> ResourceSpec {
         description: description(cib, primitive),
         parameters: attributes(cib, primitive, "instance_attributes"),
         meta: attributes(cib, primitive, "meta_attributes"),
-        operations: op_elements(cib, primitive).into_iter().map(|op| read_op(cib, op)).collect(),
+        operations: tree::op_elements(cib, primitive).into_iter().map(|op| read_op(cib, op)).collect(),
         utilization: attributes(cib, primitive, "utilization"),
     }
-}
-
-fn op_elements(cib: &Cib, primitive: Element) -> Vec<Element> {
-    cib.child(primitive, "operations")
-        .into_iter()
-        .flat_map(|parent| cib.children_named(parent, "op"))
-        .collect()
 }
 
 fn read_op(cib: &Cib, op: Element) -> OperationOptions {
@@ -166,7 +159,7 @@ fn set_operations(
     given: Vec<OperationOptions>,
 ) -> Result<(), Stop> {
     let primitive = target.element(&work.cib)?;
-    let mut existing: Vec<ExistingOp> = op_elements(&work.cib, primitive)
+    let mut existing: Vec<ExistingOp> = tree::op_elements(&work.cib, primitive)
         .into_iter()
         .map(|element| ExistingOp { element, options: read_op(&work.cib, element) })
         .collect();

@@ -5,7 +5,7 @@ use rhapsody_agents_catalog::{AgentName, Metadata};
 use rhapsody_api::messages;
 use std::sync::Arc;
 
-/// Finds the agent by its full name, or guesses by its type alone.
+/// Finds an agent by its full name. A bare type is looked up among the installed agents, and the guess is reported.
 pub fn find(work: &mut Work<'_>, text: &str) -> Result<AgentName, Stop> {
     let agents = work.env.agents;
     match AgentName::find(text, || agents.installed()) {
@@ -29,6 +29,7 @@ pub fn find_to_run(work: &mut Work<'_>, text: &str) -> Result<AgentName, Stop> {
     Ok(name)
 }
 
+/// Whether the agent is a template unit such as `getty@`, which lacks the name of an instance.
 fn is_template(name: &AgentName) -> bool {
     matches!(name.standard.as_str(), "systemd" | "service") && name.kind.ends_with('@')
 }
@@ -54,8 +55,13 @@ mod tests {
 
     #[test]
     fn only_a_unit_without_an_instance_is_a_template() {
-        let is = |name: &str| is_template(&AgentName::parse(name).unwrap());
-        assert!(is("systemd:redis-server@") && is("service:redis-server@"));
-        assert!(!is("systemd:redis-server@one") && !is("systemd:redis-server"));
+        for (name, expected) in [
+            ("systemd:redis-server@", true),
+            ("service:redis-server@", true),
+            ("systemd:redis-server@one", false),
+            ("systemd:redis-server", false),
+        ] {
+            assert_eq!(is_template(&AgentName::parse(name).unwrap()), expected, "{name}");
+        }
     }
 }

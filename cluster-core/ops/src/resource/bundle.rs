@@ -9,12 +9,14 @@ use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// A new primitive in an existing bundle.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateInRequest {
     #[serde(flatten)]
     pub primitive: create::Request,
     pub bundle_id: String,
+    /// Allows a bundle that has neither `control-port` nor `ip-range-start`, so that the cluster cannot connect to it.
     pub allow_not_accessible_resource: bool,
 }
 
@@ -36,12 +38,12 @@ pub fn create_in(work: &mut Work<'_>, request: CreateInRequest) -> Result<(), St
     Ok(())
 }
 
-/// The bundle with this id.
+/// The bundle with this id. Ends the operation if there is none.
 pub fn find(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
     match ids::find(&work.cib, id) {
-        Some(found) if work.cib.name(found) == "bundle" => Ok(found),
-        Some(found) => {
-            let message = messages::id_belongs_to_unexpected_type(id, &["bundle"], work.cib.name(found));
+        Some(element) if work.cib.name(element) == "bundle" => Ok(element),
+        Some(other) => {
+            let message = messages::id_belongs_to_unexpected_type(id, &["bundle"], work.cib.name(other));
             work.stop(message)
         }
         None => work.stop(messages::id_not_found(id, &["bundle"])),
@@ -49,13 +51,14 @@ pub fn find(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
 }
 
 /// The network options of which the cluster needs one to connect to a bundle's container.
-pub(super) const ACCESS: [&str; 2] = ["control-port", "ip-range-start"];
+pub(super) const ACCESS_OPTIONS: [&str; 2] = ["control-port", "ip-range-start"];
 
+/// Whether the bundle's `network` element has this option.
 pub(super) fn network_has(doc: &Document, bundle: Element, option: &str) -> bool {
     doc.child(bundle, "network").is_some_and(|network| doc.has_attr(network, option))
 }
 
 /// Whether the cluster can connect to the bundle's container, to run a resource in it.
 pub(super) fn is_accessible(doc: &Document, bundle: Element) -> bool {
-    ACCESS.iter().any(|name| network_has(doc, bundle, name))
+    ACCESS_OPTIONS.iter().any(|name| network_has(doc, bundle, name))
 }

@@ -1,7 +1,7 @@
 //! `resource clone` and `promotable`: instances of a primitive or group on many nodes.
 
 use super::create::{Attributes, pairs};
-use super::tree;
+use super::{meta_attributes, references, tree};
 use crate::work::{Stop, Work};
 use crate::{ids, nvset};
 use rhapsody_agents_catalog::{AgentName, Metadata};
@@ -11,74 +11,80 @@ use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The id of a primitive, the full name of its agent, and the agent's metadata if that is available.
+pub(super) type PrimitiveAgent = (String, String, Option<Metadata>);
+
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
+    /// The primitive or group to clone.
     pub resource_id: String,
+    /// The id of the clone. The default is `RESOURCE-clone`.
     pub clone_id: Option<String>,
     pub meta_attributes: Attributes,
+    /// Allows `promotable` for an OCF agent that lacks the action `promote` or `demote`.
     pub allow_incompatible_clone_meta_attributes: bool,
     /// The command is `promotable`, which has added that meta attribute itself.
     pub promotable: bool,
 }
 
+/// Wraps an existing resource in a clone, and makes its constraints refer to the clone.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
-    let id = &request.resource_id;
-    let found =
-        tree::find(&work.cib, id).filter(|found| matches!(work.cib.name(*found), "primitive" | "group"));
-    let Some(resource) = found else {
-        return work.stop(messages::id_not_found_to_clone(id));
-    };
-    if tree::is_stonith(&work.cib, resource) {
-        return work.stop(messages::resource_does_not_accept_stonith(None));
-    }
-    let is_cloned =
-        |group: Element| tree::parent(&work.cib, group).is_some_and(|outer| tree::is_clone(&work.cib, outer));
-    if let Some(parent) = tree::parent(&work.cib, resource)
-        && (work.cib.name(parent) != "group" || is_cloned(parent))
-    {
-        return work.stop(messages::cannot_clone(id, work.cib.name(parent)));
-    }
+    let resource = find_cloneable(work, &request.resource_id)?;
     if let Some(clone_id) = &request.clone_id {
-        if let Some(message) = ids::problem(clone_id, "clone name") {
-            return work.stop(message);
-        }
-        if ids::find(&work.cib, clone_id).is_some() {
-            return work.stop(messages::id_already_exists_for_clone(clone_id));
-        }
+        check_clone_id(work, clone_id)?;
     }
     let agents = agents_in(work, resource);
     check_options(work, &request.meta_attributes, &agents, request.allow_incompatible_clone_meta_attributes);
     work.check()?;
-    if request.meta_attributes.keys().any(|name| !request.promotable || name != "promotable") {
+    let is_from_user = |name: &String| !(request.promotable && name == "promotable");
+    if request.meta_attributes.keys().any(is_from_user) {
         work.warning(messages::meta_attrs_not_validated_unsupported_type(&["clone"]));
     }
-    let options =
-        CloneOptions { id: request.clone_id, meta: request.meta_attributes.clone(), disabled: false };
-    let old_id = tree::id(&work.cib, resource);
+    let options = CloneOptions { id: request.clone_id, meta: request.meta_attributes, disabled: false };
     let clone_id = wrap(work, resource, &options);
-    redirect_constraints(work, &old_id, &clone_id);
+    references::redirect_constraints(&mut work.cib, &request.resource_id, &clone_id);
     let notifying_agent = agents
         .into_iter()
         .filter_map(|(_, _, metadata)| metadata)
         .find(|metadata| metadata.has_action("notify"));
-    warn_notify(work, notifying_agent.as_ref(), &clone_id, &request.meta_attributes);
+    warn_notify(work, notifying_agent.as_ref(), &clone_id, &options.meta);
     Ok(())
 }
 
-/// Makes the constraints that name the resource `old` name its clone `new` instead.
-fn redirect_constraints(work: &mut Work<'_>, old: &str, new: &str) {
-    for constraint in super::references::constraints_naming(&work.cib, old) {
-        for name in ["rsc", "with-rsc", "first", "then"] {
-            if work.cib.attr(constraint, name) == Some(old) {
-                work.cib.set_attr(constraint, name, new);
-            }
-        }
+/// Finds the primitive or group with this id. Refuses a fence device, and a resource within a clone or a bundle.
+fn find_cloneable(work: &mut Work<'_>, id: &str) -> Result<Element, Stop> {
+    let doc = &work.cib;
+    let Some(resource) =
+        tree::find(doc, id).filter(|resource| matches!(doc.name(*resource), "primitive" | "group"))
+    else {
+        return work.stop(messages::id_not_found_to_clone(id));
+    };
+    if tree::is_stonith(doc, resource) {
+        return work.stop(messages::resource_does_not_accept_stonith(None));
     }
+    let is_cloned = |group: Element| tree::parent(doc, group).is_some_and(|outer| tree::is_clone(doc, outer));
+    if let Some(parent) = tree::parent(doc, resource)
+        && (doc.name(parent) != "group" || is_cloned(parent))
+    {
+        let message = messages::cannot_clone(id, doc.name(parent));
+        return work.stop(message);
+    }
+    Ok(resource)
 }
 
-/// Resource id, agent name and metadata of every primitive in a resource.
-pub fn agents_in(work: &Work<'_>, resource: Element) -> Vec<(String, String, Option<Metadata>)> {
+fn check_clone_id(work: &mut Work<'_>, clone_id: &str) -> Result<(), Stop> {
+    if let Some(message) = ids::problem(clone_id, "clone name") {
+        return work.stop(message);
+    }
+    if ids::find(&work.cib, clone_id).is_some() {
+        return work.stop(messages::id_already_exists_for_clone(clone_id));
+    }
+    Ok(())
+}
+
+/// The id, the agent name and the agent's metadata of every primitive in a resource.
+pub fn agents_in(work: &Work<'_>, resource: Element) -> Vec<PrimitiveAgent> {
     tree::primitives_in(&work.cib, resource)
         .into_iter()
         .map(|primitive| {
@@ -90,23 +96,18 @@ pub fn agents_in(work: &Work<'_>, resource: Element) -> Vec<(String, String, Opt
         .collect()
 }
 
-/// Reports clone options that the agents of the cloned primitives do not support.
-pub fn check_options(
-    work: &mut Work<'_>,
-    meta: &Attributes,
-    agents: &[(String, String, Option<Metadata>)],
-    force: bool,
-) {
-    let is_on = |name: &str| meta.get(name).is_some_and(|value| boolean::is_true(value));
+/// Reports clone options that the `agents` of the cloned primitives do not support. Only OCF agents can be globally
+/// unique or promotable.
+pub fn check_options(work: &mut Work<'_>, meta: &Attributes, agents: &[PrimitiveAgent], force: bool) {
     for (id, agent, metadata) in agents {
-        let group = group_of(&work.cib, id);
+        let group = group_id_of(&work.cib, id);
         let incompatible =
             |option| messages::clone_incompatible_meta_attributes(option, agent, id, group.as_deref());
         if !agent.starts_with("ocf:") {
-            for option in ["globally-unique", "promotable"].into_iter().filter(|option| is_on(option)) {
+            for option in ["globally-unique", "promotable"].into_iter().filter(|option| is_on(meta, option)) {
                 work.error(incompatible(option));
             }
-        } else if is_on("promotable")
+        } else if is_on(meta, "promotable")
             && let Some(metadata) = metadata
             && !(metadata.has_action("promote") && metadata.has_action("demote"))
         {
@@ -115,8 +116,13 @@ pub fn check_options(
     }
 }
 
-fn group_of(doc: &Document, id: &str) -> Option<String> {
-    let group = tree::parent(doc, tree::find(doc, id)?).filter(|parent| doc.name(*parent) == "group")?;
+fn is_on(meta: &Attributes, name: &str) -> bool {
+    meta.get(name).is_some_and(|value| boolean::is_true(value))
+}
+
+/// The id of the group that contains the resource with this id.
+fn group_id_of(doc: &Document, id: &str) -> Option<String> {
+    let group = tree::group_of(doc, tree::find(doc, id)?)?;
     Some(tree::id(doc, group))
 }
 
@@ -131,50 +137,36 @@ pub struct CloneOptions {
 
 /// Moves a resource into a new clone, and returns the clone's id. A group that becomes empty is removed.
 pub fn wrap(work: &mut Work<'_>, resource: Element, options: &CloneOptions) -> String {
-    let doc = &mut work.cib;
     let id = match &options.id {
         Some(id) => id.clone(),
-        None => ids::free(doc, &format!("{}-clone", tree::id(doc, resource))),
+        None => ids::free(&work.cib, &format!("{}-clone", tree::id(&work.cib, resource))),
     };
-    let Some(parent) = doc.parent(resource) else { return id };
-    let group = (doc.name(parent) == "group").then_some(parent);
-    let clone_parent = group.and_then(|group| doc.parent(group)).unwrap_or(parent);
-    let clone = doc.append(clone_parent, "clone");
-    doc.set_attr(clone, "id", &id);
-    let mut meta = pairs(&options.meta);
+    let Some(parent) = work.cib.parent(resource) else { return id };
+    // A member of a group leaves it, and its clone becomes a sibling of the group.
+    let old_group = tree::group_of(&work.cib, resource);
+    let clone_parent = old_group.and_then(|group| work.cib.parent(group)).unwrap_or(parent);
+    let clone = work.cib.append(clone_parent, "clone");
+    work.cib.set_attr(clone, "id", &id);
     if options.disabled {
-        nvset::create(
-            doc,
-            clone,
-            "meta_attributes",
-            None,
-            &[("target-role".to_owned(), "Stopped".to_owned())],
-        );
+        meta_attributes::disable(work, clone);
     }
-    doc.move_to(resource, clone, usize::MAX);
-    if let Some(group) = group
-        && tree::members(doc, group).is_empty()
+    work.cib.move_to(resource, clone, tree::LAST);
+    if let Some(group) = old_group
+        && tree::members(&work.cib, group).is_empty()
     {
-        super::references::forget(doc, group);
-        doc.remove(group);
+        references::forget(&mut work.cib, group);
+        work.cib.remove(group);
     }
+    let mut meta = pairs(&options.meta);
     meta.retain(|(_, value)| !value.is_empty());
-    if !meta.is_empty() {
-        match doc.child(clone, "meta_attributes") {
-            Some(_) => nvset::update(doc, clone, "meta_attributes", &meta),
-            None => {
-                nvset::create(doc, clone, "meta_attributes", None, &meta);
-            }
-        }
-    }
+    nvset::update(&mut work.cib, clone, "meta_attributes", &meta);
     id
 }
 
 /// Suggests `notify=true` for a promotable clone whose agent has a `notify` action.
 pub fn warn_notify(work: &mut Work<'_>, metadata: Option<&Metadata>, clone: &str, meta: &Attributes) {
-    let is_on = |name: &str| meta.get(name).is_some_and(|value| boolean::is_true(value));
-    if is_on("promotable")
-        && !is_on("notify")
+    if is_on(meta, "promotable")
+        && !is_on(meta, "notify")
         && metadata.is_some_and(|metadata| metadata.has_action("notify"))
     {
         work.reports.info(messages::clone_without_notify(clone));

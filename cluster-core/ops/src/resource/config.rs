@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 pub struct Request {}
 
+/// Reads the configuration of all resources.
 pub fn run(work: &mut Work<'_>, _request: Request) -> Result<Resources, Stop> {
     Ok(resources::read(&work.cib))
 }

@@ -1,31 +1,41 @@
-//! `resource create`: a primitive, alone, in a group, as a clone, or in a bundle.
+//! `resource create`: checks and writes a new primitive.
+//!
+//! [`prepare`] and [`append`] are the two halves of [`run`]. The operations that create a primitive in a group, a clone
+//! or a bundle call them too.
 
+use super::check::SERVICE_CHECK;
+pub use super::instance_attributes::{check_single_lines, check_unique};
+pub use super::meta_attributes::warn_meta_without_effect;
 use super::operations::{self, OperationOptions};
-use super::{agent, switch, tree};
+pub use super::validation::validation_failed;
+use super::{agent, instance_attributes, meta_attributes, tree};
 use crate::work::{Stop, Work};
-use crate::{ids, nvset, sections};
+use crate::{ids, node, nvset, sections};
 use indexmap::IndexMap;
-use rhapsody_agents_catalog::check::{self, Subject};
-use rhapsody_agents_catalog::{AgentName, Metadata, Validation};
-use rhapsody_agents_catalog::{Described, Parameter};
+use rhapsody_agents_catalog::{AgentName, Metadata};
 use rhapsody_api::messages;
 use rhapsody_xml::Element;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
+/// Instance or meta attributes, in the order in which they were given.
 pub type Attributes = IndexMap<String, String>;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Request {
     pub resource_id: String,
+    /// The agent's full name, such as `ocf:heartbeat:IPaddr2`, or only its type.
     pub resource_agent_name: String,
     pub operation_list: Vec<OperationOptions>,
     pub meta_attributes: Attributes,
     pub instance_attributes: Attributes,
+    /// Makes it a warning, not an error, if the agent's metadata is unavailable.
     pub allow_absent_agent: bool,
+    /// Allows operations that the agent does not declare.
     pub allow_invalid_operation: bool,
+    /// Allows instance attributes that do not match the agent's metadata.
     pub allow_invalid_instance_attributes: bool,
     /// Allows a resource that defines a remote or guest node.
     pub allow_not_suitable_command: bool,
@@ -46,6 +56,7 @@ pub enum Kind {
     Remote,
 }
 
+/// Creates a primitive outside any group, clone or bundle.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let prepared = prepare(work, &request, Kind::Resource)?;
     let section = sections::make(&mut work.cib, "resources");
@@ -55,8 +66,11 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 
 /// The result of [`prepare`], which [`append`] needs to write the primitive.
 pub struct Prepared {
+    /// The agent's full name.
     pub name: AgentName,
+    /// `None` if the agent is absent, and the request allows that.
     pub metadata: Option<Arc<Metadata>>,
+    /// The given operations together with the agent's defaults.
     pub operations: Vec<OperationOptions>,
 }
 
@@ -72,21 +86,13 @@ pub fn prepare(work: &mut Work<'_>, request: &Request, kind: Kind) -> Result<Pre
     }
     work.check()?;
     check_id(work, &request.resource_id)?;
-    let mut given = request.operation_list.clone();
-    operations::check(work, &mut given, metadata.as_deref(), request.allow_invalid_operation);
-    if metadata.is_none() {
-        operations::check_of_absent_agent(work, &given);
-    }
-    for id in given.iter().filter_map(|operation| operation.get("id")) {
-        if *id == request.resource_id || ids::find(&work.cib, id).is_some() {
-            return work.stop(messages::id_already_exists(id));
-        }
-    }
-    let with_defaults = request.use_default_operations.unwrap_or(true);
-    let operations = operations::complete(work, given, metadata.as_deref(), with_defaults);
-    check_attributes(work, request, kind, &name, metadata.as_deref());
+    let operations = prepare_operations(work, request, metadata.as_deref())?;
+    instance_attributes::check_new(work, request, kind, &name, metadata.as_deref());
     check_meta(work, request, kind);
-    check_remote_or_guest(work, request, kind, &name);
+    if name.is_remote() && kind != Kind::Remote {
+        check_remote_node(work, request);
+    }
+    check_guest_node(work, request);
     work.check()?;
     Ok(Prepared { name, metadata, operations })
 }
@@ -101,184 +107,62 @@ fn check_id(work: &mut Work<'_>, id: &str) -> Result<(), Stop> {
     Ok(())
 }
 
-pub fn pairs(attributes: &Attributes) -> Vec<(String, String)> {
-    attributes.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
-}
-
-/// Checks the instance attributes against the agent's metadata, and has the agent validate them.
-fn check_attributes(
+/// Checks the given operations, and completes them with the agent's defaults.
+fn prepare_operations(
     work: &mut Work<'_>,
     request: &Request,
-    kind: Kind,
-    name: &AgentName,
     metadata: Option<&Metadata>,
-) {
-    check_single_lines(work, name, &request.instance_attributes);
-    let Some(metadata) = metadata else { return };
-    let force = request.allow_invalid_instance_attributes;
-    let without_server;
-    let metadata = match kind {
-        Kind::Remote => {
-            without_server = crate::cluster::node_remote::without_server(work, metadata, request);
-            &without_server
-        }
-        _ => metadata,
-    };
-    let fencing = work.env.agents.described(Described::FencingDevice);
-    let (noun, extra): (&str, &[Parameter]) = match kind {
-        Kind::Resource | Kind::Remote => ("resource", &[]),
-        Kind::Stonith => ("stonith", &fencing.parameters),
-    };
-    let mut given = pairs(&request.instance_attributes);
-    if kind == Kind::Remote {
-        given.retain(|(name, _)| name != "server");
+) -> Result<Vec<OperationOptions>, Stop> {
+    let mut given = request.operation_list.clone();
+    operations::check(work, &mut given, metadata, request.allow_invalid_operation);
+    if metadata.is_none() {
+        operations::check_of_absent_agent(work, &given);
     }
-    // Other tools write empty values, and the exported commands, which are forced, must rebuild them.
-    for (name, _) in given.iter().filter(|(_, value)| value.is_empty() && !force) {
-        work.error(messages::option_cannot_be_empty(name));
-    }
-    work.report_all(check::new_options(Subject { kind: noun, force }, metadata, extra, &given));
-    check_unique(work, name, metadata, &given, None, force);
-    validate(work, request, name, metadata, &given);
-}
-
-/// Reports line breaks in the options of a fence agent, which reads one option per line.
-pub fn check_single_lines(work: &mut Work<'_>, agent: &AgentName, given: &Attributes) {
-    for (name, value) in given.iter().filter(|_| agent.is_stonith()) {
-        if name.contains('\n') || value.contains('\n') {
-            work.error(messages::fence_option_has_line_break(name));
+    for id in given.iter().filter_map(|operation| operation.get("id")) {
+        if *id == request.resource_id || ids::find(&work.cib, id).is_some() {
+            return work.stop(messages::id_already_exists(id));
         }
     }
-}
-
-/// Reports values of unique parameters that another resource of the same agent already has. `updated` is the resource
-/// being updated.
-pub fn check_unique(
-    work: &mut Work<'_>,
-    name: &AgentName,
-    metadata: &Metadata,
-    given: &[(String, String)],
-    updated: Option<Element>,
-    force: bool,
-) {
-    let agent = name.to_string();
-    let doc = &work.cib;
-    let Some(section) = sections::get(doc, "resources") else { return };
-    let mut groups: IndexMap<String, Vec<(String, String)>> = IndexMap::new();
-    for parameter in &metadata.parameters {
-        if let Some(group) = &parameter.unique_group
-            && let Some((_, value)) =
-                given.iter().find(|(name, value)| *name == parameter.name && !value.is_empty())
-        {
-            groups.entry(group.clone()).or_default().push((parameter.name.clone(), value.clone()));
-        }
-    }
-    for options in groups.values() {
-        let owner = |pair: Element| doc.parent(doc.parent(pair)?);
-        let conflicts = |other: Element| {
-            doc.name(other) == "primitive"
-                && Some(other) != updated
-                && options.iter().all(|(name, value)| {
-                    nvset::value(doc, other, "instance_attributes", name) == Some(value.as_str())
-                })
-                && tree::agent_of(doc, other) == agent
-        };
-        let Some((_, value)) = options.first() else { continue };
-        let pairs = doc.with_attr(section, "value", value, |pair| owner(pair).is_some_and(conflicts));
-        let mut conflicting: Vec<String> =
-            pairs.filter_map(owner).map(|other| tree::id(doc, other)).collect();
-        if conflicting.is_empty() {
-            continue;
-        }
-        conflicting.sort();
-        conflicting.dedup();
-        let message = messages::resource_instance_attr_value_not_unique(options, &agent, &conflicting);
-        work.reports.forceable(force, message);
-    }
-}
-
-/// Runs the agent's `validate-all` action on the options.
-fn validate(
-    work: &mut Work<'_>,
-    request: &Request,
-    name: &AgentName,
-    metadata: &Metadata,
-    given: &[(String, String)],
-) {
-    if work.failed()
-        || !metadata.has_action("validate-all")
-        || !work.may_validate(request.enable_agent_self_validation)
-    {
-        return;
-    }
-    if let Validation::Invalid(output) = work.env.agents.validate(name, given) {
-        validation_failed(
-            work,
-            &output,
-            request.enable_agent_self_validation,
-            request.allow_invalid_instance_attributes,
-        );
-    }
-}
-
-/// Reports the output of a failed validation: as a forceable error if `strict`, otherwise as a warning.
-pub fn validation_failed(work: &mut Work<'_>, output: &str, strict: bool, force: bool) {
-    let result = messages::agent_self_validation_result(output);
-    if strict {
-        work.forceable(force, result);
-        return;
-    }
-    work.warning(messages::agent_self_validation_auto_on_with_warnings());
-    work.warning(result);
+    let with_defaults = request.use_default_operations.unwrap_or(true);
+    Ok(operations::complete(work, given, metadata, with_defaults))
 }
 
 fn check_meta(work: &mut Work<'_>, request: &Request, kind: Kind) {
     let resource_type = if kind == Kind::Stonith { "stonith" } else { "primitive" };
     let mut given = request.meta_attributes.clone();
     // `container` links a ServiceCheck to its service, so it is not reported as unknown there.
-    given.retain(|name, _| name != "container" || request.resource_agent_name != super::check::SERVICE_CHECK);
+    if request.resource_agent_name == SERVICE_CHECK {
+        given.shift_remove("container");
+    }
     warn_meta_without_effect(work, resource_type, &given);
 }
 
-/// Warns of meta attributes that the cluster does not know. `resource_type` is `primitive` or `stonith`.
-pub fn warn_meta_without_effect(work: &mut Work<'_>, resource_type: &str, given: &Attributes) {
-    let described = work.env.agents.described(Described::PrimitiveMeta);
-    let mut known: Vec<&str> = described.parameters.iter().map(|parameter| parameter.name.as_str()).collect();
-    if resource_type == "stonith" {
-        // Only fence devices have these.
-        known.extend(["provides", "power-check"]);
+/// Checks a resource that defines a remote node. That has its own command, and needs an unused address.
+fn check_remote_node(work: &mut Work<'_>, request: &Request) {
+    work.forceable(request.allow_not_suitable_command, messages::use_command_node_add_remote());
+    let address = request.instance_attributes.get("server").unwrap_or(&request.resource_id);
+    node::check_new_address(work, address);
+}
+
+/// Checks the guest node that `remote-node` defines, if any. That has its own command, and needs an unused name and
+/// address.
+fn check_guest_node(work: &mut Work<'_>, request: &Request) {
+    let Some(guest) = request.meta_attributes.get("remote-node").filter(|guest| !guest.is_empty()) else {
+        return;
+    };
+    work.forceable(request.allow_not_suitable_command, messages::use_command_node_add_guest());
+    let is_taken = node::addresses(work).contains(guest)
+        || ids::find(&work.cib, guest).is_some()
+        || *guest == request.resource_id;
+    if is_taken {
+        work.error(messages::guest_node_name_already_exists(guest));
     }
-    let set = given.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name);
-    let unknown: Vec<&String> = set.filter(|name| !known.contains(&name.as_str())).collect();
-    if !unknown.is_empty() {
-        work.warning(messages::meta_attrs_unknown_to_pcmk(&[resource_type], &unknown, &known));
+    if let Some(address) = request.meta_attributes.get("remote-addr").filter(|address| *address != guest) {
+        node::check_new_address(work, address);
     }
 }
 
-/// Checks a resource that would define a remote or guest node. Those have their own commands, and need an unused name
-/// and address.
-fn check_remote_or_guest(work: &mut Work<'_>, request: &Request, kind: Kind, name: &AgentName) {
-    let force = request.allow_not_suitable_command;
-    if name.is_remote() && kind != Kind::Remote {
-        work.forceable(force, messages::use_command_node_add_remote());
-        let address = request.instance_attributes.get("server").unwrap_or(&request.resource_id).clone();
-        crate::node::check_new_address(work, &address);
-    }
-    if let Some(guest) = request.meta_attributes.get("remote-node").filter(|guest| !guest.is_empty()).cloned()
-    {
-        work.forceable(force, messages::use_command_node_add_guest());
-        let address = request.meta_attributes.get("remote-addr").unwrap_or(&guest).clone();
-        let used = crate::node::addresses(work).contains(&guest);
-        if used || ids::find(&work.cib, &guest).is_some() || guest == request.resource_id {
-            work.error(messages::guest_node_name_already_exists(&guest));
-        }
-        if address != guest {
-            crate::node::check_new_address(work, &address);
-        }
-    }
-}
-
-/// Writes the primitive below `parent`, disabled if requested, and returns it.
+/// Writes the primitive below `parent`, at `position` or last, and returns it.
 pub fn append(
     work: &mut Work<'_>,
     parent: Element,
@@ -286,35 +170,44 @@ pub fn append(
     request: &Request,
     prepared: &Prepared,
 ) -> Element {
-    let doc = &mut work.cib;
-    let position = position.unwrap_or(usize::MAX);
-    let primitive = doc.insert(parent, position, "primitive");
-    doc.set_attr(primitive, "id", &request.resource_id);
-    doc.set_attr(primitive, "class", &prepared.name.standard);
-    doc.set_attr(primitive, "type", &prepared.name.kind);
+    let primitive = work.cib.insert(parent, position.unwrap_or(tree::LAST), "primitive");
+    work.cib.set_attr(primitive, "id", &request.resource_id);
+    work.cib.set_attr(primitive, "class", &prepared.name.standard);
+    work.cib.set_attr(primitive, "type", &prepared.name.kind);
     if let Some(provider) = &prepared.name.provider {
-        doc.set_attr(primitive, "provider", provider);
+        work.cib.set_attr(primitive, "provider", provider);
     }
-    let mut meta = request.meta_attributes.clone();
-    if request.ensure_disabled && meta.is_empty() {
-        switch::set(work, primitive, "target-role", "Stopped");
-    } else if request.ensure_disabled {
-        meta.insert("target-role".to_owned(), "Stopped".to_owned());
-    }
-    let doc = &mut work.cib;
-    for (kind, attributes) in
-        [("instance_attributes", &request.instance_attributes), ("meta_attributes", &meta)]
-    {
-        let pairs = pairs(attributes);
-        if !pairs.is_empty() {
-            nvset::create_with_empty(doc, primitive, kind, None, &pairs);
-        }
-    }
+    write_attributes(work, primitive, request);
     if !prepared.operations.is_empty() {
-        let operations = doc.append(primitive, "operations");
+        let list = work.cib.append(primitive, "operations");
         for operation in &prepared.operations {
-            operations::append(doc, operations, &request.resource_id, operation);
+            operations::append(&mut work.cib, list, &request.resource_id, operation);
         }
     }
     primitive
+}
+
+/// Writes the instance attributes, and then the meta attributes. A set that only disables the primitive goes first
+/// instead, where `resource disable` would put it.
+fn write_attributes(work: &mut Work<'_>, primitive: Element, request: &Request) {
+    let mut meta = request.meta_attributes.clone();
+    if request.ensure_disabled {
+        if meta.is_empty() {
+            meta_attributes::disable(work, primitive);
+        } else {
+            meta_attributes::add_stopped_role(&mut meta);
+        }
+    }
+    for (set_name, attributes) in
+        [("instance_attributes", &request.instance_attributes), ("meta_attributes", &meta)]
+    {
+        if !attributes.is_empty() {
+            nvset::create_with_empty(&mut work.cib, primitive, set_name, None, &pairs(attributes));
+        }
+    }
+}
+
+/// The attributes as a list of names and values.
+pub fn pairs(attributes: &Attributes) -> Vec<(String, String)> {
+    attributes.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
 }

@@ -1,6 +1,6 @@
 //! `resource create ... clone|promotable`: a primitive in a clone of its own.
 
-use super::clone::{self, CloneOptions};
+use super::clone::{self, CloneOptions, PrimitiveAgent};
 use super::create::{self, Attributes, Kind};
 use crate::sections;
 use crate::work::{Stop, Work};
@@ -8,16 +8,20 @@ use rhapsody_api::messages;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// A new primitive, and the settings of its clone.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
     #[serde(flatten)]
     pub primitive: create::Request,
     pub clone_meta_options: Attributes,
+    /// The id of the clone. The default is `RESOURCE-clone`.
     pub clone_id: Option<String>,
+    /// Allows `promotable` for an OCF agent that lacks the action `promote` or `demote`.
     pub allow_incompatible_clone_meta_attributes: bool,
 }
 
+/// Creates a primitive, and wraps it in a new clone.
 pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let mut primitive = request.primitive;
     // Disable the clone instead of the primitive.
@@ -33,12 +37,9 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
         }
     }
     let metadata = prepared.metadata.as_deref();
-    clone::check_options(
-        work,
-        &request.clone_meta_options,
-        &[(primitive.resource_id.clone(), prepared.name.to_string(), metadata.cloned())],
-        request.allow_incompatible_clone_meta_attributes,
-    );
+    let agent: PrimitiveAgent = (primitive.resource_id.clone(), prepared.name.to_string(), metadata.cloned());
+    let force = request.allow_incompatible_clone_meta_attributes;
+    clone::check_options(work, &request.clone_meta_options, &[agent], force);
     work.check()?;
     let section = sections::make(&mut work.cib, "resources");
     let element = create::append(work, section, None, &primitive, &prepared);
@@ -51,17 +52,17 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::resource::group;
     use serde_json::{from_value, json};
 
     #[test]
-    fn primitive_fields_are_flattened_and_unknown_fields_are_refused() {
+    fn the_fields_of_the_primitive_are_flattened() {
         let request: Request = from_value(json!({"resource_id": "r", "clone_id": "c"})).unwrap();
-        assert_eq!((request.primitive.resource_id.as_str(), request.clone_id.as_deref()), ("r", Some("c")));
-        let request: group::CreateRequest = from_value(json!({"resource_id": "r", "group_id": "g"})).unwrap();
-        assert_eq!((request.primitive.resource_id.as_str(), request.group_id.as_str()), ("r", "g"));
-        let misspelt = json!({"resource_id": "r", "gruop_id": "g"});
-        assert!(from_value::<Request>(misspelt.clone()).is_err());
-        assert!(from_value::<group::CreateRequest>(misspelt).is_err());
+        assert_eq!(request.primitive.resource_id, "r");
+        assert_eq!(request.clone_id.as_deref(), Some("c"));
+    }
+
+    #[test]
+    fn an_unknown_field_is_refused() {
+        assert!(from_value::<Request>(json!({"resource_id": "r", "cloen_id": "c"})).is_err());
     }
 }

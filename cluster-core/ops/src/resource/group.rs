@@ -2,237 +2,279 @@
 
 use super::{create, references, tree};
 use crate::work::{Stop, Work};
-use crate::{ids, sections};
+use crate::{ids, sections, values};
 use rhapsody_api::messages;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::slice;
 
+/// Existing primitives, and the group to move them into.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct AddRequest {
     pub group_id: String,
     pub resource_id_list: Vec<String>,
+    /// The member next to which the resources are placed. Without it, they become the last members.
     pub adjacent_resource_id: Option<String>,
+    /// Places the resources after the adjacent member, not before it. The default is true.
     pub put_after_adjacent: Option<bool>,
 }
 
-/// `resource.group_add`.
+/// `resource group add`: moves primitives into a group, and creates the group if it does not exist.
 pub fn add(work: &mut Work<'_>, request: AddRequest) -> Result<(), Stop> {
-    let group = find_group_or_check_id(work, &request.group_id, &request.resource_id_list);
-    let mut elements = Vec::new();
-    let mut seen_ids = Vec::new();
-    for id in &request.resource_id_list {
-        if seen_ids.contains(id) {
-            continue;
-        }
-        match tree::find(&work.cib, id) {
-            None => match ids::find(&work.cib, id) {
-                None => work.error(messages::id_not_found(id, &[])),
-                Some(other) => {
-                    let what = work.cib.name(other);
-                    work.error(messages::id_belongs_to_unexpected_type(id, &["primitive"], what));
-                }
-            },
-            Some(element) => {
-                seen_ids.push(id.clone());
-                check_member(work, element);
-                elements.push(element);
-            }
-        }
+    let resource_ids = &request.resource_id_list;
+    let target = Target::look_up(work, &request.group_id, resource_ids);
+    let resources = find_new_members(work, resource_ids);
+    target.check_not_repeated(work, resource_ids);
+    // With an adjacent member, the request may reorder the group.
+    if request.adjacent_resource_id.is_none() {
+        target.check_not_members(work, &resources);
     }
-    let mut repeated = request.resource_id_list.clone();
-    repeated.retain(|id| request.resource_id_list.iter().filter(|other| *other == id).count() > 1);
-    repeated.sort();
-    repeated.dedup();
-    if !repeated.is_empty() {
-        work.error(messages::add_remove_items_duplication(&request.group_id, &repeated));
-    }
-    if let Some(group) = group.flatten() {
-        let already_members: Vec<String> = elements
-            .iter()
-            .filter(|element| {
-                request.adjacent_resource_id.is_none() && work.cib.parent(**element) == Some(group)
-            })
-            .map(|element| tree::id(&work.cib, *element))
-            .collect();
-        if !already_members.is_empty() {
-            let message = messages::add_remove_cannot_add_items_already_in_the_container(
-                &request.group_id,
-                &already_members,
-            );
-            work.error(message);
-        }
-    }
-    let adjacent = check_adjacent(
-        work,
-        group.flatten(),
-        &request.group_id,
-        request.adjacent_resource_id.as_deref(),
-        &request.resource_id_list,
-    );
-    if elements.is_empty() {
+    let adjacent = target.find_adjacent(work, request.adjacent_resource_id.as_deref(), resource_ids);
+    if resources.is_empty() {
         work.error(messages::add_remove_items_not_specified(&request.group_id));
     }
-    check_emptied_groups(work, group.flatten(), &elements);
+    check_emptied_groups(work, target.existing, &resources);
     work.check()?;
-    let group = match group.flatten() {
-        Some(group) => group,
-        None => create_group(work, &request.group_id, None),
-    };
-    move_into_group(work, group, &elements, adjacent, request.put_after_adjacent.unwrap_or(true));
+    let group = target.get_or_create(&mut work.cib);
+    move_into_group(&mut work.cib, group, &resources, adjacent, request.put_after_adjacent.unwrap_or(true));
+    Ok(())
+}
+
+/// A new primitive in a group.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct CreateRequest {
+    #[serde(flatten)]
+    pub primitive: create::Request,
+    pub group_id: String,
+    /// The member next to which the primitive is placed. Without it, the primitive becomes the last member.
+    pub adjacent_resource_id: Option<String>,
+    /// Places the primitive after the adjacent member, not before it. The default is true.
+    pub put_after_adjacent: Option<bool>,
+}
+
+/// `resource create ... group`: creates a primitive in a group, and creates the group if it does not exist.
+pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
+    let primitive = &request.primitive;
+    let resource_ids = slice::from_ref(&primitive.resource_id);
+    // The group is checked even if the primitive is invalid, so that the errors of both are reported.
+    let prepared = create::prepare(work, primitive, create::Kind::Resource);
+    let target = Target::look_up(work, &request.group_id, resource_ids);
+    let adjacent = target.find_adjacent(work, request.adjacent_resource_id.as_deref(), resource_ids);
+    let prepared = prepared?;
+    work.check()?;
+    let group = target.get_or_create(&mut work.cib);
+    let element = create::append(work, group, None, primitive, &prepared);
+    if adjacent.is_some() {
+        move_into_group(
+            &mut work.cib,
+            group,
+            &[element],
+            adjacent,
+            request.put_after_adjacent.unwrap_or(true),
+        );
+    }
     Ok(())
 }
 
 /// Moves a new fence device into a group. pcs 0.11 allows that at its creation, though `group add` does not.
-pub(crate) fn adopt(
+pub(crate) fn add_fence_device(
     work: &mut Work<'_>,
     group_id: &str,
-    id: String,
-    adjacent: Option<&str>,
-    after: bool,
+    device_id: String,
+    adjacent_id: Option<&str>,
+    put_after: bool,
 ) -> Result<(), Stop> {
-    let element = tree::find(&work.cib, &id).ok_or(Stop)?;
-    let members = [id];
-    let group = find_group_or_check_id(work, group_id, &members).flatten();
-    let adjacent = check_adjacent(work, group, group_id, adjacent, &members);
+    let device = tree::find(&work.cib, &device_id).ok_or(Stop)?;
+    let resource_ids = [device_id];
+    let target = Target::look_up(work, group_id, &resource_ids);
+    let adjacent = target.find_adjacent(work, adjacent_id, &resource_ids);
     work.check()?;
-    let group = group.unwrap_or_else(|| create_group(work, group_id, None));
-    move_into_group(work, group, &[element], adjacent, after);
+    let group = target.get_or_create(&mut work.cib);
+    move_into_group(&mut work.cib, group, &[device], adjacent, put_after);
     Ok(())
 }
 
-/// Looks up the group. Returns `Some(None)` if it must be created, and `None`, with an error, if another element has
-/// the id.
-fn find_group_or_check_id(work: &mut Work<'_>, id: &str, members: &[String]) -> Option<Option<Element>> {
-    if let Some(found) = ids::find(&work.cib, id) {
-        if work.cib.name(found) == "group" {
-            return Some(Some(found));
-        }
-        work.error(messages::id_belongs_to_unexpected_type(id, &["group"], work.cib.name(found)));
-        return None;
-    }
-    if let Some(message) = ids::problem(id, "group name") {
-        work.error(message);
-    } else if members.iter().any(|member| member == id) {
-        work.error(messages::id_already_exists(id));
-    }
-    Some(None)
+/// The group that receives resources.
+struct Target<'a> {
+    id: &'a str,
+    /// `None` if no group has the id yet.
+    existing: Option<Element>,
 }
 
-/// Reports a resource that cannot join a group: anything but a primitive that is in no clone or bundle.
-fn check_member(work: &mut Work<'_>, element: Element) {
+impl<'a> Target<'a> {
+    /// Looks up the group. If there is none, checks that a new group with these members can have the id.
+    fn look_up(work: &mut Work<'_>, id: &'a str, resource_ids: &[String]) -> Self {
+        let problem = match ids::find(&work.cib, id) {
+            Some(group) if work.cib.name(group) == "group" => return Target { id, existing: Some(group) },
+            Some(other) => {
+                Some(messages::id_belongs_to_unexpected_type(id, &["group"], work.cib.name(other)))
+            }
+            None => ids::problem(id, "group name").or_else(|| {
+                resource_ids.iter().any(|member| member == id).then(|| messages::id_already_exists(id))
+            }),
+        };
+        if let Some(message) = problem {
+            work.error(message);
+        }
+        Target { id, existing: None }
+    }
+
+    fn contains(&self, doc: &Document, resource: Element) -> bool {
+        self.existing.is_some() && doc.parent(resource) == self.existing
+    }
+
+    fn check_not_repeated(&self, work: &mut Work<'_>, resource_ids: &[String]) {
+        let repeated: Vec<String> = values::repeated(resource_ids.iter()).into_iter().cloned().collect();
+        if !repeated.is_empty() {
+            work.error(messages::add_remove_items_duplication(self.id, &repeated));
+        }
+    }
+
+    fn check_not_members(&self, work: &mut Work<'_>, resources: &[Element]) {
+        let member_ids: Vec<String> = resources
+            .iter()
+            .filter(|resource| self.contains(&work.cib, **resource))
+            .map(|resource| tree::id(&work.cib, *resource))
+            .collect();
+        if !member_ids.is_empty() {
+            work.error(messages::add_remove_cannot_add_items_already_in_the_container(self.id, &member_ids));
+        }
+    }
+
+    /// Finds and checks the member next to which the resources with `resource_ids` are to be placed.
+    fn find_adjacent(
+        &self,
+        work: &mut Work<'_>,
+        adjacent_id: Option<&str>,
+        resource_ids: &[String],
+    ) -> Option<Element> {
+        let id = adjacent_id?;
+        let resource = tree::find(&work.cib, id);
+        let member = resource.filter(|resource| self.contains(&work.cib, *resource));
+        if member.is_none() {
+            let message = match ids::find(&work.cib, id) {
+                Some(_) => messages::add_remove_adjacent_item_not_in_the_container(self.id, id),
+                None => messages::id_not_found(id, &[]),
+            };
+            work.error(message);
+        }
+        if resource.is_some() && resource_ids.iter().any(|moving| moving == id) {
+            work.error(messages::add_remove_cannot_put_item_next_to_itself(self.id, id));
+            return None;
+        }
+        member
+    }
+
+    fn get_or_create(&self, doc: &mut Document) -> Element {
+        if let Some(group) = self.existing {
+            return group;
+        }
+        let section = sections::make(doc, "resources");
+        let position = doc.children(section).count();
+        let group = doc.insert(section, position, "group");
+        doc.set_attr(group, "id", self.id);
+        group
+    }
+}
+
+/// Finds each resource once. Reports the ids that are not resources, and the resources that cannot join a group.
+fn find_new_members(work: &mut Work<'_>, resource_ids: &[String]) -> Vec<Element> {
+    let mut resources: Vec<Element> = Vec::new();
+    for id in resource_ids {
+        let Some(resource) = tree::find(&work.cib, id) else {
+            let message = match ids::find(&work.cib, id) {
+                Some(other) => {
+                    messages::id_belongs_to_unexpected_type(id, &["primitive"], work.cib.name(other))
+                }
+                None => messages::id_not_found(id, &[]),
+            };
+            work.error(message);
+            continue;
+        };
+        if !resources.contains(&resource) {
+            check_can_join(work, resource);
+            resources.push(resource);
+        }
+    }
+    resources
+}
+
+/// Reports a resource that cannot join a group. Only a primitive can, unless it is a fence device, or is directly in
+/// a clone or bundle.
+fn check_can_join(work: &mut Work<'_>, resource: Element) {
     let doc = &work.cib;
-    let id = tree::id(doc, element);
-    let what = if tree::is_stonith(doc, element) { "stonith" } else { doc.name(element) };
-    if what != "primitive" {
-        work.reports.error(messages::cannot_group_resource_wrong_type(&id, what, None));
-    } else if let Some(parent) = tree::parent(doc, element).filter(|parent| doc.name(*parent) != "group") {
+    let id = tree::id(doc, resource);
+    let resource_type = if tree::is_stonith(doc, resource) { "stonith" } else { doc.name(resource) };
+    if resource_type != "primitive" {
+        work.reports.error(messages::cannot_group_resource_wrong_type(&id, resource_type, None));
+    } else if let Some(parent) = tree::parent(doc, resource).filter(|parent| doc.name(*parent) != "group") {
         let parent_id = tree::id(doc, parent);
         let parent = Some((parent_id.as_str(), doc.name(parent)));
-        work.reports.error(messages::cannot_group_resource_wrong_type(&id, what, parent));
+        work.reports.error(messages::cannot_group_resource_wrong_type(&id, resource_type, parent));
     }
-}
-
-/// Finds and checks the member next to which the resources are to be placed.
-fn check_adjacent(
-    work: &mut Work<'_>,
-    group: Option<Element>,
-    group_id: &str,
-    adjacent: Option<&str>,
-    moving: &[String],
-) -> Option<Element> {
-    let id = adjacent?;
-    let found = tree::find(&work.cib, id).filter(|found| group.is_some() && work.cib.parent(*found) == group);
-    if found.is_none() {
-        work.error(match ids::find(&work.cib, id) {
-            Some(_) => messages::add_remove_adjacent_item_not_in_the_container(group_id, id),
-            None => messages::id_not_found(id, &[]),
-        });
-    }
-    if moving.iter().any(|other| other == id) && tree::find(&work.cib, id).is_some() {
-        work.error(messages::add_remove_cannot_put_item_next_to_itself(group_id, id));
-        return None;
-    }
-    found
 }
 
 /// Refuses to empty a group that constraints or ACL permissions refer to, because it would be removed.
 fn check_emptied_groups(work: &mut Work<'_>, target: Option<Element>, moving: &[Element]) {
     let doc = &work.cib;
-    let mut groups: Vec<Element> = Vec::new();
-    for element in moving {
-        if let Some(group) = doc.parent(*element).filter(|parent| doc.name(*parent) == "group")
-            && Some(group) != target
-            && !groups.contains(&group)
-        {
-            groups.push(group);
+    let mut old_groups: Vec<Element> = Vec::new();
+    for group in moving.iter().filter_map(|resource| tree::group_of(doc, *resource)) {
+        if Some(group) != target && !old_groups.contains(&group) {
+            old_groups.push(group);
         }
     }
-    for group in groups {
-        let id = tree::id(doc, group);
-        let clone = tree::parent(doc, group).map(|clone| tree::id(doc, clone));
-        let (leaving, staying): (Vec<Element>, Vec<Element>) =
-            tree::members(doc, group).into_iter().partition(|member| moving.contains(member));
-        let is_referenced =
-            references::is_needed(doc, &id) || clone.is_some_and(|id| references::is_needed(doc, &id));
-        if staying.is_empty() && is_referenced {
-            let leaving: Vec<String> = leaving.iter().map(|member| tree::id(doc, *member)).collect();
-            work.reports.error(messages::cannot_leave_group_empty_after_move(&id, &leaving));
+    for group in old_groups {
+        let members = tree::members(doc, group);
+        if members.iter().all(|member| moving.contains(member)) && is_referenced(doc, group) {
+            let member_ids: Vec<String> = members.iter().map(|member| tree::id(doc, *member)).collect();
+            work.reports
+                .error(messages::cannot_leave_group_empty_after_move(&tree::id(doc, group), &member_ids));
         }
     }
 }
 
-fn create_group(work: &mut Work<'_>, id: &str, position: Option<usize>) -> Element {
-    let section = sections::make(&mut work.cib, "resources");
-    let doc = &mut work.cib;
-    let position = position.unwrap_or_else(|| doc.children(section).count());
-    let group = doc.insert(section, position, "group");
-    doc.set_attr(group, "id", id);
-    group
+/// Whether a constraint or an ACL permission refers to the group or to its clone.
+fn is_referenced(doc: &Document, group: Element) -> bool {
+    let is_needed = |resource: Element| references::is_needed(doc, &tree::id(doc, resource));
+    is_needed(group) || tree::parent(doc, group).is_some_and(is_needed)
 }
 
-/// Moves resources into a group: `after` or before the `adjacent` member, or else to the end. Groups that become empty
-/// are removed.
+/// Moves resources into a group, in their order: after or before the `adjacent` member, or else to the end. Groups
+/// that become empty are removed.
 fn move_into_group(
-    work: &mut Work<'_>,
+    doc: &mut Document,
     group: Element,
-    elements: &[Element],
-    adjacent: Option<Element>,
-    after: bool,
+    resources: &[Element],
+    mut adjacent: Option<Element>,
+    mut put_after: bool,
 ) {
-    let doc = &mut work.cib;
-    let mut previous = adjacent;
-    for (index, element) in elements.iter().enumerate() {
-        let old_parent = doc.parent(*element);
-        let position = match previous {
-            Some(neighbour) => {
-                let at = doc.position(neighbour);
-                // Removing the element from an earlier position in the same group shifts the target by one.
-                let shift = usize::from(old_parent == Some(group) && doc.position(*element) < at);
-                at - shift + usize::from(after || index > 0)
-            }
-            None => {
-                let end = doc.children(group).count();
-                end - usize::from(old_parent == Some(group))
-            }
+    for &resource in resources {
+        let old_group = tree::group_of(doc, resource);
+        // The new position is counted without the resource itself.
+        let others = doc.children(group).filter(|child| *child != resource);
+        let position = match adjacent {
+            Some(adjacent) => others.take_while(|child| *child != adjacent).count() + usize::from(put_after),
+            None => others.count(),
         };
-        doc.move_to(*element, group, position);
+        doc.move_to(resource, group, position);
         if adjacent.is_some() {
-            previous = Some(*element);
+            // The next resource follows this one.
+            adjacent = Some(resource);
+            put_after = true;
         }
-        if let Some(old) = old_parent
-            && old != group
-            && doc.name(old) == "group"
-            && tree::members(doc, old).is_empty()
+        if let Some(old_group) = old_group
+            && tree::members(doc, old_group).is_empty()
         {
-            remove_empty_group(doc, old);
+            remove_empty_group(doc, old_group);
         }
     }
 }
 
 /// Removes an empty group, and the clone that held only it.
-fn remove_empty_group(doc: &mut rhapsody_xml::Document, group: Element) {
+fn remove_empty_group(doc: &mut Document, group: Element) {
     let parent = tree::parent(doc, group);
     references::forget(doc, group);
     doc.remove(group);
@@ -244,37 +286,20 @@ fn remove_empty_group(doc: &mut rhapsody_xml::Document, group: Element) {
     }
 }
 
-#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(default, deny_unknown_fields)]
-pub struct CreateRequest {
-    #[serde(flatten)]
-    pub primitive: create::Request,
-    pub group_id: String,
-    pub adjacent_resource_id: Option<String>,
-    pub put_after_adjacent: Option<bool>,
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{from_value, json};
 
-/// `resource.create_in_group`.
-pub fn create(work: &mut Work<'_>, request: CreateRequest) -> Result<(), Stop> {
-    let primitive = &request.primitive;
-    let prepared = create::prepare(work, primitive, create::Kind::Resource);
-    let group = find_group_or_check_id(work, &request.group_id, std::slice::from_ref(&primitive.resource_id));
-    let adjacent = check_adjacent(
-        work,
-        group.flatten(),
-        &request.group_id,
-        request.adjacent_resource_id.as_deref(),
-        std::slice::from_ref(&primitive.resource_id),
-    );
-    let prepared = prepared?;
-    work.check()?;
-    let group = match group.flatten() {
-        Some(group) => group,
-        None => create_group(work, &request.group_id, None),
-    };
-    let element = create::append(work, group, None, primitive, &prepared);
-    if adjacent.is_some() {
-        move_into_group(work, group, &[element], adjacent, request.put_after_adjacent.unwrap_or(true));
+    #[test]
+    fn the_fields_of_a_new_primitive_are_flattened() {
+        let request: CreateRequest = from_value(json!({"resource_id": "r", "group_id": "g"})).unwrap();
+        assert_eq!(request.primitive.resource_id, "r");
+        assert_eq!(request.group_id, "g");
     }
-    Ok(())
+
+    #[test]
+    fn an_unknown_field_is_refused() {
+        assert!(from_value::<CreateRequest>(json!({"resource_id": "r", "gruop_id": "g"})).is_err());
+    }
 }

@@ -2,13 +2,17 @@
 
 pub mod agent;
 pub mod bundle;
+mod bundle_check;
 pub mod bundle_config;
 pub mod check;
 pub mod clone;
 pub mod config;
 pub mod create;
 pub mod create_as_clone;
+mod current_node;
 pub mod group;
+mod instance_attributes;
+mod meta_attributes;
 pub mod move_constraints;
 pub mod moving;
 pub mod op;
@@ -19,3 +23,4 @@ pub mod switch;
 pub mod tree;
 pub mod unclone;
 pub mod update;
+mod validation;

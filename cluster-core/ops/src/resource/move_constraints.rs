@@ -3,26 +3,29 @@
 
 use rhapsody_cib::{Cib, Element, duration, time};
 
-const BAN: &str = "cli-ban-";
-const PREFERENCE: &str = "cli-prefer-";
+const BAN_PREFIX: &str = "cli-ban-";
+const PREFERENCE_PREFIX: &str = "cli-prefer-";
+/// Lifetimes are added in UTC.
+const UTC_OFFSET_S: i32 = 0;
 
 /// The id of the constraint that bans `resource` from `node`.
 pub fn ban_id(resource: &str, node: &str) -> String {
-    format!("{BAN}{resource}-on-{node}")
+    format!("{BAN_PREFIX}{resource}-on-{node}")
 }
 
+/// Whether a move or a ban has created the constraint with this id.
 pub(crate) fn is_ban_or_preference(id: &str) -> bool {
-    id.starts_with(BAN) || id.starts_with(PREFERENCE)
+    id.starts_with(BAN_PREFIX) || id.starts_with(PREFERENCE_PREFIX)
 }
 
 fn preference_id(resource: &str) -> String {
-    format!("{PREFERENCE}{resource}")
+    format!("{PREFERENCE_PREFIX}{resource}")
 }
 
 /// The end of an ISO 8601 `lifetime` that begins `now`. `None` if it is invalid, or ends beyond the calendar.
 pub fn end_of(lifetime: &str, now: i64) -> Option<String> {
-    let end = time::add(now, duration::iso(lifetime)?, 0)?;
-    time::civil(end, 0).map(|_| time::format_utc(end))
+    let end = time::add(now, duration::iso(lifetime)?, UTC_OFFSET_S)?;
+    time::civil(end, UTC_OFFSET_S).map(|_| time::format_utc(end))
 }
 
 /// A role of a resource on a node, to be banned or preferred.
@@ -34,57 +37,81 @@ pub struct Placement<'a> {
     pub end: Option<&'a str>,
 }
 
+/// The ids of the elements within a constraint that expires.
+struct RuleIds {
+    rule: String,
+    node_expression: String,
+    date_expression: String,
+}
+
 impl Placement<'_> {
     /// Writes a constraint with the score `-INFINITY`.
     pub fn ban(&self, cib: &mut Cib) {
         let id = ban_id(self.resource, self.node);
-        self.write(cib, &id, "-INFINITY", ["rule", "expr", "lifetime"].map(|part| format!("{id}-{part}")));
+        let rule_ids = RuleIds {
+            rule: format!("{id}-rule"),
+            node_expression: format!("{id}-expr"),
+            date_expression: format!("{id}-lifetime"),
+        };
+        self.write(cib, &id, "-INFINITY", &rule_ids);
     }
 
     /// Prefers the node and lifts a ban from it. Returns whether there was such a ban.
     pub fn prefer(&self, cib: &mut Cib) -> bool {
-        let was_banned = remove(cib, &ban_id(self.resource, self.node));
-        let parts =
-            ["rule", "expr", "lifetime-end"].map(|part| format!("{PREFERENCE}{part}-{}", self.resource));
-        self.write(cib, &preference_id(self.resource), "INFINITY", parts);
+        let resource = self.resource;
+        let was_banned = remove_constraint(cib, &ban_id(resource, self.node));
+        let rule_ids = RuleIds {
+            rule: format!("{PREFERENCE_PREFIX}rule-{resource}"),
+            node_expression: format!("{PREFERENCE_PREFIX}expr-{resource}"),
+            date_expression: format!("{PREFERENCE_PREFIX}lifetime-end-{resource}"),
+        };
+        self.write(cib, &preference_id(resource), "INFINITY", &rule_ids);
         was_banned
     }
 
-    /// Replaces an older constraint of the same id.
-    fn write(&self, cib: &mut Cib, id: &str, score: &str, [rule_id, node_id, date_id]: [String; 3]) {
-        remove(cib, id);
+    /// Writes the constraint, and replaces an older one of the same id. One that expires has its node and score in a
+    /// rule.
+    fn write(&self, cib: &mut Cib, id: &str, score: &str, rule_ids: &RuleIds) {
+        remove_constraint(cib, id);
         let section = cib.constraints_mut();
-        let mut append = |parent: Element, name: &str, values: &[(&str, &str)]| {
-            let element = cib.append(parent, name);
-            values.iter().for_each(|(name, value)| cib.set_attr(element, name, value));
-            element
+        let location =
+            append(cib, section, "rsc_location", &[("id", id), ("rsc", self.resource), ("role", self.role)]);
+        let Some(end) = self.end else {
+            cib.set_attr(location, "node", self.node);
+            cib.set_attr(location, "score", score);
+            return;
         };
-        let mut location = vec![("id", id), ("rsc", self.resource), ("role", self.role)];
-        if self.end.is_none() {
-            location.extend([("node", self.node), ("score", score)]);
-        }
-        let location = append(section, "rsc_location", &location);
-        let Some(end) = self.end else { return };
-        let rule = append(location, "rule", &[("id", &rule_id), ("score", score), ("boolean-op", "and")]);
+        let rule = [("id", rule_ids.rule.as_str()), ("score", score), ("boolean-op", "and")];
         let on_node = [
-            ("id", &*node_id),
+            ("id", rule_ids.node_expression.as_str()),
             ("attribute", "#uname"),
             ("operation", "eq"),
             ("value", self.node),
             ("type", "string"),
         ];
-        append(rule, "expression", &on_node);
-        append(rule, "date_expression", &[("id", &date_id), ("operation", "lt"), ("end", end)]);
+        let before_end = [("id", rule_ids.date_expression.as_str()), ("operation", "lt"), ("end", end)];
+        let rule = append(cib, location, "rule", &rule);
+        append(cib, rule, "expression", &on_node);
+        append(cib, rule, "date_expression", &before_end);
     }
 }
 
-fn locations(cib: &Cib) -> impl Iterator<Item = Element> {
-    cib.constraints().into_iter().flat_map(|section| cib.children_named(section, "rsc_location"))
+fn append(cib: &mut Cib, parent: Element, name: &str, attributes: &[(&str, &str)]) -> Element {
+    let element = cib.append(parent, name);
+    for (attribute, value) in attributes {
+        cib.set_attr(element, attribute, value);
+    }
+    element
 }
 
-fn remove(cib: &mut Cib, id: &str) -> bool {
-    let found = cib.constraints().and_then(|all| cib.children(all).find(|e| cib.attr(*e, "id") == Some(id)));
-    found.inspect(|found| cib.remove(*found)).is_some()
+/// Removes the constraint with this id, and returns whether there was one.
+fn remove_constraint(cib: &mut Cib, id: &str) -> bool {
+    let Some(section) = cib.constraints() else { return false };
+    let constraint = cib.children(section).find(|constraint| cib.attr(*constraint, "id") == Some(id));
+    if let Some(constraint) = constraint {
+        cib.remove(constraint);
+    }
+    constraint.is_some()
 }
 
 /// The bans and preferences of `resource`, on `node` or on all nodes. Without a resource, those of all resources.
@@ -100,10 +127,11 @@ pub fn find(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<Elemen
             }
         }
     };
-    locations(cib).filter(matches).collect()
+    let Some(section) = cib.constraints() else { return Vec::new() };
+    cib.children_named(section, "rsc_location").filter(matches).collect()
 }
 
-/// A constraint with a lifetime names its node in its rule.
+/// The node that a constraint names. One with a lifetime names it in its rule.
 fn node_of(cib: &Cib, location: Element) -> Option<&str> {
     let in_rule = || cib.attr(cib.child(cib.child(location, "rule")?, "expression")?, "value");
     cib.attr(location, "node").or_else(in_rule)
@@ -118,8 +146,9 @@ mod tests {
         for end in [None, Some("2030-01-01 00:00:00Z")] {
             let mut cib = Cib::parse("<cib><configuration><constraints/></configuration></cib>").unwrap();
             Placement { resource: "r", role: "Started", node: "n1", end }.prefer(&mut cib);
-            let found = [None, Some("n1"), Some("n2")].map(|node| find(&cib, Some("r"), node).len());
-            assert_eq!(found, [1, 1, 0], "{end:?}");
+            assert_eq!(find(&cib, Some("r"), None).len(), 1, "{end:?}");
+            assert_eq!(find(&cib, Some("r"), Some("n1")).len(), 1, "{end:?}");
+            assert_eq!(find(&cib, Some("r"), Some("n2")).len(), 0, "{end:?}");
         }
     }
 }

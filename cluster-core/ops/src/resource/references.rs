@@ -1,10 +1,14 @@
-//! Finds the references to an element, and removes them when the element is removed.
+//! Finds the references to an element, and redirects or removes them when the element is replaced or removed.
 
+use crate::dto::levels;
 use crate::sections;
 use rhapsody_xml::{Document, Element};
 
 /// Attributes of constraints that name resources or tags.
 const REFERENCE_ATTRIBUTES: &[&str] = &["rsc", "with-rsc", "first", "then"];
+/// The elements that are removed with their last set or member.
+const CONTAINERS: &[&str] =
+    &["resource_set", "tag", "rsc_colocation", "rsc_order", "rsc_ticket", "rsc_location"];
 
 /// Constraints that name this id directly.
 pub fn constraints_naming(doc: &Document, id: &str) -> Vec<Element> {
@@ -14,13 +18,27 @@ pub fn constraints_naming(doc: &Document, id: &str) -> Vec<Element> {
         .collect()
 }
 
-/// `resource_ref` and tags' `obj_ref` elements that name this id.
+/// Makes the constraints that name the resource `old_id` directly name `new_id` instead.
+pub(super) fn redirect_constraints(doc: &mut Document, old_id: &str, new_id: &str) {
+    for constraint in constraints_naming(doc, old_id) {
+        for name in REFERENCE_ATTRIBUTES {
+            if doc.attr(constraint, name) == Some(old_id) {
+                doc.set_attr(constraint, name, new_id);
+            }
+        }
+    }
+}
+
+/// Whether the element is a member of a resource set or a tag. Its `id` is then that of the element that it refers to.
+fn is_member(doc: &Document, element: Element) -> bool {
+    matches!(doc.name(element), "resource_ref" | "obj_ref")
+}
+
+/// The members of resource sets and tags that name this id.
 pub fn members_naming(doc: &Document, id: &str) -> Vec<Element> {
     let Some(configuration) = doc.child(doc.root(), "configuration") else { return Vec::new() };
     doc.descendants(configuration)
-        .filter(|element| {
-            matches!(doc.name(*element), "resource_ref" | "obj_ref") && doc.attr(*element, "id") == Some(id)
-        })
+        .filter(|element| is_member(doc, *element) && doc.attr(*element, "id") == Some(id))
         .collect()
 }
 
@@ -47,7 +65,7 @@ pub fn forget(doc: &mut Document, element: Element) {
     forget_id(doc, &id);
 }
 
-/// As [`forget`], by id.
+/// As [`forget`], by id. The constraints and ACL permissions that name the id directly are removed entirely.
 pub fn forget_id(doc: &mut Document, id: &str) {
     for constraint in constraints_naming(doc, id) {
         remove(doc, constraint);
@@ -64,9 +82,9 @@ pub fn forget_id(doc: &mut Document, id: &str) {
 /// Removes a device from the fencing levels, and removes the levels that become empty.
 pub fn forget_device(doc: &mut Document, id: &str) {
     let Some(section) = sections::get(doc, "fencing-topology") else { return };
-    let levels: Vec<Element> = doc.children_named(section, "fencing-level").collect();
-    for level in levels {
-        let devices = crate::dto::levels::devices(doc, level);
+    let fencing_levels: Vec<Element> = doc.children_named(section, "fencing-level").collect();
+    for level in fencing_levels {
+        let devices = levels::devices(doc, level);
         if !devices.iter().any(|device| device == id) {
             continue;
         }
@@ -81,14 +99,16 @@ pub fn forget_device(doc: &mut Document, id: &str) {
 
 /// Removes an element, and all references to it or to its descendants.
 pub fn remove(doc: &mut Document, element: Element) {
+    // A member has no id of its own, so nothing refers to it.
+    if is_member(doc, element) {
+        doc.remove(element);
+        return;
+    }
     let removed_ids: Vec<String> =
         doc.descendants(element).filter_map(|inner| doc.attr(inner, "id")).map(str::to_owned).collect();
-    let is_reference = matches!(doc.name(element), "resource_ref" | "obj_ref");
     doc.remove(element);
-    if !is_reference {
-        for id in removed_ids {
-            forget_id(doc, &id);
-        }
+    for id in removed_ids {
+        forget_id(doc, &id);
     }
 }
 
@@ -96,13 +116,14 @@ pub fn remove(doc: &mut Document, element: Element) {
 pub fn remove_with_empty_parents(doc: &mut Document, element: Element) {
     let parent = doc.parent(element);
     remove(doc, element);
-    let Some(parent) = parent else { return };
-    let container = matches!(
-        doc.name(parent),
-        "resource_set" | "tag" | "rsc_colocation" | "rsc_order" | "rsc_ticket" | "rsc_location"
-    );
-    let is_member = |child: Element| matches!(doc.name(child), "resource_set" | "resource_ref" | "obj_ref");
-    if container && !doc.children(parent).any(is_member) {
+    if let Some(parent) = parent
+        && is_empty_container(doc, parent)
+    {
         remove_with_empty_parents(doc, parent);
     }
+}
+
+fn is_empty_container(doc: &Document, element: Element) -> bool {
+    CONTAINERS.contains(&doc.name(element))
+        && !doc.children(element).any(|child| is_member(doc, child) || doc.name(child) == "resource_set")
 }

@@ -1,19 +1,27 @@
 //! Lookups in the tree of resources: parents, members, kinds and agents.
 
-use crate::ids;
-use crate::sections;
+use crate::{ids, nvset, sections};
+use rhapsody_cib::boolean;
 use rhapsody_xml::{Document, Element};
 
 /// The names of the elements that are resources.
 pub const KINDS: &[&str] = &["primitive", "group", "clone", "master", "bundle"];
+/// The position after all children of an element, for `insert` and `move_to`.
+pub(super) const LAST: usize = usize::MAX;
 
+/// Whether the element is a resource in the `resources` section.
 pub fn is_resource(doc: &Document, element: Element) -> bool {
     KINDS.contains(&doc.name(element))
         && sections::get(doc, "resources").is_some_and(|section| doc.is_within(element, section))
 }
 
+/// Whether the element is a `clone`, or a `master`, which is the legacy form of a promotable clone.
 pub fn is_clone(doc: &Document, element: Element) -> bool {
     matches!(doc.name(element), "clone" | "master")
+}
+
+pub(super) fn is_clone_or_bundle(doc: &Document, element: Element) -> bool {
+    is_clone(doc, element) || doc.name(element) == "bundle"
 }
 
 /// The resource with this id.
@@ -24,8 +32,7 @@ pub fn find(doc: &Document, id: &str) -> Option<Element> {
 
 /// All primitives.
 pub fn primitives(doc: &Document) -> Vec<Element> {
-    let Some(section) = sections::get(doc, "resources") else { return Vec::new() };
-    doc.descendants(section).filter(|element| doc.name(*element) == "primitive").collect()
+    sections::get(doc, "resources").map(|section| primitives_in(doc, section)).unwrap_or_default()
 }
 
 /// The group, clone or bundle that directly contains a resource.
@@ -33,18 +40,24 @@ pub fn parent(doc: &Document, resource: Element) -> Option<Element> {
     doc.parent(resource).filter(|parent| KINDS.contains(&doc.name(*parent)))
 }
 
-/// The primitives and groups inside of a group, clone or bundle.
+/// The group that directly contains a resource.
+pub(super) fn group_of(doc: &Document, resource: Element) -> Option<Element> {
+    doc.parent(resource).filter(|parent| doc.name(*parent) == "group")
+}
+
+/// A resource, followed by the resources that contain it, from the innermost to the outermost.
+pub(super) fn with_ancestors(doc: &Document, resource: Element) -> impl Iterator<Item = Element> {
+    std::iter::successors(Some(resource), move |inner| parent(doc, *inner))
+}
+
+/// The primitives and groups directly inside a group, clone or bundle.
 pub fn members(doc: &Document, resource: Element) -> Vec<Element> {
     doc.children(resource).filter(|child| matches!(doc.name(*child), "primitive" | "group")).collect()
 }
 
 /// The outermost resource that contains this one, or the resource itself.
 pub fn top(doc: &Document, resource: Element) -> Element {
-    let mut top = resource;
-    while let Some(parent) = parent(doc, top) {
-        top = parent;
-    }
-    top
+    with_ancestors(doc, resource).last().unwrap_or(resource)
 }
 
 /// All primitives inside of a resource, itself included.
@@ -52,44 +65,58 @@ pub fn primitives_in(doc: &Document, resource: Element) -> Vec<Element> {
     doc.descendants(resource).filter(|element| doc.name(*element) == "primitive").collect()
 }
 
+/// The `op` elements of a primitive.
+pub(crate) fn op_elements(doc: &Document, primitive: Element) -> Vec<Element> {
+    let Some(operations) = doc.child(primitive, "operations") else { return Vec::new() };
+    doc.children_named(operations, "op").collect()
+}
+
 /// The outermost resources of `old` that `new` lacks. A group or clone whose primitives remain was only dissolved,
 /// and is not included.
 pub fn gone(old: &Document, new: &Document) -> Vec<Element> {
-    let mut found = Vec::new();
+    let mut removed = Vec::new();
     let mut pending: Vec<Element> = sections::get(old, "resources").into_iter().collect();
     while let Some(parent) = pending.pop() {
         for child in old.children(parent).filter(|child| is_resource(old, *child)) {
-            let remains = |resource| find(new, &id(old, resource)).is_some();
-            let survives = remains(child)
-                || (old.name(child) != "bundle" && primitives_in(old, child).into_iter().any(remains));
-            if survives { pending.push(child) } else { found.push(child) }
+            if survives(old, child, new) {
+                pending.push(child);
+            } else {
+                removed.push(child);
+            }
         }
     }
-    found
+    removed
 }
 
+/// Whether `new` has this resource of `old`, or, unless that is a bundle, one of its primitives.
+fn survives(old: &Document, resource: Element, new: &Document) -> bool {
+    let is_in_new = |element: Element| find(new, &id(old, element)).is_some();
+    is_in_new(resource)
+        || (old.name(resource) != "bundle" && primitives_in(old, resource).into_iter().any(is_in_new))
+}
+
+/// Whether the element is a fence device.
 pub fn is_stonith(doc: &Document, element: Element) -> bool {
     doc.name(element) == "primitive" && doc.attr(element, "class") == Some("stonith")
 }
 
+/// Whether a clone has `promotable=true`, or is a legacy `master`.
 pub fn is_promotable(doc: &Document, clone: Element) -> bool {
     doc.name(clone) == "master"
-        || crate::nvset::value(doc, clone, "meta_attributes", "promotable")
-            .is_some_and(rhapsody_cib::boolean::is_true)
+        || nvset::value(doc, clone, "meta_attributes", "promotable").is_some_and(boolean::is_true)
 }
 
-/// The full agent name of a primitive.
+/// The full agent name of a primitive, such as `ocf:heartbeat:IPaddr2`.
 pub fn agent_of(doc: &Document, primitive: Element) -> String {
-    let attribute = |name: &str| doc.attr(primitive, name);
-    match attribute("provider") {
-        Some(provider) => {
-            format!("{}:{provider}:{}", attribute("class").unwrap_or(""), attribute("type").unwrap_or(""))
-        }
-        None => format!("{}:{}", attribute("class").unwrap_or(""), attribute("type").unwrap_or("")),
+    let class = doc.attr(primitive, "class").unwrap_or("");
+    let agent_type = doc.attr(primitive, "type").unwrap_or("");
+    match doc.attr(primitive, "provider") {
+        Some(provider) => format!("{class}:{provider}:{agent_type}"),
+        None => format!("{class}:{agent_type}"),
     }
 }
 
-/// The id of an element for messages.
+/// The id of an element, or an empty string if it has none.
 pub fn id(doc: &Document, element: Element) -> String {
     doc.attr(element, "id").unwrap_or_default().to_owned()
 }
@@ -104,7 +131,7 @@ pub fn kind_of(doc: &Document, element: Element) -> String {
     }
 }
 
-/// The element of any type with this id.
+/// The element with this id. Unlike with [`find`], it need not be a resource.
 pub fn any(doc: &Document, id: &str) -> Option<Element> {
     ids::find(doc, id)
 }

@@ -4,47 +4,41 @@ use super::{references, tree};
 use crate::sections;
 use crate::work::{Stop, Work};
 use rhapsody_api::messages;
-use rhapsody_xml::Element;
+use rhapsody_xml::{Document, Element};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
+    /// A clone, or a resource within one.
     pub resource_id: String,
 }
 
-/// Removes the clone that is or contains the resource, and keeps the cloned resources.
+/// Removes the clone that is or contains the resource, and keeps the cloned resources. If the resource is a member of a
+/// cloned group, it leaves the group, and any other members stay cloned.
 pub fn unclone(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     let id = &request.resource_id;
     let Some(resource) = tree::find(&work.cib, id) else {
         return work.stop(messages::id_not_found_to_unclone(id));
     };
-    let mut clone = Some(resource);
-    while let Some(element) = clone.filter(|element| !tree::is_clone(&work.cib, *element)) {
-        clone = tree::parent(&work.cib, element);
-    }
+    let clone = tree::with_ancestors(&work.cib, resource).find(|element| tree::is_clone(&work.cib, *element));
     let Some(clone) = clone else {
         return work.stop(messages::not_a_clone(id));
     };
-    let parent = work.cib.parent(clone);
-    // A member of a cloned group leaves the group, and the other members stay cloned.
-    let cloned_resources = tree::members(&work.cib, clone);
-    let is_group_member = work.cib.name(resource) == "primitive"
-        && tree::parent(&work.cib, resource).is_some_and(|group| work.cib.name(group) == "group");
-    let Some(parent) = parent else { return Err(Stop) };
-    if is_group_member && let Some(group) = tree::parent(&work.cib, resource) {
-        let is_last_member = tree::members(&work.cib, group).len() <= 1;
-        work.cib.move_to(resource, parent, usize::MAX);
-        if is_last_member {
-            references::remove(&mut work.cib, clone);
+    let doc: &mut Document = &mut work.cib;
+    let destination = doc.parent(clone).ok_or(Stop)?;
+    if let Some(group) = tree::group_of(doc, resource) {
+        doc.move_to(resource, destination, tree::LAST);
+        if tree::members(doc, group).is_empty() {
+            references::remove(doc, clone);
         }
-        return Ok(());
+    } else {
+        for member in tree::members(doc, clone) {
+            doc.move_to(member, destination, tree::LAST);
+        }
+        references::remove(doc, clone);
     }
-    for member in cloned_resources {
-        work.cib.move_to(member, parent, usize::MAX);
-    }
-    references::remove(&mut work.cib, clone);
     Ok(())
 }
 
@@ -56,27 +50,17 @@ pub struct UngroupRequest {
     pub resource_ids: Vec<String>,
 }
 
-/// Moves members out of a group. The group is removed with its last member.
+/// Moves members out of a group. The group is removed with its last member, which takes its place in a clone.
 pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop> {
     let id = &request.group_id;
-    let Some(group) = tree::find(&work.cib, id).filter(|found| work.cib.name(*found) == "group") else {
+    let Some(group) = tree::find(&work.cib, id).filter(|resource| work.cib.name(*resource) == "group") else {
         return work.stop(messages::id_not_found_to_ungroup(id));
     };
     let members = tree::members(&work.cib, group);
-    let mut leaving: Vec<Element> = Vec::new();
-    for name in &request.resource_ids {
-        match members.iter().find(|member| work.cib.attr(**member, "id") == Some(name)) {
-            // A member that is named twice must not make up for one that stays.
-            Some(member) if leaving.contains(member) => {}
-            Some(member) => leaving.push(*member),
-            None => return work.stop(messages::resource_not_in_group(name, id)),
-        }
-    }
-    if request.resource_ids.is_empty() {
-        leaving = members.clone();
-    }
+    let leaving = leaving_members(work, &request, &members)?;
     let empties_group = leaving.len() == members.len();
     let clone = tree::parent(&work.cib, group).filter(|parent| tree::is_clone(&work.cib, *parent));
+    // A clone holds only one resource.
     if empties_group && leaving.len() > 1 && clone.is_some() {
         return work.stop(messages::cannot_remove_all_from_cloned_group(id));
     }
@@ -85,29 +69,56 @@ pub fn ungroup(work: &mut Work<'_>, request: UngroupRequest) -> Result<(), Stop>
         _ => sections::make(&mut work.cib, "resources"),
     };
     for member in leaving {
-        work.cib.move_to(member, destination, usize::MAX);
+        work.cib.move_to(member, destination, tree::LAST);
     }
     if empties_group {
-        for constraint in dependent_constraints(work, id) {
-            let id = tree::id(&work.cib, constraint);
-            work.reports.info(messages::cib_remove_dependant_constraint(&id));
-        }
-        references::remove(&mut work.cib, group);
+        remove_group(work, group);
     }
     Ok(())
 }
 
-/// The constraints that are removed with the group, including those on a tag whose only member it is.
-fn dependent_constraints(work: &Work<'_>, id: &str) -> Vec<Element> {
-    let doc = &work.cib;
-    let mut found = Vec::new();
-    for member in references::members_naming(doc, id) {
-        if let Some(tag) =
-            doc.parent(member).filter(|tag| doc.name(*tag) == "tag" && doc.children(*tag).count() == 1)
-        {
-            found.extend(references::constraints_naming(doc, &tree::id(doc, tag)));
+/// The `members` that the request names, each once, or all of them if it names none.
+fn leaving_members(
+    work: &mut Work<'_>,
+    request: &UngroupRequest,
+    members: &[Element],
+) -> Result<Vec<Element>, Stop> {
+    if request.resource_ids.is_empty() {
+        return Ok(members.to_vec());
+    }
+    let mut leaving: Vec<Element> = Vec::new();
+    for id in &request.resource_ids {
+        let member = members.iter().find(|member| work.cib.attr(**member, "id") == Some(id.as_str()));
+        let Some(&member) = member else {
+            return work.stop(messages::resource_not_in_group(id, &request.group_id));
+        };
+        if !leaving.contains(&member) {
+            leaving.push(member);
         }
     }
-    found.extend(references::constraints_naming(doc, id));
-    found
+    Ok(leaving)
+}
+
+/// Removes a group and the references to it, and reports the constraints that go with it.
+fn remove_group(work: &mut Work<'_>, group: Element) {
+    let doc = &work.cib;
+    for constraint in dependent_constraints(doc, &tree::id(doc, group)) {
+        work.reports.info(messages::cib_remove_dependant_constraint(&tree::id(doc, constraint)));
+    }
+    references::remove(&mut work.cib, group);
+}
+
+/// The constraints that are removed with a group: those on a tag whose only member it is, and those on the group.
+fn dependent_constraints(doc: &Document, group_id: &str) -> Vec<Element> {
+    let mut constraints = Vec::new();
+    for member in references::members_naming(doc, group_id) {
+        if let Some(tag) = doc.parent(member)
+            && doc.name(tag) == "tag"
+            && doc.children(tag).count() == 1
+        {
+            constraints.extend(references::constraints_naming(doc, &tree::id(doc, tag)));
+        }
+    }
+    constraints.extend(references::constraints_naming(doc, group_id));
+    constraints
 }

@@ -6,7 +6,14 @@ use rhapsody_cib::Cib;
 use std::cell::Cell;
 use std::sync::Arc;
 
-/// A catalog whose agent rejects any option with the value `wrong`, and which counts the validations.
+const VALID: &str = "valid";
+const INVALID: &str = "invalid";
+
+const AUTOMATIC_WARNING: &str = "AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS";
+const REJECTED: &str = "AGENT_SELF_VALIDATION_RESULT";
+const SKIPPED: &str = "AGENT_SELF_VALIDATION_SKIPPED_UPDATED_RESOURCE_MISCONFIGURED";
+
+/// A catalog whose agent rejects any option with the value [`INVALID`], and which counts the validations.
 #[derive(Default)]
 struct CountingAgents {
     validations: Cell<u32>,
@@ -22,15 +29,16 @@ impl Agents for CountingAgents {
     }
 
     fn metadata(&self, name: &AgentName) -> Result<Arc<Metadata>, AgentUnavailable> {
-        let text = "<resource-agent name='Judge'><parameters><parameter name='a'><content type='string'/></parameter>\
-                    <parameter name='b'><content type='string'/></parameter></parameters>\
+        let text = "<resource-agent name='Validating'><parameters>\
+                    <parameter name='existing'><content type='string'/></parameter>\
+                    <parameter name='added'><content type='string'/></parameter></parameters>\
                     <actions><action name='validate-all' timeout='20s'/></actions></resource-agent>";
         Ok(Arc::new(Metadata::parse(name, text).unwrap()))
     }
 
     fn validate(&self, _: &AgentName, options: &[(String, String)]) -> Validation {
         self.validations.set(self.validations.get() + 1);
-        if options.iter().any(|(_, value)| value == "wrong") {
+        if options.iter().any(|(_, value)| value == INVALID) {
             Validation::Invalid("no".to_owned())
         } else {
             Validation::Valid
@@ -38,43 +46,83 @@ impl Agents for CountingAgents {
     }
 }
 
-/// Updates the parameter `b` of a resource with the given `a`. Returns whether that succeeded, the report codes, and
-/// the number of validations.
-fn update(a: &str, b: &str, strict: bool) -> (bool, Vec<String>, u32) {
+/// Whether the update has `--agent-validation`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Automatic,
+    Requested,
+}
+
+struct Updated {
+    done: bool,
+    report_codes: Vec<String>,
+    validations: u32,
+}
+
+/// Adds a parameter with the value `added` to a resource that has one with the value `existing`.
+fn update(existing: &str, added: &str, mode: Mode) -> Updated {
     let mut cib = Cib::parse(&format!(
-        "<cib epoch='1' num_updates='0' admin_epoch='0' validate-with='pacemaker-3.9'><configuration><crm_config/>\
-         <nodes/><resources><primitive id='r' class='ocf' provider='test' type='Judge'><instance_attributes id='r-ia'>\
-         <nvpair id='r-a' name='a' value='{a}'/></instance_attributes></primitive></resources><constraints/>\
-         </configuration><status/></cib>"
+        "<cib epoch='1' num_updates='0' admin_epoch='0' validate-with='pacemaker-3.9'>\
+         <configuration><crm_config/><nodes/><resources>\
+         <primitive id='r' class='ocf' provider='test' type='Validating'><instance_attributes id='r-ia'>\
+         <nvpair id='r-existing' name='existing' value='{existing}'/></instance_attributes></primitive>\
+         </resources><constraints/></configuration><status/></cib>"
     ))
     .unwrap();
     let agents = CountingAgents::default();
     let env = Env { agents: &agents, now: 0, live: false, nodes: Vec::new() };
+    let is_requested = mode == Mode::Requested;
     let params = serde_json::json!({
-        "resource_id": "r", "instance_attributes": {"b": b}, "enable_agent_self_validation": strict,
+        "resource_id": "r",
+        "instance_attributes": {"added": added},
+        "enable_agent_self_validation": is_requested,
     });
     let outcome = crate::run("rhapsody.resource.update", params, &mut cib, &env);
-    let codes = outcome.reports.into_iter().map(|report| report.message.code).collect();
-    (outcome.done, codes, agents.validations.get())
+    Updated {
+        done: outcome.done,
+        report_codes: outcome.reports.into_iter().map(|report| report.message.code).collect(),
+        validations: agents.validations.get(),
+    }
 }
 
 #[test]
-fn an_agent_that_accepts_the_new_options_runs_once() {
-    assert_eq!(update("x", "y", false), (true, vec![], 1));
-    assert_eq!(update("x", "y", true), (true, vec![], 2));
+fn valid_options_need_one_run_or_two_on_request() {
+    for (mode, validations) in [(Mode::Automatic, 1), (Mode::Requested, 2)] {
+        let updated = update(VALID, VALID, mode);
+        assert!(updated.done);
+        assert!(updated.report_codes.is_empty(), "{:?}", updated.report_codes);
+        assert_eq!(updated.validations, validations);
+    }
 }
 
 #[test]
-fn options_that_the_agent_refuses_are_warned_of_or_refused() {
-    let warned = ["AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS", "AGENT_SELF_VALIDATION_RESULT"];
-    assert_eq!(update("x", "wrong", false), (true, warned.map(str::to_owned).to_vec(), 2));
-    let refused = vec!["AGENT_SELF_VALIDATION_RESULT".to_owned()];
-    assert_eq!(update("x", "wrong", true), (false, refused, 2));
+fn an_automatic_validation_only_warns_of_invalid_options() {
+    let updated = update(VALID, INVALID, Mode::Automatic);
+    assert!(updated.done);
+    assert_eq!(updated.report_codes, [AUTOMATIC_WARNING, REJECTED]);
+    assert_eq!(updated.validations, 2);
 }
 
 #[test]
-fn already_invalid_options_do_not_block_a_change() {
-    assert_eq!(update("wrong", "y", false), (true, vec![], 2));
-    let skipped = "AGENT_SELF_VALIDATION_SKIPPED_UPDATED_RESOURCE_MISCONFIGURED";
-    assert_eq!(update("wrong", "y", true), (true, vec![skipped.to_owned()], 1));
+fn a_requested_validation_refuses_invalid_options() {
+    let updated = update(VALID, INVALID, Mode::Requested);
+    assert!(!updated.done);
+    assert_eq!(updated.report_codes, [REJECTED]);
+    assert_eq!(updated.validations, 2);
+}
+
+#[test]
+fn an_automatic_validation_ignores_options_that_were_already_invalid() {
+    let updated = update(INVALID, VALID, Mode::Automatic);
+    assert!(updated.done);
+    assert!(updated.report_codes.is_empty(), "{:?}", updated.report_codes);
+    assert_eq!(updated.validations, 2);
+}
+
+#[test]
+fn a_requested_validation_is_skipped_if_the_options_were_already_invalid() {
+    let updated = update(INVALID, VALID, Mode::Requested);
+    assert!(updated.done);
+    assert_eq!(updated.report_codes, [SKIPPED]);
+    assert_eq!(updated.validations, 1);
 }

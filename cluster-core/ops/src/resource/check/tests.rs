@@ -1,7 +1,11 @@
 //! Tests of the operations that create health checks.
 
-use super::*;
+use super::lookup::ordered_after;
+use super::service::STICKINESS;
+use super::{not_awaited, of_service};
+use crate::resource::tree;
 use crate::work::Env;
+use crate::{ids, nvset, sections};
 use rhapsody_agents_catalog::{AgentName, AgentUnavailable, Agents, Metadata, Validation};
 use rhapsody_cib::Cib;
 use serde_json::{Value, json};
@@ -20,7 +24,8 @@ impl Agents for AnyAgent {
     }
 
     fn metadata(&self, name: &AgentName) -> Result<Arc<Metadata>, AgentUnavailable> {
-        let text = "<resource-agent name='a'><parameters><parameter name='port'><content type='string'/></parameter>\
+        let text = "<resource-agent name='a'><parameters>\
+                    <parameter name='port'><content type='string'/></parameter>\
                     <parameter name='ip'><content type='string'/></parameter></parameters>\
                     <actions><action name='start'/><action name='monitor'/></actions></resource-agent>";
         Ok(Arc::new(Metadata::parse(name, text).unwrap()))
@@ -31,12 +36,15 @@ impl Agents for AnyAgent {
     }
 }
 
+/// A CIB of systemd units: the group `g` of `web` and `cache`, `mail` ordered after that group, and the clone `c` of
+/// `proxy`.
 fn cib() -> Cib {
-    let one = |id: &str| format!("<primitive id='{id}' class='systemd' type='{id}'/>");
-    let [web, cache, mail, proxy] = ["web", "cache", "mail", "proxy"].map(one);
+    let unit = |id: &str| format!("<primitive id='{id}' class='systemd' type='{id}'/>");
+    let [web, cache, mail, proxy] = ["web", "cache", "mail", "proxy"].map(unit);
     Cib::parse(&format!(
-        "<cib epoch='1' num_updates='0' admin_epoch='0' validate-with='pacemaker-3.9'><configuration><crm_config/>\
-         <nodes/><resources><group id='g'>{web}{cache}</group>{mail}<clone id='c'>{proxy}</clone></resources>\
+        "<cib epoch='1' num_updates='0' admin_epoch='0' validate-with='pacemaker-3.9'>\
+         <configuration><crm_config/><nodes/>\
+         <resources><group id='g'>{web}{cache}</group>{mail}<clone id='c'>{proxy}</clone></resources>\
          <constraints><rsc_order id='o' first='g' then='mail'/></constraints></configuration><status/></cib>"
     ))
     .unwrap()
@@ -49,7 +57,8 @@ fn run(cib: &mut Cib, command: &str, params: Value) -> Option<String> {
     outcome.reports.into_iter().find(|report| report.is_error()).map(|report| report.message.message)
 }
 
-fn check(cib: &mut Cib, verb: &str, id: &str, options: Value) -> Option<String> {
+/// Runs `rhapsody.resource.VERB` for the resource `id`, and returns its first error, if any.
+fn run_verb(cib: &mut Cib, verb: &str, id: &str, options: Value) -> Option<String> {
     run(cib, &format!("rhapsody.resource.{verb}"), json!({"resource_id": id, "options": options}))
 }
 
@@ -57,17 +66,25 @@ fn check(cib: &mut Cib, verb: &str, id: &str, options: Value) -> Option<String> 
 fn dependents_of_a_service_wait_for_its_check() {
     let mut cib = cib();
     for (id, waiting) in [("web", "cache"), ("cache", "mail")] {
-        assert_eq!(check(&mut cib, "check_add", id, json!({"port": "80"})), None);
-        assert_eq!(followers(&cib, of_service(&cib, id)[0]), [waiting]);
+        assert_eq!(run_verb(&mut cib, "check_add", id, json!({"port": "80"})), None);
+        assert_eq!(ordered_after(&cib, of_service(&cib, id)[0]), [waiting]);
     }
     assert!(not_awaited(&cib).is_empty());
+}
+
+#[test]
+fn a_dependent_that_is_added_later_does_not_wait_for_the_check() {
+    let mut cib = cib();
+    for id in ["web", "cache"] {
+        assert_eq!(run_verb(&mut cib, "check_add", id, json!({"port": "80"})), None);
+    }
     run(&mut cib, "rhapsody.constraint.order_add", json!({"first": "web", "then": "mail"}));
     assert_eq!(not_awaited(&cib), [("web-check".to_owned(), "mail".to_owned())]);
 }
 
 #[test]
 fn a_check_that_could_not_work_is_refused() {
-    for (verb, id, options, word) in [
+    for (verb, id, options, expected) in [
         ("check_add", "proxy", json!({"port": "80"}), "instance of a clone"),
         ("check_add", "g", json!({"port": "80"}), "name the member"),
         ("check_add", "web", json!({"prot": "80"}), "prot"),
@@ -75,8 +92,8 @@ fn a_check_that_could_not_work_is_refused() {
         ("create_service", "shop", json!({"port": "80"}), "unit"),
         ("create_service", "g", json!({"unit": "shop"}), "already exists"),
     ] {
-        let error = check(&mut cib(), verb, id, options).unwrap_or_default();
-        assert!(error.contains(word), "{verb} {id}: {error}");
+        let error = run_verb(&mut cib(), verb, id, options).unwrap_or_default();
+        assert!(error.contains(expected), "{verb} {id}: {error}");
     }
 }
 
@@ -84,8 +101,8 @@ fn a_check_that_could_not_work_is_refused() {
 fn deletion_removes_checks_and_their_constraints() {
     let mut cib = cib();
     let service = json!({"unit": "shop", "address": "192.0.2.1", "port": "80"});
-    assert_eq!(check(&mut cib, "create_service", "shop", service), None);
-    assert_eq!(check(&mut cib, "check_steer", "web", json!({"port": "80"})), None);
+    assert_eq!(run_verb(&mut cib, "create_service", "shop", service), None);
+    assert_eq!(run_verb(&mut cib, "check_steer", "web", json!({"port": "80"})), None);
     assert!(
         ["shop-check", "web-check-ban", "web-check-bonus"].iter().all(|id| ids::find(&cib, id).is_some())
     );
@@ -96,18 +113,18 @@ fn deletion_removes_checks_and_their_constraints() {
 #[test]
 fn a_service_is_sticky_unless_the_cluster_has_a_default() {
     let mut cib = cib();
-    let stickiness = |cib: &mut Cib, id: &str| {
-        assert_eq!(check(cib, "create_service", id, json!({"unit": id})), None);
+    let create_and_read_stickiness = |cib: &mut Cib, id: &str| {
+        assert_eq!(run_verb(cib, "create_service", id, json!({"unit": id})), None);
         nvset::value(cib, tree::find(cib, id).unwrap(), "meta_attributes", STICKINESS).map(str::to_owned)
     };
-    assert_eq!(stickiness(&mut cib, "first").as_deref(), Some("100"));
+    assert_eq!(create_and_read_stickiness(&mut cib, "first").as_deref(), Some("100"));
     let defaults = sections::make(&mut cib, "rsc_defaults");
     nvset::update(&mut cib, defaults, "meta_attributes", &[(STICKINESS.to_owned(), "1".to_owned())]);
-    assert_eq!(stickiness(&mut cib, "second"), None);
+    assert_eq!(create_and_read_stickiness(&mut cib, "second"), None);
 }
 
 #[test]
 fn a_unit_that_has_a_resource_gets_no_second_one() {
-    let error = check(&mut cib(), "create_service", "other", json!({"unit": "mail.service"})).unwrap();
+    let error = run_verb(&mut cib(), "create_service", "other", json!({"unit": "mail.service"})).unwrap();
     assert!(error.contains("'mail'"), "{error}");
 }

@@ -1,0 +1,122 @@
+//! `resource create-service`: a group of an address and a systemd unit, and the unit's check.
+
+use super::{CheckRequest, add, attributes, find_resource};
+use crate::resource::create::{self, Attributes};
+use crate::resource::{group, tree};
+use crate::work::{Stop, Work};
+use crate::{nvset, sections};
+use rhapsody_api::messages;
+use rhapsody_xml::{Document, Element};
+
+const ADDRESS_AGENT: &str = "ocf:heartbeat:IPaddr2";
+/// The monitor operation of the address and of the unit.
+const MEMBER_MONITOR: [(&str, &str); 3] = [("name", "monitor"), ("interval", "10s"), ("timeout", "100s")];
+pub(super) const STICKINESS: &str = "resource-stickiness";
+/// Without stickiness, the service would be interrupted again as soon as a failed node returns.
+const GROUP_STICKINESS: &str = "100";
+
+/// Creates the group `ID` with the members `ID-address`, if the options have an `address`, and `ID-unit`. Any further
+/// options describe the check `ID-check`.
+pub fn create_service(work: &mut Work<'_>, mut request: CheckRequest) -> Result<(), Stop> {
+    let Some(unit) = request.take_option("unit") else {
+        return work.stop(messages::required_options_are_missing("service", &["unit"]));
+    };
+    let service = Service { id: request.resource_id.clone(), force: request.force_flags.force() };
+    work.check_new_id(&service.id, "service name");
+    check_unit_is_unused(work, &unit, service.force);
+    work.check()?;
+    if let Some(address) = request.take_option("address") {
+        service.create_member(work, "address", ADDRESS_AGENT, address_parameters(&address))?;
+    }
+    service.create_member(work, "unit", &format!("systemd:{unit}"), Attributes::new())?;
+    if !has_default_stickiness(&work.cib) {
+        service.make_sticky(work)?;
+    }
+    if request.options.is_empty() {
+        return Ok(());
+    }
+    request.options.entry("id".to_owned()).or_insert(service.part_id("check"));
+    add(work, CheckRequest { resource_id: service.part_id("unit"), ..request })
+}
+
+/// The service that is being created.
+struct Service {
+    /// The id of its group.
+    id: String,
+    /// Allows absent agents and invalid parameters.
+    force: bool,
+}
+
+impl Service {
+    /// The id of a member or of the check.
+    fn part_id(&self, suffix: &str) -> String {
+        format!("{}-{suffix}", self.id)
+    }
+
+    /// Appends a primitive to the group. The first one creates the group.
+    fn create_member(
+        &self,
+        work: &mut Work<'_>,
+        id_suffix: &str,
+        agent: &str,
+        instance_attributes: Attributes,
+    ) -> Result<(), Stop> {
+        let primitive = create::Request {
+            resource_id: self.part_id(id_suffix),
+            resource_agent_name: agent.to_owned(),
+            operation_list: vec![attributes(MEMBER_MONITOR)],
+            instance_attributes,
+            allow_absent_agent: self.force,
+            allow_invalid_instance_attributes: self.force,
+            enable_agent_self_validation: true,
+            ..Default::default()
+        };
+        group::create(
+            work,
+            group::CreateRequest { primitive, group_id: self.id.clone(), ..Default::default() },
+        )
+    }
+
+    fn make_sticky(&self, work: &mut Work<'_>) -> Result<(), Stop> {
+        let group = find_resource(work, &self.id)?;
+        let stickiness = [(STICKINESS.to_owned(), GROUP_STICKINESS.to_owned())];
+        nvset::update(&mut work.cib, group, "meta_attributes", &stickiness);
+        Ok(())
+    }
+}
+
+/// The parameters of IPaddr2 for `IP` or `IP/PREFIX`.
+fn address_parameters(address: &str) -> Attributes {
+    match address.split_once('/') {
+        Some((ip, prefix)) => attributes([("ip", ip), ("cidr_netmask", prefix)]),
+        None => attributes([("ip", address)]),
+    }
+}
+
+/// Reports a unit that already has a resource, because two resources would start it on two nodes.
+fn check_unit_is_unused(work: &mut Work<'_>, unit: &str, force: bool) {
+    let resource_ids = resources_of_unit(&work.cib, unit);
+    if !resource_ids.is_empty() {
+        let option = [("unit".to_owned(), unit.to_owned())];
+        work.forceable(
+            force,
+            messages::resource_instance_attr_value_not_unique(&option, "systemd", &resource_ids),
+        );
+    }
+}
+
+/// The ids of the primitives that run this unit. The suffix `.service` is optional on both sides.
+fn resources_of_unit(doc: &Document, unit: &str) -> Vec<String> {
+    let runs_unit = |primitive: &Element| {
+        let name = doc.attr(*primitive, "type").unwrap_or_default();
+        matches!(doc.attr(*primitive, "class"), Some("systemd" | "service"))
+            && name.trim_end_matches(".service") == unit.trim_end_matches(".service")
+    };
+    tree::primitives(doc).into_iter().filter(runs_unit).map(|primitive| tree::id(doc, primitive)).collect()
+}
+
+fn has_default_stickiness(doc: &Document) -> bool {
+    sections::get(doc, "rsc_defaults").is_some_and(|defaults| {
+        doc.descendants(defaults).any(|pair| doc.attr(pair, "name") == Some(STICKINESS))
+    })
+}

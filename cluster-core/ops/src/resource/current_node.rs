@@ -1,0 +1,66 @@
+//! Reads from the operation history in the CIB's status on which node a resource runs.
+
+use super::tree;
+use rhapsody_xml::{Document, Element};
+
+// Exit codes of agents, as `rc-code` records them.
+const OCF_SUCCESS: &str = "0";
+const OCF_RUNNING_PROMOTED: &str = "8";
+
+#[derive(PartialEq)]
+enum ActiveRole {
+    Started,
+    Promoted,
+}
+
+/// The node on which a resource runs, if there is exactly one. Otherwise the only node on which it is promoted, if
+/// any. A group, clone or bundle is represented by its first primitive.
+pub(super) fn current_node(doc: &Document, resource: Element) -> Option<&str> {
+    let primitive_id = tree::id(doc, *tree::primitives_in(doc, resource).first()?);
+    let status = doc.child(doc.root(), "status")?;
+    let mut active_nodes = Vec::new();
+    let mut promoted_nodes = Vec::new();
+    for node_state in doc.children_named(status, "node_state") {
+        let node = doc.attr(node_state, "uname").unwrap_or_default();
+        let roles: Vec<ActiveRole> = doc
+            .descendants(node_state)
+            .filter(|element| is_history_of(doc, *element, &primitive_id))
+            .filter_map(|history| active_role(doc, history))
+            .collect();
+        if !roles.is_empty() {
+            active_nodes.push(node);
+        }
+        if roles.contains(&ActiveRole::Promoted) {
+            promoted_nodes.push(node);
+        }
+    }
+    match (active_nodes.as_slice(), promoted_nodes.as_slice()) {
+        ([node], _) | (_, [node]) => Some(*node),
+        _ => None,
+    }
+}
+
+/// Whether the element is the `lrm_resource` of the primitive, or of one of its clone instances, such as `db:1`.
+fn is_history_of(doc: &Document, element: Element, primitive_id: &str) -> bool {
+    doc.name(element) == "lrm_resource"
+        && doc
+            .attr(element, "id")
+            .is_some_and(|id| id == primitive_id || id.split(':').next() == Some(primitive_id))
+}
+
+/// The role of an `lrm_resource`, according to its last start, stop, monitor, promote or demote. `None` if it is not
+/// active.
+fn active_role(doc: &Document, history: Element) -> Option<ActiveRole> {
+    // An operation without a valid call id sorts like a pending one, which has the id -1.
+    let call_id = |op: &Element| doc.attr(*op, "call-id").and_then(|id| id.parse::<i64>().ok()).unwrap_or(-1);
+    let shows_role = |op: &Element| {
+        matches!(doc.attr(*op, "operation"), Some("start" | "stop" | "monitor" | "promote" | "demote"))
+    };
+    let last = doc.children_named(history, "lrm_rsc_op").filter(shows_role).max_by_key(call_id)?;
+    match (doc.attr(last, "operation")?, doc.attr(last, "rc-code")?) {
+        ("stop", _) => None,
+        ("promote", OCF_SUCCESS) | (_, OCF_RUNNING_PROMOTED) => Some(ActiveRole::Promoted),
+        (_, OCF_SUCCESS) => Some(ActiveRole::Started),
+        _ => None,
+    }
+}

@@ -1,0 +1,75 @@
+//! Runs an agent's `validate-all` action on the options of a resource, and reports the result.
+
+use crate::work::Work;
+use rhapsody_agents_catalog::{AgentName, Metadata, Validation};
+use rhapsody_api::messages;
+
+/// The agent that validates, and the consequences of a rejection.
+pub(super) struct Validator<'a> {
+    pub agent: &'a AgentName,
+    pub metadata: &'a Metadata,
+    /// The user has asked for the validation, so a rejection is an error and not only a warning.
+    pub strict: bool,
+    /// Turns that error into a warning.
+    pub force: bool,
+}
+
+impl Validator<'_> {
+    /// Validates the options of a new resource.
+    pub fn validate_new(&self, work: &mut Work<'_>, options: &[(String, String)]) {
+        if self.reserve_run(work)
+            && let Validation::Invalid(output) = self.run_agent(work, options)
+        {
+            validation_failed(work, &output, self.strict, self.force);
+        }
+    }
+
+    /// Validates the options after an update. A rejection is not reported if the `current` options are invalid too.
+    ///
+    /// A strict validation warns of invalid current options, so it checks them first. Any other checks them only after
+    /// a rejection, so that valid new options need just one run of the agent.
+    pub fn validate_update(
+        &self,
+        work: &mut Work<'_>,
+        current: &[(String, String)],
+        updated: &[(String, String)],
+    ) {
+        if !self.reserve_run(work) || (self.strict && !self.check_current(work, current)) {
+            return;
+        }
+        let Validation::Invalid(output) = self.run_agent(work, updated) else { return };
+        if self.strict || self.run_agent(work, current) == Validation::Valid {
+            validation_failed(work, &output, self.strict, self.force);
+        }
+    }
+
+    /// Returns whether the agent is to run, and if so, counts that against the limit of [`Work::may_validate`]. It does
+    /// not run for a request that has already failed.
+    fn reserve_run(&self, work: &mut Work<'_>) -> bool {
+        !work.failed() && self.metadata.has_action("validate-all") && work.may_validate(self.strict)
+    }
+
+    /// Returns whether the agent accepts the current options, and warns if it rejects them.
+    fn check_current(&self, work: &mut Work<'_>, current: &[(String, String)]) -> bool {
+        let result = self.run_agent(work, current);
+        if let Validation::Invalid(output) = &result {
+            work.warning(messages::agent_self_validation_skipped_updated_resource_misconfigured(output));
+        }
+        result == Validation::Valid
+    }
+
+    fn run_agent(&self, work: &Work<'_>, options: &[(String, String)]) -> Validation {
+        work.env.agents.validate(self.agent, options)
+    }
+}
+
+/// Reports the output of a failed validation: as a forceable error if `strict`, otherwise as a warning.
+pub fn validation_failed(work: &mut Work<'_>, output: &str, strict: bool, force: bool) {
+    let result = messages::agent_self_validation_result(output);
+    if strict {
+        work.forceable(force, result);
+        return;
+    }
+    work.warning(messages::agent_self_validation_auto_on_with_warnings());
+    work.warning(result);
+}
