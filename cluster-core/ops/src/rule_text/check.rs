@@ -6,7 +6,6 @@ use crate::reports::Reports;
 use crate::values;
 use rhapsody_api::messages;
 use rhapsody_cib::time;
-use std::cmp::Ordering;
 
 /// The kinds of expression that a rule may contain in a given place.
 #[derive(Debug, Clone, Copy, Default)]
@@ -19,8 +18,17 @@ pub struct Takes {
     pub operations: bool,
 }
 
+const INTEGER: Kind = Kind::Fits(values::is_integer, "an integer");
+const NUMBER: Kind = Kind::Fits(|value| value.parse::<f64>().is_ok(), "a floating-point number");
+const VERSION: Kind = Kind::Fits(
+    |value| value.split('.').all(|part| part.parse::<u64>().is_ok()),
+    "a version number (e.g. 1, 1.2, 1.23.45, ...)",
+);
+const DATE: Kind = Kind::Fits(|value| parse_date(value).is_some(), "ISO 8601 date");
+const INTERVAL: Kind = Kind::Fits(|value| values::interval_ms(value).is_some(), values::INTERVAL_HINT);
 const COUNT: Kind =
     Kind::Fits(|value| value.parse::<u64>().is_ok_and(|number| number > 0), "a positive integer");
+/// The fields of a `duration`.
 const DURATION: &Table = &[
     ("days", COUNT),
     ("hours", COUNT),
@@ -30,6 +38,7 @@ const DURATION: &Table = &[
     ("weeks", COUNT),
     ("years", COUNT),
 ];
+/// The fields of a `date-spec`.
 const DATE_SPEC: &Table = &[
     ("hours", Kind::Span(0, 23)),
     ("minutes", Kind::Span(0, 59)),
@@ -46,10 +55,11 @@ const DATE_SPEC: &Table = &[
 impl Rule {
     /// Reports disallowed expressions and invalid values.
     pub(super) fn check(&self, takes: Takes, reports: &mut Reports) {
+        // However many tests of node attributes there are, they get one error.
         if !takes.attributes && self.has_attribute_expression() {
             reports.error(messages::rule_expression_not_allowed("EXPRESSION"));
         }
-        self.check_values(takes, reports);
+        self.check_expressions(takes, reports);
     }
 
     fn has_attribute_expression(&self) -> bool {
@@ -59,39 +69,19 @@ impl Rule {
         }
     }
 
-    fn check_values(&self, takes: Takes, reports: &mut Reports) {
+    fn check_expressions(&self, takes: Takes, reports: &mut Reports) {
         match self {
             Rule::All(parts) | Rule::Any(parts) => {
                 for part in parts {
-                    part.check_values(takes, reports);
+                    part.check_expressions(takes, reports);
                 }
             }
             Rule::Defined { .. } => {}
             Rule::Compare { attribute, kind, value, .. } => {
-                let kind = match kind.as_deref() {
-                    Some("integer") => Kind::Fits(values::is_integer, "an integer"),
-                    Some("number") => {
-                        Kind::Fits(|value| value.parse::<f64>().is_ok(), "a floating-point number")
-                    }
-                    Some("version") => Kind::Fits(
-                        |value| value.split('.').all(|part| part.parse::<u64>().is_ok()),
-                        "a version number (e.g. 1, 1.2, 1.23.45, ...)",
-                    ),
-                    _ => Kind::Any,
-                };
-                kind.check(attribute, value, reports);
+                value_kind(kind.as_deref()).check(attribute, value, reports);
             }
             Rule::Date { start, end, duration, .. } => {
-                let date = Kind::Fits(|value| time::parse(value, 0, 0).is_some(), "ISO 8601 date");
-                for value in [start, end].into_iter().flatten() {
-                    date.check("date", value, reports);
-                }
-                if let (Some(start), Some(end)) = (start, end)
-                    && let (Some(from), Some(to)) = (time::parse(start, 0, 0), time::parse(end, 0, 0))
-                    && from.cmp(&to) != Ordering::Less
-                {
-                    reports.error(messages::rule_expression_since_greater_than_until(start, end));
-                }
+                check_dates(start.as_deref(), end.as_deref(), reports);
                 if let Some(duration) = duration {
                     check_pairs(duration, DURATION, "duration", reports);
                 }
@@ -107,23 +97,46 @@ impl Rule {
                     reports.error(messages::rule_expression_not_allowed("OP_EXPRESSION"));
                 }
                 if let Some(interval) = interval {
-                    let kind =
-                        Kind::Fits(|value| values::interval_ms(value).is_some(), values::INTERVAL_HINT);
-                    kind.check("interval", interval, reports);
+                    INTERVAL.check("interval", interval, reports);
                 }
             }
         }
     }
 }
 
+/// The valid values of a comparison with this type.
+fn value_kind(value_type: Option<&str>) -> Kind {
+    match value_type {
+        Some("integer") => INTEGER,
+        Some("number") => NUMBER,
+        Some("version") => VERSION,
+        _ => Kind::Any,
+    }
+}
+
+/// Reports invalid dates, and a range that does not end after its start.
+fn check_dates(start: Option<&str>, end: Option<&str>, reports: &mut Reports) {
+    for date in [start, end].into_iter().flatten() {
+        DATE.check("date", date, reports);
+    }
+    if let (Some(start), Some(end)) = (start, end)
+        && let (Some(start_s), Some(end_s)) = (parse_date(start), parse_date(end))
+        && start_s >= end_s
+    {
+        reports.error(messages::rule_expression_since_greater_than_until(start, end));
+    }
+}
+
+/// Parses a date independently of the clock and the time zone: today is 1 January 1970, and the default zone is UTC.
+fn parse_date(text: &str) -> Option<i64> {
+    time::parse(text, 0, 0)
+}
+
 /// Checks the options of a `duration` or `date-spec`, which `kind` names in messages.
 fn check_pairs(pairs: &Pairs, table: &Table, kind: &str, reports: &mut Reports) {
     let check = Check::new(kind, table);
     check.names(pairs.iter().map(|(name, _)| name), reports);
-    let is_repeated = |name: &&String| pairs.iter().filter(|(other, _)| other == *name).count() > 1;
-    let mut duplicates: Vec<&String> = pairs.iter().map(|(name, _)| name).filter(is_repeated).collect();
-    duplicates.sort();
-    duplicates.dedup();
+    let duplicates = values::repeated(pairs.iter().map(|(name, _)| name));
     if !duplicates.is_empty() {
         reports.error(messages::rule_expression_options_duplication(&duplicates));
     }

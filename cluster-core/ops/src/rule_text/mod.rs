@@ -4,6 +4,7 @@
 
 mod check;
 mod parse;
+mod tokenize;
 mod write;
 
 use crate::reports::Reports;
@@ -19,45 +20,28 @@ pub enum Rule {
     /// Expressions joined by `or`.
     Any(Vec<Rule>),
     /// `defined` or `not_defined`.
-    Defined {
-        attribute: String,
-        negated: bool,
-    },
+    Defined { attribute: String, negated: bool },
     /// A comparison of a node attribute. `kind` is the type to compare as, such as `integer`.
-    Compare {
-        attribute: String,
-        operation: String,
-        kind: Option<String>,
-        value: String,
-    },
+    Compare { attribute: String, operation: String, kind: Option<String>, value: String },
     /// `date gt`, `date lt` or `date in_range`.
-    Date {
-        operation: String,
-        start: Option<String>,
-        end: Option<String>,
-        duration: Option<Pairs>,
-    },
+    Date { operation: String, start: Option<String>, end: Option<String>, duration: Option<Pairs> },
+    /// `date-spec`, with fields such as `hours=9-16`.
     DateSpec(Pairs),
     /// A test of the resource's agent. An empty part matches any.
-    Resource {
-        class: String,
-        provider: String,
-        kind: String,
-    },
-    Op {
-        name: String,
-        interval: Option<String>,
-    },
+    Resource { class: String, provider: String, kind: String },
+    /// A test of the name of an operation, and optionally of its interval.
+    Op { name: String, interval: Option<String> },
 }
 
+/// The `name=value` fields of a `duration` or a `date-spec`.
 type Pairs = Vec<(String, String)>;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum ParseError {
     /// A syntax error at this column, counted from 1.
     Syntax { column: usize },
-    /// The limit and its unit.
-    TooLarge(usize, &'static str),
+    /// The rule exceeds a limit. `unit` names what is counted, for the message.
+    TooLarge { limit: usize, unit: &'static str },
 }
 
 /// Parses and validates a rule. Returns `None` if it cannot be parsed. Invalid values are reported, but the rule is
@@ -71,7 +55,7 @@ pub fn read(text: &str, takes: Takes, reports: &mut Reports) -> Option<Rule> {
         Err(error) => {
             reports.error(match error {
                 ParseError::Syntax { column } => messages::rule_expression_parse_error(text, column),
-                ParseError::TooLarge(limit, unit) => messages::rule_expression_too_large(limit, unit),
+                ParseError::TooLarge { limit, unit } => messages::rule_expression_too_large(limit, unit),
             });
             None
         }
@@ -93,12 +77,25 @@ impl Rule {
 mod tests {
     use super::*;
 
+    /// A valid rule with this many comparisons. Each has three words, and a fourth joins it to the next.
+    fn comparisons(count: usize) -> String {
+        vec!["a eq 1"; count].join(" or ")
+    }
+
+    fn error_count(text: &str) -> usize {
+        let mut reports = Reports::default();
+        read(text, Takes::default(), &mut reports).unwrap();
+        reports.list().len()
+    }
+
     #[test]
-    fn a_refusal_names_its_limit_and_stays_short() {
-        let long = vec!["a eq 1"; 1251].join(" or ");
-        let deep = format!("{}a eq 1{}", "(".repeat(65), ")".repeat(65));
-        let wrong = format!("{} or (", &long[..6006]);
-        for (text, expected) in [(long, "5000 words"), (deep, "64 levels"), (wrong, "parse error")] {
+    fn the_error_for_a_long_rule_names_the_cause_and_stays_short() {
+        let too_long = comparisons(1251);
+        let too_deep = format!("{}a eq 1{}", "(".repeat(65), ")".repeat(65));
+        let malformed = format!("{} or (", comparisons(601));
+        for (text, expected) in
+            [(too_long, "5000 words"), (too_deep, "64 levels"), (malformed, "parse error")]
+        {
             let mut reports = Reports::default();
             assert_eq!(read(&text, Takes::default(), &mut reports), None);
             let message = &reports.list()[0].message.message;
@@ -107,14 +104,17 @@ mod tests {
     }
 
     #[test]
-    fn dates_are_validated() {
-        let problems = |text: &str| {
-            let mut reports = Reports::default();
-            read(text, Takes::default(), &mut reports).unwrap();
-            reports.list().len()
-        };
-        assert_eq!(problems("date in_range 2020-01-02 to 2020-01-01"), 1);
-        assert_eq!(problems("date-spec hours=8-17 weekdays=9 x=1"), 2);
-        assert_eq!(problems("date gt 2030-01-01"), 0);
+    fn a_valid_date_is_accepted() {
+        assert_eq!(error_count("date gt 2030-01-01"), 0);
+    }
+
+    #[test]
+    fn a_date_range_must_ascend() {
+        assert_eq!(error_count("date in_range 2020-01-02 to 2020-01-01"), 1);
+    }
+
+    #[test]
+    fn a_date_spec_reports_an_invalid_value_and_an_unknown_field() {
+        assert_eq!(error_count("date-spec hours=8-17 weekdays=9 x=1"), 2);
     }
 }

@@ -7,27 +7,26 @@ use std::collections::{HashMap, HashSet};
 
 /// Generates the same ids as [`ids::free`], without searching from the start for each part of a rule.
 struct FreeIds {
-    /// The ids generated so far. For a document without an index, it also has all existing ids.
-    given: HashSet<String>,
+    /// The ids of the rule so far. For a document without an index, it also has all existing ids.
+    reserved: HashSet<String>,
     /// For each base, the number to try next.
-    next: HashMap<String, usize>,
+    next_suffix: HashMap<String, usize>,
 }
 
 impl FreeIds {
     fn new(doc: &Document) -> FreeIds {
-        FreeIds {
-            given: if doc.is_indexed() { HashSet::new() } else { ids::taken(doc) },
-            next: HashMap::new(),
-        }
+        let reserved = if doc.is_indexed() { HashSet::new() } else { ids::taken(doc) };
+        FreeIds { reserved, next_suffix: HashMap::new() }
     }
 
     /// Returns and reserves the first unused one of `base`, `base-1`, `base-2`, ...
     fn take(&mut self, doc: &Document, base: &str) -> String {
-        let next = self.next.entry(base.to_owned()).or_default();
+        let suffix = self.next_suffix.entry(base.to_owned()).or_default();
         loop {
-            let id = if *next == 0 { base.to_owned() } else { format!("{base}-{next}") };
-            *next += 1;
-            if !(doc.is_indexed() && ids::find(doc, &id).is_some()) && self.given.insert(id.clone()) {
+            let id = if *suffix == 0 { base.to_owned() } else { format!("{base}-{suffix}") };
+            *suffix += 1;
+            let is_in_index = doc.is_indexed() && ids::find(doc, &id).is_some();
+            if !is_in_index && self.reserved.insert(id.clone()) {
                 return id;
             }
         }
@@ -35,7 +34,7 @@ impl FreeIds {
 }
 
 impl Rule {
-    /// Writes the rule below `parent`; without an id one is made from `base`.
+    /// Writes the rule at `position` below `parent`, and returns its element. Without an `id`, one is made from `base`.
     pub fn write(
         &self,
         doc: &mut Document,
@@ -44,115 +43,128 @@ impl Rule {
         id: Option<&str>,
         base: &str,
     ) -> Element {
-        let rule = doc.insert(parent, position, "rule");
+        let element = doc.insert(parent, position, "rule");
         let mut free_ids = FreeIds::new(doc);
         let id = id.map_or_else(|| free_ids.take(doc, &format!("{base}-rule")), str::to_owned);
-        doc.set_attr(rule, "id", &id);
-        free_ids.given.insert(id.clone());
-        self.write_parts(doc, &mut free_ids, rule, &id);
-        rule
+        doc.set_attr(element, "id", &id);
+        free_ids.reserved.insert(id);
+        Writer { doc, free_ids }.fill_rule(element, self);
+        element
     }
+}
 
-    fn write_parts(&self, doc: &mut Document, free_ids: &mut FreeIds, rule: Element, id: &str) {
-        let (operator, parts) = match self {
-            Rule::All(parts) => ("and", parts.as_slice()),
-            Rule::Any(parts) => ("or", parts.as_slice()),
-            single => ("and", std::slice::from_ref(single)),
+/// Writes the contents of a rule. The id of each new element begins with that of its parent.
+struct Writer<'a> {
+    doc: &'a mut Document,
+    free_ids: FreeIds,
+}
+
+impl Writer<'_> {
+    /// Gives a `rule` element its operator and its children.
+    fn fill_rule(&mut self, element: Element, rule: &Rule) {
+        let (operator, operands) = match rule {
+            Rule::All(operands) => ("and", operands.as_slice()),
+            Rule::Any(operands) => ("or", operands.as_slice()),
+            expression => ("and", std::slice::from_ref(expression)),
         };
-        doc.set_attr(rule, "boolean-op", operator);
-        for part in parts {
-            part.write_part(doc, free_ids, rule, id);
+        self.doc.set_attr(element, "boolean-op", operator);
+        for operand in operands {
+            self.append_operand(element, operand);
         }
     }
 
-    fn write_part(&self, doc: &mut Document, free_ids: &mut FreeIds, rule: Element, base: &str) {
-        match self {
+    /// Appends a nested rule or an expression to a `rule` element.
+    fn append_operand(&mut self, parent: Element, operand: &Rule) {
+        match operand {
             Rule::All(_) | Rule::Any(_) => {
-                let inner = append_with_id(doc, free_ids, rule, "rule", &format!("{base}-rule"));
-                let id = doc.attr(inner, "id").unwrap_or_default().to_owned();
-                self.write_parts(doc, free_ids, inner, &id);
+                let element = self.append(parent, "rule", "rule");
+                self.fill_rule(element, operand);
             }
             Rule::Defined { attribute, negated } => {
-                let element = append_with_id(doc, free_ids, rule, "expression", &format!("{base}-expr"));
-                doc.set_attr(element, "attribute", attribute);
-                doc.set_attr(element, "operation", if *negated { "not_defined" } else { "defined" });
+                self.append_expression(parent, attribute, if *negated { "not_defined" } else { "defined" });
             }
             Rule::Compare { attribute, operation, kind, value } => {
-                let element = append_with_id(doc, free_ids, rule, "expression", &format!("{base}-expr"));
-                doc.set_attr(element, "attribute", attribute);
-                doc.set_attr(element, "operation", operation);
-                doc.set_attr(element, "value", value);
-                if let Some(kind) = kind {
-                    doc.set_attr(element, "type", kind);
-                }
+                let element = self.append_expression(parent, attribute, operation);
+                self.doc.set_attr(element, "value", value);
+                self.set_optional(element, "type", kind.as_deref());
             }
             Rule::Date { operation, start, end, duration } => {
-                let element = append_with_id(doc, free_ids, rule, "date_expression", &format!("{base}-expr"));
-                doc.set_attr(element, "operation", operation);
-                for (name, value) in [("start", start), ("end", end)] {
-                    if let Some(value) = value {
-                        doc.set_attr(element, name, value);
-                    }
-                }
+                let element = self.append_date_expression(parent, operation);
+                self.set_optional(element, "start", start.as_deref());
+                self.set_optional(element, "end", end.as_deref());
                 if let Some(duration) = duration {
-                    write_pairs(doc, free_ids, element, "duration", "duration", duration);
+                    self.append_pairs(element, "duration", "duration", duration);
                 }
             }
             Rule::DateSpec(pairs) => {
-                let element = append_with_id(doc, free_ids, rule, "date_expression", &format!("{base}-expr"));
-                doc.set_attr(element, "operation", "date_spec");
-                write_pairs(doc, free_ids, element, "date_spec", "datespec", pairs);
+                let element = self.append_date_expression(parent, "date_spec");
+                self.append_pairs(element, "date_spec", "datespec", pairs);
             }
             Rule::Resource { class, provider, kind } => {
-                let parts: Vec<&str> = [class, provider, kind]
-                    .into_iter()
-                    .map(String::as_str)
-                    .filter(|part| !part.is_empty())
-                    .collect();
-                let id = ids::sanitized_part(&format!("{base}-rsc-{}", parts.join("-")));
-                let element = append_with_id(doc, free_ids, rule, "rsc_expression", &id);
-                for (name, value) in [("class", class), ("provider", provider), ("type", kind)] {
-                    if !value.is_empty() {
-                        doc.set_attr(element, name, value);
-                    }
-                }
+                self.append_rsc_expression(parent, class, provider, kind)
             }
             Rule::Op { name, interval } => {
-                let id = format!("{base}-op-{}", ids::sanitized_part(name));
-                let element = append_with_id(doc, free_ids, rule, "op_expression", &id);
-                doc.set_attr(element, "name", name);
-                if let Some(interval) = interval {
-                    doc.set_attr(element, "interval", interval);
-                }
+                let element =
+                    self.append(parent, "op_expression", &format!("op-{}", ids::sanitized_part(name)));
+                self.doc.set_attr(element, "name", name);
+                self.set_optional(element, "interval", interval.as_deref());
             }
         }
     }
-}
 
-fn append_with_id(
-    doc: &mut Document,
-    free_ids: &mut FreeIds,
-    parent: Element,
-    name: &str,
-    base: &str,
-) -> Element {
-    let id = free_ids.take(doc, base);
-    let element = doc.append(parent, name);
-    doc.set_attr(element, "id", &id);
-    element
-}
+    fn append_expression(&mut self, parent: Element, attribute: &str, operation: &str) -> Element {
+        let element = self.append(parent, "expression", "expr");
+        self.doc.set_attr(element, "attribute", attribute);
+        self.doc.set_attr(element, "operation", operation);
+        element
+    }
 
-fn write_pairs(
-    doc: &mut Document,
-    free_ids: &mut FreeIds,
-    parent: Element,
-    name: &str,
-    suffix: &str,
-    pairs: &Pairs,
-) {
-    let base = format!("{}-{suffix}", doc.attr(parent, "id").unwrap_or_default());
-    let element = append_with_id(doc, free_ids, parent, name, &base);
-    for (name, value) in pairs {
-        doc.set_attr(element, name, value);
+    fn append_date_expression(&mut self, parent: Element, operation: &str) -> Element {
+        let element = self.append(parent, "date_expression", "expr");
+        self.doc.set_attr(element, "operation", operation);
+        element
+    }
+
+    /// The empty parts of the agent's name are left out, both of the attributes and of the id.
+    fn append_rsc_expression(&mut self, parent: Element, class: &str, provider: &str, agent_type: &str) {
+        let mut attributes = vec![("class", class), ("provider", provider), ("type", agent_type)];
+        attributes.retain(|(_, value)| !value.is_empty());
+        let values: Vec<&str> = attributes.iter().map(|(_, value)| *value).collect();
+        let id_base = ids::sanitized_part(&self.id_base(parent, &format!("rsc-{}", values.join("-"))));
+        let element = self.append_with_id_base(parent, "rsc_expression", &id_base);
+        for (name, value) in attributes {
+            self.doc.set_attr(element, name, value);
+        }
+    }
+
+    /// Appends an element that has the pairs as its attributes.
+    fn append_pairs(&mut self, parent: Element, name: &str, id_suffix: &str, pairs: &Pairs) {
+        let element = self.append(parent, name, id_suffix);
+        for (attribute, value) in pairs {
+            self.doc.set_attr(element, attribute, value);
+        }
+    }
+
+    /// Appends an element with the id `PARENT-SUFFIX`, made unique.
+    fn append(&mut self, parent: Element, name: &str, id_suffix: &str) -> Element {
+        let id_base = self.id_base(parent, id_suffix);
+        self.append_with_id_base(parent, name, &id_base)
+    }
+
+    fn append_with_id_base(&mut self, parent: Element, name: &str, id_base: &str) -> Element {
+        let id = self.free_ids.take(self.doc, id_base);
+        let element = self.doc.append(parent, name);
+        self.doc.set_attr(element, "id", &id);
+        element
+    }
+
+    fn id_base(&self, parent: Element, suffix: &str) -> String {
+        format!("{}-{suffix}", self.doc.attr(parent, "id").unwrap_or_default())
+    }
+
+    fn set_optional(&mut self, element: Element, name: &str, value: Option<&str>) {
+        if let Some(value) = value {
+            self.doc.set_attr(element, name, value);
+        }
     }
 }
