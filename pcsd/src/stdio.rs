@@ -71,7 +71,7 @@ async fn run_command(
     command: Command,
     mut client: watch::Receiver<()>,
 ) -> anyhow::Result<Option<String>> {
-    let (reports, shown) = (Sink::read_by(client.clone()), commands::without_secrets(&command));
+    let (reports, shown) = (Sink::for_client(client.clone()), commands::without_secrets(&command));
     let is_read = commands::is_read(&command.command_name);
     let (finish, result) = tokio::select! {
         done = commands::run(app.clone(), User::root(), command, reports.clone()) => done,

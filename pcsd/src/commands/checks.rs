@@ -1,7 +1,7 @@
 //! Tries a new or changed health check before it becomes part of the configuration. A wrong check would stop a healthy
 //! service on one node after the other, and so would a node that lacks its agent.
 
-use super::resource::{check_change, nodes_of};
+use super::resource::{active_nodes, check_change};
 use super::{Ctx, Done, Stop, on_nodes};
 use crate::app::{App, agent_surroundings};
 use crate::cluster_files;
@@ -19,7 +19,6 @@ use rhapsody_rest::CHECK_PART;
 use rhapsody_rest::readiness::Document;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The timeout of the agent, which uses at most half of it for one attempt.
@@ -90,11 +89,6 @@ fn online_cluster_nodes(app: &App, cib: &Cib) -> Vec<String> {
     let cluster_nodes = cluster_files::node_names(app);
     let online = node_state::all(cib).filter(|(_, state)| node_state::is_online(cib, *state));
     online.map(|(name, _)| name.to_owned()).filter(|name| cluster_nodes.contains(name)).collect()
-}
-
-/// The nodes on which a resource is active, in any role.
-fn active_nodes(cib: &Cib, id: &str) -> BTreeSet<String> {
-    nodes_of(cib, id, false)
 }
 
 /// The instance attributes of a resource; `None` if it does not exist.

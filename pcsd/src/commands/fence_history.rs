@@ -69,7 +69,7 @@ pub async fn journal_events(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
     let is_listed = move |event: &Event| {
         ends_fencing(event) && completed.iter().any(|operation| operation.matches(event))
     };
-    let _reading = super::log::READING.acquire().await;
+    let _reading = super::log::JOURNAL_READER.acquire().await;
     let app = ctx.app.clone();
     let read = move || app.engine().journal(&(earliest_s..=u64::MAX), &is_listed);
     Ok(tokio::task::spawn_blocking(read).await.unwrap_or_default())

@@ -3,10 +3,10 @@
 
 use super::preview::Scenario;
 use super::{
-    Ctx, Done, api_tokens, booth, certificate, cib, cluster, cluster_lock, conf, config, core, dr, engine,
-    fence_history, fence_test, hosts, lifecycle, live, log, permissions, preview, qdevice, quorum_device,
-    remote_node, report, resource, rolling, sbd, scsi, secrets, services, setup, start_progress, stored_cib,
-    sync_options, tickets, tokens, transitions, wait,
+    Ctx, Done, alerts, api_tokens, booth, certificate, checks, cib, cluster, cluster_lock, conf, config,
+    core, dr, engine, fence_history, fence_test, hosts, lifecycle, live, log, permissions, preview, qdevice,
+    quorum_device, readiness, remote_node, report, resource, rolling, sbd, scsi, secrets, services, setup,
+    start_progress, stored_cib, sync_options, tickets, tokens, transitions, units, wait,
 };
 use crate::status::Rendered;
 use rhapsody_api::messages;
@@ -20,8 +20,17 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 type Running<'a, T> = Pin<Box<dyn Future<Output = Done<T>> + Send + 'a>>;
+/// Runs a command with its parameters.
 type Handler = for<'a> fn(&'a Ctx, Value) -> Running<'a, Value>;
+/// Computes a command's dry run from the live CIB and its parameters.
 type Previewer = for<'a> fn(&'a Ctx, &'a Cib, Value) -> Running<'a, Scenario>;
+
+/// One of pcsd's own commands.
+struct Row {
+    name: &'static str,
+    handler: Handler,
+    previewer: Option<Previewer>,
+}
 
 /// A type that a handler may return if its command declares the result type `T`.
 trait HandlerOutput<T> {
@@ -47,6 +56,7 @@ fn serialize_output<R, T>(ctx: &Ctx, _: Call<R, T>, output: impl HandlerOutput<T
     output.into_value(ctx)
 }
 
+/// Expands to a row's `Option<Previewer>`, and asserts that it agrees with the declaration.
 macro_rules! previewer {
     ($id:ident) => {{
         assert!(
@@ -61,25 +71,27 @@ macro_rules! previewer {
             concat!(stringify!($id), " has a preview function and does not declare it")
         );
         Some(|ctx, old, params| {
-            Box::pin(async move { $preview(ctx, old, ctx.request(rhapsody_rest::$id, params)?).await })
+            Box::pin(async move { $preview(ctx, old, ctx.parse_request(rhapsody_rest::$id, params)?).await })
         })
     }};
 }
 
+/// Defines `HANDLERS` from lines of the form `COMMAND => handler;` or `COMMAND => handler, preview function;`.
 macro_rules! handlers {
     ($($id:ident => $handler:path $(, preview $preview:path)?;)*) => {
         // The array has a fixed length, so that a missing row does not compile either.
-        static HANDLERS: [(&str, Handler, Option<Previewer>); declared::ALL.len()] = [$((
-            rhapsody_rest::$id.name,
-            |ctx, params| Box::pin(async move {
-                let request = ctx.request(rhapsody_rest::$id, params)?;
+        static HANDLERS: [Row; declared::ALL.len()] = [$(Row {
+            name: rhapsody_rest::$id.name,
+            handler: |ctx, params| Box::pin(async move {
+                let request = ctx.parse_request(rhapsody_rest::$id, params)?;
                 serialize_output(ctx, rhapsody_rest::$id, $handler(ctx, request).await?)
             }),
-            previewer!($id $($preview)?),
-        )),*];
+            previewer: previewer!($id $($preview)?),
+        }),*];
     };
 }
 
+/// Defines `OPERATIONS`. These handlers get the operation's name and its unparsed parameters.
 macro_rules! operations {
     ($($call:path => $handler:path;)*) => {
         static OPERATIONS: &[(&str, Handler)] =
@@ -129,11 +141,10 @@ handlers! {
     CLUSTER_SETUP => setup::run;
     CLUSTER_START => lifecycle::start;
     CLUSTER_START_WAITS_FOR => start_progress::waits_for;
-    CLUSTER_STOP => lifecycle::stop, preview super::readiness::preview::of_stop;
+    CLUSTER_STOP => lifecycle::stop, preview readiness::preview::of_stop;
     CLUSTER_ENABLE => lifecycle::enable;
     CLUSTER_DISABLE => lifecycle::disable;
     CLUSTER_DESTROY => lifecycle::destroy;
-
     CLUSTER_KILL => lifecycle::kill;
 
     ENGINE => engine::show;
@@ -184,9 +195,9 @@ handlers! {
     QDEVICE_CLIENT_SETUP => qdevice::client_setup;
     QDEVICE_CLIENT_IMPORT => qdevice::client_import;
     QDEVICE_CLIENT_DESTROY => qdevice::client_destroy;
-    QUORUM_DEVICE_STATUS => quorum_device::status;
-    QUORUM_CERTIFICATE_CHECK => quorum_device::check_local;
-    QUORUM_CERTIFICATE_SETUP => quorum_device::setup_local;
+    QUORUM_DEVICE_STATUS => quorum_device::status::show;
+    QUORUM_CERTIFICATE_CHECK => quorum_device::certificates::check_local;
+    QUORUM_CERTIFICATE_SETUP => quorum_device::certificates::setup_local;
 
     SERVICES_QDEVICE_ENABLE => services::qdevice_enable;
     SERVICES_QDEVICE_DISABLE => services::qdevice_disable;
@@ -212,15 +223,17 @@ handlers! {
 
     CLUSTER_GET_COROSYNC_CONF => cluster::corosync_conf;
     CLUSTER_COROSYNC => cluster::corosync_conf_of;
-    CLUSTER_CHECK => super::readiness::check;
-    CLUSTER_CHECK_CHANGE => super::readiness::check_change;
-    CLUSTER_CHECK_NODE => super::readiness::probes::of_node;
-    CLUSTER_CHECK_READ => super::readiness::probes::read_node;
-    CLUSTER_CHECK_DEVICES => super::readiness::probes::of_devices;
-    CLUSTER_CHECK_USAGE => super::readiness::spares::usage;
-    CLUSTER_CHECK_COMPARE => super::readiness::spares::compare;
-    CLUSTER_CHECK_RESULTS => super::readiness::probes::receive_results;
-    CLUSTER_CHECK_SHARE => super::readiness::probes::receive;
+
+    CLUSTER_CHECK => readiness::check;
+    CLUSTER_CHECK_CHANGE => readiness::check_change;
+    CLUSTER_CHECK_NODE => readiness::probes::validate_node;
+    CLUSTER_CHECK_READ => readiness::probes::read_node;
+    CLUSTER_CHECK_DEVICES => readiness::probes::query_devices;
+    CLUSTER_CHECK_USAGE => readiness::spares::describe_usage;
+    CLUSTER_CHECK_COMPARE => readiness::spares::compare_locally;
+    CLUSTER_CHECK_RESULTS => readiness::probes::receive_results;
+    CLUSTER_CHECK_SHARE => readiness::probes::receive_from_older;
+
     CLUSTER_CIB => cib::get;
     RESOURCE_CLEANUP => resource::cleanup::cleanup, preview resource::cleanup::preview;
     RESOURCE_REFRESH => resource::cleanup::refresh;
@@ -228,9 +241,10 @@ handlers! {
     RESOURCE_DISABLE_SIMULATE => resource::safely::simulate;
     RESOURCE_MOVE_AUTOCLEAN => resource::moving::autoclean, preview resource::moving::preview;
     RESOURCE_RESTART => resource::restart::run, preview resource::restart::preview;
-    RESOURCE_STOP_BEFORE_REMOVAL => resource::remove::stop_these;
+    RESOURCE_STOP_BEFORE_REMOVAL => resource::remove::stop_before_removal;
     RESOURCE_RELOCATE_RUN => resource::relocate::run;
     RESOURCE_RELOCATE_CLEAR => resource::relocate::clear;
+
     STONITH_HISTORY => fence_history::show;
     STONITH_HISTORY_PART => fence_history::journal_events;
     STONITH_HISTORY_FORGET => fence_history::forget;
@@ -240,6 +254,7 @@ handlers! {
     STONITH_TEST => fence_test::run;
     STONITH_TEST_FORCED => fence_test::run_forced;
     STONITH_TEST_PART => fence_test::probe::query_locally;
+
     STATUS => cluster::status;
     STATUS_XML => cluster::status_xml;
     STATUS_FULL_CLUSTER_STATUS_PLAINTEXT => cluster::status_text;
@@ -247,6 +262,7 @@ handlers! {
     QUORUM_EXPECTED_VOTES => cluster::expected_votes;
     QUORUM_UNBLOCK => cluster::unblock;
     QUORUM_STATUS_TEXT => cluster::quorum_text;
+
     CLUSTER_WAIT_FOR_PCMK_IDLE => wait::command;
     NODE_STANDBY => rolling::standby::standby;
     NODE_MAINTENANCE => rolling::standby::maintenance;
@@ -262,14 +278,16 @@ handlers! {
     CLUSTER_REHEARSE => rolling::rehearsal::run;
     CLUSTER_FINGERPRINTS => rolling::rehearsal::proofs::fingerprints;
     NODE_WAIT => wait::command;
+
     CLUSTER_REPORT => report::run;
     CLUSTER_REPORT_PART => report::local_files;
-    ALERT_TEST => super::alerts::test;
-    ALERT_TEST_PART => super::alerts::test_locally;
-    CHECK_PART => super::checks::try_locally;
-    UNIT_FAILURES => super::units::failures;
-    UNIT_JOURNAL_PART => super::units::journal::local_excerpt;
-    UNIT_STAYS_UP_PART => super::units::stay_up::watch_locally;
+    ALERT_TEST => alerts::test;
+    ALERT_TEST_PART => alerts::test_locally;
+    CHECK_PART => checks::try_locally;
+    UNIT_FAILURES => units::failures;
+    UNIT_JOURNAL_PART => units::journal::local_excerpt;
+    UNIT_STAYS_UP_PART => units::stay_up::watch_locally;
+
     LOG => log::show;
     LOG_PART => log::local_events;
     TRANSITIONS => transitions::list;
@@ -284,11 +302,17 @@ handlers! {
     CORE_MEMBERS => cluster::members;
 }
 
+fn find_row(name: &str) -> Option<&'static Row> {
+    HANDLERS.iter().find(|row| row.name == name)
+}
+
+/// Runs a command. One that is in neither table is a plain operation on corosync.conf or on the CIB.
 pub fn run<'a>(ctx: &'a Ctx, command: &Declaration, params: Value) -> Running<'a, Value> {
     let name = command.name();
-    let mut all =
-        HANDLERS.iter().map(|(name, handler, _)| (*name, *handler)).chain(OPERATIONS.iter().copied());
-    match all.find(|(candidate, _)| *candidate == name) {
+    if let Some(row) = find_row(name) {
+        return (row.handler)(ctx, params);
+    }
+    match OPERATIONS.iter().find(|(operation, _)| *operation == name) {
         Some((_, handler)) => handler(ctx, params),
         None if rhapsody_ops::conf::declaration(name).is_some() => Box::pin(conf::run(ctx, name, params)),
         None => Box::pin(live::run(ctx, name, params)),
@@ -302,8 +326,8 @@ pub fn preview<'a>(
     old: &'a Cib,
     params: Value,
 ) -> Running<'a, Scenario> {
-    match HANDLERS.iter().find(|(name, ..)| *name == command.name()).and_then(|(.., preview)| *preview) {
-        Some(preview) => preview(ctx, old, params),
+    match find_row(command.name()).and_then(|row| row.previewer) {
+        Some(previewer) => previewer(ctx, old, params),
         None => Box::pin(live::preview(ctx, command.name(), old, params)),
     }
 }

@@ -1,6 +1,10 @@
-//! `host auth`, `host deauth` and `pcsd status`, and the distribution of the known hosts to all nodes.
+//! `host auth`, `host deauth` and `pcsd status`.
 
-use super::{Ctx, Done, Stop};
+mod distribution;
+
+pub use distribution::distribute;
+
+use super::{Ctx, Done};
 use crate::app::App;
 use crate::cluster_files;
 use crate::known_hosts::{Host, HostsFile};
@@ -9,15 +13,12 @@ use indexmap::IndexMap;
 use rhapsody_api::{Report, messages};
 use rhapsody_rest::Nothing;
 use rhapsody_rest::hosts::{Auth, AuthToken, Change, Credentials, Deauth, Known, PcsdStatus};
-use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The timeout of a login. Servers delay a refusal on purpose.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(30);
-/// The timeout for a node to send or store its known hosts.
-const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most hosts in one request.
 const HOSTS_MAX: usize = 128;
 
@@ -27,21 +28,21 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
         return Err(ctx.stop(messages::invalid_hosts(HOSTS_MAX)));
     }
     let timeout = ctx.request_timeout(LOGIN_TIMEOUT);
-    let known_hosts = match params.force_flags.force() {
-        true => BTreeMap::new(),
-        false => ctx.app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default(),
+    // `--force` ignores the pins, and so accepts a host whose certificate has changed.
+    let pinned_hosts = if params.force_flags.force() {
+        BTreeMap::new()
+    } else {
+        ctx.app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default()
     };
-    let logging_in: Vec<_> = params
-        .hosts
-        .into_iter()
-        .map(|(name, credentials)| {
-            let pin = pin_of(&known_hosts, &name, &credentials);
-            let task = tokio::spawn(log_in(ctx.app.clone(), name.clone(), credentials, pin, timeout));
-            (name, task)
-        })
-        .collect();
+    let mut logins = Vec::new();
+    for (name, credentials) in params.hosts {
+        let pin = pin_of(&pinned_hosts, &name, &credentials);
+        let task = tokio::spawn(log_in(ctx.app.clone(), name.clone(), credentials, pin, timeout));
+        logins.push((name, task));
+    }
+
     let mut added = BTreeMap::new();
-    for (name, task) in logging_in {
+    for (name, task) in logins {
         let result = task.await.unwrap_or_else(|_| Err(PeerError::Refused("internal error".into())));
         match result {
             Ok(Some(host)) => {
@@ -54,6 +55,7 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
             Err(error) => ctx.report(unreachable_report(&name, "remote/auth", &error)),
         }
     }
+
     let names: Vec<String> = added.keys().cloned().collect();
     let file = add(ctx, added)?;
     for name in names {
@@ -65,22 +67,25 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
 
 /// Returns the pinned certificate of a host, even if it is known by another name at the same address.
 fn pin_of(known_hosts: &BTreeMap<String, Host>, name: &str, credentials: &Credentials) -> Option<String> {
-    let requested =
-        Host { dest_list: credentials.dest_list.clone(), token: String::new(), cert_sha256: None };
-    let requested = requested.destinations(name);
-    let is_same = |(other, host): &(&String, &Host)| {
-        other.eq_ignore_ascii_case(name)
-            || host.destinations(other).iter().any(|destination| requested.contains(destination))
+    let new_host = Host { dest_list: credentials.dest_list.clone(), token: String::new(), cert_sha256: None };
+    let destinations = new_host.destinations(name);
+    let is_same_host = |known_name: &str, host: &Host| {
+        known_name.eq_ignore_ascii_case(name)
+            || host.destinations(known_name).iter().any(|destination| destinations.contains(destination))
     };
-    known_hosts.get(name).or_else(|| Some(known_hosts.iter().find(is_same)?.1))?.cert_sha256.clone()
+    let (_, host) = known_hosts
+        .get_key_value(name)
+        .or_else(|| known_hosts.iter().find(|(known_name, host)| is_same_host(known_name, host)))?;
+    host.cert_sha256.clone()
 }
 
-fn add(ctx: &Ctx, added: BTreeMap<String, Host>) -> Result<HostsFile, Stop> {
+/// Adds hosts to this node's file, and returns the new file.
+fn add(ctx: &Ctx, added: BTreeMap<String, Host>) -> Done<HostsFile> {
     let changed = ctx.app.known_hosts.change(|hosts| hosts.extend(added));
     changed.map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
 }
 
-pub fn load(ctx: &Ctx) -> Result<HostsFile, Stop> {
+pub fn load(ctx: &Ctx) -> Done<HostsFile> {
     ctx.app.known_hosts.load().map_err(|error| ctx.stop(messages::unable_to_read_known_hosts(error)))
 }
 
@@ -140,80 +145,7 @@ pub fn warn_unreachable(ctx: &Ctx, node: &str, request: &str, error: &PeerError)
     ctx.report(Report::warning(error.message(request)).on_node(node));
 }
 
-/// Sends the known hosts to all nodes, so that any of them can manage the cluster.
-pub async fn distribute(ctx: &Ctx, file: HostsFile) {
-    let nodes = cluster_files::node_names(&ctx.app);
-    let Some(cluster) = cluster_files::cluster_name(&ctx.app).filter(|_| !nodes.is_empty()) else {
-        return;
-    };
-    let set_configs = |file: &HostsFile, force: bool| {
-        let configs = json!({
-            "cluster_name": cluster,
-            "force": force,
-            "configs": {"known-hosts": {"type": "file", "text": file.text()}},
-        });
-        PeerRequest::post("remote/set_configs", &ctx.user, &[("configs", &configs.to_string())])
-            .with_timeout(ctx.timeout_at_least(SYNC_TIMEOUT))
-    };
-    // The list includes this node, which accepts its own file as unchanged.
-    let responses = peers::send_all(&ctx.app, &nodes, &set_configs(&file, false)).await;
-    let mut rejected = false;
-    for (node, response) in responses {
-        match response.as_deref().map(outcome_of) {
-            Ok(Some("accepted")) => {}
-            Ok(Some("rejected")) => rejected = true,
-            Ok(_) => ctx.report(not_distributed(&node, "the node rejected them")),
-            Err(error) => ctx.report(not_distributed(&node, &error.to_string())),
-        }
-    }
-    if !rejected {
-        return;
-    }
-    // A node has a newer file. Merge the files of all nodes, preferring this node's entries, and send the result.
-    let request = PeerRequest::post("remote/get_configs", &ctx.user, &[("cluster_name", &cluster)]);
-    let mut newest = file.data_version;
-    let mut merged = BTreeMap::new();
-    for (_, response) in
-        peers::send_all(&ctx.app, &nodes, &request.with_timeout(ctx.timeout_at_least(SYNC_TIMEOUT))).await
-    {
-        let Ok(response) = response else { continue };
-        let value: Value = serde_json::from_str(&response).unwrap_or_default();
-        let text = value["configs"]["known-hosts"]["text"].as_str().unwrap_or_default();
-        if let Ok(their_file) = HostsFile::parse(text) {
-            newest = newest.max(their_file.data_version);
-            merged.extend(their_file.known_hosts);
-        }
-    }
-    merged.extend(file.known_hosts.clone());
-    let mut combined = file;
-    combined.known_hosts = merged;
-    combined.data_version = newest + 1;
-    if let Err(error) = ctx.app.known_hosts.accept(combined.clone(), true) {
-        ctx.warning(messages::unable_to_save_known_hosts(error));
-    }
-    for (node, response) in peers::send_all(&ctx.app, &nodes, &set_configs(&combined, false)).await {
-        match response.as_deref().map(outcome_of) {
-            Ok(Some("accepted")) => {}
-            Ok(_) => ctx.report(not_distributed(&node, "the node rejected them")),
-            Err(error) => ctx.report(not_distributed(&node, &error.to_string())),
-        }
-    }
-}
-
-/// Extracts the result for the known hosts from a response of `set_configs`.
-fn outcome_of(response: &str) -> Option<&'static str> {
-    let value: Value = serde_json::from_str(response).ok()?;
-    match value["result"]["known-hosts"].as_str()? {
-        "accepted" => Some("accepted"),
-        "rejected" => Some("rejected"),
-        _ => None,
-    }
-}
-
-fn not_distributed(node: &str, reason: &str) -> Report {
-    Report::warning(messages::unable_to_synchronize_known_hosts(reason)).on_node(node)
-}
-
+/// Adds and removes known hosts on this node only.
 pub async fn change(ctx: &Ctx, params: Change) -> Done {
     let changed = ctx.app.known_hosts.change(|hosts| {
         for name in &params.hosts_to_remove {
@@ -226,25 +158,24 @@ pub async fn change(ctx: &Ctx, params: Change) -> Done {
 
 /// Removes the named hosts, or all hosts if none is named.
 pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
-    let known = load(ctx)?;
+    let mut file = load(ctx)?;
     let unknown: Vec<&str> = params
         .hosts
         .iter()
-        .filter(|name| !known.known_hosts.contains_key(*name))
+        .filter(|name| !file.known_hosts.contains_key(*name))
         .map(String::as_str)
         .collect();
     if !unknown.is_empty() {
-        let known: Vec<&str> = known.known_hosts.keys().map(String::as_str).collect();
-        return Err(ctx.stop(messages::host_not_found_to_deauth(&unknown, &known)));
+        let known_names: Vec<&str> = file.known_hosts.keys().map(String::as_str).collect();
+        return Err(ctx.stop(messages::host_not_found_to_deauth(&unknown, &known_names)));
     }
-    // Distribute the file before it is stored here, because reaching the nodes may need the tokens that it removes.
-    let mut file = known;
     if params.hosts.is_empty() {
         file.known_hosts.clear();
     } else {
         file.known_hosts.retain(|name, _| !params.hosts.contains(name));
     }
     file.data_version += 1;
+    // Distribute the file before it is stored here, because reaching the nodes may need the tokens that it removes.
     distribute(ctx, file.clone()).await;
     let accepted = ctx.app.known_hosts.accept(file, true);
     accepted.map(drop).map_err(|error| ctx.stop(messages::unable_to_save_known_hosts(error)))
@@ -252,38 +183,34 @@ pub async fn deauth(ctx: &Ctx, params: Deauth) -> Done {
 
 /// Lists the known hosts with their addresses and pins, but without tokens.
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<BTreeMap<String, Known>> {
-    let known = |host: Host| Known { dest_list: host.dest_list, cert_sha256: host.cert_sha256 };
-    Ok(load(ctx)?.known_hosts.into_iter().map(|(name, host)| (name, known(host))).collect())
+    let without_token = |host: Host| Known { dest_list: host.dest_list, cert_sha256: host.cert_sha256 };
+    Ok(load(ctx)?.known_hosts.into_iter().map(|(name, host)| (name, without_token(host))).collect())
 }
 
-/// Reports which hosts respond and accept this node's token. A host that hangs delays this by two seconds at most.
+/// `pcsd status`: reports which hosts respond and accept this node's token. The default is all nodes of the cluster.
 pub async fn pcsd_status(ctx: &Ctx, params: PcsdStatus) -> Done<IndexMap<String, String>> {
-    let nodes = match params.nodes {
-        nodes if !nodes.is_empty() => nodes,
-        _ => cluster_files::node_names(&ctx.app),
-    };
+    let nodes = if params.nodes.is_empty() { cluster_files::node_names(&ctx.app) } else { params.nodes };
     Ok(pcsd_status_of(ctx, &nodes).await.into_iter().collect())
 }
 
+/// Returns each node with the state of its pcsd. A host that hangs delays this only by [`peers::STATUS_TIMEOUT`].
 pub async fn pcsd_status_of(ctx: &Ctx, nodes: &[String]) -> Vec<(String, String)> {
     let request = PeerRequest::get("remote/check_auth", &ctx.user)
         .with_timeout(ctx.timeout_at_least(peers::STATUS_TIMEOUT));
-    peers::send_all(&ctx.app, nodes, &request)
-        .await
-        .into_iter()
-        .map(|(node, response)| {
-            let text = match response {
-                Ok(_) => "Online",
-                Err(
-                    PeerError::NotAuthenticated
-                    | PeerError::Unknown(_)
-                    | PeerError::Denied
-                    | PeerError::Untrusted(_)
-                    | PeerError::WrongCertificate,
-                ) => "Unable to authenticate",
-                Err(_) => "Offline",
-            };
-            (node, text.to_owned())
-        })
-        .collect()
+    let responses = peers::send_all(&ctx.app, nodes, &request).await;
+    responses.into_iter().map(|(node, response)| (node, status_text(&response).to_owned())).collect()
+}
+
+fn status_text(response: &Result<String, PeerError>) -> &'static str {
+    match response {
+        Ok(_) => "Online",
+        Err(
+            PeerError::NotAuthenticated
+            | PeerError::Unknown(_)
+            | PeerError::Denied
+            | PeerError::Untrusted(_)
+            | PeerError::WrongCertificate,
+        ) => "Unable to authenticate",
+        Err(_) => "Offline",
+    }
 }

@@ -4,14 +4,15 @@ use super::hosts::unreachable_report;
 use super::quorum_view::{self, QuorumView};
 use super::start_progress::overdue;
 use super::wait::start_wait;
-use super::{Ctx, Done, Stop};
+use super::{Ctx, Done, readiness, sbd, stop_unless};
 use crate::peers::{self, PeerError, PeerRequest};
 use crate::{cluster_files, local_node};
+use futures_util::future::join_all;
+use indexmap::IndexSet;
 use rhapsody_api::{Report, messages};
 use rhapsody_rest::Nothing;
 use rhapsody_rest::cluster::Where;
 use rhapsody_rest::wait::Wait;
-use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 /// The timeout of one stop request. A slow node gets up to [`STOP_TRIES`] requests, as with pcs.
@@ -20,6 +21,10 @@ const STOP_TRIES: usize = 15;
 /// The start timeout for each [`START_GROUP`] nodes. Starting many nodes at once loads their shared infrastructure.
 const START_TIMEOUT_PER_GROUP: Duration = Duration::from_secs(60);
 const START_GROUP: usize = 8;
+/// The force flag with which this node stops its resources, but remains a member.
+const KEEP_MEMBERSHIP: &str = "KEEP_MEMBERSHIP";
+/// Part of the quorum text of a node on which the cluster does not run.
+const NOT_RUNNING_TEXT: &str = "Cannot initialize CMAP service";
 
 /// Enables and starts nodes that have been added to a cluster. Failures are reported, but not rolled back.
 pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: bool, wait: Wait) -> Done {
@@ -34,17 +39,17 @@ pub async fn enable_and_start(ctx: &Ctx, nodes: &[String], enable: bool, start: 
     if enable {
         ctx.info(messages::cluster_enable_started(nodes));
         let request = PeerRequest::get("remote/cluster_enable", &ctx.user);
-        all_ok &= everywhere(ctx, nodes, &request, "CLUSTER_ENABLE_SUCCESS").await;
+        all_ok &= send_and_report(ctx, nodes, &request, "CLUSTER_ENABLE_SUCCESS").await;
     }
     if start {
         ctx.info(messages::cluster_start_started(nodes));
         all_ok &= start_nodes(ctx, nodes, wait).await.is_ok();
     }
-    if all_ok { Ok(()) } else { Err(Stop) }
+    stop_unless(all_ok)
 }
 
 /// Returns the nodes that the request selects. An empty list means this node only.
-pub(super) fn names(ctx: &Ctx, params: &Where) -> Result<Vec<String>, Stop> {
+pub(super) fn selected_nodes(ctx: &Ctx, params: &Where) -> Done<Vec<String>> {
     if params.all && !params.nodes.is_empty() {
         return Err(ctx.stop(messages::command_invalid_payload_nodes_and_all()));
     }
@@ -61,16 +66,18 @@ pub(super) fn names(ctx: &Ctx, params: &Where) -> Result<Vec<String>, Stop> {
     Ok(params.nodes.clone())
 }
 
-/// Sends the same request to all nodes and reports each response. Returns whether all succeeded.
-pub async fn everywhere(ctx: &Ctx, nodes: &[String], request: &PeerRequest, code: &str) -> bool {
+/// Sends the same request to all nodes and reports each response, a success with the report code `success_code`.
+/// Returns whether all succeeded.
+pub async fn send_and_report(ctx: &Ctx, nodes: &[String], request: &PeerRequest, success_code: &str) -> bool {
     let mut all_ok = true;
     for (node, response) in peers::send_all(&ctx.app, nodes, request).await {
         match response {
+            // Some routes report a failure in the body of a successful response.
             Ok(text) if text.contains(r#""error""#) => {
                 ctx.report(unreachable_report(&node, &request.path, &PeerError::Refused(text)));
                 all_ok = false;
             }
-            Ok(text) => ctx.report(Report::info(messages::done_by_node(code, &text)).on_node(node)),
+            Ok(text) => ctx.report(Report::info(messages::done_by_node(success_code, &text)).on_node(node)),
             Err(error) => {
                 ctx.report(unreachable_report(&node, &request.path, &error));
                 all_ok = false;
@@ -80,117 +87,116 @@ pub async fn everywhere(ctx: &Ctx, nodes: &[String], request: &PeerRequest, code
     all_ok
 }
 
-fn stop_unless(all_ok: bool) -> Done {
-    if all_ok { Ok(()) } else { Err(Stop) }
-}
-
 pub async fn start(ctx: &Ctx, params: Where) -> Done {
-    let nodes = names(ctx, &params)?;
+    let nodes = selected_nodes(ctx, &params)?;
     if nodes.is_empty() {
-        ctx.info(messages::cluster_start_started(&[]));
-        let started = tokio::select! {
-            started = local_node::start(&ctx.app) => started,
-            units = overdue(ctx, None, params.wait, Duration::MAX) => {
-                return Err(ctx.stop(messages::cluster_start_still_waiting(&units)));
-            }
-        };
-        started.map_err(|error| ctx.stop(messages::cluster_start_failed(error)))?;
-        return super::wait::local_start(ctx, params.wait).await;
+        return start_locally(ctx, params.wait).await;
     }
     start_nodes(ctx, &nodes, params.wait).await
 }
 
+async fn start_locally(ctx: &Ctx, wait: Wait) -> Done {
+    ctx.info(messages::cluster_start_started(&[]));
+    let started = tokio::select! {
+        started = local_node::start(&ctx.app) => started,
+        units = overdue(ctx, None, wait, Duration::MAX) => {
+            return Err(ctx.stop(messages::cluster_start_still_waiting(&units)));
+        }
+    };
+    started.map_err(|error| ctx.stop(messages::cluster_start_failed(error)))?;
+    super::wait::local_start(ctx, wait).await
+}
+
 /// Starts the nodes, and waits for those that started.
 pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
-    let nodes: Vec<String> = nodes.iter().cloned().collect::<indexmap::IndexSet<_>>().into_iter().collect();
+    let nodes: IndexSet<String> = nodes.iter().cloned().collect();
     let groups = nodes.len().div_ceil(START_GROUP) as u32;
     let timeout = ctx.request_timeout(START_TIMEOUT_PER_GROUP * groups);
     let request = PeerRequest::get("remote/cluster_start", &ctx.user)
         .with_timeout(timeout + rhapsody_engine::systemd::START_TIME);
-    let reports = futures_util::future::join_all(
-        nodes.iter().map(|node| start_node(ctx, node, &request, wait, timeout)),
-    )
-    .await;
+    let reports = join_all(nodes.iter().map(|node| start_node(ctx, node, &request, wait, timeout))).await;
     let mut started = Vec::new();
     for (node, report) in nodes.iter().zip(reports) {
-        started.extend((!report.is_error()).then(|| node.clone()));
+        if !report.is_error() {
+            started.push(node.clone());
+        }
         ctx.report(report);
     }
-    let all_ok = started.len() == nodes.len();
     start_wait(ctx, &started, wait).await?;
-    stop_unless(all_ok)
+    stop_unless(started.len() == nodes.len())
 }
 
-/// Starts one node and returns its report. `silence` is the timeout while the node waits for no systemd unit.
+/// Starts one node and returns its report. `idle_timeout` applies while the node waits for no systemd unit.
 async fn start_node(
     ctx: &Ctx,
     node: &String,
     request: &PeerRequest,
     wait: Wait,
-    silence: Duration,
+    idle_timeout: Duration,
 ) -> Report {
     let response = tokio::select! {
         mut responses = peers::send_all(&ctx.app, std::slice::from_ref(node), request) => responses.pop(),
-        units = overdue(ctx, Some(node), wait, silence) => match units.is_empty() {
-            true => None,
-            false => return Report::error(messages::cluster_start_still_waiting(&units)).on_node(&**node),
-        },
+        units = overdue(ctx, Some(node), wait, idle_timeout) => {
+            if !units.is_empty() {
+                return Report::error(messages::cluster_start_still_waiting(&units)).on_node(node);
+            }
+            None
+        }
     };
-    match response.map_or(Err(PeerError::TimedOut(silence)), |(_, response)| response) {
-        Ok(text) => Report::info(messages::done_by_node("CLUSTER_START_SUCCESS", &text)).on_node(&**node),
+    match response.map_or(Err(PeerError::TimedOut(idle_timeout)), |(_, response)| response) {
+        Ok(text) => Report::info(messages::done_by_node("CLUSTER_START_SUCCESS", &text)).on_node(node),
         Err(error) => unreachable_report(node, &request.path, &error),
     }
 }
 
 /// Stops the resources on all selected nodes first, and then their membership, so that quorum lasts until the resources
-/// are down.
+/// are down. In requests and reports, these two phases are the components `pacemaker` and `corosync`.
 pub async fn stop(ctx: &Ctx, params: Where) -> Done {
-    let nodes = names(ctx, &params)?;
-    let cluster_nodes: BTreeSet<String> = cluster_files::node_names(&ctx.app).into_iter().collect();
-    let stops_all = !nodes.is_empty() && cluster_nodes.iter().all(|name| nodes.contains(name));
-    if !stops_all && !params.force_flags.force() {
-        quorum_check(ctx, &nodes).await?;
-        let here = [cluster_files::own_name(&ctx.app)];
-        super::readiness::preview::warn_of_stop(ctx, if nodes.is_empty() { &here[..] } else { &nodes[..] })
-            .await;
-    }
+    let nodes = selected_nodes(ctx, &params)?;
     if !params.force_flags.force() {
-        super::sbd::safety::check_stop(ctx, &nodes).await?;
+        check_stop(ctx, &nodes).await?;
     }
     if nodes.is_empty() {
-        ctx.info(messages::cluster_stop_started("pacemaker"));
-        let failed = |error| ctx.stop(messages::cluster_stop_failed(error));
-        local_node::stop(&ctx.app).await.map_err(failed)?;
-        if params.force_flags.0.iter().any(|flag| flag == "KEEP_MEMBERSHIP") {
-            return Ok(());
-        }
-        local_node::stop_membership(&ctx.app).await.map_err(failed)?;
-        ctx.info(messages::cluster_stop_success("corosync"));
+        return stop_locally(ctx, &params).await;
+    }
+    stop_unless(stop_resources(ctx, &nodes).await)?;
+    stop_unless(stop_membership(ctx, &nodes).await)
+}
+
+/// Refuses a stop that would cost the remaining nodes their quorum, or that is not safe with sbd.
+async fn check_stop(ctx: &Ctx, nodes: &[String]) -> Done {
+    let cluster_nodes = cluster_files::node_names(&ctx.app);
+    let stops_all = !nodes.is_empty() && cluster_nodes.iter().all(|name| nodes.contains(name));
+    if !stops_all {
+        check_quorum_survives(ctx, nodes).await?;
+        let here = [cluster_files::own_name(&ctx.app)];
+        readiness::preview::warn_of_stop(ctx, if nodes.is_empty() { &here[..] } else { nodes }).await;
+    }
+    sbd::safety::check_stop(ctx, nodes).await
+}
+
+async fn stop_locally(ctx: &Ctx, params: &Where) -> Done {
+    ctx.info(messages::cluster_stop_started("pacemaker"));
+    let failed = |error| ctx.stop(messages::cluster_stop_failed(error));
+    local_node::stop(&ctx.app).await.map_err(failed)?;
+    if params.force_flags.0.iter().any(|flag| flag == KEEP_MEMBERSHIP) {
         return Ok(());
     }
-    stop_unless(stop_nodes(ctx, &nodes).await)?;
-    let form = [("component", "corosync"), ("force", "1")];
-    let request = PeerRequest::post("remote/cluster_stop", &ctx.user, &form)
-        .with_timeout(ctx.request_timeout(STOP_TIMEOUT));
-    let mut all_ok = true;
-    for (node, response) in peers::send_all(&ctx.app, &nodes, &request).await {
-        all_ok &= response.is_ok();
-        ctx.report(match response {
-            Ok(_) => Report::info(messages::cluster_stop_success("corosync")).on_node(node),
-            Err(error) => unreachable_report(&node, &request.path, &error),
-        });
-    }
-    stop_unless(all_ok)
+    local_node::stop_membership(&ctx.app).await.map_err(failed)?;
+    ctx.info(messages::cluster_stop_success("corosync"));
+    Ok(())
 }
 
 /// Stops the resources on the nodes. A node that times out gets the request again, without delaying the others.
-async fn stop_nodes(ctx: &Ctx, nodes: &[String]) -> bool {
+/// Returns whether all succeeded.
+async fn stop_resources(ctx: &Ctx, nodes: &[String]) -> bool {
     let began = Instant::now();
     let mut pending: Vec<String> = nodes.to_vec();
     let mut all_ok = true;
     for attempt in 1..=STOP_TRIES {
         let mut timed_out = Vec::new();
         let elapsed_s = began.elapsed().as_secs().to_string();
+        // `first_asked` keeps a repeated request from stopping a node that was started again in the meantime.
         let form = [("component", "pacemaker"), ("force", "1"), ("first_asked", elapsed_s.as_str())];
         let request = PeerRequest::post("remote/cluster_stop", &ctx.user, &form)
             .with_timeout(ctx.request_timeout(STOP_TIMEOUT));
@@ -217,38 +223,46 @@ async fn stop_nodes(ctx: &Ctx, nodes: &[String]) -> bool {
     all_ok
 }
 
-/// Refuses to stop nodes if the others would lose quorum, and so stop their resources.
-pub async fn quorum_check(ctx: &Ctx, nodes: &[String]) -> Result<(), Stop> {
-    let local = ctx.app.engine().members().await.ok().map(|members| members.local);
-    let stopping: Vec<String> = match (&local, nodes.is_empty()) {
-        (Some(local), true) => vec![local.clone()],
+/// Makes the nodes leave the cluster. Returns whether all succeeded.
+async fn stop_membership(ctx: &Ctx, nodes: &[String]) -> bool {
+    let form = [("component", "corosync"), ("force", "1")];
+    let request = PeerRequest::post("remote/cluster_stop", &ctx.user, &form)
+        .with_timeout(ctx.request_timeout(STOP_TIMEOUT));
+    let mut all_ok = true;
+    for (node, response) in peers::send_all(&ctx.app, nodes, &request).await {
+        all_ok &= response.is_ok();
+        ctx.report(match response {
+            Ok(_) => Report::info(messages::cluster_stop_success("corosync")).on_node(node),
+            Err(error) => unreachable_report(&node, &request.path, &error),
+        });
+    }
+    all_ok
+}
+
+/// Refuses to stop nodes if the others would lose quorum, and so stop their resources. An empty list means this node.
+pub async fn check_quorum_survives(ctx: &Ctx, nodes: &[String]) -> Done {
+    let local_member = ctx.app.engine().members().await.ok().map(|members| members.local);
+    let stopping: Vec<String> = match &local_member {
+        _ if !nodes.is_empty() => nodes.to_vec(),
+        Some(name) => vec![name.clone()],
         // The cluster does not run on this node, so stopping it loses no vote.
-        (None, true) => return Ok(()),
-        _ => nodes.to_vec(),
+        None => return Ok(()),
     };
-    let mut texts = Vec::new();
-    if local.is_some() {
-        texts.extend(local_node::quorum_text(&ctx.app).await.ok());
+    let texts: Vec<String> = if local_member.is_some() {
+        local_node::quorum_text(&ctx.app).await.ok().into_iter().collect()
     } else {
-        texts = quorum_view::query_texts(ctx, &stopping).await;
-    }
-    let mut any_stopped = false;
-    for text in texts {
-        if text.contains("Cannot initialize CMAP service") {
-            // The node is already stopped, so it has no vote to lose.
-            any_stopped = true;
-        } else if let Some(view) = QuorumView::parse(&text) {
-            if view.is_lost_without(&stopping) {
-                let report = Report::error(messages::corosync_quorum_will_be_lost(&stopping));
-                return Err(ctx.fail(report.forceable("FORCE")));
-            }
-            return Ok(());
-        }
-    }
-    if any_stopped {
-        return Ok(());
-    }
-    Err(ctx.fail(Report::error(messages::corosync_quorum_loss_unable_to_check()).forceable("FORCE")))
+        quorum_view::query_texts(ctx, &stopping).await
+    };
+    let is_stopped = |text: &str| text.contains(NOT_RUNNING_TEXT);
+    let view = texts.iter().filter(|text| !is_stopped(text)).find_map(|text| QuorumView::parse(text));
+    let refusal = match view {
+        Some(view) if view.is_lost_without(&stopping) => messages::corosync_quorum_will_be_lost(&stopping),
+        Some(_) => return Ok(()),
+        // A node that is already stopped has no vote to lose.
+        None if texts.iter().any(|text| is_stopped(text)) => return Ok(()),
+        None => messages::corosync_quorum_loss_unable_to_check(),
+    };
+    Err(ctx.fail(Report::error(refusal).forceable("FORCE")))
 }
 
 /// Kills the cluster on this node at once, without notifying its peers. It stays down until it is started again.
@@ -264,24 +278,27 @@ pub async fn disable(ctx: &Ctx, params: Where) -> Done {
     set_enabled(ctx, &params, false).await
 }
 
+/// Sets whether the cluster starts at boot.
 async fn set_enabled(ctx: &Ctx, params: &Where, enabled: bool) -> Done {
-    let nodes = names(ctx, params)?;
-    let (path, code) = match enabled {
-        true => ("remote/cluster_enable", "CLUSTER_ENABLE_SUCCESS"),
-        false => ("remote/cluster_disable", "CLUSTER_DISABLE_SUCCESS"),
-    };
+    let nodes = selected_nodes(ctx, params)?;
     if nodes.is_empty() {
         let set = ctx.app.engine().set_enabled(enabled).await;
         return set.map_err(|error| ctx.stop(messages::cluster_enable_failed(error)));
     }
-    stop_unless(everywhere(ctx, &nodes, &PeerRequest::get(path, &ctx.user), code).await)
+    let (path, success_code) = if enabled {
+        ("remote/cluster_enable", "CLUSTER_ENABLE_SUCCESS")
+    } else {
+        ("remote/cluster_disable", "CLUSTER_DISABLE_SUCCESS")
+    };
+    stop_unless(send_and_report(ctx, &nodes, &PeerRequest::get(path, &ctx.user), success_code).await)
 }
 
+/// Stops the cluster and removes its files, on this node or on all nodes.
 pub async fn destroy(ctx: &Ctx, params: Where) -> Done {
     if !params.nodes.is_empty() {
         return Err(ctx.stop(messages::command_invalid_payload_nodes_to_destroy()));
     }
-    let nodes = names(ctx, &params)?;
+    let nodes = selected_nodes(ctx, &params)?;
     if nodes.is_empty() {
         let destroyed = local_node::destroy(&ctx.app).await;
         destroyed.map_err(|error| ctx.stop(messages::cluster_destroy_failed(error)))?;
@@ -289,8 +306,8 @@ pub async fn destroy(ctx: &Ctx, params: Where) -> Done {
         return Ok(());
     }
     // Stop all nodes together, so that none takes over the resources that another one stops.
-    let stopped = stop_nodes(ctx, &nodes).await;
+    let stopped = stop_resources(ctx, &nodes).await;
     let request =
         PeerRequest::get("remote/cluster_destroy", &ctx.user).with_timeout(ctx.request_timeout(STOP_TIMEOUT));
-    stop_unless(everywhere(ctx, &nodes, &request, "CLUSTER_DESTROY_SUCCESS").await && stopped)
+    stop_unless(send_and_report(ctx, &nodes, &request, "CLUSTER_DESTROY_SUCCESS").await && stopped)
 }

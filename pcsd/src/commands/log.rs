@@ -15,12 +15,12 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Only this many of each node's newest events are returned, so that frequent requests cannot fill the memory.
 const EVENTS_MAX: usize = 5000;
 /// Lets one request at a time read the journal's files, to limit memory.
-pub static READING: Semaphore = Semaphore::const_new(1);
+pub static JOURNAL_READER: Semaphore = Semaphore::const_new(1);
 
-/// Returns this node's events in the period, filtered for the user.
+/// Returns those of this node's events in the period that the log shows, filtered for the user.
 pub async fn local_events(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
     let filter = EventFilter::for_user(ctx).await?;
-    let _reading = READING.acquire().await;
+    let _reading = JOURNAL_READER.acquire().await;
     let app = ctx.app.clone();
     let events = tokio::task::spawn_blocking(move || {
         app.engine().journal(&(params.from..=params.to), &rhapsody_story::concerns)
@@ -32,15 +32,15 @@ pub async fn local_events(ctx: &Ctx, params: Period) -> Done<Vec<Event>> {
     Ok(events)
 }
 
-/// Returns the events, grouped by node.
+/// Returns the events, grouped by node. A node that does not respond is left out, with a warning.
 pub async fn show(ctx: &Ctx, params: Log) -> Done<Vec<OfNode>> {
-    let (here, period) = (cluster_files::own_name(&ctx.app), Period { from: params.from, to: params.to });
+    let here = cluster_files::own_name(&ctx.app);
+    let period = Period { from: params.from, to: params.to };
     let mut by_node = vec![OfNode { node: here, events: local_events(ctx, period.clone()).await? }];
     let others = if params.all { cluster_files::other_names(&ctx.app) } else { Vec::new() };
     let timeout = ctx.request_timeout(NODE_TIMEOUT);
-    for (node, response) in
-        peers::call_all(&ctx.app, &others, rest::LOG_PART, &period, &ctx.user, timeout).await
-    {
+    let responses = peers::call_all(&ctx.app, &others, rest::LOG_PART, &period, &ctx.user, timeout).await;
+    for (node, response) in responses {
         match response {
             Ok(events) => by_node.push(OfNode { node, events }),
             Err(error) => warn_unreachable(ctx, &node, rest::LOG_PART.name, &error),

@@ -1,17 +1,20 @@
 //! Runs a node-local command on several nodes. On this node it is called directly, without a request.
 
-use super::{Ctx, Done};
+use super::redaction::without_values;
+use super::{Ctx, Done, handlers};
 use crate::auth::User;
 use crate::cluster_files;
 use crate::peers::{self, PeerError, Responses};
-use rhapsody_rest::Call;
+use rhapsody_api::messages;
 use rhapsody_rest::readiness::Document;
+use rhapsody_rest::{Call, Declaration};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use std::time::Duration;
 
-/// Runs `call` on the nodes as the superuser. The caller must have checked the user's permissions.
+/// Runs `call` on the nodes as the superuser, and returns their responses, sorted by node. The caller must have checked
+/// the user's permissions.
 pub async fn run<T: DeserializeOwned>(
     ctx: &Ctx,
     nodes: &[String],
@@ -19,22 +22,32 @@ pub async fn run<T: DeserializeOwned>(
     request: serde_json::Value,
     timeout: Duration,
 ) -> Responses<T> {
-    let (here, user) = (cluster_files::own_name(&ctx.app), User::superuser());
+    let here = cluster_files::own_name(&ctx.app);
     let others: Vec<String> = nodes.iter().filter(|node| **node != here).cloned().collect();
-    let document = Document::new(request);
+    let (request, user) = (Document::new(request), User::superuser());
     let local = async {
         let command = super::declaration(call.name).filter(|_| nodes.contains(&here))?;
-        let ctx = Ctx::new(ctx.app.clone(), user.clone(), Default::default(), Default::default());
-        let response = super::handlers::run(&ctx, command, json!(document)).await;
-        Some(response.and_then(|response| serde_json::from_value(response).map_err(|_| super::Stop)))
+        Some(run_locally(ctx, command, &request).await)
     };
-    let (local, mut responses) =
-        tokio::join!(local, peers::call_all(&ctx.app, &others, call, &document, &user, timeout));
-    let failed = || PeerError::Refused("its answer is not valid".to_owned());
-    responses.extend(local.map(|local| (here.clone(), local.map_err(|_| failed()))));
-    responses.sort_by(|a, b| a.0.cmp(&b.0));
-    let read = |response: Document| serde_json::from_value(response.json).map_err(|_| failed());
-    responses.into_iter().map(|(node, response)| (node, response.and_then(read))).collect()
+    let (local_response, mut responses) =
+        tokio::join!(local, peers::call_all(&ctx.app, &others, call, &request, &user, timeout));
+    if let Some(response) = local_response {
+        responses.push((here.clone(), response));
+    }
+    responses.sort_by(|(a, _), (b, _)| a.cmp(b));
+    let parse = |response: Document| serde_json::from_value(response.json).map_err(|_| invalid_response());
+    responses.into_iter().map(|(node, response)| (node, response.and_then(parse))).collect()
+}
+
+/// Calls the handler directly. Its reports are dropped.
+async fn run_locally(ctx: &Ctx, command: &Declaration, request: &Document) -> Result<Document, PeerError> {
+    let ctx = Ctx::new(ctx.app.clone(), User::superuser(), Default::default(), Default::default());
+    let response = handlers::run(&ctx, command, json!(request)).await.map_err(|_| invalid_response())?;
+    serde_json::from_value(response).map_err(|_| invalid_response())
+}
+
+fn invalid_response() -> PeerError {
+    PeerError::Refused("its response is not valid".to_owned())
 }
 
 /// Handles a request from [`run`] on a blocking thread.
@@ -43,12 +56,9 @@ pub async fn serve<R: DeserializeOwned + Send + 'static, T: Serialize + Send + '
     request: Document,
     work: impl FnOnce(R) -> T + Send + 'static,
 ) -> Done<Document> {
-    let invalid = |error: serde_json::Error| {
-        ctx.stop(rhapsody_api::messages::command_invalid_payload(super::without_values(&error)))
-    };
-    let request = serde_json::from_value(request.json).map_err(invalid)?;
+    let request: R = serde_json::from_value(request.json)
+        .map_err(|error| ctx.stop(messages::command_invalid_payload(without_values(&error))))?;
     let response = tokio::task::spawn_blocking(move || work(request)).await;
-    response
-        .map(|response| Document::new(json!(response)))
-        .map_err(|_| ctx.stop(rhapsody_api::messages::internal_error()))
+    let response = response.map_err(|_| ctx.stop(messages::internal_error()))?;
+    Ok(Document::new(json!(response)))
 }

@@ -1,6 +1,6 @@
 //! The `permission` commands, which manage the list of users' and groups' permissions. All nodes have the same list.
 
-use super::{Ctx, Done, Stop};
+use super::{Ctx, Done};
 use crate::app::App;
 use crate::auth::{self, User, accounts, local};
 use crate::cluster_files;
@@ -18,6 +18,7 @@ use std::time::Duration;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const SYNC_INTERVAL: Duration = Duration::from_secs(60);
+/// The kinds of accounts that an entry can name.
 const KINDS: &[&str] = &["user", "group"];
 
 pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Listed> {
@@ -25,10 +26,11 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<Listed> {
     Ok(Listed { permissions, data_version: Some(data_version) })
 }
 
-fn load(ctx: &Ctx) -> Result<List, Stop> {
+fn load(ctx: &Ctx) -> Done<List> {
     permissions::list(&ctx.app.paths).map_err(|error| ctx.stop(messages::permissions_unreadable(error)))
 }
 
+/// Checks an entry, and returns it with its levels in canonical order.
 fn validated(ctx: &Ctx, mut entry: Entry) -> Done<Entry> {
     let invalid = messages::invalid_option_value_of_permission;
     if !KINDS.contains(&entry.kind.as_str()) {
@@ -50,29 +52,20 @@ fn validated(ctx: &Ctx, mut entry: Entry) -> Done<Entry> {
 pub async fn replace(ctx: &Ctx, request: ReplacePermissions) -> Done {
     let mut new =
         request.permissions.into_iter().map(|entry| validated(ctx, entry)).collect::<Done<Vec<_>>>()?;
-    new.sort_by(|a, b| (&a.kind, &a.name).cmp(&(&b.kind, &b.name)));
-    if let Some(duplicate) =
-        new.windows(2).find(|pair| (&pair[0].kind, &pair[0].name) == (&pair[1].kind, &pair[1].name))
-    {
-        return Err(
-            ctx.stop(messages::command_invalid_payload(format!("'{}' is listed twice", duplicate[0].name)))
-        );
+    new.sort_by(|a, b| account(a).cmp(&account(b)));
+    if let Some(duplicate) = new.windows(2).find(|pair| account(&pair[0]) == account(&pair[1])) {
+        let problem = format!("'{}' is listed twice", duplicate[0].name);
+        return Err(ctx.stop(messages::command_invalid_payload(problem)));
     }
     new.retain(|entry| !entry.allow.is_empty());
     catch_up(&ctx.app).await;
     let old = load(ctx)?;
-    let with_full = |entries: &[Entry]| -> BTreeSet<(String, String)> {
-        let full = entries.iter().filter(|entry| entry.allow.iter().any(|level| level == "full"));
-        full.map(|entry| (entry.kind.clone(), entry.name.clone())).collect()
-    };
-    if with_full(&old.permissions) != with_full(&new)
-        && !Access::Needs(Permission::Full).allows(&ctx.user, &ctx.app.paths)
-    {
-        return Err(ctx.stop(messages::not_authorized_to_grant_full()));
+    if accounts_with_full(&old.permissions) != accounts_with_full(&new) {
+        require_full(ctx)?;
     }
-    let text =
-        permissions::write(&ctx.app.paths, &List { permissions: new, data_version: old.data_version + 1 })
-            .map_err(|error| ctx.stop(messages::permissions_not_saved(error)))?;
+    let list = List { permissions: new, data_version: old.data_version + 1 };
+    let text = permissions::write(&ctx.app.paths, &list)
+        .map_err(|error| ctx.stop(messages::permissions_not_saved(error)))?;
     distribute(ctx, &text).await;
     Ok(())
 }
@@ -81,14 +74,9 @@ pub async fn replace(ctx: &Ctx, request: ReplacePermissions) -> Done {
 pub async fn set(ctx: &Ctx, entry: Entry) -> Done {
     let entry = validated(ctx, entry)?;
     catch_up(&ctx.app).await;
-    let old = load(ctx)?.permissions;
-    // Only a user with `full` may grant or revoke `full`.
-    let before = old.into_iter().find(|old| (&old.kind, &old.name) == (&entry.kind, &entry.name));
-    let full = |entry: &Entry| entry.allow.iter().any(|level| level == "full");
-    if (full(&entry) || before.as_ref().is_some_and(full))
-        && !Access::Needs(Permission::Full).allows(&ctx.user, &ctx.app.paths)
-    {
-        return Err(ctx.stop(messages::not_authorized_to_grant_full()));
+    let previous = load(ctx)?.permissions.into_iter().find(|old| account(old) == account(&entry));
+    if has_full(&entry) || previous.as_ref().is_some_and(has_full) {
+        require_full(ctx)?;
     }
     let wider_by_group = wider_group_warning(ctx, &entry);
     let no_effect = no_effect_warning(&ctx.app.paths, &entry);
@@ -99,6 +87,27 @@ pub async fn set(ctx: &Ctx, entry: Entry) -> Done {
     Ok(())
 }
 
+/// The kind and the name of an entry's account, which together identify the entry.
+fn account(entry: &Entry) -> (&str, &str) {
+    (&entry.kind, &entry.name)
+}
+
+fn has_full(entry: &Entry) -> bool {
+    entry.allow.iter().any(|level| level == "full")
+}
+
+fn accounts_with_full(entries: &[Entry]) -> BTreeSet<(&str, &str)> {
+    entries.iter().filter(|entry| has_full(entry)).map(account).collect()
+}
+
+/// Only a user with `full` may grant or revoke `full`.
+fn require_full(ctx: &Ctx) -> Done {
+    if !Access::Needs(Permission::Full).allows(&ctx.user, &ctx.app.paths) {
+        return Err(ctx.stop(messages::not_authorized_to_grant_full()));
+    }
+    Ok(())
+}
+
 /// Returns a warning if the entry has no effect on this node. Other nodes may have different accounts.
 fn no_effect_warning(paths: &Paths, entry: &Entry) -> Option<Message> {
     let Entry { kind, name, allow } = entry;
@@ -106,8 +115,8 @@ fn no_effect_warning(paths: &Paths, entry: &Entry) -> Option<Message> {
         return None;
     }
     if kind == "group" {
-        let known = accounts::group_id(name).is_some();
-        return (!known).then(|| messages::permissions_without_effect_unknown(kind, name));
+        let exists = accounts::group_id(name).is_some();
+        return (!exists).then(|| messages::permissions_without_effect_unknown(kind, name));
     }
     if name == "root" || name == auth::SUPERUSER {
         return Some(messages::permissions_without_effect_superuser(name));
@@ -115,8 +124,8 @@ fn no_effect_warning(paths: &Paths, entry: &Entry) -> Option<Message> {
     if !local::exists(paths, name) && accounts::user_ids(name).is_none() {
         return Some(messages::permissions_without_effect_unknown(kind, name));
     }
-    let member = User::named(name).groups(paths).iter().any(|group| group == auth::GROUP);
-    (!member).then(|| messages::permissions_without_effect_no_member(name, auth::GROUP))
+    let is_member = User::named(name).groups(paths).iter().any(|group| group == auth::GROUP);
+    (!is_member).then(|| messages::permissions_without_effect_no_member(name, auth::GROUP))
 }
 
 /// Returns a warning if a group gives the user more permissions than the entry does.
@@ -124,8 +133,8 @@ fn wider_group_warning(ctx: &Ctx, entry: &Entry) -> Option<Message> {
     let groups = User::named(&entry.name).groups(&ctx.app.paths);
     let list = permissions::list(&ctx.app.paths).ok().filter(|_| entry.kind == "user")?;
     let group = list.permissions.into_iter().find(|other| {
-        let adds = other.allow.iter().any(|level| !entry.allow.contains(level));
-        other.kind == "group" && groups.contains(&other.name) && adds
+        let adds_level = other.allow.iter().any(|level| !entry.allow.contains(level));
+        other.kind == "group" && groups.contains(&other.name) && adds_level
     })?;
     Some(messages::permissions_of_group(&entry.name, &group.name, &group.allow))
 }
@@ -147,11 +156,11 @@ pub async fn catch_up(app: &Arc<App>) {
     let (nodes, user) = (cluster_files::other_names(app), User::superuser());
     let responses =
         peers::call_all(app, &nodes, rest::PERMISSIONS_LIST, &Nothing {}, &user, peers::STATUS_TIMEOUT).await;
-    let of_peers = responses.into_iter().filter_map(|(_, response)| {
+    let peer_lists = responses.into_iter().filter_map(|(_, response)| {
         let Listed { permissions, data_version } = response.ok()?;
         Some(List { permissions, data_version: data_version? })
     });
-    let agreed = List::agreed(of_peers.chain([local.clone()]).collect());
+    let agreed = List::agreed(peer_lists.chain([local.clone()]).collect());
     // A newer list may have arrived during the requests.
     let is_unchanged = permissions::list(&app.paths).is_ok_and(|current| current == local);
     let Some(agreed) = agreed.filter(|agreed| *agreed != local && is_unchanged) else { return };
@@ -168,32 +177,27 @@ async fn distribute(ctx: &Ctx, text: &str) {
     }});
     // Send as the superuser, because the user is already authorized.
     let request =
-        PeerRequest::post("remote/put_file", &User::superuser(), &[("data_json", &file.to_string())]);
-    for (node, response) in peers::send_all(
-        &ctx.app,
-        &cluster_files::other_names(&ctx.app),
-        &request.with_timeout(ctx.timeout_at_least(REQUEST_TIMEOUT)),
-    )
-    .await
-    {
-        let response = response.and_then(|response| {
-            let response: Value = serde_json::from_str(&response).unwrap_or_default();
-            let file = &response["files"]["permissions"];
-            match file["code"].as_str().unwrap_or_default() {
-                "written" | "rewritten" | "same_content" => Ok(()),
-                "conflict" => {
-                    Err(PeerError::Refused("they were changed concurrently on that node".to_owned()))
-                }
-                _ => Err(PeerError::Refused(
-                    file["message"].as_str().unwrap_or("unexpected response").to_owned(),
-                )),
-            }
-        });
-        if let Err(error) = response {
-            let message = messages::permissions_not_sent(error.message("remote/put_file"));
+        PeerRequest::post("remote/put_file", &User::superuser(), &[("data_json", &file.to_string())])
+            .with_timeout(ctx.timeout_at_least(REQUEST_TIMEOUT));
+    let nodes = cluster_files::other_names(&ctx.app);
+    for (node, response) in peers::send_all(&ctx.app, &nodes, &request).await {
+        if let Err(error) = response.and_then(|response| check_stored(&response)) {
+            let message = messages::permissions_not_sent(error.message(&request.path));
             ctx.report(Report::warning(message).on_node(node));
         }
     }
+}
+
+/// Checks that a response of `remote/put_file` confirms the file.
+fn check_stored(response: &str) -> Result<(), PeerError> {
+    let response: Value = serde_json::from_str(response).unwrap_or_default();
+    let file = &response["files"]["permissions"];
+    let reason = match file["code"].as_str() {
+        Some("written" | "rewritten" | "same_content") => return Ok(()),
+        Some("conflict") => "they were changed concurrently on that node",
+        _ => file["message"].as_str().unwrap_or("unexpected response"),
+    };
+    Err(PeerError::Refused(reason.to_owned()))
 }
 
 #[cfg(test)]

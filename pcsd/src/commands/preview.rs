@@ -1,8 +1,8 @@
 //! Dry runs: what a command would change in the configuration, and what the cluster would do about it.
 //!
-//! Each command's own part is a function beside its handler, which returns a [`Scenario`].
+//! A command with a dry run has a function beside its handler that returns a [`Scenario`]. The rest is done here.
 
-use super::{Ctx, Done, cib, handlers, resource, versions};
+use super::{Ctx, Done, cib, handlers, readiness, resource, versions};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_host::unix_seconds;
@@ -40,49 +40,59 @@ pub async fn command(ctx: &Ctx, request: rhapsody_rest::preview::Request) -> Don
     if !access.allows(&ctx.user, &ctx.app.paths) {
         return Err(ctx.stop(messages::not_authorized(&ctx.user.name, name)));
     }
-    Ok(run(ctx, name, request.params.into()).await?.0)
+    let (preview, _) = run(ctx, name, request.params.into()).await?;
+    Ok(preview)
 }
 
-/// The preview and the command's result. The caller has checked the user's permission.
+/// Returns the preview and the command's result. The caller must have checked the user's permission.
 pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<(Preview, Value)> {
     let Some(command) = super::declaration(name).filter(|command| command.preview) else {
         return Err(ctx.stop(messages::request_refused(format!("'{name}' has no dry run"))));
     };
     let old = cib::current(ctx).await?;
-    let Scenario { cib: new, restarted, fenced, actions: predicted, result } =
-        handlers::preview(ctx, command, &old, params).await?;
+    let mut scenario = handlers::preview(ctx, command, &old, params).await?;
     // Only configuration commands have a diff. Other commands roll back their temporary changes.
     let mut diff = Vec::new();
     if command.effect == Effect::Cib {
-        resource::check_change(ctx, &old, &new).await?;
-        diff = cib_diff::lines(&old, &new);
-        super::readiness::preview::warn_of_change(ctx, &old, &new).await;
+        resource::check_change(ctx, &old, &scenario.cib).await?;
+        diff = cib_diff::lines(&old, &scenario.cib);
+        readiness::preview::warn_of_change(ctx, &old, &scenario.cib).await;
     }
     ctx.reports.versions().produced = Some(versions::of_cib(&old));
-    if let Some(actions) = predicted {
-        return Ok((Preview { diff, actions }, result));
-    }
-    let mut simulation = Request { now: unix_seconds() as i64, ..Request::default() };
-    simulation.injections.nodes_fail.extend(fenced);
-    let actions = resource::simulate(ctx, move || {
-        // Resources that are restarted or removed stop in a transition of their own, which is listed first.
-        let restarted = restarted.and_then(|id| tree::find(&old, &id));
-        let stopped = restarted.map_or_else(|| tree::gone(&old, &new), |resource| vec![resource]);
-        let while_stopped = preview::with_stopped(&old, stopped, simulation.now);
-        let now = simulation.now;
-        let mut planned = actions(&new, simulation)?;
-        let Some(while_stopped) = while_stopped else { return Ok(planned) };
-        let mut lines = actions(&while_stopped, Request { now, ..Request::default() })?;
-        planned.retain(|action| !lines.contains(action));
-        lines.push("Then what was stopped may start again, unless it was deleted".to_owned());
-        lines.extend(planned);
-        Ok(lines)
-    });
-    Ok((Preview { diff, actions: actions.await? }, result))
+    let result = scenario.result.take();
+    let actions = match scenario.actions.take() {
+        Some(actions) => actions,
+        None => {
+            let now = unix_seconds() as i64;
+            resource::simulate(ctx, move || schedule(&old, scenario, now)).await?
+        }
+    };
+    Ok((Preview { diff, actions }, result))
 }
 
-fn actions(cib: &Cib, simulation: Request) -> Result<Vec<String>, String> {
-    let plain =
+/// Returns the scheduler's actions for the scenario. Resources that are restarted or removed stop in a transition of
+/// their own, which is listed first.
+fn schedule(old: &Cib, scenario: Scenario, now: i64) -> Result<Vec<String>, String> {
+    let stopped = match scenario.restarted.and_then(|id| tree::find(old, &id)) {
+        Some(restarted) => vec![restarted],
+        None => tree::gone(old, &scenario.cib),
+    };
+    let while_stopped = preview::with_stopped(old, stopped, now);
+    let mut simulation = Request { now, ..Request::default() };
+    simulation.injections.nodes_fail.extend(scenario.fenced);
+    let mut final_actions = transition_actions(&scenario.cib, simulation)?;
+    let Some(while_stopped) = while_stopped else { return Ok(final_actions) };
+
+    let mut actions = transition_actions(&while_stopped, Request { now, ..Request::default() })?;
+    final_actions.retain(|action| !actions.contains(action));
+    actions.push("Then what was stopped may start again, unless it was deleted".to_owned());
+    actions.extend(final_actions);
+    Ok(actions)
+}
+
+/// Returns the lines of the transition summary, without their bullets and padding.
+fn transition_actions(cib: &Cib, simulation: Request) -> Result<Vec<String>, String> {
+    let without_layout =
         |line: &String| line.trim_start_matches([' ', '*']).split_whitespace().collect::<Vec<_>>().join(" ");
-    Ok(preview::transition_summary(cib, simulation)?.iter().map(plain).collect())
+    Ok(preview::transition_summary(cib, simulation)?.iter().map(without_layout).collect())
 }

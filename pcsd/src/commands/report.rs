@@ -2,8 +2,7 @@
 
 use super::{Ctx, Done};
 use crate::backup::Tar;
-use crate::peers;
-use crate::{cluster_files, report};
+use crate::{cluster_files, peers, report};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_api::{Report, messages};
 use rhapsody_rest as rest;
@@ -19,48 +18,57 @@ pub async fn local_files(ctx: &Ctx, params: Period) -> Done<Files> {
     Ok(files.into_iter().map(|(name, bytes)| (name, BASE64_STANDARD.encode(bytes))).collect())
 }
 
-/// Packs the files of all nodes that respond. Outside a cluster, it packs only this host's.
+/// Returns the tarball, in base64.
 pub async fn run(ctx: &Ctx, params: ReportOf) -> Done<String> {
-    let ReportOf { from, to, folder } = params;
-    let is_name = !folder.is_empty() && !folder.contains('/') && !matches!(folder.as_str(), "." | "..");
-    if !is_name || from > to {
+    let ReportOf { from, to, folder: directory } = params;
+    if !is_plain_name(&directory) || from > to {
         return Err(ctx.stop(messages::command_invalid_payload_report()));
     }
+    let by_node = collect(ctx, Period { from, to }).await?;
+    let bytes = pack(&directory, &by_node).map_err(|error| ctx.stop(messages::report_failed(error)))?;
+    Ok(BASE64_STANDARD.encode(bytes))
+}
+
+/// Collects the files of all nodes that respond. Outside a cluster, it collects only this host's.
+async fn collect(ctx: &Ctx, period: Period) -> Done<Vec<(String, Files)>> {
     let nodes = cluster_files::node_names(&ctx.app);
-    let (period, timeout) = (Period { from, to }, ctx.request_timeout(NODE_TIMEOUT));
+    let timeout = ctx.request_timeout(NODE_TIMEOUT);
+    let responses =
+        peers::call_all(&ctx.app, &nodes, rest::CLUSTER_REPORT_PART, &period, &ctx.user, timeout).await;
     let mut by_node = Vec::new();
-    for (node, response) in
-        peers::call_all(&ctx.app, &nodes, rest::CLUSTER_REPORT_PART, &period, &ctx.user, timeout).await
-    {
+    for (node, response) in responses {
         match response {
             Ok(files) => by_node.push((node, files)),
             // If corosync.conf was written manually, this host is not authenticated even to itself.
             Err(_) if node == cluster_files::own_name(&ctx.app) => {
-                by_node.push((node, local_files(ctx, Period { from, to }).await?))
+                by_node.push((node, local_files(ctx, period.clone()).await?));
             }
-            Err(error) => {
-                ctx.report(Report::warning(messages::report_without_node(error)).on_node(node));
-            }
+            Err(error) => ctx.report(Report::warning(messages::report_without_node(error)).on_node(node)),
         }
     }
     if by_node.is_empty() {
         by_node.push((ctx.app.host.clone(), local_files(ctx, period).await?));
     }
-    let bytes = pack(&folder, &by_node).map_err(|error| ctx.stop(messages::report_failed(error)))?;
-    Ok(BASE64_STANDARD.encode(bytes))
+    Ok(by_node)
 }
 
+/// Packs the files as `DIRECTORY/NODE/NAME`. A file with an invalid name or encoding is left out.
 fn pack(directory: &str, by_node: &[(String, Files)]) -> anyhow::Result<Vec<u8>> {
     let mut tar = Tar::new();
     for (node, files) in by_node {
         for (name, content) in files {
-            let bytes = BASE64_STANDARD.decode(content).ok();
             // The names come from another host, so they must not point outside the directory.
-            let is_plain = name.split('/').all(|component| !matches!(component, "" | "." | ".."));
-            if let (Some(bytes), true) = (bytes, is_plain) {
+            if name.split('/').all(is_plain_name)
+                && let Ok(bytes) = BASE64_STANDARD.decode(content)
+            {
                 tar.add(&format!("{directory}/{node}/{name}"), &bytes, 0o600)?;
             }
         }
     }
     tar.finish()
+}
+
+/// Whether the name is that of one entry in a directory.
+fn is_plain_name(name: &str) -> bool {
+    !matches!(name, "" | "." | "..") && !name.contains('/')
 }

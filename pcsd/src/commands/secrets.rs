@@ -1,6 +1,6 @@
 //! The commands behind `cibsecret`. The CIB refers to a secret only while every online node has its files.
 
-use super::{Ctx, Done, Stop, cib, cluster, live, resource};
+use super::{Ctx, Done, Stop, cib, cluster, commit, resource};
 use crate::secrets::store::Store;
 use crate::secrets::{self, store};
 use rhapsody_agents_run::local_secrets::PLACEHOLDER;
@@ -173,11 +173,9 @@ fn with_value(ctx: &Ctx, old: &Cib, name: &SecretName, value: &str) -> Done<Cib>
 }
 
 async fn configure(ctx: &Ctx, name: &SecretName, value: &str) -> Done {
-    for attempt in 1..=live::ATTEMPTS_MAX {
+    for attempt in commit::attempts() {
         let old = cib::current(ctx).await?;
-        if live::apply(ctx, &old, with_value(ctx, &old, name, value)?, false, attempt < live::ATTEMPTS_MAX)
-            .await?
-        {
+        if commit::apply(ctx, &old, with_value(ctx, &old, name, value)?, attempt).await? {
             return Ok(());
         }
     }

@@ -4,7 +4,7 @@
 //! from every node that responds, and the others are reported. The same command can then be repeated.
 
 use super::hosts::{self, unreachable_report};
-use super::{Ctx, Done, Stop, conf, lifecycle};
+use super::{Ctx, Done, Stop, conf, lifecycle, stop_unless};
 use crate::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
 use base64::Engine as _;
@@ -205,7 +205,7 @@ async fn prepare(
     let engine = params.engine.unwrap_or_default().to_string();
     let destroy = PeerRequest::post("remote/cluster_destroy", &ctx.user, &[("engine", &engine)])
         .with_timeout(ctx.timeout_at_least(DESTROY_TIMEOUT));
-    stop_unless(lifecycle::everywhere(ctx, nodes, &destroy, "CLUSTER_DESTROY_SUCCESS").await)?;
+    stop_unless(lifecycle::send_and_report(ctx, nodes, &destroy, "CLUSTER_DESTROY_SUCCESS").await)?;
 
     let hosts: Map<String, Value> = nodes
         .iter()
@@ -256,10 +256,6 @@ pub fn new_key(ctx: &Ctx, label: &str) -> Result<String, Stop> {
 pub async fn put_files(ctx: &Ctx, nodes: &[String], data: &Value) -> bool {
     let success_codes = ["written", "rewritten", "same_content"];
     files(ctx, nodes, "remote/put_file", data, &success_codes, messages::file_distribution_success).await
-}
-
-fn stop_unless(all_ok: bool) -> Result<(), Stop> {
-    if all_ok { Ok(()) } else { Err(Stop) }
 }
 
 /// Sends a request about labelled files, and reports the result for each. Returns whether all succeeded on all nodes.

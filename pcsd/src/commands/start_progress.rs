@@ -14,7 +14,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Returns the systemd units that each node waits for. A node that does not respond is left out.
 pub async fn waits_for(ctx: &Ctx, params: Where) -> Done<BTreeMap<String, Vec<String>>> {
-    let nodes = lifecycle::names(ctx, &params)?;
+    let nodes = lifecycle::selected_nodes(ctx, &params)?;
     if !nodes.is_empty() {
         return Ok(of_nodes(ctx, &nodes).await);
     }

@@ -1,6 +1,6 @@
 //! Applies a whole configuration as one change, with the planner of `ops`.
 
-use crate::commands::live::{ATTEMPTS_MAX, apply};
+use crate::commands::commit::{apply, attempts};
 use crate::commands::preview::Scenario;
 use crate::commands::resource::awaited::Expectation;
 use crate::commands::{Ctx, Done, Stop, addresses, checks, cib, resource, wait};
@@ -50,7 +50,7 @@ impl From<PutClusterFile> for Request {
 /// Applies the configuration. Primitives that it removes are stopped first.
 pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
     let request = request.into();
-    for attempt in 1..=ATTEMPTS_MAX {
+    for attempt in attempts() {
         let old = cib::current(ctx).await?;
         let (new, reports) = plan_new_cib(ctx, &old, request.clone()).await?;
         resource::check_change(ctx, &old, &new).await?;
@@ -59,11 +59,10 @@ pub async fn run(ctx: &Ctx, request: impl Into<Request>) -> Done {
         let removed = removed_primitives(&old, &new);
         let is_awaited = ctx.reports.expectation().is_some();
         let expectation = is_awaited.then(|| Expectation::of_configuration(&old, &new));
-        let may_retry = attempt < ATTEMPTS_MAX;
         if !removed.is_empty() {
             report_once(ctx, reports);
             resource::remove::stop_and_apply(ctx, Removed { ids: removed }, &old, &new).await?;
-        } else if apply(ctx, &old, new, false, may_retry).await? {
+        } else if apply(ctx, &old, new, attempt).await? {
             report_once(ctx, reports);
         } else {
             // The CIB was changed concurrently, so plan again.

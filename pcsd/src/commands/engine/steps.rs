@@ -4,7 +4,7 @@ use super::last_status::LastStatus;
 use super::state::{State, Step};
 use super::task::{self, Facts, Task, everywhere, participants};
 use crate::commands::cluster::refused;
-use crate::commands::{Ctx, Done, Stop, cib, live, wait};
+use crate::commands::{Ctx, Done, Stop, cib, commit, wait};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{EngineKind, migration, node_state};
@@ -56,11 +56,11 @@ pub async fn run(ctx: &Ctx, state: &mut State, forced: bool) -> Done {
 
 /// Sets `maintenance-mode`, or removes it for `None`, and retries after a concurrent change.
 async fn set_maintenance(ctx: &Ctx, value: Option<&str>) -> Done {
-    for attempt in 1..=live::ATTEMPTS_MAX {
+    for attempt in commit::attempts() {
         let old = cib::whole(ctx).await?;
         let mut new = old.clone();
         migration::set_maintenance(&mut new, value);
-        if live::apply_unguarded(ctx, &old, new, false, attempt < live::ATTEMPTS_MAX).await? {
+        if commit::apply_unguarded(ctx, &old, new, attempt).await? {
             return Ok(());
         }
     }

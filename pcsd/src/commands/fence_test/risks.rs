@@ -11,7 +11,7 @@ use rhapsody_rest::fencing::{ProbeResult, TestedDevice, TestedNode};
 /// A reboot is about this many requests to the device: status, off, status, on.
 const REQUESTS_PER_REBOOT: u64 = 4;
 /// A device has cut the power after this many requests.
-const REQUESTS_UNTIL_OFF: u64 = 2;
+pub const REQUESTS_UNTIL_OFF: u64 = 2;
 /// An sbd device needs 1.2 times its `msgwait`. This is that factor, in milliseconds for each second.
 const MS_PER_MSGWAIT_SECOND: u64 = 1200;
 /// The seconds that a suggested `pcmk_delay_base` adds to the computed minimum.

@@ -2,45 +2,87 @@
 
 use super::*;
 use rhapsody_api::core::{Quorum, QuorumMember};
-use rhapsody_rest::fencing::ProbeResult::{self, Failed, NotListed, Off, On, Reachable};
+use rhapsody_rest::fencing::ProbeResult;
 use rhapsody_watchdog::Announcement;
 
-fn pairs(text: &str) -> String {
-    let pairs = text.split(' ').filter_map(|pair| pair.split_once('='));
+/// How long the device takes for each query.
+const QUERY_MS: u64 = 300;
+
+/// A cluster of `n1` and `n2` with the fence device `f`. Parameters and properties are `name=value` words.
+struct Fixture<'a> {
+    agent: &'a str,
+    parameters: &'a str,
+    properties: &'a str,
+    /// Further XML in the CIB's `configuration`.
+    sections: &'a str,
+    /// The device's result for every query.
+    result: ProbeResult,
+}
+
+impl Default for Fixture<'_> {
+    fn default() -> Self {
+        Fixture { agent: "x", parameters: "", properties: "", sections: "", result: ProbeResult::On }
+    }
+}
+
+impl Fixture<'_> {
+    /// The facts after each node has run its queries.
+    fn facts(self) -> Facts {
+        let Fixture { agent, parameters, properties, sections, result } = self;
+        let (parameters, properties) = (nvpairs(parameters), nvpairs(properties));
+        let cib = format!(
+            "<cib><configuration>\
+             <crm_config><cluster_property_set id='o'>{properties}</cluster_property_set></crm_config>\
+             <resources><primitive id='f' class='stonith' type='{agent}'>\
+             <instance_attributes id='i'>{parameters}</instance_attributes></primitive></resources>\
+             {sections}</configuration></cib>"
+        );
+        let nodes = vec!["n1".to_owned(), "n2".to_owned()];
+        let conf = conf_with("two_node");
+        let mut facts = Facts::new(Cib::parse(&cib).unwrap(), conf, nodes.clone(), nodes.clone());
+        for from in &nodes {
+            for target in probe::request_for(&facts, from, &nodes).targets.into_values().flatten() {
+                facts.probes.push(DeviceProbe {
+                    device: "f".to_owned(),
+                    target,
+                    from: from.clone(),
+                    result: result.clone(),
+                    elapsed_ms: QUERY_MS,
+                    msgwait_s: None,
+                });
+            }
+        }
+        facts
+    }
+}
+
+fn with_parameters(parameters: &str) -> Facts {
+    Fixture { parameters, ..Fixture::default() }.facts()
+}
+
+fn with_result(result: ProbeResult) -> Facts {
+    Fixture { result, ..Fixture::default() }.facts()
+}
+
+fn with_sections(sections: &str) -> Facts {
+    Fixture { sections, ..Fixture::default() }.facts()
+}
+
+fn nvpairs(words: &str) -> String {
+    let pairs = words.split(' ').filter_map(|pair| pair.split_once('='));
     pairs.map(|(name, value)| format!("<nvpair name='{name}' value='{value}'/>")).collect()
 }
 
-/// Two nodes and the device `f`, which takes 300 ms to answer each query with `result`.
-fn two_nodes(device: &str, properties: &str, sections: &str, result: ProbeResult) -> Facts {
-    let cib = format!(
-        "<cib><configuration><crm_config><cluster_property_set id='o'>{}</cluster_property_set></crm_config>\
-         <resources><primitive id='f' class='stonith' type='{}'><instance_attributes id='i'>{}\
-         </instance_attributes></primitive></resources>{sections}</configuration></cib>",
-        pairs(properties),
-        device.split(' ').next().unwrap(),
-        pairs(device)
-    );
-    let nodes = vec!["n1".to_owned(), "n2".to_owned()];
-    let mut facts = Facts::new(Cib::parse(&cib).unwrap(), conf("two_node"), nodes.clone(), nodes.clone());
-    for from in &nodes {
-        for target in probe::request_for(&facts, from, &nodes).targets.into_values().flatten() {
-            let (device, from, result) = ("f".to_owned(), from.clone(), result.clone());
-            facts.probes.push(DeviceProbe { device, target, from, result, elapsed_ms: 300, msgwait_s: None });
-        }
-    }
-    facts
-}
-
-fn conf(option: &str) -> Conf {
+/// The corosync.conf of both nodes, with one quorum option turned on.
+fn conf_with(option: &str) -> Conf {
     let nodes =
         [1, 2].map(|id| format!("node {{\nnodeid: {id}\nname: n{id}\nring0_addr: n{id}\n}}\n")).concat();
-    Conf::parse(&format!(
-        "nodelist {{\n{nodes}}}\nquorum {{\nprovider: corosync_votequorum\n{option}: 1\n}}\n"
-    ))
-    .unwrap()
+    let text = format!("nodelist {{\n{nodes}}}\nquorum {{\nprovider: corosync_votequorum\n{option}: 1\n}}\n");
+    Conf::parse(&text).unwrap()
 }
 
-fn quorum(quorum: u32) -> Quorum {
+/// The quorum state with both nodes online.
+fn quorum_needing(votes: u32) -> Quorum {
     let members =
         [1, 2].map(|id| QuorumMember { id, name: format!("n{id}"), votes: 1, local: id == 1 }).into();
     Quorum {
@@ -48,91 +90,140 @@ fn quorum(quorum: u32) -> Quorum {
         expected_votes: 2,
         highest_expected: 2,
         total_votes: 2,
-        quorum,
+        quorum: votes,
         flags: vec![],
         view: 1,
         members,
     }
 }
 
+/// Arms the watchdog of `n2`, which reads this slot on these disks.
+fn arm_watchdog(facts: &mut Facts, disks: &[&str], slot: &str) {
+    let armed = Announcement { timeout_s: 5, disks: disks.len(), slot: slot.into() };
+    let disks = disks.iter().map(|disk| (*disk).into()).collect();
+    facts.watchdogs.insert("n2".into(), sbd::Watchdog { armed, disks });
+}
+
+/// Asserts that `n2` can be fenced, and that the verdict's JSON contains `detail`.
 #[track_caller]
-fn check(facts: &Facts, can_be_fenced: bool, detail: &str) {
+fn assert_passes(facts: &Facts, detail: &str) {
     let tested = verdict::of_node(facts, "n2");
-    let shown = serde_json::to_string(&tested).unwrap();
-    assert!(tested.can_be_fenced == can_be_fenced && shown.contains(detail), "{shown}");
+    let json = serde_json::to_string(&tested).unwrap();
+    assert!(tested.can_be_fenced && json.contains(detail), "{json}");
+}
+
+/// Asserts that `n2` cannot be fenced, and that the verdict's JSON contains `detail`.
+#[track_caller]
+fn assert_fails(facts: &Facts, detail: &str) {
+    let tested = verdict::of_node(facts, "n2");
+    let json = serde_json::to_string(&tested).unwrap();
+    assert!(!tested.can_be_fenced && json.contains(detail), "{json}");
+}
+
+/// Asserts that the only warning for `n2` contains `expected`, or with `None` that there is no warning.
+#[track_caller]
+fn assert_warning(facts: &Facts, expected: Option<&str>) {
+    let warnings = risks::all(facts, &quorum_needing(1), &[verdict::of_node(facts, "n2")]);
+    assert_eq!(warnings.len(), usize::from(expected.is_some()), "{warnings:?}");
+    assert!(expected.is_none_or(|text| warnings[0].message.contains(text)), "{warnings:?}");
 }
 
 #[test]
-fn a_device_must_report_the_right_machine_from_another_node() {
-    check(&two_nodes("x pcmk_host_map=n1:1;n2:2", "", "", On), true, "'2' is on, asked from n1 (");
-    check(&two_nodes("x", "", "", Reachable), true, "no status");
-    check(&two_nodes("x", "", "", Off), false, "although n2 is running");
-    check(&two_nodes("x", "", "", NotListed), false, "does not list n2");
-    check(&two_nodes("x", "", "", Failed("no route".into())), false, "from n1: no route");
-    check(&two_nodes("x", "stonith-enabled=false", "", On), false, "is on");
-    check(&two_nodes("x pcmk_host_list=n1", "", "", On), false, "[]");
-    check(&two_nodes("x pcmk_host_map=n1:1;n2:1", "", "", On), false, "wrong machine");
-    check(&two_nodes("x pcmk_host_list=n1,n2 plug=1", "", "", On), false, "wrong machine");
+fn a_device_passes_if_it_reports_the_target_as_on_or_has_no_status() {
+    assert_passes(&with_parameters("pcmk_host_map=n1:1;n2:2"), "'2' is on, asked from n1 (");
+    assert_passes(&with_result(ProbeResult::Reachable), "no status");
+}
+
+#[test]
+fn a_device_fails_if_its_query_does_not_find_the_running_target() {
+    assert_fails(&with_result(ProbeResult::Off), "although n2 is running");
+    assert_fails(&with_result(ProbeResult::NotListed), "does not list n2");
+    assert_fails(&with_result(ProbeResult::Failed("no route".into())), "from n1: no route");
+}
+
+#[test]
+fn a_working_device_does_not_help_if_fencing_is_disabled() {
+    assert_fails(&Fixture { properties: "stonith-enabled=false", ..Fixture::default() }.facts(), "is on");
+}
+
+#[test]
+fn a_node_that_no_device_covers_has_no_levels() {
+    assert_fails(&with_parameters("pcmk_host_list=n1"), "[]");
+}
+
+#[test]
+fn two_nodes_must_not_share_a_plug() {
+    assert_fails(&with_parameters("pcmk_host_map=n1:1;n2:1"), "wrong machine");
+    assert_fails(&with_parameters("pcmk_host_list=n1,n2 plug=1"), "wrong machine");
+}
+
+#[test]
+fn a_device_must_be_usable_from_another_node() {
     let ban = "<constraints><rsc_location rsc='f' node='n1' score='-INFINITY'/></constraints>";
-    check(&two_nodes("x", "", ban, On), false, "no other online node");
+    assert_fails(&with_sections(ban), "no other online node");
 }
 
 #[test]
 fn one_level_with_all_of_its_devices_is_needed() {
-    for (second, works) in [("f", true), ("gone", false)] {
-        let levels = format!(
+    let with_second_level = |devices: &str| {
+        with_sections(&format!(
             "<fencing-topology><fencing-level target='n2' index='1' devices='f,gone'/>\
-             <fencing-level target='n2' index='2' devices='{second}'/></fencing-topology>"
-        );
-        check(&two_nodes("x", "", &levels, On), works, "does not exist");
-    }
-}
-
-#[test]
-fn a_watchdog_or_disk_counts_only_if_the_target_uses_it() {
-    let arm = |facts: &mut Facts, disks: &[&str], slot: &str| {
-        let armed = Announcement { timeout_s: 5, disks: disks.len(), slot: slot.into() };
-        let disks = disks.iter().map(|disk| (*disk).into()).collect();
-        facts.watchdogs.insert("n2".into(), sbd::Watchdog { armed, disks });
+             <fencing-level target='n2' index='2' devices='{devices}'/></fencing-topology>"
+        ))
     };
-    let mut facts = two_nodes("x pcmk_host_list=n1", "stonith-watchdog-timeout=20", "", On);
-    check(&facts, false, "no armed watchdog");
-    arm(&mut facts, &[], "n2");
-    check(&facts, false, "two_node");
-    facts.conf = conf("auto_tie_breaker");
-    check(&facts, true, "wait 20.0 s");
-
-    let mut facts = two_nodes("fence_sbd devices=/dev/a", "", "", On);
-    for (disk, slot, works, detail) in [
-        ("/dev/b", "n2", false, "does not read"),
-        ("/dev/a", "b", false, "slot 'b'"),
-        ("/dev/a", "n2", true, "is on"),
-    ] {
-        arm(&mut facts, &[disk], slot);
-        check(&facts, works, detail);
-    }
+    assert_passes(&with_second_level("f"), "does not exist");
+    assert_fails(&with_second_level("gone"), "does not exist");
 }
 
 #[test]
-fn races_and_short_timeouts_are_warned_of() {
-    for (device, external_daemons, want) in [
-        ("x", false, None),
-        ("x", true, Some("Fence race")),
-        ("x pcmk_delay_base=5s", true, Some("Fence race")),
-        ("x pcmk_delay_max=5s", false, Some("Fence race")),
-        ("x pcmk_delay_base=n1:5s", true, None),
-        ("x pcmk_reboot_timeout=1s", false, Some("pcmk_reboot_timeout=4s")),
-        ("x power_wait=60", false, Some("its timeout is 60 s")),
-    ] {
-        let facts = Facts { external_daemons, ..two_nodes(device, "", "", On) };
-        let found = risks::all(&facts, &quorum(1), &[verdict::of_node(&facts, "n2")]);
-        assert_eq!(found.len(), want.iter().len(), "{device}: {found:?}");
-        assert!(want.is_none_or(|text| found[0].message.contains(text)), "{device}: {found:?}");
-    }
+fn watchdog_fencing_needs_an_armed_watchdog_and_a_tie_breaker() {
+    let (parameters, properties) = ("pcmk_host_list=n1", "stonith-watchdog-timeout=20");
+    let mut facts = Fixture { parameters, properties, ..Fixture::default() }.facts();
+    assert_fails(&facts, "no armed watchdog");
+    arm_watchdog(&mut facts, &[], "n2");
+    assert_fails(&facts, "two_node");
+    facts.conf = conf_with("auto_tie_breaker");
+    assert_passes(&facts, "wait 20.0 s");
+}
+
+#[test]
+fn an_sbd_disk_counts_only_if_the_target_reads_its_slot_there() {
+    let mut facts =
+        Fixture { agent: "fence_sbd", parameters: "devices=/dev/a", ..Fixture::default() }.facts();
+    arm_watchdog(&mut facts, &["/dev/b"], "n2");
+    assert_fails(&facts, "does not read");
+    arm_watchdog(&mut facts, &["/dev/a"], "b");
+    assert_fails(&facts, "slot 'b'");
+    arm_watchdog(&mut facts, &["/dev/a"], "n2");
+    assert_passes(&facts, "is on");
+}
+
+#[test]
+fn the_embedded_core_has_a_fence_race_with_a_random_delay() {
+    assert_warning(&with_parameters(""), None);
+    assert_warning(&with_parameters("pcmk_delay_max=5s"), Some("Fence race"));
+}
+
+#[test]
+fn pacemaker_has_a_fence_race_unless_the_delays_differ() {
+    let on_pacemaker = |parameters: &str| Facts { external_daemons: true, ..with_parameters(parameters) };
+    assert_warning(&on_pacemaker(""), Some("Fence race"));
+    assert_warning(&on_pacemaker("pcmk_delay_base=5s"), Some("Fence race"));
+    assert_warning(&on_pacemaker("pcmk_delay_base=n1:5s"), None);
+}
+
+#[test]
+fn a_timeout_that_is_too_short_gets_a_warning() {
+    assert_warning(&with_parameters("pcmk_reboot_timeout=1s"), Some("pcmk_reboot_timeout=4s"));
+    assert_warning(&with_parameters("power_wait=60"), Some("its timeout is 60 s"));
 }
 
 #[test]
 fn a_tie_keeps_quorum_only_with_the_tie_breaker() {
-    let kept = |option| ["n1", "n2"].map(|lost| reboot::keeps_quorum(&conf(option), &quorum(2), lost));
-    assert_eq!((kept("wait_for_all"), kept("auto_tie_breaker")), ([false, false], [false, true]));
+    let keeps_quorum =
+        |option: &str, lost: &str| reboot::keeps_quorum(&conf_with(option), &quorum_needing(2), lost);
+    assert!(!keeps_quorum("wait_for_all", "n1"));
+    assert!(!keeps_quorum("wait_for_all", "n2"));
+    assert!(!keeps_quorum("auto_tie_breaker", "n1"));
+    assert!(keeps_quorum("auto_tie_breaker", "n2"));
 }

@@ -1,25 +1,30 @@
 //! Decides from the configuration and the devices' responses whether a node can be fenced.
 
+use super::probe::MAY_DISTURB_MONITOR;
 use super::{Facts, sbd};
 use rhapsody_fencing::agents::Agent;
 use rhapsody_fencing::devices::Device;
+use rhapsody_fencing::topology::Level;
 use rhapsody_rest::fencing::{DeviceProbe, ProbeResult, TestedDevice, TestedLevel, TestedNode};
 
 /// Evaluates each fencing level of the node.
 pub fn of_node(facts: &Facts, node: &str) -> TestedNode {
-    let level = |ids: Vec<String>| {
-        let devices = ids.into_iter().map(|device| {
-            let result = of_device(facts, &device, node);
-            TestedDevice { device, works: result.is_ok(), detail: result.unwrap_or_else(|reason| reason) }
-        });
-        let devices: Vec<_> = devices.collect();
-        TestedLevel { works: !devices.is_empty() && devices.iter().all(|device| device.works), devices }
-    };
-    let levels =
-        facts.levels(node).into_iter().map(|level| level.into_iter().map(|used| used.device).collect());
-    let levels: Vec<_> = levels.map(level).collect();
+    let levels: Vec<_> = facts.levels(node).into_iter().map(|level| of_level(facts, level, node)).collect();
     let can_be_fenced = obstacle(facts, &levels).is_none();
     TestedNode { node: node.to_owned(), can_be_fenced, levels, ..TestedNode::default() }
+}
+
+/// A level works only if all of its devices do.
+fn of_level(facts: &Facts, level: Level, node: &str) -> TestedLevel {
+    let devices: Vec<_> = level.into_iter().map(|entry| of_device(facts, entry.device, node)).collect();
+    TestedLevel { works: !devices.is_empty() && devices.iter().all(|device| device.works), devices }
+}
+
+fn of_device(facts: &Facts, id: String, node: &str) -> TestedDevice {
+    match check_device(facts, &id, node) {
+        Ok(proof) => TestedDevice { device: id, works: true, detail: proof },
+        Err(reason) => TestedDevice { device: id, works: false, detail: reason },
+    }
 }
 
 /// Returns the reason, if a node with these levels cannot be fenced.
@@ -33,8 +38,8 @@ pub fn obstacle(facts: &Facts, levels: &[TestedLevel]) -> Option<&'static str> {
     }
 }
 
-/// Evaluates one device for the node. Both variants hold the text that the user sees.
-fn of_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
+/// Returns a text that shows that the device can fence the node, or the reason why it cannot.
+fn check_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
     let device = facts.device(id).ok_or("it is disabled or does not exist")?;
     if device.excludes(node) {
         return Err(format!("{node} is not in its pcmk_host_list or pcmk_host_map"));
@@ -43,24 +48,24 @@ fn of_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
         return sbd::check_wait(facts, node);
     }
     sbd::check_disk(facts, device, node)?;
-    if let Some(other) = same_machine(facts, device, node) {
+    if let Some(other) = node_with_same_parameters(facts, device, node) {
         return Err(format!(
             "the same parameters are used for {other}, so one of the two is the wrong machine"
         ));
     }
     if !facts.may_query(device) {
-        return Err(format!(
-            "unknown: {}; --force queries it all the same",
-            super::probe::MAY_DISTURB_MONITOR
-        ));
+        return Err(format!("unknown: {MAY_DISTURB_MONITOR}; --force queries it all the same"));
     }
-    let (good, bad): (Vec<_>, Vec<_>) =
-        facts.probes_of(id, node).partition(|probe| problem(facts, probe).is_none());
-    let Some(slowest) = good.iter().max_by_key(|probe| probe.elapsed_ms) else {
-        return Err(bad
-            .iter()
-            .find_map(|probe| problem(facts, probe))
-            .unwrap_or_else(|| why_not_queried(facts, node)));
+    check_probes(facts, device, node)
+}
+
+/// Like [`check_device`], from the queries alone. One member whose query has passed is enough.
+fn check_probes(facts: &Facts, device: &Device, node: &str) -> Result<String, String> {
+    let (passed, failed): (Vec<_>, Vec<_>) =
+        facts.probes_of(&device.id, node).partition(|probe| problem(facts, probe).is_none());
+    let Some(slowest) = passed.iter().max_by_key(|probe| probe.elapsed_ms) else {
+        let first_problem = failed.iter().find_map(|probe| problem(facts, probe));
+        return Err(first_problem.unwrap_or_else(|| why_not_queried(facts, node)));
     };
     let state = match slowest.result {
         ProbeResult::On => "is on",
@@ -68,7 +73,7 @@ fn of_device(facts: &Facts, id: &str, node: &str) -> Result<String, String> {
         _ => "has no status",
     };
     let port = port(device, node);
-    let from = good.iter().map(|probe| probe.from.as_str()).collect::<Vec<_>>().join(", ");
+    let from = passed.iter().map(|probe| probe.from.as_str()).collect::<Vec<_>>().join(", ");
     Ok(format!("'{port}' {state}, asked from {from} ({}, {} ms)", device.agent, slowest.elapsed_ms))
 }
 
@@ -102,14 +107,10 @@ fn why_not_queried(facts: &Facts, node: &str) -> String {
 }
 
 /// Returns another node for which a device is called with the same parameters.
-fn same_machine<'a>(facts: &'a Facts, device: &Device, node: &str) -> Option<&'a String> {
+fn node_with_same_parameters<'a>(facts: &'a Facts, device: &Device, node: &str) -> Option<&'a String> {
     let devices_of = |node: &str| {
-        facts
-            .levels(node)
-            .into_iter()
-            .flatten()
-            .filter_map(|used| facts.device(&used.device).cloned())
-            .collect()
+        let entries = facts.levels(node).into_iter().flatten();
+        entries.filter_map(|entry| facts.device(&entry.device).cloned()).collect()
     };
     rhapsody_readiness::same_machine(device, node, &facts.nodes, devices_of)
 }

@@ -5,58 +5,91 @@ use super::resources::Depth;
 use super::{predict, probes};
 use crate::app::App;
 use rhapsody_cib::{Cib, ClusterOptions};
-use rhapsody_engine::node_state;
+use rhapsody_engine::{VersionKey, node_state};
 use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Verdict, text};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The CIB must have been unchanged for this long.
-const QUIET: Duration = Duration::from_secs(5);
+const QUIET_TIME: Duration = Duration::from_secs(5);
 /// After a prediction, the monitor pauses for this many times its duration.
 const REST_FACTOR: u32 = 50;
+/// The interval of the probes, and the longest time for which a prediction is reused.
 const PROBE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 /// The interval until the first probes and while the last ones found a problem, so that a repair shows soon.
 const PROBE_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(2 * 60);
 
+struct Monitor {
+    app: Arc<App>,
+    /// The version of the CIB in the last round.
+    version: Option<VersionKey>,
+    /// The generation of the evidence in the last round.
+    generation: u64,
+    last_probe: Instant,
+    announced: Verdict,
+}
+
 pub async fn run(app: Arc<App>) {
-    let (mut key, mut announced) = (None, Verdict::Ready);
-    let (mut last_probe, mut generation) = (Instant::now(), 0);
+    let mut monitor =
+        Monitor { app, version: None, generation: 0, last_probe: Instant::now(), announced: Verdict::Ready };
     loop {
-        tokio::time::sleep(QUIET).await;
-        let Ok(current_key) = app.engine().version().await else {
-            app.readiness.cached().prediction = None;
-            continue;
-        };
-        if std::mem::replace(&mut key, current_key) != current_key {
+        tokio::time::sleep(QUIET_TIME).await;
+        if !monitor.poll_is_quiet().await {
             continue;
         }
-        let (has_problems, latest) = {
-            let cached = app.readiness.cached();
+        monitor.probe_if_due().await;
+        let began = Instant::now();
+        monitor.predict_and_announce().await;
+        tokio::time::sleep((began.elapsed() * REST_FACTOR).min(PROBE_INTERVAL)).await;
+    }
+}
+
+impl Monitor {
+    /// Reads the version of the CIB, and returns whether it is that of the last round. If the engine does not respond,
+    /// the cached prediction is dropped.
+    async fn poll_is_quiet(&mut self) -> bool {
+        let Ok(version) = self.app.engine().version().await else {
+            self.app.readiness.clear_prediction();
+            return false;
+        };
+        std::mem::replace(&mut self.version, version) == version
+    }
+
+    async fn probe_if_due(&mut self) {
+        let (needs_early_probe, generation) = {
+            let cached = self.app.readiness.cached();
             (cached.evidence.as_ref().is_none_or(has_problems), cached.generation)
         };
-        if std::mem::replace(&mut generation, latest) != latest {
-            last_probe = Instant::now();
+        // New evidence restarts the interval, also if a command or another node has probed.
+        if generation != self.generation {
+            self.generation = generation;
+            self.last_probe = Instant::now();
         }
-        let interval = if has_problems { PROBE_INTERVAL_WITH_PROBLEMS } else { PROBE_INTERVAL };
-        if last_probe.elapsed() > interval {
-            last_probe = Instant::now();
-            if may_probe(&app).await
-                && let Err(error) = probes::renew(&app, Depth::Read).await
-            {
-                tracing::warn!("cannot probe the nodes for 'cluster check': {error}");
-            }
+        let interval = if needs_early_probe { PROBE_INTERVAL_WITH_PROBLEMS } else { PROBE_INTERVAL };
+        if self.last_probe.elapsed() <= interval {
+            return;
         }
-        let began = Instant::now();
-        let readiness = match app.readiness.find(key, Scope::All, PROBE_INTERVAL) {
+        self.last_probe = Instant::now();
+        if may_probe(&self.app).await
+            && let Err(error) = probes::renew(&self.app, Depth::Read).await
+        {
+            tracing::warn!("cannot probe the nodes for 'cluster check': {error}");
+        }
+    }
+
+    /// Renews the prediction if it is out of date, and logs and publishes a changed verdict.
+    async fn predict_and_announce(&mut self) {
+        let readiness = match self.app.readiness.find(self.version, Scope::All, PROBE_INTERVAL) {
             Some(readiness) => Some(readiness),
-            None => predict(&app, Scope::All, usize::MAX).await.ok().flatten(),
+            None => predict(&self.app, Scope::All, usize::MAX).await.ok().flatten(),
         };
-        if let Some(readiness) = readiness.filter(|readiness| Verdict::of(readiness) != announced) {
-            announced = Verdict::of(&readiness);
+        let Some(readiness) = readiness else { return };
+        let verdict = Verdict::of(&readiness);
+        if verdict != self.announced {
+            self.announced = verdict;
             tracing::info!("cluster check: {}", text::verdict(&readiness));
-            crate::http::v1::readiness::announce(&app, &readiness).await;
+            crate::http::v1::readiness::announce(&self.app, &readiness).await;
         }
-        tokio::time::sleep((began.elapsed() * REST_FACTOR).min(PROBE_INTERVAL)).await;
     }
 }
 

@@ -5,11 +5,13 @@ use super::{blocking, host, replication, resources, spares};
 use crate::app::App;
 use crate::auth::User;
 use crate::commands::fence_test::survey;
+use crate::commands::rolling::rehearsal::proofs;
 use crate::commands::{Ctx, Done, Sink, cib, cluster};
 use crate::{cluster_files, peers};
 use rhapsody_api::task::CommandOptions;
 use rhapsody_cib::Cib;
 use rhapsody_engine::EngineError;
+use rhapsody_host::unix_seconds;
 use rhapsody_readiness::{Evidence, Layout, NodeEvidence};
 use rhapsody_rest::fencing::{ProbeDevices, Probed};
 use rhapsody_rest::readiness::{Document, Share};
@@ -30,93 +32,113 @@ pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let (snapshot, view) = tokio::try_join!(app.engine().snapshot(), app.engine().members())?;
     let others = view.members.iter().filter(|member| member.online && member.name != view.local);
     let others: Vec<String> = others.map(|member| member.name.clone()).collect();
-    let taken_at = rhapsody_host::unix_seconds() as i64;
-    let read = move |cib: Cib| (rhapsody_readiness::definitions(&cib), Layout::new(&cib, taken_at));
+    let taken_at = unix_seconds() as i64;
+    let describe = move |cib: Cib| (rhapsody_readiness::definitions(&cib), Layout::new(&cib, taken_at));
     let (definitions, layout) =
-        blocking(move || Cib::parse(&snapshot.cib).map(read)).await?.unwrap_or_default();
+        blocking(move || Cib::parse(&snapshot.cib).map(describe)).await?.unwrap_or_default();
     let mut evidence = Evidence { taken_at, definitions, ..Evidence::default() };
-    let call = if depth == Depth::Validate { CLUSTER_CHECK_NODE } else { CLUSTER_CHECK_READ };
-    let (local, of_peers) = tokio::join!(
-        tokio::time::timeout(NODE_TIMEOUT, probe_node(&ctx, depth)),
-        peers::call_all(app, &others, call, &Nothing {}, &ctx.user, NODE_TIMEOUT)
-    );
-    let local = (view.local.clone(), local.ok().and_then(Result::ok));
-    for (node, response) in of_peers.into_iter().map(|(node, response)| (node, response.ok())).chain([local])
-    {
-        match response {
-            Some(response) => drop(evidence.nodes.insert(node, response)),
-            None => evidence.silent.push(node),
-        }
-    }
+
+    probe_members(&ctx, &view.local, &others, depth, &mut evidence).await;
     let reached: Vec<String> = others.into_iter().filter(|node| evidence.nodes.contains_key(node)).collect();
     let (_, comparisons) =
         tokio::join!(survey::run(&ctx, &mut evidence), spares::run(&ctx, &view.local, &reached));
-    crate::commands::rolling::rehearsal::proofs::add_to(&ctx, &mut evidence).await;
-    if let Ok(cib) = crate::commands::cib::whole(&ctx).await {
+    proofs::add_to(&ctx, &mut evidence).await;
+    if let Ok(cib) = cib::whole(&ctx).await {
         comparisons.add_doubts(&rhapsody_readiness::acknowledged::all(&cib), &mut evidence);
     }
     let alike = comparisons.add_to(&layout, &mut evidence);
-    let results = Document::new(serde_json::json!([evidence, alike]));
-    let responses =
-        peers::call_all(app, &reached, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIMEOUT).await;
-    // The pcsd of 0.2.0 accepts only the evidence.
-    let older: Vec<String> =
-        responses.into_iter().filter(|(_, response)| response.is_err()).map(|(node, _)| node).collect();
-    let share = Share { evidence };
-    peers::call_all(app, &older, CLUSTER_CHECK_SHARE, &share, &ctx.user, SHARE_TIMEOUT).await;
-    app.readiness.set_evidence(share.evidence, alike);
+
+    send_results(&ctx, &reached, &evidence, &alike).await;
+    app.readiness.set_evidence(evidence, alike);
     Ok(())
 }
 
-pub async fn of_node(ctx: &Ctx, _: Nothing) -> Done<NodeEvidence> {
+/// Has this node and the others run their probes, in parallel, and adds their results to the evidence.
+async fn probe_members(ctx: &Ctx, here: &str, others: &[String], depth: Depth, evidence: &mut Evidence) {
+    let call = if depth == Depth::Validate { CLUSTER_CHECK_NODE } else { CLUSTER_CHECK_READ };
+    let (local, of_peers) = tokio::join!(
+        tokio::time::timeout(NODE_TIMEOUT, probe_node(ctx, depth)),
+        peers::call_all(&ctx.app, others, call, &Nothing {}, &ctx.user, NODE_TIMEOUT)
+    );
+    let of_peers = of_peers.into_iter().map(|(node, response)| (node, response.ok()));
+    let local = (here.to_owned(), local.ok().and_then(Result::ok));
+    for (node, response) in of_peers.chain([local]) {
+        if let Some(response) = response {
+            evidence.nodes.insert(node, response);
+        } else {
+            evidence.silent.push(node);
+        }
+    }
+}
+
+async fn send_results(ctx: &Ctx, nodes: &[String], evidence: &Evidence, alike: &spares::Alike) {
+    let results = Document::new(serde_json::json!([evidence, alike]));
+    let responses =
+        peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIMEOUT).await;
+    // The pcsd of 0.2.0 accepts only the evidence.
+    let older: Vec<String> =
+        responses.into_iter().filter(|(_, response)| response.is_err()).map(|(node, _)| node).collect();
+    if !older.is_empty() {
+        let share = Share { evidence: evidence.clone() };
+        peers::call_all(&ctx.app, &older, CLUSTER_CHECK_SHARE, &share, &ctx.user, SHARE_TIMEOUT).await;
+    }
+}
+
+/// Handles a peer's request for this node's probes, with validations.
+pub async fn validate_node(ctx: &Ctx, _: Nothing) -> Done<NodeEvidence> {
     probe_node(ctx, Depth::Validate).await
 }
 
+/// Handles a peer's request for this node's probes, without validations.
 pub async fn read_node(ctx: &Ctx, _: Nothing) -> Done<NodeEvidence> {
     probe_node(ctx, Depth::Read).await
 }
 
 /// Runs this node's probes. Agents and parameters come from the CIB, never from the request.
 async fn probe_node(ctx: &Ctx, depth: Depth) -> Done<NodeEvidence> {
-    let (cib, app) = (cib::whole(ctx).await?, ctx.app.clone());
-    let (here, now) = (cluster_files::own_name(&app), rhapsody_host::unix_seconds() as i64);
-    let probe = blocking(move || {
-        let (candidates, layout) = (rhapsody_readiness::candidates(&cib, &here, now), Layout::new(&cib, now));
-        (resources::probe(&app, &here, &candidates, &layout.moving_paths, depth), candidates, layout, here)
+    let cib = cib::whole(ctx).await?;
+    let here = cluster_files::own_name(&ctx.app);
+    let (app, node, now) = (ctx.app.clone(), here.clone(), unix_seconds() as i64);
+    let probed = blocking(move || {
+        let candidates = rhapsody_readiness::candidates(&cib, &node, now);
+        let layout = Layout::new(&cib, now);
+        let evidence = resources::probe(&app, &node, &candidates, &layout.moving_paths, depth);
+        (candidates, layout, evidence)
     });
-    let (mut evidence, candidates, layout, here) =
-        probe.await.map_err(|error| cluster::refused(ctx, &error))?;
-    let (replicas, ()) = tokio::join!(
+    let (candidates, layout, mut evidence) = probed.await.map_err(|error| cluster::refused(ctx, &error))?;
+    let (replica_findings, ()) = tokio::join!(
         replication::probe(&ctx.app, &here, &layout, &candidates),
         host::probe(&ctx.app, &candidates, &mut evidence)
     );
-    evidence.findings.extend(replicas);
+    evidence.findings.extend(replica_findings);
     Ok(evidence)
 }
 
-pub async fn of_devices(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
+/// Handles a peer's request to query fence devices from this node.
+pub async fn query_devices(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     survey::query(ctx, request).await
 }
 
 /// Receives evidence from a pcsd of 0.2.0, which does not compare spares.
-pub async fn receive(ctx: &Ctx, Share { mut evidence }: Share) -> Done {
+pub async fn receive_from_older(ctx: &Ctx, Share { mut evidence }: Share) -> Done {
     if let Ok(cib) = cib::whole(ctx).await {
-        let layout = blocking(move || Layout::new(&cib, rhapsody_host::unix_seconds() as i64)).await;
+        let layout = blocking(move || Layout::new(&cib, unix_seconds() as i64)).await;
         let reason = "the last probes were those of an older pcsd; run 'rhapsody cluster check' on this node";
-        spares::not_compared(&layout.unwrap_or_default(), &mut evidence, |_, _| Some(reason.to_owned()));
+        spares::mark_not_compared(&layout.unwrap_or_default(), &mut evidence, |_, _| Some(reason.to_owned()));
     }
     store_evidence(ctx, evidence, spares::Alike::new());
     Ok(())
 }
 
+/// Receives the evidence and the comparison of the spares from the node that has collected them.
 pub async fn receive_results(ctx: &Ctx, results: Document) -> Done {
-    let (evidence, alike) = spares::read(ctx, results)?;
+    let (evidence, alike) = spares::parse_request(ctx, results)?;
     store_evidence(ctx, evidence, alike);
     Ok(())
 }
 
 fn store_evidence(ctx: &Ctx, evidence: Evidence, alike: spares::Alike) {
     // Use this node's clock, because the evidence expires by it.
-    let taken_at = rhapsody_host::unix_seconds() as i64;
+    let taken_at = unix_seconds() as i64;
     ctx.app.readiness.set_evidence(Evidence { taken_at, ..evidence }, alike);
 }

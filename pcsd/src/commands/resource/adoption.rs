@@ -2,6 +2,7 @@
 //!
 //! The history has only a digest of the start parameters, so their values are looked up in the checkpoints.
 
+use super::cleanup::covered_primitives;
 use crate::commands::{Ctx, cib};
 use rhapsody_api::messages;
 use rhapsody_cib::digest::{in_op_digest, op_digest};
@@ -14,73 +15,85 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type Parameters = BTreeMap<String, String>;
 
+/// A running primitive whose parameters have changed since its start.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Outdated {
+    id: String,
+    /// The digest of the parameters with which it was started.
+    started_digest: String,
+}
+
 /// Warns of the parameters that the refresh adopts. Call it before the refresh, which erases the digests.
 pub async fn warn(ctx: &Ctx, refresh: &Refresh) {
     let Some(snapshot) = ctx.app.engine().snapshot().await.ok() else { return };
     let Ok(whole) = Cib::parse(&snapshot.cib) else { return };
-    let mut pending = started_with_other_parameters(&whole, refresh);
+    let mut pending = find_outdated(&whole, refresh);
     if pending.is_empty() {
         return;
     }
-    let Ok(filtered) = cib::current(ctx).await else { return };
+    let Ok(visible) = cib::current(ctx).await else { return };
     let engine = ctx.app.engine();
-    let checkpoints = engine.checkpoints().unwrap_or_default().into_iter().rev();
-    let mut earlier =
-        checkpoints.filter_map(|checkpoint| Cib::parse(&engine.checkpoint(checkpoint.number).ok()??).ok());
-    while let Some(old) = (!pending.is_empty()).then(|| earlier.next()).flatten() {
-        pending.retain(|(id, recorded)| {
-            let Some(started) = parameters(&old, id).filter(|values| digest(values) == *recorded) else {
-                return true;
-            };
-            let visible =
-                parameters(&filtered, id).filter(|values| parameters(&whole, id).as_ref() == Some(values));
-            if let Some(configured) = visible {
-                ctx.warning(messages::refresh_adopts_parameters(id, &changed(&started, &configured)));
+    let newest_first = engine.checkpoints().unwrap_or_default().into_iter().rev();
+    let checkpoints =
+        newest_first.filter_map(|checkpoint| Cib::parse(&engine.checkpoint(checkpoint.number).ok()??).ok());
+    for checkpoint in checkpoints {
+        pending.retain(|Outdated { id, started_digest }| {
+            let started = parameters(&checkpoint, id).filter(|values| digest(values) == *started_digest);
+            let Some(started) = started else { return true };
+            // A user whose ACLs hide some of the parameters gets no warning.
+            if let Some(configured) = parameters(&visible, id)
+                && parameters(&whole, id).as_ref() == Some(&configured)
+            {
+                ctx.warning(messages::refresh_adopts_parameters(id, &changed_names(&started, &configured)));
             }
             false
         });
+        if pending.is_empty() {
+            break;
+        }
     }
 }
 
 /// The running, unmanaged primitives of this refresh whose recorded digest is not that of their parameters.
-fn started_with_other_parameters(cib: &Cib, refresh: &Refresh) -> BTreeSet<(String, String)> {
-    let named = refresh.resource.as_deref().and_then(|id| tree::find(cib, id));
-    let covered = named.map(|resource| if refresh.strict { resource } else { tree::top(cib, resource) });
-    let covered =
-        covered.map_or_else(|| tree::primitives(cib), |resource| tree::primitives_in(cib, resource));
+fn find_outdated(cib: &Cib, refresh: &Refresh) -> BTreeSet<Outdated> {
+    let covered = covered_primitives(cib, refresh.resource.as_deref(), refresh.strict);
+    let is_covered_node = |name: &str| refresh.node.as_deref().is_none_or(|node| node == name);
     let status = Status::new(cib, unix_seconds() as i64);
-    let unmanaged = status.resources.iter().flat_map(|entry| entry.primitives());
-    let unmanaged = unmanaged.filter(|resource| {
-        !resource.managed && covered.iter().any(|e| cib.attr(*e, "id") == Some(&resource.id))
-    });
-    let mut mismatches = BTreeSet::new();
-    for resource in unmanaged {
-        let nodes = resource
-            .nodes
-            .iter()
-            .filter(|active_node| refresh.node.as_ref().is_none_or(|node| *node == active_node.name));
-        let records = nodes
-            .filter_map(|active_node| cib.node_state(&active_node.name))
-            .flat_map(|state| cib.descendants(state));
-        let last = format!("{}_last_0", resource.id);
-        let recorded =
-            records.filter(|e| cib.attr(*e, "id") == Some(&last)).filter_map(|e| cib.attr(e, "op-digest"));
-        let configured = parameters(cib, &resource.id).map(|values| digest(&values));
-        mismatches.extend(
-            recorded
-                .filter(|recorded_digest| Some(*recorded_digest) != configured.as_deref())
-                .map(|recorded_digest| (resource.id.clone(), recorded_digest.to_owned())),
-        );
+    let mut outdated = BTreeSet::new();
+    for resource in status.resources.iter().flat_map(|entry| entry.primitives()) {
+        let id = &resource.id;
+        if resource.managed || !covered.contains(id) {
+            continue;
+        }
+        let configured = parameters(cib, id).map(|values| digest(&values));
+        for node in resource.nodes.iter().filter(|node| is_covered_node(&node.name)) {
+            for started_digest in recorded_digests(cib, id, &node.name) {
+                if configured.as_ref() != Some(&started_digest) {
+                    outdated.insert(Outdated { id: id.clone(), started_digest });
+                }
+            }
+        }
     }
-    mismatches
+    outdated
 }
 
+/// The digests in the records of the primitive's last operation on the node.
+fn recorded_digests(cib: &Cib, id: &str, node: &str) -> Vec<String> {
+    let record_id = format!("{id}_last_0");
+    let history = cib.node_state(node).into_iter().flat_map(|state| cib.descendants(state));
+    let records = history.filter(|record| cib.attr(*record, "id") == Some(record_id.as_str()));
+    records.filter_map(|record| cib.attr(record, "op-digest")).map(str::to_owned).collect()
+}
+
+/// The parameters of a primitive and its template that count for the digest of a start.
 fn parameters(cib: &Cib, id: &str) -> Option<Parameters> {
-    let (primitive, context) = (tree::find(cib, id)?, RuleContext::at(unix_seconds() as i64));
+    let primitive = tree::find(cib, id)?;
     let template = cib.attr(primitive, "template").and_then(|template| tree::any(cib, template));
-    let values = template.into_iter().chain([primitive]);
-    let values = values.flat_map(|owner| nvpair::resolve(cib, owner, "instance_attributes", &context));
-    let counted = values.filter(|(name, _)| in_op_digest(name, false));
+    let context = RuleContext::at(unix_seconds() as i64);
+    let owners = template.into_iter().chain([primitive]);
+    let values = owners.flat_map(|owner| nvpair::resolve(cib, owner, "instance_attributes", &context));
+    let is_recurring = false;
+    let counted = values.filter(|(name, _)| in_op_digest(name, is_recurring));
     Some(counted.map(|(name, value)| (name.to_string(), value.to_string())).collect())
 }
 
@@ -88,7 +101,7 @@ fn digest(parameters: &Parameters) -> String {
     op_digest(parameters.iter().map(|(name, value)| (name.as_str(), value.as_str())))
 }
 
-fn changed(old: &Parameters, new: &Parameters) -> Vec<String> {
+fn changed_names(old: &Parameters, new: &Parameters) -> Vec<String> {
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
     names.into_iter().filter(|name| old.get(*name) != new.get(*name)).cloned().collect()
 }

@@ -5,7 +5,7 @@ use crate::commands::cluster::{check_acls, refused};
 use crate::commands::engine::guard;
 use crate::commands::preview::Scenario;
 use crate::commands::{Ctx, Done, cib};
-use rhapsody_api::messages;
+use rhapsody_api::{Message, messages};
 use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_engine::Scope;
 use rhapsody_ops::awaited::Wish;
@@ -23,7 +23,8 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
         let expectation = Expectation::of_resource(id, Wish::Any, &cib::current(ctx).await?);
         *ctx.reports.expectation() = Some(expectation);
     }
-    let message = messages::resource_cleanup_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
+    let nodes = affected_nodes(ctx, node.as_deref()).await;
+    let message = messages::resource_cleanup_done(resource.as_deref(), &nodes);
     let checks = match resource.as_deref().filter(|_| !strict) {
         Some(id) => checks_within(&cib::current(ctx).await?, id),
         None => Vec::new(),
@@ -33,9 +34,25 @@ pub async fn cleanup(ctx: &Ctx, params: Cleanup) -> Done<Cleaned> {
         let cleaned = ctx.app.engine().cleanup(scope, operation.clone(), interval_ms).await;
         cleaned.map_err(|error| refused(ctx, &error))?;
     }
-    let text = Cleaned { text: message.message.clone() };
+    Ok(report_success(ctx, message))
+}
+
+pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done<Cleaned> {
+    check_acls(ctx).await?;
+    guard::check_status_change(ctx)?;
+    super::adoption::warn(ctx, &params).await;
+    let Refresh { resource, node, strict } = params;
+    let nodes = affected_nodes(ctx, node.as_deref()).await;
+    let message = messages::resource_refresh_done(resource.as_deref(), &nodes);
+    ctx.app.engine().refresh(Scope { resource, node, strict }).await.map_err(|error| refused(ctx, &error))?;
+    Ok(report_success(ctx, message))
+}
+
+/// Reports the message, and returns its text as the command's result.
+fn report_success(ctx: &Ctx, message: Message) -> Cleaned {
+    let text = message.message.clone();
     ctx.info(message);
-    Ok(text)
+    Cleaned { text }
 }
 
 /// Returns the health checks of a resource. Their failures count against the service, so they are cleaned up with it.
@@ -49,29 +66,30 @@ fn checks_within(cib: &Cib, id: &str) -> Vec<String> {
         .collect()
 }
 
-/// The nodes that a cleanup reaches. The list is empty if it reaches all.
-async fn reached(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
+/// The nodes that a cleanup or refresh affects. The list is empty if it affects all.
+async fn affected_nodes(ctx: &Ctx, node: Option<&str>) -> Vec<String> {
     if let Some(node) = node {
         return vec![node.to_owned()];
     }
     let Ok(view) = ctx.app.engine().members().await else { return Vec::new() };
-    let are_all_online = view.members.iter().all(|member| member.online);
-    let online = view.members.into_iter().filter(|member| member.online && !are_all_online);
-    online.map(|member| member.name).collect()
+    if view.members.iter().all(|member| member.online) {
+        return Vec::new();
+    }
+    view.members.into_iter().filter(|member| member.online).map(|member| member.name).collect()
 }
 
-pub async fn refresh(ctx: &Ctx, params: Refresh) -> Done<Cleaned> {
-    check_acls(ctx).await?;
-    guard::check_status_change(ctx)?;
-    super::adoption::warn(ctx, &params).await;
-    let Refresh { resource, node, strict } = params;
-    let message = messages::resource_refresh_done(resource.as_deref(), &reached(ctx, node.as_deref()).await);
-    ctx.app.engine().refresh(Scope { resource, node, strict }).await.map_err(|error| refused(ctx, &error))?;
-    let text = Cleaned { text: message.message.clone() };
-    ctx.info(message);
-    Ok(text)
+/// The ids of the primitives that a cleanup or refresh covers. Without `strict`, a resource stands for its whole group
+/// or clone.
+pub(super) fn covered_primitives(cib: &Cib, resource: Option<&str>, strict: bool) -> Vec<String> {
+    let primitives = match resource.and_then(|id| tree::find(cib, id)) {
+        Some(resource) if strict => tree::primitives_in(cib, resource),
+        Some(resource) => tree::primitives_in(cib, tree::top(cib, resource)),
+        None => tree::primitives(cib),
+    };
+    primitives.into_iter().map(|primitive| tree::id(cib, primitive)).collect()
 }
 
+/// The dry run of a cleanup.
 pub async fn preview(ctx: &Ctx, old: &Cib, params: Cleanup) -> Done<Scenario> {
     let interval_ms = interval_ms(ctx, &params)?;
     if let Some(id) = params.resource.as_deref().filter(|id| tree::find(old, id).is_none()) {
@@ -95,33 +113,44 @@ fn interval_ms(ctx: &Ctx, params: &Cleanup) -> Done<Option<u64>> {
 
 /// Removes the fail counts and failure records that a cleanup covers.
 fn forget_failures(cib: &mut Cib, cleanup: &Cleanup, interval_ms: Option<u64>) {
-    let named = cleanup.resource.as_deref().and_then(|id| tree::find(cib, id));
-    let covered = named.map(|resource| if cleanup.strict { resource } else { tree::top(cib, resource) });
-    let primitives =
-        covered.map_or_else(|| tree::primitives(cib), |resource| tree::primitives_in(cib, resource));
-    let ids: Vec<String> = primitives.into_iter().map(|primitive| tree::id(cib, primitive)).collect();
-    let is_failure = |element: &Element| {
-        // A fail count is named `fail-count-INSTANCE#OPERATION_INTERVAL`.
-        let count = || {
-            let (rest, interval) =
-                cib.attr(*element, "name")?.strip_prefix("fail-count-")?.rsplit_once('_')?;
-            Some((rest.split_once('#')?, interval))
-        };
-        let record = || {
-            let instance = cib.attr(*element, "id")?.strip_suffix("_last_failure_0")?;
-            Some((
-                (instance, cib.attr(*element, "operation")?),
-                cib.attr(*element, "interval").unwrap_or("0"),
-            ))
-        };
-        count().or_else(record).is_some_and(|((instance, operation), interval)| {
-            ids.iter().any(|id| instance.split(':').next() == Some(id))
-                && cleanup.operation.as_deref().is_none_or(|wanted| wanted == operation)
-                && interval_ms.is_none_or(|wanted| interval.parse() == Ok(wanted))
-        })
+    let ids = covered_primitives(cib, cleanup.resource.as_deref(), cleanup.strict);
+    let is_covered = |failure: FailedOperation<'_>| {
+        ids.iter().any(|id| failure.instance.split(':').next() == Some(id.as_str()))
+            && cleanup.operation.as_deref().is_none_or(|operation| operation == failure.operation)
+            && interval_ms.is_none_or(|interval_ms| failure.interval_ms.parse::<u64>() == Ok(interval_ms))
     };
-    let within = cleanup.node.as_deref().map_or(cib.status(), |node| cib.node_state(node));
-    let failures: Vec<_> =
-        within.into_iter().flat_map(|state| cib.descendants(state)).filter(is_failure).collect();
+    let section = cleanup.node.as_deref().map_or(cib.status(), |node| cib.node_state(node));
+    let elements = section.into_iter().flat_map(|section| cib.descendants(section));
+    let failures: Vec<Element> =
+        elements.filter(|element| FailedOperation::read(cib, *element).is_some_and(is_covered)).collect();
     failures.into_iter().for_each(|failure| cib.remove(failure));
+}
+
+/// The operation that a fail count or a failure record is about.
+struct FailedOperation<'a> {
+    /// The resource's id, which may have an instance number.
+    instance: &'a str,
+    operation: &'a str,
+    interval_ms: &'a str,
+}
+
+impl<'a> FailedOperation<'a> {
+    fn read(cib: &'a Cib, element: Element) -> Option<Self> {
+        Self::from_fail_count(cib, element).or_else(|| Self::from_record(cib, element))
+    }
+
+    /// A fail count is named `fail-count-INSTANCE#OPERATION_INTERVAL`.
+    fn from_fail_count(cib: &'a Cib, nvpair: Element) -> Option<Self> {
+        let (key, interval_ms) = cib.attr(nvpair, "name")?.strip_prefix("fail-count-")?.rsplit_once('_')?;
+        let (instance, operation) = key.split_once('#')?;
+        Some(FailedOperation { instance, operation, interval_ms })
+    }
+
+    fn from_record(cib: &'a Cib, record: Element) -> Option<Self> {
+        Some(FailedOperation {
+            instance: cib.attr(record, "id")?.strip_suffix("_last_failure_0")?,
+            operation: cib.attr(record, "operation")?,
+            interval_ms: cib.attr(record, "interval").unwrap_or("0"),
+        })
+    }
 }

@@ -15,8 +15,8 @@ mod stopping;
 pub mod undo_log;
 
 use super::cib::{current, whole};
-use super::live::{ATTEMPTS_MAX, apply, operate};
-use super::{Ctx, Stop};
+use super::live::operate;
+use super::{Ctx, Done, Stop, commit};
 use crate::acl_filter;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
@@ -50,23 +50,61 @@ impl Step {
 pub struct Trial {
     pub old: Cib,
     pub new: Cib,
+    /// The operation's reports, which are not passed on yet.
     reports: Vec<Report>,
 }
 
-/// Runs an operation on a copy of the live CIB. Reports a refusal, by the operation or by the ACLs.
-pub async fn attempt(ctx: &Ctx, step: &Step) -> Result<Trial, Stop> {
-    let old = current(ctx).await?;
-    let (new, outcome) = operate(ctx, &step.command, step.params.clone(), old.clone()).await?;
-    if !outcome.done {
-        outcome.reports.into_iter().for_each(|report| ctx.report(report));
-        return Err(Stop);
+impl Trial {
+    /// Runs an operation on a copy of the live CIB. Reports a refusal, by the operation or by the ACLs.
+    pub async fn run(ctx: &Ctx, step: &Step) -> Done<Trial> {
+        let old = current(ctx).await?;
+        let (new, outcome) = operate(ctx, &step.command, step.params.clone(), old.clone()).await?;
+        if !outcome.done {
+            ctx.report_all(outcome.reports);
+            return Err(Stop);
+        }
+        check_change(ctx, &old, &new).await?;
+        Ok(Trial { old, new, reports: outcome.reports })
     }
-    check_change(ctx, &old, &new).await?;
-    Ok(Trial { old, new, reports: outcome.reports })
+
+    /// Runs the scheduler on both CIBs.
+    async fn simulate(&self, ctx: &Ctx) -> Done<Consequences> {
+        let pending = effects_of(ctx, &self.old).await?.touched;
+        let effects = effects_of(ctx, &self.new).await?;
+        let mut affected = effects.touched.clone();
+        affected.retain(|id, touch| pending.get(id) != Some(touch));
+        Ok(Consequences { affected, effects })
+    }
+}
+
+/// What the cluster would do after a [`Trial`]'s change.
+struct Consequences {
+    /// The actions that the change causes, by resource. Those that are pending anyway are left out.
+    affected: BTreeMap<String, Touch>,
+    /// The whole transition for the new CIB.
+    effects: Effects,
+}
+
+/// Selects the instances of a resource by their role.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Roles {
+    Any,
+    Promoted,
+}
+
+impl Roles {
+    /// The roles that a move or ban concerns, given its `--promoted` option.
+    fn of_move(only_promoted: bool) -> Roles {
+        if only_promoted { Roles::Promoted } else { Roles::Any }
+    }
+
+    fn includes(self, role: &str) -> bool {
+        self == Roles::Any || role == "Promoted"
+    }
 }
 
 /// Runs the checks that applying the change would run, so that a command can fail before it stops anything.
-pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(), Stop> {
+pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Done {
     super::sbd::safety::check_timeout(ctx, old, new).await?;
     if ctx.user.is_superuser() {
         return Ok(());
@@ -78,10 +116,10 @@ pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(), 
 }
 
 /// Runs an operation on the live CIB. Its reports are passed on only if it is refused.
-async fn change(ctx: &Ctx, step: &Step) -> Result<(), Stop> {
-    for try_number in 1..=ATTEMPTS_MAX {
-        let trial = attempt(ctx, step).await?;
-        if apply(ctx, &trial.old, trial.new, false, try_number < ATTEMPTS_MAX).await? {
+async fn apply_step(ctx: &Ctx, step: &Step) -> Done {
+    for attempt in commit::attempts() {
+        let trial = Trial::run(ctx, step).await?;
+        if commit::apply(ctx, &trial.old, trial.new, attempt).await? {
             return Ok(());
         }
     }
@@ -89,7 +127,7 @@ async fn change(ctx: &Ctx, step: &Step) -> Result<(), Stop> {
 }
 
 /// Returns the actions that the scheduler would take for a CIB.
-async fn effects(ctx: &Ctx, cib: &Cib) -> Result<Effects, Stop> {
+async fn effects_of(ctx: &Ctx, cib: &Cib) -> Done<Effects> {
     let cib = cib.clone();
     simulate(ctx, move || effects::of(cib.document(), unix_seconds() as i64)).await
 }
@@ -98,20 +136,15 @@ async fn effects(ctx: &Ctx, cib: &Cib) -> Result<Effects, Stop> {
 pub(super) async fn simulate<T: Send + 'static>(
     ctx: &Ctx,
     compute: impl FnOnce() -> Result<T, String> + Send + 'static,
-) -> Result<T, Stop> {
+) -> Done<T> {
     let failed = |_| Err("the scheduler failed; see the log of rhapsody-pcsd".to_owned());
-    let planned = tokio::task::spawn_blocking(compute).await.unwrap_or_else(failed);
-    planned.map_err(|reason| ctx.stop(messages::cib_simulate_error(reason)))
+    let computed = tokio::task::spawn_blocking(compute).await.unwrap_or_else(failed);
+    computed.map_err(|reason| ctx.stop(messages::cib_simulate_error(reason)))
 }
 
-/// Returns the resources that a change would affect, without the actions that are pending anyway, and all effects of
-/// the new CIB.
-async fn touched_by(ctx: &Ctx, old: &Cib, new: &Cib) -> Result<(BTreeMap<String, Touch>, Effects), Stop> {
-    let before = effects(ctx, old).await?.touched;
-    let planned = effects(ctx, new).await?;
-    let mut touched = planned.touched.clone();
-    touched.retain(|id, touch| before.get(id) != Some(touch));
-    Ok((touched, planned))
+fn constraint_ids(cib: &Cib) -> Vec<String> {
+    let constraints = cib.constraints().into_iter().flat_map(|section| cib.children(section));
+    constraints.filter_map(|constraint| cib.attr(constraint, "id")).map(str::to_owned).collect()
 }
 
 /// Returns the ids of the primitives in these resources or tags. A primitive yields itself.
@@ -132,8 +165,12 @@ fn primitives_of(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
     primitives
 }
 
-/// Returns the nodes where a resource is active, or with `promoted` only those where it has that role.
-pub(super) fn nodes_of(cib: &Cib, id: &str, promoted: bool) -> BTreeSet<String> {
+/// Returns the nodes where a resource is active, in any role.
+pub(super) fn active_nodes(cib: &Cib, id: &str) -> BTreeSet<String> {
+    nodes_in_roles(cib, id, Roles::Any)
+}
+
+fn nodes_in_roles(cib: &Cib, id: &str, roles: Roles) -> BTreeSet<String> {
     let status = Status::new(cib, unix_seconds() as i64);
     let mut instances = status.find(id);
     if instances.is_empty()
@@ -144,8 +181,6 @@ pub(super) fn nodes_of(cib: &Cib, id: &str, promoted: bool) -> BTreeSet<String> 
             tree::primitives_in(cib, group).into_iter().map(|member| tree::id(cib, member)).collect();
         instances = members.iter().flat_map(|member| status.find(member)).collect();
     }
-    let active = instances
-        .into_iter()
-        .filter(|resource| resource.active && (!promoted || resource.role == "Promoted"));
+    let active = instances.into_iter().filter(|resource| resource.active && roles.includes(resource.role));
     active.flat_map(|resource| &resource.nodes).map(|node| node.name.clone()).collect()
 }

@@ -2,15 +2,17 @@
 //! still exists, so a group stops in reverse order, and a promoted instance is demoted with its notifications.
 
 use super::stopping::StopLease;
-use super::{Step, attempt, nodes_of};
+use super::{Step, Trial, active_nodes, apply_step};
 use crate::commands::cib::current;
 use crate::commands::{Ctx, Done, Stop, addresses, conf, live};
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
+use rhapsody_host::unix_seconds;
 use rhapsody_ops::cluster::cib_push;
 use rhapsody_ops::resource::tree;
 use rhapsody_ops::{cib_elements, table};
 use rhapsody_rest::resource::Removed;
+use rhapsody_status::Status;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -33,8 +35,9 @@ pub async fn run(ctx: &Ctx, name: &str, params: Value) -> Done<Value> {
     request.run(ctx).await
 }
 
-/// Stops the resources that a change of the whole configuration will remove, as crm, `batch` and `apply` make it.
-pub async fn stop_these(ctx: &Ctx, removed: Removed) -> Done {
+/// Stops resources that the caller will then remove by replacing the whole configuration, as crm, `batch` and `apply`
+/// do.
+pub async fn stop_before_removal(ctx: &Ctx, removed: Removed) -> Done {
     // Force the trial removal: it only finds what to stop, so elements that depend on the resources must not refuse it.
     let request = cib_elements::Request { ids: removed.ids, force_flags: vec!["FORCE"].into() };
     stop(ctx, &Step::new(table::CIB_REMOVE_ELEMENTS, &request)).await.map(drop)
@@ -42,20 +45,20 @@ pub async fn stop_these(ctx: &Ctx, removed: Removed) -> Done {
 
 /// Applies a whole configuration that removes these primitives.
 ///
-/// Stopping takes time, and a change that arrives meanwhile must neither be undone nor cause a 412. So only the
-/// difference between `old` and `new` is applied.
+/// Stopping takes time, and a change that arrives meanwhile must neither be undone nor fail the caller's `If-Match`.
+/// So the version is checked before the stop, and only the difference between `old` and `new` is applied.
 pub async fn stop_and_apply(ctx: &Ctx, removed: Removed, old: &Cib, new: &Cib) -> Done {
     ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
     ctx.reports.versions().required = None;
-    stop_these(ctx, removed).await?;
+    stop_before_removal(ctx, removed).await?;
     let request =
         cib_push::Request { cib: new.to_xml(), diff_against: Some(old.to_xml()), ..Default::default() };
     let push = table::CLUSTER_CIB_PUSH;
-    super::change(ctx, &Step { command: push.name.to_owned(), params: push.params(&request) }).await
+    apply_step(ctx, &Step { command: push.name.to_owned(), params: push.params(&request) }).await
 }
 
-/// Stops the resources that a command will remove. `If-Match` is checked only before the stop, because a later 412
-/// would wrongly imply that nothing has happened.
+/// Stops the resources that a command will remove. `If-Match` is checked only before the stop, because a later
+/// mismatch would wrongly imply that nothing has happened.
 pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Done {
     if stop(ctx, removal).await? {
         ctx.reports.versions().required = None;
@@ -65,29 +68,22 @@ pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Done {
 
 /// Stops the resources without changing the configuration. Returns whether any ran, and fails if one does not stop.
 async fn stop(ctx: &Ctx, removal: &Step) -> Done<bool> {
-    let trial = attempt(ctx, removal).await?;
-    ctx.reports.versions().check(&trial.old).map_err(|mismatch| ctx.stop(mismatch))?;
-    let running: Vec<String> = tree::gone(&trial.old, &trial.new)
-        .into_iter()
-        .flat_map(|element| tree::primitives_in(&trial.old, element))
-        .filter(|primitive| !tree::is_stonith(&trial.old, *primitive))
-        .map(|primitive| tree::id(&trial.old, primitive))
-        .filter(|id| !nodes_of(&trial.old, id, false).is_empty())
-        .collect();
+    let Trial { old, new, .. } = Trial::run(ctx, removal).await?;
+    ctx.reports.versions().check(&old).map_err(|mismatch| ctx.stop(mismatch))?;
+    let running = removed_running_primitives(&old, &new);
     if running.is_empty() {
         return Ok(false);
     }
     // Refuse unmanaged resources before stopping any. A later refusal would restart all the others.
-    let status = rhapsody_status::Status::new(&trial.old, rhapsody_host::unix_seconds() as i64);
-    let is_unmanaged =
-        |id: &&String| status.find(id).iter().any(|resource| resource.active && !resource.managed);
-    let unmanaged: BTreeSet<String> = running.iter().filter(is_unmanaged).cloned().collect();
+    let unmanaged = unmanaged_among(&old, &running);
     if !unmanaged.is_empty() {
-        return Err(refuse(ctx, &trial.old, &unmanaged));
+        return Err(refuse(ctx, &old, &unmanaged));
     }
-    addresses::check(ctx, &trial.old, &trial.new, false).await?;
+    // Stopping an address resource must not take away the address of a cluster link.
+    addresses::check(ctx, &old, &new, false).await?;
+
     ctx.info(messages::stopping_resources_before_deleting(&running));
-    let lease = StopLease::new(removed_ids(&trial.old, &trial.new));
+    let lease = StopLease::new(removed_ids(&old, &new));
     let not_stopped = lease.stop(ctx, &running, STOP_TIMEOUT).await?;
     if not_stopped.is_empty() {
         return Ok(true);
@@ -97,8 +93,28 @@ async fn stop(ctx: &Ctx, removal: &Step) -> Done<bool> {
     Err(refuse(ctx, &current(ctx).await?, &not_stopped))
 }
 
+/// The primitives that only `old` has and that are active, except fence devices.
+fn removed_running_primitives(old: &Cib, new: &Cib) -> Vec<String> {
+    tree::gone(old, new)
+        .into_iter()
+        .flat_map(|resource| tree::primitives_in(old, resource))
+        .filter(|primitive| !tree::is_stonith(old, *primitive))
+        .map(|primitive| tree::id(old, primitive))
+        .filter(|id| !active_nodes(old, id).is_empty())
+        .collect()
+}
+
+/// Those of the primitives that have an active instance which the cluster does not manage.
+fn unmanaged_among(cib: &Cib, ids: &[String]) -> BTreeSet<String> {
+    let status = Status::new(cib, unix_seconds() as i64);
+    let is_unmanaged =
+        |id: &&String| status.find(id).iter().any(|instance| instance.active && !instance.managed);
+    ids.iter().filter(is_unmanaged).cloned().collect()
+}
+
+/// Reports that the removal is refused, because these primitives are still active.
 fn refuse(ctx: &Ctx, cib: &Cib, active: &BTreeSet<String>) -> Stop {
-    let nodes = active.iter().flat_map(|id| nodes_of(cib, id, false)).collect();
+    let nodes = active.iter().flat_map(|id| active_nodes(cib, id)).collect();
     ctx.fail(Report::error(messages::cannot_remove_resources_not_stopped(active, &nodes)).forceable("FORCE"))
 }
 
@@ -106,7 +122,8 @@ fn refuse(ctx: &Ctx, cib: &Cib, active: &BTreeSet<String>) -> Stop {
 fn removed_ids(old: &Cib, new: &Cib) -> Vec<String> {
     let removed = tree::gone(old, new);
     let primitives = removed.iter().flat_map(|removed| tree::primitives_in(old, *removed));
-    let ids: BTreeSet<String> = removed.iter().copied().chain(primitives).map(|e| tree::id(old, e)).collect();
+    let ids: BTreeSet<String> =
+        removed.iter().copied().chain(primitives).map(|resource| tree::id(old, resource)).collect();
     ids.into_iter().collect()
 }
 

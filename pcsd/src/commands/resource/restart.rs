@@ -3,11 +3,10 @@
 use super::awaited::Expectation;
 use super::stopping::StopLease;
 use super::undo_log::UndoEntry;
-use super::{Step, attempt, nodes_of};
+use super::{Step, Trial, active_nodes};
 use crate::commands::cib::{self, current};
 use crate::commands::preview::Scenario;
-use crate::commands::wait;
-use crate::commands::{Ctx, Done, Stop};
+use crate::commands::{Ctx, Done, wait};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, acl};
 use rhapsody_ops::awaited::Wish;
@@ -21,49 +20,62 @@ use std::collections::BTreeSet;
 
 pub async fn run(ctx: &Ctx, params: Restart) -> Done {
     let cib = current(ctx).await?;
-    let (id, wait) = check(ctx, &cib, &params).await?;
+    let wait = parse_timeout(ctx, &params)?;
+    let id = check(ctx, &cib, &params).await?;
+
     let still_active = match &params.node {
         None => stop_everywhere(ctx, &cib, &id, wait).await?,
         Some(node) => stop_on(ctx, &id, node, wait).await?,
     };
-    if params.node.as_ref().map_or(!still_active.is_empty(), |node| still_active.contains(node)) {
+    if concerns_any(&params, &still_active) {
         return Err(ctx.stop(messages::resource_restart_error_not_stopped(&id, &still_active)));
     }
+
     wait::idle_quietly(ctx, wait).await?;
     let wish = params.node.map_or(Wish::Any, |node| Wish::Moved { to: Some(node), promoted: false });
-    if let Some(reason) = Expectation::of_restart(&id, wish, &cib).unmet(ctx, wait).await? {
-        return Err(
-            ctx.stop(messages::with_reason(messages::resource_restart_error_not_started(&id), &reason))
-        );
+    if let Some(reason) = Expectation::of_restart(&id, wish, &cib).first_failure(ctx, wait).await? {
+        let message = messages::resource_restart_error_not_started(&id);
+        return Err(ctx.stop(messages::with_reason(message, &reason)));
     }
     ctx.info(messages::resource_restarted(&id));
     Ok(())
 }
 
 pub async fn preview(ctx: &Ctx, old: &Cib, params: Restart) -> Done<Scenario> {
-    let (id, _) = check(ctx, old, &params).await?;
+    parse_timeout(ctx, &params)?;
+    let id = check(ctx, old, &params).await?;
     Ok(match &params.node {
-        Some(node) => Scenario::new(attempt(ctx, &ban(&id, node)).await?.new),
+        Some(node) => Scenario::new(Trial::run(ctx, &ban(&id, node)).await?.new),
         None => Scenario { restarted: Some(id), ..Scenario::new(old.clone()) },
     })
 }
 
-/// Validates the request. Returns the resource to restart and the timeout.
-async fn check(ctx: &Ctx, cib: &Cib, params: &Restart) -> Done<(String, Wait)> {
+fn parse_timeout(ctx: &Ctx, params: &Restart) -> Done<Wait> {
+    // `true` selects the default timeout.
     let timeout = params.timeout.clone().unwrap_or(Value::Bool(true));
-    let wait =
-        Wait::parse(&timeout).ok_or_else(|| ctx.stop(messages::invalid_option_value_timeout(&timeout)))?;
+    Wait::parse(&timeout).ok_or_else(|| ctx.stop(messages::invalid_option_value_timeout(&timeout)))
+}
+
+/// Whether the restart concerns one of the nodes. A restart that names no node concerns all.
+fn concerns_any(params: &Restart, nodes: &BTreeSet<String>) -> bool {
+    match &params.node {
+        Some(node) => nodes.contains(node),
+        None => !nodes.is_empty(),
+    }
+}
+
+/// Checks that the resource runs and that the user may restart it. Returns the id of the resource to restart.
+async fn check(ctx: &Ctx, cib: &Cib, params: &Restart) -> Done<String> {
     let id = restart_target(ctx, cib, params)?;
-    let nodes = nodes_of(cib, &id, false);
-    if !params.node.as_ref().map_or(!nodes.is_empty(), |node| nodes.contains(node)) {
+    if !concerns_any(params, &active_nodes(cib, &id)) {
         return Err(ctx.stop(messages::resource_not_running(&id, params.node.as_deref())));
     }
     if params.node.is_none() && acl::concern(&cib::whole(ctx).await?, &ctx.user.name) {
         // The core sees no change to check against the ACLs, so the user needs the right to disable it.
         let disable = switch::Request { resource_or_tag_ids: vec![id.clone()], ..Default::default() };
-        attempt(ctx, &Step::new(table::RESOURCE_DISABLE, &disable)).await?;
+        Trial::run(ctx, &Step::new(table::RESOURCE_DISABLE, &disable)).await?;
     }
-    Ok((id, wait))
+    Ok(id)
 }
 
 fn ban(id: &str, node: &str) -> Step {
@@ -72,7 +84,7 @@ fn ban(id: &str, node: &str) -> Step {
 }
 
 /// Returns the resource to restart. For a member of a clone or bundle, that is the clone or bundle.
-fn restart_target(ctx: &Ctx, cib: &Cib, params: &Restart) -> Result<String, Stop> {
+fn restart_target(ctx: &Ctx, cib: &Cib, params: &Restart) -> Done<String> {
     let id = &params.resource_id;
     let Some(resource) = tree::find(cib, id) else {
         return Err(ctx.stop(messages::id_not_found(id, &["bundle", "clone", "group", "primitive"])));
@@ -94,25 +106,29 @@ fn restart_target(ctx: &Ctx, cib: &Cib, params: &Restart) -> Result<String, Stop
 }
 
 /// Stops the resource on all nodes, then lets it start again. Returns the nodes where it did not stop.
-async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
-    let inner: Vec<String> = tree::find(cib, id)
+async fn stop_everywhere(ctx: &Ctx, cib: &Cib, id: &str, wait: Wait) -> Done<BTreeSet<String>> {
+    let primitives: Vec<String> = tree::find(cib, id)
         .into_iter()
         .flat_map(|resource| tree::primitives_in(cib, resource))
         .map(|primitive| tree::id(cib, primitive))
         .collect();
     let running: Vec<String> =
-        inner.iter().filter(|id| !nodes_of(cib, id, false).is_empty()).cloned().collect();
-    let lease = StopLease::for_restart(inner.into_iter().chain([id.to_owned()]).collect(), cib);
-    let still_active = lease.stop(ctx, &running, wait::at_most(wait)).await;
+        primitives.iter().filter(|id| !active_nodes(cib, id).is_empty()).cloned().collect();
+    let lease = StopLease::for_restart(primitives.into_iter().chain([id.to_owned()]).collect(), cib);
+    let not_stopped = lease.stop(ctx, &running, wait::at_most(wait)).await;
     lease.release(ctx).await?;
-    if still_active?.is_empty() { Ok(BTreeSet::new()) } else { Ok(nodes_of(&current(ctx).await?, id, false)) }
+    if not_stopped?.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    Ok(active_nodes(&current(ctx).await?, id))
 }
 
-/// Stops one instance by a ban, which is always rolled back.
-async fn stop_on(ctx: &Ctx, id: &str, node: &str, wait: Wait) -> Result<BTreeSet<String>, Stop> {
-    let undo = UndoEntry::run_step(ctx, &ban(id, node), &format!("cli-ban-{id}-on-{node}")).await?;
+/// Stops one instance by a ban, which is always rolled back. Returns the nodes where the resource was active during the
+/// ban.
+async fn stop_on(ctx: &Ctx, id: &str, node: &str, wait: Wait) -> Done<BTreeSet<String>> {
+    let undo = UndoEntry::add_constraint(ctx, &ban(id, node), &format!("cli-ban-{id}-on-{node}")).await?;
     let stopped = wait::idle_quietly(ctx, wait).await;
-    let still_active = current(ctx).await.map(|cib| nodes_of(&cib, id, false));
+    let still_active = current(ctx).await.map(|cib| active_nodes(&cib, id));
     undo.roll_back(ctx).await?;
     stopped?;
     still_active

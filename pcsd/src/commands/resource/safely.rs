@@ -1,9 +1,8 @@
 //! `resource.disable_safe`, which disables resources only if no others are affected, and `resource.disable_simulate`.
 
 use super::awaited::Expectation;
-use super::{Step, Trial, attempt, primitives_of, touched_by};
-use crate::commands::live::{ATTEMPTS_MAX, apply};
-use crate::commands::{Ctx, Done, Stop};
+use super::{Consequences, Step, Trial, primitives_of};
+use crate::commands::{Ctx, Done, Stop, commit};
 use rhapsody_api::messages;
 use rhapsody_ops::resource::switch::Request;
 use rhapsody_ops::table;
@@ -12,48 +11,50 @@ use rhapsody_rest::resource::{Disable, Simulated};
 /// The predicted effect of disabling the resources.
 struct Prediction {
     trial: Trial,
-    text: String,
+    /// The simulated transition, as `simulate` prints it.
+    simulation: String,
     /// The affected resources that the request does not name.
     others: Vec<String>,
 }
 
-fn step(params: &Disable) -> Step {
+pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
+    for attempt in commit::attempts() {
+        let Prediction { trial, simulation, others } = predict(ctx, &params).await?;
+        if !others.is_empty() {
+            let disabled = &params.resource_or_tag_ids;
+            let message = messages::resource_disable_affects_other_resources(disabled, &others, &simulation);
+            return Err(ctx.stop(message));
+        }
+        let expectation = Expectation::of_command(&disable_step(&params), &trial.old, &trial.new);
+        if commit::apply(ctx, &trial.old, trial.new, attempt).await? {
+            ctx.report_all(trial.reports);
+            return expectation.wait(ctx, params.wait).await;
+        }
+    }
+    Err(Stop)
+}
+
+pub async fn simulate(ctx: &Ctx, params: Disable) -> Done<Simulated> {
+    let Prediction { trial, simulation, others } = predict(ctx, &params).await?;
+    ctx.report_all(trial.reports);
+    Ok(Simulated { plaintext_simulated_status: simulation, other_affected_resource_list: others })
+}
+
+fn disable_step(params: &Disable) -> Step {
     let request = Request { resource_or_tag_ids: params.resource_or_tag_ids.clone(), ..Request::default() };
     Step::new(table::RESOURCE_DISABLE, &request)
 }
 
-async fn predict(ctx: &Ctx, params: &Disable) -> Result<Prediction, Stop> {
-    let trial = attempt(ctx, &step(params)).await?;
-    let (touched, planned) = touched_by(ctx, &trial.old, &trial.new).await?;
+/// Simulates the change. Without `strict`, another resource counts as affected only if it loses a running or a promoted
+/// instance.
+async fn predict(ctx: &Ctx, params: &Disable) -> Done<Prediction> {
+    let trial = Trial::run(ctx, &disable_step(params)).await?;
+    let Consequences { affected, effects } = trial.simulate(ctx).await?;
     let requested = primitives_of(&trial.old, &params.resource_or_tag_ids);
-    let others = touched
+    let others = affected
         .into_iter()
         .filter(|(id, touch)| !requested.contains(id) && (params.strict || touch.loses()))
         .map(|(id, _)| id)
         .collect();
-    Ok(Prediction { trial, text: planned.text, others })
-}
-
-pub async fn disable(ctx: &Ctx, params: Disable) -> Done {
-    for try_number in 1..=ATTEMPTS_MAX {
-        let Prediction { trial, text, others } = predict(ctx, &params).await?;
-        if !others.is_empty() {
-            let disabled = &params.resource_or_tag_ids;
-            return Err(
-                ctx.stop(messages::resource_disable_affects_other_resources(disabled, &others, &text))
-            );
-        }
-        let expectation = Expectation::of_command(&step(&params), &trial.old, &trial.new);
-        if apply(ctx, &trial.old, trial.new, false, try_number < ATTEMPTS_MAX).await? {
-            trial.reports.into_iter().for_each(|report| ctx.report(report));
-            return expectation.wait(ctx, params.wait).await;
-        }
-    }
-    Ok(())
-}
-
-pub async fn simulate(ctx: &Ctx, params: Disable) -> Done<Simulated> {
-    let Prediction { trial, text, others } = predict(ctx, &params).await?;
-    trial.reports.into_iter().for_each(|report| ctx.report(report));
-    Ok(Simulated { plaintext_simulated_status: text, other_affected_resource_list: others })
+    Ok(Prediction { trial, simulation: effects.text, others })
 }

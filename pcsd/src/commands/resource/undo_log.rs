@@ -2,12 +2,12 @@
 //! completes it if this one ends (an upgrade, a power cut). While this node is not a member, the DC of the
 //! embedded engine rolls back by itself.
 
-use super::{Step, Trial, attempt, change};
+use super::{Step, Trial, apply_step};
 use crate::app::App;
 use crate::auth::User;
 use crate::cluster_files::own_name;
-use crate::commands::live::{ATTEMPTS_MAX, apply};
-use crate::commands::{Ctx, Sink, Stop};
+use crate::commands::commit::{self, Attempt};
+use crate::commands::{Ctx, Done, Sink, Stop};
 use rhapsody_api::task::CommandOptions;
 use rhapsody_host::{files, unix_seconds};
 use rhapsody_ops::ids;
@@ -33,47 +33,49 @@ pub struct UndoEntry {
 
 impl UndoEntry {
     /// Runs an operation that creates the constraint `id`, and returns the entry that rolls it back.
-    pub(super) async fn run_step(ctx: &Ctx, step: &Step, id: &str) -> Result<UndoEntry, Stop> {
-        for try_number in 1..=ATTEMPTS_MAX {
-            if let Some(undo) =
-                UndoEntry::constraint(ctx, attempt(ctx, step).await?, id, try_number < ATTEMPTS_MAX).await?
-            {
+    pub(super) async fn add_constraint(ctx: &Ctx, step: &Step, id: &str) -> Done<UndoEntry> {
+        for attempt in commit::attempts() {
+            let trial = Trial::run(ctx, step).await?;
+            if let Some(undo) = UndoEntry::apply_trial(ctx, trial, id, attempt).await? {
                 return Ok(undo);
             }
         }
         Err(Stop)
     }
 
-    /// Applies a change that creates the constraint `id`. Returns `None` if another change came first and `may_retry`
-    /// is set. The constraint gets a unique id, because an administrator may have created a permanent one with the
-    /// usual id, or may do so before the rollback.
-    pub(super) async fn constraint(
+    /// Applies a change that creates the constraint `id`. Returns `None` if another change came first and the caller
+    /// may retry.
+    ///
+    /// The constraint gets a unique id, because an administrator may have created a permanent one with the usual id, or
+    /// may do so before the rollback.
+    pub(super) async fn apply_trial(
         ctx: &Ctx,
         trial: Trial,
         id: &str,
-        may_retry: bool,
-    ) -> Result<Option<UndoEntry>, Stop> {
+        attempt: Attempt,
+    ) -> Done<Option<UndoEntry>> {
         let Trial { old, mut new, .. } = trial;
         let unique_id = rhapsody_cib::ids::for_now(id, old.version().epoch, &own_name(&ctx.app));
         if let Some(created) = ids::find(&new, id) {
             new.set_attr(created, "id", &unique_id);
         }
-        if let Some((section, before)) = new.constraints().zip(ids::find(&old, id)) {
-            new.copy_from(section, usize::MAX, &old, before);
+        // If the operation has replaced a permanent constraint, append that one again.
+        if let Some((section, permanent)) = new.constraints().zip(ids::find(&old, id)) {
+            new.copy_from(section, usize::MAX, &old, permanent);
         }
         let undo = UndoEntry::record(ctx, Step::remove_constraints(vec![unique_id]));
-        if apply(ctx, &old, new, false, may_retry).await? {
+        if commit::apply(ctx, &old, new, attempt).await? {
             return Ok(Some(undo));
         }
-        undo.forget();
+        undo.discard();
         Ok(None)
     }
 
     /// Records the rollback. Call this before the change.
     fn record(ctx: &Ctx, rollback: Step) -> UndoEntry {
-        static LAST: AtomicU64 = AtomicU64::new(0);
+        static NEXT_NUMBER: AtomicU64 = AtomicU64::new(0);
         let directory = ctx.app.paths.pcsd(DIRECTORY);
-        let number = LAST.fetch_add(1, Ordering::Relaxed);
+        let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
         let path = directory.join(format!("{}-{}-{number}.json", unix_seconds(), std::process::id()));
         let text = serde_json::to_vec(&rollback).unwrap_or_default();
         let written =
@@ -85,14 +87,15 @@ impl UndoEntry {
         UndoEntry { app: ctx.app.clone(), path, rollback, is_pending: true }
     }
 
-    pub async fn roll_back(self, ctx: &Ctx) -> Result<(), Stop> {
-        change(ctx, &self.rollback).await?;
-        self.forget();
+    /// Rolls the change back. If that fails, it is retried in the background.
+    pub async fn roll_back(self, ctx: &Ctx) -> Done {
+        apply_step(ctx, &self.rollback).await?;
+        self.discard();
         Ok(())
     }
 
     /// Discards the entry, because nothing was changed or the change is rolled back.
-    fn forget(mut self) {
+    fn discard(mut self) {
         self.is_pending = false;
         let _ = files::remove(&self.path);
     }
@@ -100,19 +103,22 @@ impl UndoEntry {
 
 impl Drop for UndoEntry {
     fn drop(&mut self) {
-        if let (true, Ok(runtime)) = (self.is_pending, tokio::runtime::Handle::try_current()) {
+        if self.is_pending
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+        {
             runtime.spawn(retry_rollback(self.app.clone(), self.path.clone(), self.rollback.clone()));
         }
     }
 }
 
+/// Tries the rollback until it succeeds or [`TRIES`] are used up, and then removes its file.
 async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
     for _ in 0..TRIES {
         let reports = Sink::default();
         let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), reports.clone());
-        let done = change(&ctx, &rollback).await.is_ok();
-        // It may have been rolled back already.
-        if done || reports.list().iter().any(|report| report.message.code.ends_with("_NOT_FOUND")) {
+        let is_done = apply_step(&ctx, &rollback).await.is_ok();
+        // A constraint that is not found has been removed already, for example by the DC.
+        if is_done || reports.list().iter().any(|report| report.message.code.ends_with("_NOT_FOUND")) {
             tracing::info!("{} completed the rollback of an interrupted command", rollback.command);
             let _ = files::remove(&path);
             return;
@@ -131,13 +137,14 @@ async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
 pub fn recover(app: &Arc<App>) {
     let entries = std::fs::read_dir(app.paths.pcsd(DIRECTORY)).into_iter().flatten().flatten();
     for path in entries.map(|entry| entry.path()) {
-        match read(&path) {
-            Some(rollback) => drop(tokio::spawn(retry_rollback(app.clone(), path, rollback))),
-            None => drop(files::remove(&path)),
+        if let Some(rollback) = read_rollback(&path) {
+            tokio::spawn(retry_rollback(app.clone(), path, rollback));
+        } else {
+            let _ = files::remove(&path);
         }
     }
 }
 
-fn read(path: &Path) -> Option<Step> {
+fn read_rollback(path: &Path) -> Option<Step> {
     serde_json::from_slice(&std::fs::read(path).ok()?).ok()
 }

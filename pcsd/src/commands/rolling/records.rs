@@ -14,9 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const DRAIN: &str = "rhapsody-drain";
 pub const REBOOT: &str = "rhapsody-reboot";
 pub const REHEARSAL: &str = "rhapsody-rehearsal";
+pub const STANDBY_REASON: &str = "rhapsody-standby";
 /// Each attribute that takes a node out of service, with the attribute that holds its [`Reason`].
-pub const REASONS: [(&str, &str); 2] =
-    [("standby", "rhapsody-standby"), ("maintenance", "rhapsody-maintenance")];
+pub const REASONS: [(&str, &str); 2] = [("standby", STANDBY_REASON), ("maintenance", "rhapsody-maintenance")];
 
 /// The user, time and reason of planned work. Times are in seconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

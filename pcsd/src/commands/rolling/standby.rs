@@ -2,7 +2,8 @@
 
 use super::records::{self, REASONS, Reason};
 use super::{now, own_name};
-use crate::commands::live::{ATTEMPTS_MAX, apply, operate};
+use crate::commands::commit::{apply, attempts};
+use crate::commands::live::operate;
 use crate::commands::{Ctx, Done, Stop, cib};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, duration, time};
@@ -41,7 +42,7 @@ async fn take_out(
         true => (for_all, json!({attribute: true})),
         false => (for_list, json!({attribute: true, "node_names": nodes})),
     };
-    for attempt in 1..=ATTEMPTS_MAX {
+    for attempt in attempts() {
         let old = cib::current(ctx).await?;
         let (mut new, outcome) = operate(ctx, operation, params.clone(), old.clone()).await?;
         if !outcome.done {
@@ -52,7 +53,7 @@ async fn take_out(
         for node in listed.iter().filter(|node| request.all || nodes.contains(node)) {
             records::write(&mut new, node, reason_attribute, &reason);
         }
-        if apply(ctx, &old, new, false, attempt < ATTEMPTS_MAX).await? {
+        if apply(ctx, &old, new, attempt).await? {
             return Ok(());
         }
     }

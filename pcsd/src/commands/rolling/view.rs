@@ -1,7 +1,7 @@
 //! A snapshot of the cluster, with the queries that planned work needs.
 
 use super::{now, records};
-use crate::commands::live::{ATTEMPTS_MAX, apply};
+use crate::commands::commit::{Attempt, apply, attempts};
 use crate::commands::resource::simulate;
 use crate::commands::{Ctx, Done, Stop, cib};
 use rhapsody_api::messages;
@@ -68,7 +68,7 @@ impl View {
     pub async fn change(&self, ctx: &Ctx, edit: impl FnOnce(&mut Cib)) -> Done<bool> {
         let mut new = self.cib.clone();
         edit(&mut new);
-        let applied = apply(ctx, &self.cib, new, false, true).await;
+        let applied = apply(ctx, &self.cib, new, Attempt { may_retry: true, force: false }).await;
         // Release the retry lock. The caller may wait long before its next attempt, and must not block other commands.
         *ctx.retry_lock.lock().await = None;
         applied
@@ -76,11 +76,11 @@ impl View {
 
     /// Edits the latest CIB, and retries if another change came first.
     pub async fn update<T>(ctx: &Ctx, edit: impl Fn(&mut Cib) -> Done<T>) -> Done<T> {
-        for attempt in 1..=ATTEMPTS_MAX {
+        for attempt in attempts() {
             let old = cib::whole(ctx).await?;
             let mut new = old.clone();
             let result = edit(&mut new)?;
-            if apply(ctx, &old, new, false, attempt < ATTEMPTS_MAX).await? {
+            if apply(ctx, &old, new, attempt).await? {
                 return Ok(result);
             }
         }

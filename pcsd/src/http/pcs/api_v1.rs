@@ -92,7 +92,7 @@ pub async fn agent_metadata(call: Call, parameter: &str) -> Result<Reply, Reply>
 
 async fn execute(call: &Call, name: &str, params: Value) -> Envelope {
     let command = Command { command_name: name.to_owned(), params, options: CommandOptions::default() };
-    let reports = Sink::read_by(call.connected.clone());
+    let reports = Sink::for_client(call.connected.clone());
     let (finish, data) = commands::run(call.app.clone(), call.user.clone(), command, reports.clone()).await;
     let report_list = reports.list();
     let denial = report_list.iter().find(|report| report.message.code == "NOT_AUTHORIZED");

@@ -10,7 +10,7 @@ const NO_JSON: &str = "Request body is missing, has wrong format or wrong/missin
 pub async fn run(call: Call) -> Reply {
     match command_of(&call) {
         Ok(command) => {
-            let reports = Sink::read_by(call.connected.clone());
+            let reports = Sink::for_client(call.connected.clone());
             let ident = uuid::Uuid::new_v4().to_string();
             let shown = commands::without_secrets(&command);
             let is_read = commands::is_read(&command.command_name);

@@ -147,7 +147,7 @@ async fn run(call: Call, route: &Route, run: Run, body: axum::body::Body) -> Han
     };
     // Dropped when the client disconnects.
     let (_connected, client) = tokio::sync::watch::channel(());
-    let sink = if call.query.has(ASYNC) { Sink::default() } else { Sink::read_by(client) };
+    let sink = if call.query.has(ASYNC) { Sink::default() } else { Sink::for_client(client) };
     conditions.guard(&call, route, &sink).await?;
     let guarded = sink.clone();
     let work = execute::run(call.app.clone(), call.user.clone(), run.command, params, options, sink.clone());

@@ -110,7 +110,7 @@ async fn destroy_old_cluster(ctx: &Ctx, new: &[String]) -> Done {
     let destroy =
         PeerRequest::post("remote/cluster_destroy", &ctx.user, &[("added", "1"), ("engine", &engine)])
             .with_timeout(ctx.timeout_at_least(DESTROY_TIMEOUT));
-    if lifecycle::everywhere(ctx, new, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
+    if lifecycle::send_and_report(ctx, new, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         Ok(())
     } else {
         Err(Stop)

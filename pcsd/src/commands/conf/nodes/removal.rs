@@ -66,7 +66,7 @@ async fn check_removal(
         }
     }
     if !staying.running.is_empty() && !forced {
-        lifecycle::quorum_check(ctx, removed).await?;
+        lifecycle::check_quorum_survives(ctx, removed).await?;
     }
     check_no_unmanaged_resources(ctx, removed, forced).await?;
     let unreachable: Vec<&String> = removed.iter().filter(|name| !leaving.reached.contains(name)).collect();
@@ -118,7 +118,7 @@ async fn destroy_cluster(ctx: &Ctx, nodes: &[String], forced: bool) -> Done {
     let form: &[_] = if forced { &[] } else { &[("stop_all", "1")] };
     let destroy = PeerRequest::post("remote/cluster_destroy", &ctx.user, form)
         .with_timeout(ctx.timeout_at_least(DESTROY_TIMEOUT));
-    if lifecycle::everywhere(ctx, nodes, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
+    if lifecycle::send_and_report(ctx, nodes, &destroy, "CLUSTER_DESTROY_SUCCESS").await {
         Ok(())
     } else {
         Err(Stop)

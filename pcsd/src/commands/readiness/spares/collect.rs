@@ -1,104 +1,99 @@
 //! Collects, on the active node, the files, accounts, ports and packages that each service uses.
 
-use super::super::host::unit_name;
+mod paths;
+mod running;
+
 use super::files::{self, is_below, parent};
-use super::usage::{Account, Kind, Need, PathUse, Port, Usage};
-use super::{Host, Usages, network, packages, processes};
-use crate::auth::accounts;
+use super::usage::{Kind, Need, PathUse, Usage};
+use super::{Host, Usages, masks, packages, processes, programs, settings};
+use crate::commands::readiness::units::{pair_with_properties, unit_name};
 use rhapsody_readiness::Candidate;
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs::Metadata;
-use std::os::unix::fs::{FileTypeExt, MetadataExt};
+use std::collections::BTreeMap;
 use std::path::Path;
 
-const PATHS_MAX: usize = 600;
-const PROCESSES_MAX: usize = 64;
-/// The start of the range from which the kernel picks ports at random.
-const EPHEMERAL_PORTS: u16 = 32768;
-/// systemd creates these users when a unit starts.
-const DYNAMIC_UIDS: std::ops::RangeInclusive<u32> = 61184..=65519;
 /// The contents of these directories are created at boot, or by the service.
-const VOLATILE: [&str; 7] = ["/run", "/var/run", "/var/lock", "/tmp", "/var/tmp", "/var/cache", "/dev/shm"];
+const VOLATILE_DIRECTORIES: [&str; 7] =
+    ["/run", "/var/run", "/var/lock", "/tmp", "/var/tmp", "/var/cache", "/dev/shm"];
 /// These describe the node or a process, not the service.
-const IGNORED: &str = "/proc /sys /dev/pts /dev/fd /dev/stdin /dev/stdout /dev/stderr /etc/hostname /etc/hosts \
-    /etc/machine-id /etc/passwd /etc/shadow /etc/group /etc/resolv.conf /etc/fstab /etc/mtab";
-const PACKAGED: [&str; 10] = [
-    "/usr/bin",
-    "/usr/sbin",
-    "/usr/lib",
-    "/usr/lib64",
-    "/usr/libexec",
-    "/usr/share",
-    "/bin",
-    "/sbin",
-    "/lib",
-    "/lib64",
+const IGNORED_PATHS: [&str; 16] = [
+    "/proc",
+    "/sys",
+    "/dev/pts",
+    "/dev/fd",
+    "/dev/stdin",
+    "/dev/stdout",
+    "/dev/stderr",
+    "/etc/hostname",
+    "/etc/hosts",
+    "/etc/machine-id",
+    "/etc/passwd",
+    "/etc/shadow",
+    "/etc/group",
+    "/etc/resolv.conf",
+    "/etc/fstab",
+    "/etc/mtab",
 ];
-const CONFIGURATION: [&str; 2] = ["/etc", "/usr/local/etc"];
-/// Outside the packaged and configuration directories, only programs and files with these endings count as installed.
-/// Other files are assumed to be the service's state.
-const INSTALLED_ENDINGS: &str =
-    "conf cnf cfg ini toml yaml yml properties env pem crt key py pl rb js sh jar";
-const SCRIPT_ENDINGS: [&str; 5] = [".py", ".pl", ".rb", ".js", ".sh"];
-const STATE_ENDINGS: [&str; 4] = ["pid", "log", "lock", "state"];
-const NETWORK_FILE_SYSTEMS: [&str; 8] =
-    ["nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.glusterfs", "gfs2", "ocfs2"];
+/// The settings of a unit that name directories which systemd creates, each with their parent directory.
+const CREATED_BY_SYSTEMD: [(&str, &str); 2] =
+    [("StateDirectory=", "/var/lib"), ("LogsDirectory=", "/var/log")];
 
 /// Describes each service whose first active node is this one.
-pub fn all(host: &Host) -> Usages {
-    let is_first = |candidate: &&Candidate| {
+pub fn describe_services(host: &Host) -> Usages {
+    let is_first_here = |candidate: &&Candidate| {
         host.layout.active.get(&candidate.id).and_then(|nodes| nodes.first()) == Some(&host.name)
     };
-    let services: Vec<&Candidate> = host.candidates.iter().filter(is_first).collect();
-    let (units, mounts) = (unit_files(&services), mounts());
+    let services: Vec<&Candidate> = host.candidates.iter().filter(is_first_here).collect();
+    let files_by_unit = unit_files(&services);
+    let mounts = files::mounts();
     let mut usages = Usages::new();
     for candidate in services {
-        let unit_files = units.get(&candidate.id).map_or(&[][..], Vec::as_slice);
-        usages.insert(candidate.id.clone(), of_service(host, candidate, unit_files, &mounts));
+        let unit_files = files_by_unit.get(&candidate.id).map_or(&[][..], Vec::as_slice);
+        usages.insert(candidate.id.clone(), describe_service(host, candidate, unit_files, &mounts));
     }
-    let code_paths = |usage: &Usage| -> Vec<String> {
-        let is_code =
-            |used: &&PathUse| matches!(used.kind, Kind::Program | Kind::Library) && used.need == Need::Loss;
-        usage.paths.iter().filter(is_code).map(|used| used.path.clone()).collect()
-    };
-    let owners = packages::owners(&usages.values().flat_map(code_paths).collect());
-    let versions = packages::versions(&owners.values().cloned().collect()).unwrap_or_default();
-    for usage in usages.values_mut() {
-        let names = code_paths(usage).into_iter().filter_map(|path| owners.get(packages::without_usr(&path)));
-        usage.packages = names.filter_map(|name| Some((name.clone(), versions.get(name)?.clone()))).collect();
-    }
+    add_packages(&mut usages);
     usages
 }
 
+/// Adds the packages of the programs and libraries. The package manager is queried for all services at once.
+fn add_packages(usages: &mut Usages) {
+    let owners = packages::owners(&usages.values().flat_map(required_code).collect());
+    let versions = packages::versions(&owners.values().cloned().collect()).unwrap_or_default();
+    for usage in usages.values_mut() {
+        let names =
+            required_code(usage).into_iter().filter_map(|path| owners.get(packages::without_usr(&path)));
+        usage.packages = names.filter_map(|name| Some((name.clone(), versions.get(name)?.clone()))).collect();
+    }
+}
+
+/// The programs and libraries without which the service cannot start.
+fn required_code(usage: &Usage) -> Vec<String> {
+    let is_required_code =
+        |used: &&PathUse| matches!(used.kind, Kind::Program | Kind::Library) && used.need == Need::Loss;
+    usage.paths.iter().filter(is_required_code).map(|used| used.path.clone()).collect()
+}
+
 pub fn parameters_digest(candidate: &Candidate) -> String {
-    files::digest(&format!("{:?}", candidate.parameters))
+    masks::digest(&format!("{:?}", candidate.parameters))
 }
 
-/// Each mount point with the type of its file system.
-pub fn mounts() -> BTreeMap<String, String> {
-    let entry = |line: &str| {
-        let mut fields = line.split(' ').skip(1);
-        Some((fields.next()?.replace("\\040", " "), fields.next()?.to_owned()))
-    };
-    files::text("/proc/self/mounts").lines().filter_map(entry).collect()
-}
-
-/// The unit file and the drop-ins of each resource that is a unit.
+/// The unit file and the drop-ins of each resource that is a unit, by the resource's id.
 pub fn unit_files(candidates: &[&Candidate]) -> BTreeMap<String, Vec<String>> {
-    let units: Vec<&&Candidate> =
-        candidates.iter().filter(|candidate| candidate.agent.class != "ocf").collect();
+    let units: Vec<&Candidate> =
+        candidates.iter().copied().filter(|candidate| candidate.agent.class != "ocf").collect();
     let names: Vec<String> = units.iter().map(|candidate| unit_name(candidate)).collect();
-    let shown = packages::output("systemctl", &["show", "--property=Id,FragmentPath,DropInPaths"], &names);
-    let blocks: Vec<&str> = shown.as_deref().unwrap_or_default().trim().split("\n\n").collect();
-    let paths = |block: &str| -> Vec<String> {
-        files::named_in(block, None).into_iter().map(|(path, _)| path).collect()
-    };
-    let pairs = units.iter().zip(&blocks).filter(|_| blocks.len() == units.len());
-    pairs.map(|(unit, block)| (unit.id.clone(), paths(block))).collect()
+    let options = ["show", "--property=Id,FragmentPath,DropInPaths"];
+    let output = programs::output("systemctl", &options, &names).unwrap_or_default();
+    let mut files_by_unit = BTreeMap::new();
+    for (candidate, properties) in pair_with_properties(units, &output) {
+        let paths: Vec<String> =
+            settings::named_paths(properties, None).into_iter().map(|named| named.path).collect();
+        files_by_unit.insert(candidate.id.clone(), paths);
+    }
+    files_by_unit
 }
 
 /// Describes one service, from its unit, its parameters, its processes and its agent.
-pub fn of_service(
+pub fn describe_service(
     host: &Host,
     candidate: &Candidate,
     unit_files: &[String],
@@ -106,11 +101,12 @@ pub fn of_service(
 ) -> Usage {
     let usage =
         Usage { node: host.name.clone(), parameters: parameters_digest(candidate), ..Usage::default() };
-    let skipped = IGNORED.split(' ').map(str::to_owned).chain(host.layout.moving_paths.clone()).collect();
+    let skipped =
+        IGNORED_PATHS.into_iter().map(str::to_owned).chain(host.layout.moving_paths.clone()).collect();
     let mut collector = Collector { host, mounts, skipped, usage };
     collector.add_unit(unit_files);
     collector.add_parameters(candidate);
-    match host.services.get(&candidate.id).filter(|service| !service.all.is_empty()) {
+    match host.services.get(&candidate.id).filter(|service| !service.pids.is_empty()) {
         Some(service) => collector.add_processes(service),
         None => {
             let is_oneshot = unit_files.iter().any(|path| files::text(path).contains("Type=oneshot"));
@@ -118,17 +114,15 @@ pub fn of_service(
         }
     }
     if let Some(agent) = host.agents.get(&candidate.id).and_then(|path| path.to_str()) {
-        collector.add_with_contents(agent, Need::Doubt);
+        collector.add_agent(agent);
     }
     collector.usage
 }
 
-pub fn owner(metadata: &Metadata) -> String {
-    accounts::name_of(metadata.uid()).unwrap_or_else(|| metadata.uid().to_string())
-}
-
+/// Builds the usage of one service.
 struct Collector<'a> {
     host: &'a Host,
+    /// The type of the file system at each mount point.
     mounts: &'a BTreeMap<String, String>,
     /// Paths that are not compared, with all below them.
     skipped: Vec<String>,
@@ -137,15 +131,11 @@ struct Collector<'a> {
 
 impl Collector<'_> {
     fn add_unit(&mut self, unit_files: &[String]) {
-        let created_by_systemd = [("StateDirectory=", "/var/lib"), ("LogsDirectory=", "/var/log")];
-        for line in unit_files.iter().map(files::text).collect::<Vec<_>>().join("\n").lines() {
-            for (key, root) in created_by_systemd {
-                let names = line.strip_prefix(key).unwrap_or_default().split_whitespace();
-                self.skipped.extend(names.map(|name| format!("{root}/{name}")));
-            }
+        for text in unit_files.iter().map(files::text) {
+            self.skipped.extend(directories_created_by_systemd(&text));
         }
-        for path in unit_files.iter().filter(|path| !is_below(path, &VOLATILE)) {
-            self.add_with_contents(path, Need::Warning);
+        for path in unit_files.iter().filter(|path| !is_below(path, &VOLATILE_DIRECTORIES)) {
+            self.add_unit_file(path);
         }
     }
 
@@ -155,10 +145,11 @@ impl Collector<'_> {
                 self.add_mount_source(value);
                 continue;
             }
-            for (path, _) in files::named_in(value, None) {
-                if !is_below(&path, &VOLATILE) {
+            for path in settings::named_paths(value, None).into_iter().map(|named| named.path) {
+                if !is_below(&path, &VOLATILE_DIRECTORIES) {
                     self.add(&path, Need::Loss, None);
                 } else if !is_below(&path, &self.skipped) {
+                    // The service creates a volatile file such as its pid file, but perhaps not the directory.
                     let directory = if Path::new(&path).is_dir() { &path } else { parent(&path) };
                     self.record(directory, Kind::Directory, Need::Doubt, None);
                 }
@@ -166,14 +157,9 @@ impl Collector<'_> {
         }
     }
 
+    /// Adds the `device` of a Filesystem resource.
     fn add_mount_source(&mut self, source: &str) {
-        let link_by = |kind: &str, prefixes: [&str; 2]| {
-            let name = prefixes.iter().find_map(|prefix| source.strip_prefix(prefix))?;
-            Some(format!("/dev/disk/by-{kind}/{}", name.trim().trim_matches('"')))
-        };
-        let path = link_by("uuid", ["UUID=", "-U"])
-            .or(link_by("label", ["LABEL=", "-L"]))
-            .unwrap_or(source.to_owned());
+        let path = mount_source_path(source);
         match std::fs::metadata(&path).ok().filter(|_| path.starts_with('/')) {
             Some(_) if self.is_skipped(&path) => {}
             Some(metadata) => {
@@ -184,215 +170,25 @@ impl Collector<'_> {
             None => self.usage.is_partial = true,
         }
     }
+}
 
-    fn add_processes(&mut self, service: &processes::ServiceProcesses) {
-        let host = self.host;
-        let pids = || service.topmost.iter().chain(&service.all).copied().take(PROCESSES_MAX);
-        let sockets: BTreeMap<u32, BTreeSet<u64>> =
-            pids().map(|pid| (pid, processes::sockets(pid))).collect();
-        self.add_sockets(&sockets.values().flatten().copied().collect());
-        // Inspect only the topmost processes and listeners. The others are workers, or jobs that happen to be running.
-        let listens = |pid: &u32| {
-            host.sockets.iter().any(|socket| socket.peer.is_none() && sockets[pid].contains(&socket.inode))
-        };
-        for pid in sockets.keys().copied().filter(|pid| service.topmost.contains(pid) || listens(pid)) {
-            if processes::shares_root(pid) {
-                self.add_process(pid);
-            } else {
-                self.usage.is_partial = true;
-            }
-        }
-        let uids: BTreeSet<u32> = pids().filter_map(processes::uid).collect();
-        let account = |uid: u32| {
-            let name = accounts::name_of(uid).filter(|_| uid != 0 && !DYNAMIC_UIDS.contains(&uid))?;
-            let (_, gid) = accounts::user_ids(&name)?;
-            Some(Account { groups: accounts::groups_of(&name), name, uid, gid })
-        };
-        self.usage.users = uids.into_iter().filter_map(account).collect();
-    }
-
-    fn add_process(&mut self, pid: u32) {
-        let arguments = processes::arguments(pid);
-        // Prefer the name by which the program was called, such as `python3`, because it stays the same across
-        // versions.
-        let called =
-            arguments.first().filter(|name| name.starts_with('/') && Path::new(name).is_file()).cloned();
-        let Some(program) = called.or_else(|| processes::link(pid, "exe")) else { return };
-        self.add(&program, Need::Loss, None);
-        for (path, _) in files::named_in(&arguments.join(" "), None) {
-            self.add(&path, Need::Loss, None);
-        }
-        let name = program.rsplit('/').next().unwrap_or_default();
-        let has_configuration =
-            |used: &PathUse| is_below(&used.path, &CONFIGURATION) && !used.path.starts_with("/etc/systemd");
-        if !self.usage.paths.iter().any(has_configuration) {
-            self.add(&format!("/etc/{name}/{name}.conf"), Need::Warning, None);
-            self.add(&format!("/etc/{name}.conf"), Need::Warning, None);
-        }
-        // A program's state directory is often compiled in, so that no file names it.
-        self.add(&format!("/var/lib/{name}"), Need::Warning, None);
-        let devices = processes::descriptors(pid).into_iter().filter(|path| path.starts_with("/dev/"));
-        for path in devices.chain(processes::link(pid, "cwd")) {
-            self.add(&path, Need::Warning, None);
-        }
-        for path in processes::libraries(pid) {
-            // Use the library's soname: a program links to `libx.so.1`, but the kernel shows `libx.so.1.2.3`.
-            let short = path.split_once(".so.").map(|(name, version)| {
-                format!("{name}.so.{}", version.split('.').next().unwrap_or_default())
-            });
-            let path = short.filter(|soname| Path::new(soname).exists()).unwrap_or(path);
-            if !self.is_skipped(&path) && !is_below(&path, &VOLATILE) {
-                self.record(&path, Kind::Library, Need::Loss, None);
-            }
+fn directories_created_by_systemd(unit_text: &str) -> Vec<String> {
+    let mut directories = Vec::new();
+    for line in unit_text.lines() {
+        for (setting, root) in CREATED_BY_SYSTEMD {
+            let names = line.strip_prefix(setting).unwrap_or_default().split_whitespace();
+            directories.extend(names.map(|name| format!("{root}/{name}")));
         }
     }
+    directories
+}
 
-    fn add_sockets(&mut self, inodes: &BTreeSet<u64>) {
-        let host = self.host;
-        let listeners = || host.sockets.iter().filter(|socket| socket.peer.is_none());
-        let foreign = |is_tcp: bool, port: u16| {
-            listeners().filter(move |socket| {
-                (socket.is_tcp, socket.local.port()) == (is_tcp, port) && !inodes.contains(&socket.inode)
-            })
-        };
-        for listener in listeners()
-            .filter(|socket| inodes.contains(&socket.inode) && socket.local.port() < EPHEMERAL_PORTS)
-        {
-            let beside =
-                foreign(listener.is_tcp, listener.local.port()).map(|other| other.local.ip()).collect();
-            let (is_tcp, address, number) = (listener.is_tcp, listener.local.ip(), listener.local.port());
-            let port =
-                Port { is_tcp, address, number, beside, is_closed: host.firewall().closes(is_tcp, number) };
-            if !self.usage.ports.contains(&port) {
-                self.usage.ports.push(port);
-            }
-        }
-        let peers = host
-            .sockets
-            .iter()
-            .filter(|socket| inodes.contains(&socket.inode))
-            .filter_map(|socket| socket.peer);
-        let ports: BTreeSet<u16> =
-            peers.filter(|peer| peer.ip().is_loopback()).map(|peer| peer.port()).collect();
-        for port in ports {
-            if let Some(name) =
-                foreign(true, port).next().and_then(|socket| self.outside_server(socket.inode))
-            {
-                self.usage.servers.insert(port, name);
-            }
-        }
-    }
-
-    /// The name of the program that has this socket, unless the cluster runs it.
-    fn outside_server(&self, inode: u64) -> Option<String> {
-        let (pid, name) = self.host.processes.holder(inode)?;
-        self.host.service_of(pid).is_none().then_some(name)
-    }
-
-    fn is_skipped(&self, path: &str) -> bool {
-        let real = std::fs::canonicalize(path).unwrap_or_default();
-        is_below(path, &self.skipped) || is_below(&real.to_string_lossy(), &self.skipped)
-    }
-
-    /// Adds a path that the service refers to. `need` applies to installed files. A directory gets only a warning,
-    /// because the service could create it at its start.
-    fn add(&mut self, path: &str, need: Need, named_by: Option<&str>) {
-        let Ok(metadata) = std::fs::metadata(path) else { return };
-        if self.is_skipped(path) || self.host.masks.names_a_node(path) || self.has(path) {
-            return;
-        }
-        let (kind, is_program) = (metadata.file_type(), metadata.mode() & 0o111 != 0);
-        let ending = path.rsplit_once('.').map_or("", |(_, ending)| ending);
-        let is_installed = is_below(path, &CONFIGURATION)
-            || is_below(path, &PACKAGED)
-            || (!path.starts_with("/var/")
-                && (is_program || INSTALLED_ENDINGS.split(' ').any(|installed| installed == ending)));
-        if kind.is_socket() {
-            if network::bound_to(path).first().is_some_and(|&inode| self.outside_server(inode).is_some()) {
-                self.record(path, Kind::Socket, Need::Warning, named_by);
-            }
-        } else if is_below(path, &VOLATILE) {
-            // A volatile path is irrelevant to a spare.
-        } else if kind.is_block_device() || kind.is_char_device() {
-            self.record(path, Kind::Device, need, named_by);
-        } else if kind.is_dir() {
-            self.add_directory(path, named_by);
-        } else if !is_installed || STATE_ENDINGS.contains(&ending) {
-            self.record(parent(path), Kind::Directory, Need::Warning, named_by);
-        } else if self.record(path, if is_program { Kind::Program } else { Kind::File }, need, named_by)
-            && !is_below(path, &PACKAGED)
-        {
-            self.add_contents(path, !is_program);
-        }
-    }
-
-    fn add_directory(&mut self, path: &str, named_by: Option<&str>) {
-        let is_listed = is_below(parent(path), &CONFIGURATION) && !is_below(path, &["/etc/ssl", "/etc/pki"]);
-        if !self.record(path, Kind::Directory, Need::Warning, named_by) || !is_listed {
-            return;
-        }
-        let entries = files::entries(path);
-        if let Some(last) = self.usage.paths.last_mut() {
-            last.entries = entries.clone();
-        }
-        // Subdirectories count only where a file names them.
-        for file in entries.into_iter().flatten().map(|name| format!("{path}/{name}")) {
-            if Path::new(&file).is_file() {
-                self.add(&file, Need::Warning, named_by);
-            }
-        }
-    }
-
-    /// Adds a unit file or an agent, whose contents matter in any directory.
-    fn add_with_contents(&mut self, path: &str, need: Need) {
-        if self.record(path, Kind::File, need, None) {
-            self.add_contents(path, need != Need::Doubt);
-        }
-    }
-
-    /// Adds the digests of the file that was recorded last and, with `names_paths`, the paths that it names.
-    fn add_contents(&mut self, path: &str, names_paths: bool) {
-        let (Some(text), Some(last)) = (files::comparable(path), self.usage.paths.last_mut()) else { return };
-        last.digests = self.host.masks.digests(&text);
-        // A file that was found only by listing a directory may be unused, and so may the paths in it.
-        // A script may name paths that it creates, or never uses.
-        let is_script = SCRIPT_ENDINGS.iter().any(|ending| path.ends_with(ending));
-        let is_used = (last.need == Need::Loss && !is_script) || path.ends_with(".service");
-        for (named, is_optional) in
-            files::named_in(&text, Some(parent(path))).into_iter().filter(|_| names_paths)
-        {
-            self.add(&named, if is_used && !is_optional { Need::Loss } else { Need::Warning }, Some(path));
-        }
-    }
-
-    fn has(&self, path: &str) -> bool {
-        self.usage.paths.iter().any(|known| known.path == path)
-    }
-
-    /// Records a path. Returns false if it is already recorded, does not exist, or exceeds the limit.
-    fn record(&mut self, path: &str, kind: Kind, need: Need, named_by: Option<&str>) -> bool {
-        let is_full = self.usage.paths.len() >= PATHS_MAX;
-        self.usage.is_partial |= is_full;
-        let Some(metadata) = std::fs::metadata(path).ok().filter(|_| !is_full && !self.has(path)) else {
-            return false;
-        };
-        let mount = self.mounts.iter().rfind(|(point, _)| Path::new(path).starts_with(point));
-        let shared = mount.filter(|(_, kind)| NETWORK_FILE_SYSTEMS.contains(&kind.as_str()));
-        self.usage.mounts.extend(shared.map(|(point, _)| point.clone()));
-        self.usage.paths.push(PathUse {
-            path: path.to_owned(),
-            kind,
-            need,
-            named_by: named_by.map(str::to_owned),
-            owner: owner(&metadata),
-            mode: metadata.mode() & 0o777,
-            bytes: metadata.len(),
-            is_writable: kind == Kind::Directory
-                && !is_below(path, &["/etc", "/usr"])
-                && files::unwritable(path).is_none(),
-            digests: Vec::new(),
-            entries: None,
-        });
-        true
-    }
+/// Translates a source that is given by its UUID or label, as for mount(8), into the link that udev creates for it.
+fn mount_source_path(source: &str) -> String {
+    let link_by = |kind: &str, prefixes: [&str; 2]| {
+        let name = prefixes.iter().find_map(|prefix| source.strip_prefix(prefix))?;
+        Some(format!("/dev/disk/by-{kind}/{}", name.trim().trim_matches('"')))
+    };
+    let link = link_by("uuid", ["UUID=", "-U"]).or_else(|| link_by("label", ["LABEL=", "-L"]));
+    link.unwrap_or_else(|| source.to_owned())
 }

@@ -3,42 +3,59 @@
 //! Addresses, named sets and the order of rules are ignored, so the result is useful only in comparison with another
 //! node's.
 
-use super::packages;
+use super::network::Protocol;
+use super::programs;
 
 #[derive(Default)]
-pub struct Firewall(String);
+pub struct Firewall {
+    /// The output of `nft list ruleset`.
+    ruleset: String,
+}
 
 impl Firewall {
     /// Reads the rules. There are none if `nft` is missing.
     pub fn read() -> Firewall {
-        let words = ["list".to_owned(), "ruleset".to_owned()];
-        Firewall(packages::output("nft", &["--numeric", "--terse"], &words).unwrap_or_default())
+        let command = ["list".to_owned(), "ruleset".to_owned()];
+        Firewall { ruleset: programs::output("nft", &["--numeric", "--terse"], &command).unwrap_or_default() }
     }
 
-    pub fn closes(&self, is_tcp: bool, port: u16) -> bool {
-        let key = if is_tcp { "tcp dport " } else { "udp dport " };
-        let (mut is_opened, mut closes_the_rest, mut is_incoming) = (false, false, true);
-        for rule in self.0.lines().map(str::trim) {
-            let has = |word: &str| rule.split([' ', ';']).any(|token| token.eq_ignore_ascii_case(word));
+    /// Whether a rule refuses incoming traffic to the port, or a default does and no rule accepts it.
+    pub fn closes(&self, protocol: Protocol, port: u16) -> bool {
+        let mut is_accepted = false;
+        let mut refuses_by_default = false;
+        let mut is_incoming_chain = true;
+        for line in self.ruleset.lines().map(str::trim) {
+            let has = |word: &str| line.split([' ', ';']).any(|token| token.eq_ignore_ascii_case(word));
             let refuses = has("drop") || has("reject");
             if has("chain") {
-                is_incoming = true;
+                // A chain without a hook may be the target of a jump from an incoming one.
+                is_incoming_chain = true;
             } else if has("hook") {
-                is_incoming = has("input") || has("prerouting") || has("ingress");
-                closes_the_rest |= is_incoming && refuses;
-            } else if !is_incoming {
+                // This line also has the chain's policy.
+                is_incoming_chain = has("input") || has("prerouting") || has("ingress");
+                refuses_by_default |= is_incoming_chain && refuses;
+            } else if !is_incoming_chain {
                 continue;
-            } else if rule.split_once(key).is_some_and(|(_, ports)| includes(ports, port)) {
+            } else if matches_port(line, protocol, port) {
                 if refuses {
                     return true;
                 }
-                is_opened |= has("accept");
+                is_accepted |= has("accept");
             } else {
-                closes_the_rest |= rule == "drop" || rule.starts_with("reject");
+                refuses_by_default |= line == "drop" || line.starts_with("reject");
             }
         }
-        closes_the_rest && !is_opened
+        refuses_by_default && !is_accepted
     }
+}
+
+/// Whether the rule names the port as a destination.
+fn matches_port(rule: &str, protocol: Protocol, port: u16) -> bool {
+    let keyword = match protocol {
+        Protocol::Tcp => "tcp dport ",
+        Protocol::Udp => "udp dport ",
+    };
+    rule.split_once(keyword).is_some_and(|(_, ports)| includes(ports, port))
 }
 
 /// Whether a port list includes `port`. `text` begins with `80`, `80-90` or `{ 22, 80-90 }`.
@@ -52,6 +69,7 @@ fn includes(text: &str, port: u16) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use super::super::random_texts;
     use super::*;
 
     #[test]
@@ -66,21 +84,16 @@ mod tests {
             ("input priority 0; policy drop", "tcp dport { 22, 80 } accept", false),
             ("forward priority 0; policy drop", "tcp dport 80 drop", false),
         ] {
-            let rules = format!("table inet t {{\nchain c {{\ntype filter hook {hook};\n{rule}\n}}\n}}");
-            assert_eq!(Firewall(rules).closes(true, 80), is_closed, "{hook}: {rule}");
+            let ruleset = format!("table inet t {{\nchain c {{\ntype filter hook {hook};\n{rule}\n}}\n}}");
+            assert_eq!(Firewall { ruleset }.closes(Protocol::Tcp, 80), is_closed, "{hook}: {rule}");
         }
     }
 
     #[test]
     fn no_text_without_a_refusal_closes_a_port() {
-        let (pieces, mut seed) =
-            (["tcp dport ", "{", "}", "80", "-", ",", " ", "\n", "é", "hook input ", "accept"], 1_usize);
-        for _ in 0..2000 {
-            let piece = |_| {
-                seed = seed.wrapping_mul(1_103_515_245).wrapping_add(12_345);
-                pieces[(seed >> 16) % pieces.len()]
-            };
-            assert!(!Firewall((0..12).map(piece).collect()).closes(true, 80));
+        let pieces = ["tcp dport ", "{", "}", "80", "-", ",", " ", "\n", "é", "hook input ", "accept"];
+        for ruleset in random_texts(&pieces) {
+            assert!(!Firewall { ruleset }.closes(Protocol::Tcp, 80));
         }
     }
 }

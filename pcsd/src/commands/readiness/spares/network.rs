@@ -1,45 +1,66 @@
 //! Sockets, addresses and routes, from `/proc/net`.
 
-use super::files::text;
+use super::files;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
+// The states of sockets, as the kernel prints them.
 const TCP_ESTABLISHED: &str = "01";
 const TCP_LISTEN: &str = "0A";
 const UDP_UNCONNECTED: &str = "07";
+/// The hexadecimal digits of a 32-bit word.
+const WORD_DIGITS: usize = 8;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Protocol {
+    Tcp,
+    Udp,
+}
 
 pub struct Socket {
-    pub is_tcp: bool,
+    pub protocol: Protocol,
     pub local: SocketAddr,
     /// The remote address, or `None` for a listening socket.
     pub peer: Option<SocketAddr>,
     pub inode: u64,
 }
 
-pub fn sockets() -> Vec<Socket> {
-    let mut parsed = Vec::new();
-    for table in ["tcp", "tcp6", "udp", "udp6"] {
-        let is_tcp = table.starts_with("tcp");
-        parsed.extend(text(format!("/proc/net/{table}")).lines().filter_map(|line| socket(line, is_tcp)));
+impl Socket {
+    pub fn has_port(&self, protocol: Protocol, port: u16) -> bool {
+        self.protocol == protocol && self.local.port() == port
     }
-    parsed
 }
 
-fn socket(line: &str, is_tcp: bool) -> Option<Socket> {
-    // The columns that matter: 1 is the local address, 2 the remote one, 3 the state and 9 the inode.
+/// The listening TCP and UDP sockets, and the established TCP connections.
+pub fn sockets() -> Vec<Socket> {
+    let tables =
+        [("tcp", Protocol::Tcp), ("tcp6", Protocol::Tcp), ("udp", Protocol::Udp), ("udp6", Protocol::Udp)];
+    let mut sockets = Vec::new();
+    for (name, protocol) in tables {
+        let table = files::text(format!("/proc/net/{name}"));
+        sockets.extend(table.lines().filter_map(|line| parse_socket(line, protocol)));
+    }
+    sockets
+}
+
+fn parse_socket(line: &str, protocol: Protocol) -> Option<Socket> {
     let fields: Vec<&str> = line.split_whitespace().collect();
-    let peer = match (*fields.get(3)?, is_tcp) {
-        (TCP_LISTEN, true) | (UDP_UNCONNECTED, false) => None,
-        (TCP_ESTABLISHED, true) => Some(endpoint(fields[2])?),
+    let [_, local, remote, state, _, _, _, _, _, inode, ..] = fields[..] else { return None };
+    let peer = match (protocol, state) {
+        (Protocol::Tcp, TCP_LISTEN) | (Protocol::Udp, UDP_UNCONNECTED) => None,
+        (Protocol::Tcp, TCP_ESTABLISHED) => Some(parse_endpoint(remote)?),
         _ => return None,
     };
-    Some(Socket { is_tcp, local: endpoint(fields[1])?, peer, inode: fields.get(9)?.parse().ok()? })
+    Some(Socket { protocol, local: parse_endpoint(local)?, peer, inode: inode.parse().ok()? })
 }
 
-/// The kernel prints an address as words of 32 bits in the machine's byte order.
-fn endpoint(field: &str) -> Option<SocketAddr> {
+/// Parses `ADDRESS:PORT` in hexadecimal. The kernel prints the address as words in the machine's byte order.
+fn parse_endpoint(field: &str) -> Option<SocketAddr> {
     let (hex, port) = field.split_once(':')?;
-    let word = |at: usize| Some(u32::from_str_radix(hex.get(at..at + 8)?, 16).ok()?.to_ne_bytes());
-    let bytes: Vec<u8> = (0..hex.len()).step_by(8).map(word).collect::<Option<Vec<_>>>()?.concat();
+    let mut bytes: Vec<u8> = Vec::new();
+    for start in (0..hex.len()).step_by(WORD_DIGITS) {
+        let word = u32::from_str_radix(hex.get(start..start + WORD_DIGITS)?, 16).ok()?;
+        bytes.extend(word.to_ne_bytes());
+    }
     let address = match <[u8; 4]>::try_from(bytes.as_slice()) {
         Ok(v4) => IpAddr::from(v4),
         Err(_) => IpAddr::from(<[u8; 16]>::try_from(bytes.as_slice()).ok()?).to_canonical(),
@@ -53,53 +74,73 @@ pub fn overlap(a: IpAddr, b: IpAddr) -> bool {
     a == b || covers(a, b) || covers(b, a)
 }
 
-/// The inodes of the sockets that are bound to a path. `/var/run` is a link to `/run`.
+/// The inodes of the Unix sockets that are bound to a path.
 pub fn bound_to(path: &str) -> Vec<u64> {
-    let inode = |line: &str| {
+    let inode_if_bound = |line: &str| -> Option<u64> {
         let fields: Vec<&str> = line.split_whitespace().collect();
-        fields.get(7).filter(|bound| bound.trim_start_matches("/var") == path.trim_start_matches("/var"))?;
-        fields[6].parse().ok()
+        let [_, _, _, _, _, _, inode, bound_path, ..] = fields[..] else { return None };
+        // `/var/run` is a link to `/run`.
+        let is_same = bound_path.trim_start_matches("/var") == path.trim_start_matches("/var");
+        if is_same { inode.parse().ok() } else { None }
     };
-    text("/proc/net/unix").lines().filter_map(inode).collect()
+    files::text("/proc/net/unix").lines().filter_map(inode_if_bound).collect()
 }
 
 /// This host's addresses, without loopback.
 pub fn own_addresses() -> Vec<IpAddr> {
-    let (trie, v6) = (text("/proc/net/fib_trie"), text("/proc/net/if_inet6"));
-    let pairs = trie.lines().zip(trie.lines().skip(1)).filter(|(_, next)| next.contains("/32 host LOCAL"));
-    let v4 = pairs.filter_map(|(line, _)| line.split_whitespace().last()?.parse::<IpAddr>().ok());
-    let v6 = v6.lines().filter_map(|line| u128::from_str_radix(line.get(..32)?, 16).ok());
-    v4.chain(v6.map(|bits| IpAddr::from(Ipv6Addr::from(bits))))
-        .filter(|address| !address.is_loopback())
-        .collect()
+    let mut addresses = own_ipv4_addresses();
+    addresses.extend(own_ipv6_addresses());
+    addresses.retain(|address| !address.is_loopback());
+    addresses
+}
+
+/// In `fib_trie`, the line after a local address marks it as one.
+fn own_ipv4_addresses() -> Vec<IpAddr> {
+    let trie = files::text("/proc/net/fib_trie");
+    let local = trie.lines().zip(trie.lines().skip(1)).filter(|(_, next)| next.contains("/32 host LOCAL"));
+    local.filter_map(|(line, _)| line.split_whitespace().last()?.parse::<IpAddr>().ok()).collect()
+}
+
+/// In `if_inet6`, each line begins with an address in hexadecimal.
+fn own_ipv6_addresses() -> Vec<IpAddr> {
+    let table = files::text("/proc/net/if_inet6");
+    let numbers = table.lines().filter_map(|line| u128::from_str_radix(line.split(' ').next()?, 16).ok());
+    numbers.map(|bits| IpAddr::from(Ipv6Addr::from(bits))).collect()
 }
 
 pub fn has_interface(name: &str) -> bool {
-    text("/proc/net/dev")
+    files::text("/proc/net/dev")
         .lines()
         .any(|line| line.split_once(':').is_some_and(|(interface, _)| interface.trim() == name))
 }
 
 /// Whether an interface that is up has a network with this address.
 pub fn is_on_link(address: IpAddr) -> bool {
-    let routes_v4 = |line: &str, address: Ipv4Addr| {
-        let field = |at| u32::from_str_radix(line.split_whitespace().nth(at)?, 16).ok();
-        let (network, gateway, mask) = (field(1)?, field(2)?, field(7)?);
-        Some(gateway == 0 && mask != 0 && (u32::from_ne_bytes(address.octets()) & mask) == network)
-    };
-    let routes_v6 = |line: &str, address: Ipv6Addr| {
-        let field = |at| u128::from_str_radix(line.split_whitespace().nth(at)?, 16).ok();
-        let (network, length, gateway) = (field(0)?, field(1)?, field(4)?);
-        Some(
-            gateway == 0
-                && length > 0
-                && u128::from((u128::from(address) ^ network).leading_zeros()) >= length,
-        )
-    };
     match address {
-        IpAddr::V4(v4) => text("/proc/net/route").lines().any(|line| routes_v4(line, v4) == Some(true)),
-        IpAddr::V6(v6) => text("/proc/net/ipv6_route").lines().any(|line| routes_v6(line, v6) == Some(true)),
+        IpAddr::V4(address) => {
+            let routes = files::text("/proc/net/route");
+            routes.lines().any(|route| is_direct_ipv4_route(route, address) == Some(true))
+        }
+        IpAddr::V6(address) => {
+            let routes = files::text("/proc/net/ipv6_route");
+            routes.lines().any(|route| is_direct_ipv6_route(route, address) == Some(true))
+        }
     }
+}
+
+/// Whether the route reaches the address without a gateway, and is not a default route. `None` if the line is no route.
+fn is_direct_ipv4_route(line: &str, address: Ipv4Addr) -> Option<bool> {
+    let column = |index: usize| u32::from_str_radix(line.split_whitespace().nth(index)?, 16).ok();
+    let (network, gateway, mask) = (column(1)?, column(2)?, column(7)?);
+    Some(gateway == 0 && mask != 0 && (u32::from_ne_bytes(address.octets()) & mask) == network)
+}
+
+/// Like [`is_direct_ipv4_route`].
+fn is_direct_ipv6_route(line: &str, address: Ipv6Addr) -> Option<bool> {
+    let column = |index: usize| u128::from_str_radix(line.split_whitespace().nth(index)?, 16).ok();
+    let (network, prefix_length, gateway) = (column(0)?, column(1)?, column(4)?);
+    let common_bits = (u128::from(address) ^ network).leading_zeros();
+    Some(gateway == 0 && prefix_length > 0 && u128::from(common_bits) >= prefix_length)
 }
 
 #[cfg(test)]
@@ -110,11 +151,14 @@ mod tests {
     fn a_listener_is_found_with_its_address() {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let local = listener.local_addr().unwrap();
-        assert!(
-            sockets().iter().any(|socket| socket.is_tcp && socket.peer.is_none() && socket.local == local)
-        );
-        let meets = |one: &str, other: &str| overlap(one.parse().unwrap(), other.parse().unwrap());
-        assert!(meets("::", "0.0.0.0") && meets("127.0.0.1", "0.0.0.0"));
-        assert!(!meets("127.0.0.1", "127.0.0.2") && !meets("0.0.0.0", "::1"));
+        let is_ours = |socket: &Socket| socket.protocol == Protocol::Tcp && socket.local == local;
+        assert!(sockets().iter().any(|socket| is_ours(socket) && socket.peer.is_none()));
+    }
+
+    #[test]
+    fn a_wildcard_overlaps_the_addresses_that_it_covers() {
+        let overlaps = |a: &str, b: &str| overlap(a.parse().unwrap(), b.parse().unwrap());
+        assert!(overlaps("::", "0.0.0.0") && overlaps("127.0.0.1", "0.0.0.0"));
+        assert!(!overlaps("127.0.0.1", "127.0.0.2") && !overlaps("0.0.0.0", "::1"));
     }
 }

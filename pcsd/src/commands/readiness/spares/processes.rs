@@ -1,24 +1,29 @@
 //! Finds the processes of a service: by its unit, by the environment that its agent passed on, by a pid file, or by
 //! name.
 
-use super::super::host::unit_name;
 use super::files::{self, text};
+use crate::commands::readiness::units::unit_name;
 use rhapsody_readiness::Candidate;
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 
+pub const INIT_PID: u32 = 1;
+/// The most file descriptors that are read of one process.
 const DESCRIPTORS_MAX: usize = 4096;
 /// Bounds the search for a process's ancestors. `/proc` is not read atomically, so the parents could form a cycle.
 const ANCESTORS_MAX: usize = 32;
+/// Only the beginning of a pid file is read.
+const PID_FILE_BYTES: u64 = 32;
 /// Agents whose resources have no process.
-const WITHOUT_PROCESS: [&str; 9] =
+const AGENTS_WITHOUT_PROCESS: [&str; 9] =
     ["IPaddr", "IPaddr2", "IPv6addr", "Filesystem", "symlink", "Dummy", "Stateful", "ping", "MailTo"];
 /// A process with one of these as its last argument is the agent, not the service.
-const ACTIONS: [&str; 8] =
+const AGENT_ACTIONS: [&str; 8] =
     ["monitor", "status", "notify", "validate-all", "meta-data", "stop", "promote", "demote"];
 
+/// Whether the resource is expected to have processes while it runs.
 pub fn has_processes(candidate: &Candidate) -> bool {
-    candidate.agent.class != "ocf" || !WITHOUT_PROCESS.contains(&candidate.agent.name.as_str())
+    candidate.agent.class != "ocf" || !AGENTS_WITHOUT_PROCESS.contains(&candidate.agent.name.as_str())
 }
 
 struct Process {
@@ -30,7 +35,9 @@ struct Process {
 }
 
 impl Process {
+    /// Returns `None` for a process that has ended, also if it is still a zombie.
     fn read(pid: u32) -> Option<Process> {
+        // The line is `PID (NAME) STATE PARENT ...`, and the name may contain parentheses.
         let stat = text(format!("/proc/{pid}/stat"));
         let (name, fields) = stat.split_once('(')?.1.rsplit_once(')')?;
         let mut fields = fields.split_whitespace();
@@ -45,6 +52,7 @@ impl Process {
         })
     }
 
+    /// The innermost systemd service that contains the process.
     fn unit(&self) -> Option<&str> {
         self.cgroup.split(['/', '\n']).rfind(|part| part.ends_with(".service"))
     }
@@ -55,9 +63,11 @@ impl Process {
 pub struct ServiceProcesses {
     /// The processes whose parent does not belong to the service.
     pub topmost: Vec<u32>,
-    pub all: BTreeSet<u32>,
+    /// The topmost processes and their descendants.
+    pub pids: BTreeSet<u32>,
 }
 
+/// The processes of this host, by pid.
 #[derive(Default)]
 pub struct Processes(BTreeMap<u32, Process>);
 
@@ -68,33 +78,44 @@ impl Processes {
         Processes(pids.filter_map(|pid| Some((pid, Process::read(pid)?))).collect())
     }
 
-    /// Returns the processes that match `fits` while their parent does not.
-    fn topmost(&self, fits: impl Fn(&Process) -> bool) -> Vec<u32> {
-        let is_topmost = |process: &Process| fits(process) && !self.0.get(&process.parent).is_some_and(&fits);
-        self.0.iter().filter(|(_, process)| is_topmost(process)).map(|(pid, _)| *pid).collect()
-    }
-
     /// Finds the processes of a service.
     pub fn of_service(&self, candidate: &Candidate) -> ServiceProcesses {
         let mut topmost = if candidate.agent.class == "ocf" {
-            let mut marked = self.topmost(|process| process.resource.as_ref() == Some(&candidate.id));
-            marked.retain(|&pid| !arguments(pid).last().is_some_and(|last| ACTIONS.contains(&last.as_str())));
-            marked.extend(
-                in_pid_files(candidate).into_iter().filter(|pid| *pid > 1 && self.0.contains_key(pid)),
-            );
-            if marked.is_empty() { Vec::from_iter(self.by_name(candidate)) } else { marked }
+            self.started_by_agent(candidate)
         } else {
             let unit = unit_name(candidate);
             self.topmost(|process| process.unit() == Some(unit.as_str()))
         };
         topmost.sort_unstable();
         topmost.dedup();
-        let belongs = |pid: &u32| {
-            let lineage = std::iter::successors(Some(*pid), |pid| Some(self.0.get(pid)?.parent));
-            lineage.take(ANCESTORS_MAX).any(|pid| topmost.contains(&pid))
-        };
-        let all = self.0.keys().copied().filter(belongs).collect();
-        ServiceProcesses { topmost, all }
+        let pids = self.0.keys().copied().filter(|&pid| self.descends_from(pid, &topmost)).collect();
+        ServiceProcesses { topmost, pids }
+    }
+
+    /// Returns the processes that pass the filter while their parent does not.
+    fn topmost(&self, filter: impl Fn(&Process) -> bool) -> Vec<u32> {
+        let is_topmost =
+            |process: &Process| filter(process) && !self.0.get(&process.parent).is_some_and(&filter);
+        self.0.iter().filter(|(_, process)| is_topmost(process)).map(|(pid, _)| *pid).collect()
+    }
+
+    /// Whether the process or one of its ancestors is among `ancestors`.
+    fn descends_from(&self, pid: u32, ancestors: &[u32]) -> bool {
+        let lineage = std::iter::successors(Some(pid), |pid| Some(self.0.get(pid)?.parent));
+        lineage.take(ANCESTORS_MAX).any(|pid| ancestors.contains(&pid))
+    }
+
+    /// Finds the topmost processes of an OCF resource by their environment and by pid files, or else by name.
+    fn started_by_agent(&self, candidate: &Candidate) -> Vec<u32> {
+        let mut pids = self.topmost(|process| process.resource.as_ref() == Some(&candidate.id));
+        pids.retain(|&pid| !is_agent(pid));
+        pids.extend(
+            in_pid_files(candidate).into_iter().filter(|pid| *pid > INIT_PID && self.0.contains_key(pid)),
+        );
+        if pids.is_empty() {
+            pids.extend(self.by_name(candidate));
+        }
+        pids
     }
 
     /// Finds the process by the agent's name, but only if the match is unique. Another instance of the program may run
@@ -102,22 +123,17 @@ impl Processes {
     fn by_name(&self, candidate: &Candidate) -> Option<u32> {
         let agent = candidate.agent.name.to_lowercase();
         let own_unit = self.0.get(&std::process::id()).and_then(Process::unit);
-        let is_ours = |unit: &str| {
+        // A process in any other unit was not started by the cluster.
+        let is_cluster_unit = |unit: &str| {
             unit.starts_with("rhapsody") || unit.starts_with("pacemaker") || Some(unit) == own_unit
         };
         let mut matching = self.topmost(|process| {
             process.resource.is_none()
                 && process.name.starts_with(&agent)
-                && process.unit().is_none_or(is_ours)
+                && process.unit().is_none_or(is_cluster_unit)
         });
         if matching.len() > 1 {
-            matching.retain(|&pid| {
-                let line = arguments(pid).join(" ");
-                candidate
-                    .parameters
-                    .iter()
-                    .any(|(_, value)| value.starts_with('/') && line.contains(value.as_str()))
-            });
+            matching.retain(|&pid| names_a_parameter(pid, candidate));
         }
         matching.first().copied().filter(|_| matching.len() == 1)
     }
@@ -128,6 +144,19 @@ impl Processes {
         let name = &process.name;
         Some((*pid, process.unit().map_or_else(|| name.clone(), |unit| format!("{name} ({unit})"))))
     }
+}
+
+fn is_agent(pid: u32) -> bool {
+    arguments(pid).last().is_some_and(|last| AGENT_ACTIONS.contains(&last.as_str()))
+}
+
+/// Whether the command line of the process contains a path that is a parameter of the resource.
+fn names_a_parameter(pid: u32, candidate: &Candidate) -> bool {
+    let command_line = arguments(pid).join(" ");
+    candidate
+        .parameters
+        .iter()
+        .any(|(_, value)| value.starts_with('/') && command_line.contains(value.as_str()))
 }
 
 /// Reads the pid files that a parameter names, or that are in a data directory which it names.
@@ -144,11 +173,12 @@ fn in_pid_files(candidate: &Candidate) -> Vec<u32> {
         }
     }
     let pid = |path: &String| {
-        String::from_utf8_lossy(&files::head(path, 32)?).split_whitespace().next()?.parse().ok()
+        String::from_utf8_lossy(&files::head(path, PID_FILE_BYTES)?).split_whitespace().next()?.parse().ok()
     };
     paths.iter().filter_map(pid).collect()
 }
 
+/// The command line of the process, beginning with the program.
 pub fn arguments(pid: u32) -> Vec<String> {
     text(format!("/proc/{pid}/cmdline"))
         .split('\0')
@@ -178,6 +208,7 @@ pub fn descriptors(pid: u32) -> Vec<String> {
         .collect()
 }
 
+/// The inodes of the sockets that the process has open.
 pub fn sockets(pid: u32) -> BTreeSet<u64> {
     descriptors(pid)
         .iter()
@@ -185,8 +216,10 @@ pub fn sockets(pid: u32) -> BTreeSet<u64> {
         .collect()
 }
 
+/// The shared libraries that the process has mapped.
 pub fn libraries(pid: u32) -> BTreeSet<String> {
     let maps = text(format!("/proc/{pid}/maps"));
+    // The path is the sixth column.
     let paths = maps.lines().filter_map(|line| line.split_whitespace().nth(5));
     paths.filter(|path| path.ends_with(".so") || path.contains(".so.")).map(str::to_owned).collect()
 }

@@ -1,12 +1,15 @@
 //! The description of a running service's needs that nodes exchange. It has names and digests, but no file contents.
 
+use super::network::Protocol;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
+/// What one service uses on its active node.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Usage {
+    /// The active node.
     pub node: String,
     /// A digest of the parameters. Rules can give each node different ones.
     pub parameters: String,
@@ -14,9 +17,11 @@ pub struct Usage {
     pub is_partial: bool,
     /// The paths in use. Each comes after the file that names it.
     pub paths: Vec<PathUse>,
-    /// Mount points that the cluster does not manage.
+    /// The mount points of network or cluster file systems that the cluster does not manage.
     pub mounts: BTreeSet<String>,
+    /// The accounts under which the processes run, except root.
     pub users: Vec<Account>,
+    /// The ports on which the service listens.
     pub ports: Vec<Port>,
     /// The TCP ports on the loopback address to which the service is connected, with the server's name.
     pub servers: BTreeMap<u16, String>,
@@ -24,6 +29,7 @@ pub struct Usage {
     pub packages: BTreeMap<String, String>,
 }
 
+/// What a path refers to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Kind {
     File,
@@ -31,6 +37,7 @@ pub enum Kind {
     Library,
     Directory,
     Device,
+    /// The Unix socket of a server that the cluster does not run.
     Socket,
 }
 
@@ -54,11 +61,13 @@ pub struct PathUse {
     /// The file that names this path. A spare with another version of that file may use another path.
     pub named_by: Option<String>,
     pub owner: String,
+    /// The permission bits.
     pub mode: u32,
+    /// The size.
     pub bytes: u64,
     /// True for a directory on a file system where files can be created.
     pub is_writable: bool,
-    /// See [`Masks::digests`](super::files::Masks::digests). Empty if the contents are not compared.
+    /// See [`Masks::digests`](super::masks::Masks::digests). Empty if the contents are not compared.
     pub digests: Vec<String>,
     /// The file names, if this is a directory with configuration files.
     pub entries: Option<Vec<String>>,
@@ -74,13 +83,21 @@ pub struct Account {
 
 #[derive(PartialEq, Eq, Serialize, Deserialize)]
 pub struct Port {
+    /// False for UDP.
     pub is_tcp: bool,
+    /// The address on which the service listens.
     pub address: IpAddr,
     pub number: u16,
     /// The addresses on which other programs use the same port on the active node. They are known not to conflict.
     pub beside: Vec<IpAddr>,
     /// True if the firewall of the active node seems to close the port too.
     pub is_closed: bool,
+}
+
+impl Port {
+    pub fn protocol(&self) -> Protocol {
+        if self.is_tcp { Protocol::Tcp } else { Protocol::Udp }
+    }
 }
 
 impl std::fmt::Display for Port {

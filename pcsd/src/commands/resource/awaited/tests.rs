@@ -2,127 +2,186 @@
 
 use super::*;
 
-const GROUP: &str = "<group id='g'>A B</group>";
-const CLONE: &str = "<clone id='g'>A</clone>";
+const AGENT: &str = "class='ocf' provider='heartbeat' type='Dummy'";
+
+/// The last operation of a primitive on a node.
+#[derive(Clone, Copy)]
+struct Record {
+    id: &'static str,
+    node: &'static str,
+    task: &'static str,
+    exit_code: u8,
+}
+
+fn started(id: &'static str, node: &'static str) -> Record {
+    Record { id, node, task: "start", exit_code: 0 }
+}
+
+fn failed_to_start(id: &'static str, node: &'static str) -> Record {
+    Record { exit_code: 1, ..started(id, node) }
+}
+
+fn promoted(id: &'static str, node: &'static str) -> Record {
+    Record { task: "promote", ..started(id, node) }
+}
+
+fn primitive(id: &str) -> String {
+    format!("<primitive id='{id}' {AGENT}/>")
+}
+
+/// The group `g` of the primitives `a` and `b`.
+fn group() -> String {
+    format!("<group id='g'>{}{}</group>", primitive("a"), primitive("b"))
+}
+
+/// The clone `g` of the primitive `a`, with these meta attributes.
+fn clone_with(attributes: &[(&str, &str)]) -> String {
+    let attributes: Vec<String> = attributes.iter().map(|(name, value)| meta(name, value)).collect();
+    format!("<clone id='g'>{}{}</clone>", primitive("a"), attributes.concat())
+}
 
 fn meta(name: &str, value: &str) -> String {
+    let pair = format!("<nvpair id='p-{name}' name='{name}' value='{value}'/>");
+    format!("<meta_attributes id='m-{name}'>{pair}</meta_attributes>")
+}
+
+fn lrm_resource(record: &Record) -> String {
+    let Record { id, task, exit_code, .. } = record;
     format!(
-        "<meta_attributes id='m-{name}'><nvpair id='p-{name}' name='{name}' value='{value}'/></meta_attributes>"
+        "<lrm_resource id='{id}' {AGENT}><lrm_rsc_op id='{id}_last_0' operation_key='{id}_{task}_0' \
+         operation='{task}' call-id='2' interval='0' op-status='0' rc-code='{exit_code}' \
+         exit-reason='no disk' transition-key='1:1:0:x'/></lrm_resource>"
     )
 }
 
-/// Builds a CIB with two nodes. `A` and `B` in `resources` stand for primitives, and `history` has entries such as
-/// `n1 a start 0`.
-fn cib(resources: &str, history: &[&str]) -> Cib {
-    const AGENT: &str = "class='ocf' provider='heartbeat' type='Dummy'";
-    let resources = resources.replace(">A", &format!("><primitive id='a' {AGENT}/>"));
-    let resources = resources.replace(" B<", &format!("<primitive id='b' {AGENT}/><"));
-    let state = |node: &str| {
-        let record = |entry: &&str| {
-            let [_, id, task, rc] = entry.split(' ').collect::<Vec<_>>()[..] else { panic!("{entry}") };
-            format!(
-                "<lrm_resource id='{id}' {AGENT}><lrm_rsc_op id='{id}_last_0' operation_key='{id}_{task}_0' \
-                 operation='{task}' call-id='2' interval='0' op-status='0' rc-code='{rc}' exit-reason='no disk' \
-                 transition-key='1:1:0:x'/></lrm_resource>"
-            )
-        };
-        let records: String = history.iter().filter(|entry| entry.starts_with(node)).map(record).collect();
-        format!(
-            "<node_state id='{node}' uname='{node}' in_ccm='true' crmd='online' join='member' expected='member'>\
-             <lrm><lrm_resources>{records}</lrm_resources></lrm></node_state>"
-        )
-    };
-    Cib::parse(&format!(
+fn node_state(node: &str, history: &[Record]) -> String {
+    let records: String = history.iter().filter(|record| record.node == node).map(lrm_resource).collect();
+    format!(
+        "<node_state id='{node}' uname='{node}' in_ccm='true' crmd='online' join='member' \
+         expected='member'><lrm><lrm_resources>{records}</lrm_resources></lrm></node_state>"
+    )
+}
+
+/// Builds a CIB with the nodes `n1` and `n2`, in which a failure blocks its resource.
+fn cib(resources: &str, history: &[Record]) -> Cib {
+    let on_fail = meta("on-fail", "block");
+    let states = node_state("n1", history) + &node_state("n2", history);
+    let xml = format!(
         "<cib have-quorum='1' dc-uuid='n1'><configuration><crm_config><cluster_property_set id='o'>\
          <nvpair id='o-s' name='stonith-enabled' value='false'/></cluster_property_set></crm_config>\
-         <op_defaults>{}</op_defaults><nodes><node id='n1' uname='n1'/><node id='n2' uname='n2'/></nodes>\
-         <resources>{resources}</resources><constraints/></configuration><status>{}{}</status></cib>",
-        meta("on-fail", "block"),
-        state("n1"),
-        state("n2")
-    ))
-    .unwrap()
+         <op_defaults>{on_fail}</op_defaults>\
+         <nodes><node id='n1' uname='n1'/><node id='n2' uname='n2'/></nodes>\
+         <resources>{resources}</resources><constraints/></configuration><status>{states}</status></cib>"
+    );
+    Cib::parse(&xml).unwrap()
 }
 
-fn first_reason(expectation: &Expectation, now: &Cib) -> Option<String> {
-    expectation.evaluate(now).0.into_iter().find_map(|finding| finding.reason)
+fn first_reason(expectation: &Expectation, current: &Cib) -> Option<String> {
+    expectation.evaluate(current).findings.into_iter().find_map(|finding| finding.reason)
 }
 
-fn reason(wish: Wish, resources: &str, before: &[&str], now: &[&str]) -> Option<String> {
-    first_reason(&Expectation::of_resource("g", wish, &cib(resources, before)), &cib(resources, now))
+/// The reason why `g` does not fulfil the wish, if its history has changed from `before` to `after`.
+fn reason(wish: Wish, resources: &str, before: &[Record], after: &[Record]) -> Option<String> {
+    first_reason(&Expectation::of_resource("g", wish, &cib(resources, before)), &cib(resources, after))
+}
+
+/// The reason why `g` does not count as running.
+fn why_not_running(resources: &str, history: &[Record]) -> Option<String> {
+    reason(Wish::Running, resources, &[], history)
 }
 
 #[test]
-fn a_group_runs_when_all_enabled_members_do() {
-    assert_eq!(reason(Wish::Running, GROUP, &[], &["n1 a start 0", "n1 b start 0"]), None);
-    let failed = reason(Wish::Running, GROUP, &[], &["n1 a start 0", "n1 b start 1"]).unwrap();
-    assert!(failed.starts_with("start of 'b' failed on n1 (") && failed.ends_with(": no disk)"), "{failed}");
-    let stopped = reason(Wish::Running, GROUP, &[], &["n1 a start 0"]).unwrap();
+fn a_group_runs_when_all_members_do() {
+    assert_eq!(why_not_running(&group(), &[started("a", "n1"), started("b", "n1")]), None);
+    let stopped = why_not_running(&group(), &[started("a", "n1")]).unwrap();
     assert!(stopped.starts_with("'b' is stopped"), "{stopped}");
+}
+
+#[test]
+fn a_failed_start_is_named_with_its_exit_reason() {
+    let failed = why_not_running(&group(), &[started("a", "n1"), failed_to_start("b", "n1")]).unwrap();
+    assert!(failed.starts_with("start of 'b' failed on n1 (") && failed.ends_with(": no disk)"), "{failed}");
+}
+
+#[test]
+fn a_disabled_member_and_those_after_it_may_stay_stopped() {
     let disabled =
         format!("<primitive id='d' class='lsb' type='d'>{}</primitive>", meta("target-role", "Stopped"));
-    assert_eq!(
-        reason(Wish::Running, &format!("<group id='g'>A{disabled} B</group>"), &[], &["n1 a start 0"]),
-        None
-    );
-    assert!(reason(Wish::Stopped, GROUP, &[], &["n1 a start 0"]).is_some());
+    let group = format!("<group id='g'>{}{disabled}{}</group>", primitive("a"), primitive("b"));
+    assert_eq!(why_not_running(&group, &[started("a", "n1")]), None);
+}
+
+#[test]
+fn a_group_with_a_running_member_is_not_stopped() {
+    assert!(reason(Wish::Stopped, &group(), &[], &[started("a", "n1")]).is_some());
 }
 
 #[test]
 fn a_clone_may_lack_an_instance_unless_it_failed_to_start() {
-    assert_eq!(reason(Wish::Running, CLONE, &[], &["n1 a start 0"]), None);
-    assert!(reason(Wish::Running, CLONE, &[], &["n1 a start 0", "n2 a start 1"]).unwrap().contains("on n2"));
+    let clone = clone_with(&[]);
+    assert_eq!(why_not_running(&clone, &[started("a", "n1")]), None);
+    let failed = why_not_running(&clone, &[started("a", "n1"), failed_to_start("a", "n2")]).unwrap();
+    assert!(failed.contains("on n2"), "{failed}");
 }
 
 #[test]
-fn a_promotable_clone_needs_its_promoted_instance() {
-    let promotable = |more: &str| format!("<clone id='g'>A{}{more}</clone>", meta("promotable", "true"));
-    let (unpromoted, on_n1) = (["n1 a start 0", "n2 a start 0"], ["n1 a promote 0", "n2 a start 0"]);
-    assert!(
-        reason(Wish::Running, &promotable(""), &[], &unpromoted)
-            .unwrap()
-            .starts_with("no instance is promoted")
-    );
-    assert_eq!(reason(Wish::Running, &promotable(""), &[], &on_n1), None);
-    assert_eq!(
-        reason(Wish::Running, &promotable(&meta("target-role", "Unpromoted")), &[], &unpromoted),
-        None
-    );
+fn a_promotable_clone_needs_a_promoted_instance_unless_its_target_role_is_unpromoted() {
+    let promotable = clone_with(&[("promotable", "true")]);
+    let unpromoted = [started("a", "n1"), started("a", "n2")];
+    assert!(why_not_running(&promotable, &unpromoted).unwrap().starts_with("no instance is promoted"));
+    assert_eq!(why_not_running(&promotable, &[promoted("a", "n1"), started("a", "n2")]), None);
+    let capped = clone_with(&[("promotable", "true"), ("target-role", "Unpromoted")]);
+    assert_eq!(why_not_running(&capped, &unpromoted), None);
+}
+
+#[test]
+fn a_move_of_the_promoted_role_needs_a_promotion_on_its_target() {
+    let promotable = clone_with(&[("promotable", "true")]);
+    let on_n1 = [promoted("a", "n1"), started("a", "n2")];
+    let on_n2 = [started("a", "n1"), promoted("a", "n2")];
     let to_n2 = || Wish::Moved { to: Some("n2".to_owned()), promoted: true };
-    assert!(reason(to_n2(), &promotable(""), &on_n1, &on_n1).is_some());
-    assert_eq!(reason(to_n2(), &promotable(""), &on_n1, &["n1 a start 0", "n2 a promote 0"]), None);
+    assert!(reason(to_n2(), &promotable, &on_n1, &on_n1).is_some());
+    assert_eq!(reason(to_n2(), &promotable, &on_n1, &on_n2), None);
 }
 
 #[test]
 fn a_move_needs_every_member_that_ran() {
-    let (on_n1, to_n2) =
-        (["n1 a start 0", "n1 b start 0"], || Wish::Moved { to: Some("n2".to_owned()), promoted: false });
-    assert!(reason(to_n2(), GROUP, &on_n1, &["n2 a start 0"]).is_some());
-    assert_eq!(reason(to_n2(), GROUP, &on_n1, &["n2 a start 0", "n2 b start 0"]), None);
-    assert_eq!(reason(to_n2(), GROUP, &["n1 a start 0"], &["n2 a start 0"]), None);
-    let (both, from_n1) =
-        (["n1 a start 0", "n2 a start 0"], || Wish::Banned { from: Some("n1".to_owned()), promoted: false });
-    assert!(reason(from_n1(), CLONE, &both, &both).is_some());
-    assert_eq!(reason(from_n1(), CLONE, &both, &["n2 a start 0"]), None);
+    let on_n1 = [started("a", "n1"), started("b", "n1")];
+    let to_n2 = || Wish::Moved { to: Some("n2".to_owned()), promoted: false };
+    assert!(reason(to_n2(), &group(), &on_n1, &[started("a", "n2")]).is_some());
+    assert_eq!(reason(to_n2(), &group(), &on_n1, &[started("a", "n2"), started("b", "n2")]), None);
+    assert_eq!(reason(to_n2(), &group(), &[started("a", "n1")], &[started("a", "n2")]), None);
+}
+
+#[test]
+fn a_ban_needs_the_instance_to_leave_its_node() {
+    let on_both = [started("a", "n1"), started("a", "n2")];
+    let from_n1 = || Wish::Banned { from: Some("n1".to_owned()), promoted: false };
+    assert!(reason(from_n1(), &clone_with(&[]), &on_both, &on_both).is_some());
+    assert_eq!(reason(from_n1(), &clone_with(&[]), &on_both, &[started("a", "n2")]), None);
 }
 
 #[test]
 fn an_update_must_not_stop_a_running_resource() {
-    assert!(reason(Wish::Any, CLONE, &["n1 a start 0"], &[]).is_some());
-    assert_eq!(reason(Wish::Any, CLONE, &[], &[]), None);
+    assert!(reason(Wish::Any, &clone_with(&[]), &[started("a", "n1")], &[]).is_some());
+    assert_eq!(reason(Wish::Any, &clone_with(&[]), &[], &[]), None);
 }
 
 #[test]
 fn a_pushed_configuration_checks_only_added_or_changed_resources() {
-    let (old, resources) = (cib(CLONE, &["n1 a start 1"]), format!("{CLONE}<group id='h'> B</group>"));
+    let earlier_failure = failed_to_start("a", "n1");
+    let old = cib(&clone_with(&[]), &[earlier_failure]);
+    let resources = format!("{}<group id='h'>{}</group>", clone_with(&[]), primitive("b"));
     let expectation = Expectation::of_difference(&old, &cib(&resources, &[]));
-    assert_eq!(first_reason(&expectation, &cib(&resources, &["n1 a start 1", "n1 b start 0"])), None);
-    assert!(first_reason(&expectation, &cib(&resources, &["n1 a start 1"])).is_some());
+    assert_eq!(first_reason(&expectation, &cib(&resources, &[earlier_failure, started("b", "n1")])), None);
+    assert!(first_reason(&expectation, &cib(&resources, &[earlier_failure])).is_some());
 }
 
 #[test]
 fn a_repeated_cluster_file_still_reports_a_failed_resource() {
-    let (failed, running) = (cib(CLONE, &["n1 a start 1"]), cib(CLONE, &["n1 a start 0"]));
-    assert!(first_reason(&Expectation::of_configuration(&failed, &failed), &failed).is_some());
-    assert_eq!(first_reason(&Expectation::of_configuration(&failed, &failed), &running), None);
+    let failed = cib(&clone_with(&[]), &[failed_to_start("a", "n1")]);
+    let running = cib(&clone_with(&[]), &[started("a", "n1")]);
+    let expectation = Expectation::of_configuration(&failed, &failed);
+    assert!(first_reason(&expectation, &failed).is_some());
+    assert_eq!(first_reason(&expectation, &running), None);
 }

@@ -3,6 +3,7 @@
 use super::Finding;
 use super::placement::Placement;
 use crate::commands::Ctx;
+use crate::commands::resource::Roles;
 use crate::commands::units::{stay_up, unit_of};
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
@@ -23,20 +24,24 @@ pub fn running(awaited: &[Awaited], cib: &Cib) -> Vec<RunningUnit> {
     if tree::primitives(cib).into_iter().all(|primitive| unit_of(cib, primitive).is_none()) {
         return Vec::new();
     }
-    let (placement, mut units) = (Placement::new(cib), Vec::new());
-    for (index, expected) in awaited.iter().enumerate().filter(|(_, expected)| expected.wish != Wish::Stopped)
-    {
-        for id in placement.primitives(&expected.resource).into_iter().filter(|id| placement.is_managed(id)) {
+    let placement = Placement::new(cib);
+    let mut units = Vec::new();
+    for (finding_index, Awaited { resource, wish }) in awaited.iter().enumerate() {
+        if *wish == Wish::Stopped {
+            continue;
+        }
+        for id in placement.primitives(resource).into_iter().filter(|id| placement.is_managed(id)) {
             let Some(unit) = tree::find(cib, &id).and_then(|primitive| unit_of(cib, primitive)) else {
                 continue;
             };
-            let on_node = |node| RunningUnit {
-                finding_index: index,
-                primitive_id: id.clone(),
-                node,
-                unit: unit.to_owned(),
-            };
-            units.extend(placement.healthy(&id, false).into_iter().map(on_node));
+            for node in placement.healthy(&id, Roles::Any) {
+                units.push(RunningUnit {
+                    finding_index,
+                    primitive_id: id.clone(),
+                    node,
+                    unit: unit.to_owned(),
+                });
+            }
         }
     }
     units
@@ -48,10 +53,9 @@ pub async fn watch(ctx: &Ctx, mut running: Vec<RunningUnit>, findings: &mut [Fin
     let watched = running.iter().map(|RunningUnit { node, unit, .. }| (node.clone(), unit.clone())).collect();
     let ended = stay_up::ended(ctx, watched).await;
     for RunningUnit { finding_index, primitive_id: id, node, unit } in running {
-        let Some(how) = ended.get(&(node.clone(), unit.clone())) else { continue };
-        findings[finding_index] = Finding {
-            location: messages::resource_does_not_run_after_start(&id),
-            reason: Some(format!("the unit {unit} {how} on {node}; see 'rhapsody resource why {id}'")),
-        };
+        let Some(how_it_ended) = ended.get(&(node.clone(), unit.clone())) else { continue };
+        let reason = format!("the unit {unit} {how_it_ended} on {node}; see 'rhapsody resource why {id}'");
+        findings[finding_index] =
+            Finding { location: messages::resource_does_not_run_after_start(&id), reason: Some(reason) };
     }
 }

@@ -1,0 +1,140 @@
+//! Gives a changed CIB to the engine, as a patch against the version that it was made from.
+//!
+//! The engine refuses the patch if another change came first. So callers loop over [`attempts`], and make their change
+//! from a fresh copy of the CIB each time.
+
+use super::resource::awaited::Expectation;
+use super::{Ctx, Done, cluster};
+use rhapsody_api::core::{ConfigVersion, CoreError};
+use rhapsody_api::{Message, Report, messages};
+use rhapsody_cib::Cib;
+use rhapsody_engine::{Change, EngineError, migration, node_state};
+
+/// The most attempts at a change. After their first conflict, the changes of one daemon are serialized by its retry
+/// lock, so only those of other nodes can cause another.
+const ATTEMPTS_MAX: usize = 12;
+
+/// One attempt at a change.
+#[derive(Clone, Copy)]
+pub struct Attempt {
+    /// True if the caller tries again after a conflict with another change. Otherwise a conflict is an error.
+    pub may_retry: bool,
+    /// `--force`, which also applies the change without quorum.
+    pub force: bool,
+}
+
+/// The attempts at a change that is not forced. The last one may not be retried, so it either succeeds or fails.
+pub fn attempts() -> [Attempt; ATTEMPTS_MAX] {
+    std::array::from_fn(|index| Attempt { may_retry: index + 1 < ATTEMPTS_MAX, force: false })
+}
+
+/// Applies the change from `old` to `new`. Returns false if the CIB has changed since `old` and the caller may retry.
+///
+/// An empty change is submitted too. This node's copy may be out of date because of a change in progress, or because
+/// another partition has quorum.
+pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -> Done<bool> {
+    super::engine::guard::check_change(ctx, old, &new, attempt.force)?;
+    apply_unguarded(ctx, old, new, attempt).await
+}
+
+/// As [`apply`], for the changes of an engine switch itself.
+pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -> Done<bool> {
+    crate::auth::changes::authorize(&ctx.app.paths, &ctx.user, old, &new)
+        .map_err(|denied| ctx.stop(denied))?;
+    super::sbd::safety::check_timeout(ctx, old, &new).await?;
+    ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
+
+    let unsupported = newly_unsupported(ctx, old, &new);
+    let expectation = ctx.reports.expectation().is_some().then(|| Expectation::of_difference(old, &new));
+    let change = new_change(ctx, old, new);
+    let is_empty = change.patch.is_empty();
+    let response = submit(ctx, old, change, attempt.force).await;
+
+    let mut retry_lock = ctx.retry_lock.lock().await;
+    if attempt.may_retry && matches!(response, Err(EngineError::Core(CoreError::Stale { .. }))) {
+        if retry_lock.is_none() {
+            *retry_lock = Some(ctx.app.retry_lock.clone().lock_owned().await);
+        }
+        return Ok(false);
+    }
+    *retry_lock = None;
+
+    if is_empty && is_refused_for_quorum(&response) && !attempt.force {
+        return Err(ctx.fail(Report::error(messages::no_quorum_to_be_sure()).forceable("FORCE")));
+    }
+    let version = response.map_err(|error| cluster::refused(ctx, &error))?;
+    unsupported.into_iter().for_each(|message| ctx.warning(message));
+    ctx.reports.versions().record(version, !is_empty);
+    *ctx.reports.expectation() = expectation;
+    Ok(true)
+}
+
+/// Builds the user's request to the engine.
+fn new_change(ctx: &Ctx, old: &Cib, new: Cib) -> Change {
+    let from = old.version();
+    let patch = patch(old, new);
+    let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };
+    let groups = if ctx.user.is_superuser() { Vec::new() } else { ctx.user.groups(&ctx.app.paths) };
+    Change { patch, base, force: false, user: ctx.user.name.clone(), groups }
+}
+
+/// Sends the change to the engine, and warns if it is applied without quorum. `force` takes effect only after a
+/// refusal.
+async fn submit(ctx: &Ctx, old: &Cib, change: Change, force: bool) -> Result<ConfigVersion, EngineError> {
+    let is_empty = change.patch.is_empty();
+    let mut response = ctx.app.engine().apply(change.clone()).await;
+    // Retry once. The first node of a new cluster may make changes alone, but not one received before its first view.
+    if is_refused_for_quorum(&response) && !force {
+        response = ctx.app.engine().apply(change.clone()).await;
+    }
+    if response.is_ok() && !is_empty && node_state::lacks_quorum(old) && still_lacks_quorum(ctx).await {
+        ctx.warning(messages::changed_before_quorum());
+    }
+    if is_refused_for_quorum(&response) && force {
+        response = ctx.app.engine().apply(Change { force: true, ..change }).await;
+        if response.is_ok() && !is_empty {
+            ctx.warning(messages::changed_without_quorum());
+        }
+    }
+    response
+}
+
+fn is_refused_for_quorum(response: &Result<ConfigVersion, EngineError>) -> bool {
+    matches!(response, Err(EngineError::Core(CoreError::NoQuorum)))
+}
+
+/// Returns the patch from `old` to `new`, which raises the version. It is empty if they are the same.
+fn patch(old: &Cib, mut new: Cib) -> String {
+    let from = old.version();
+    let mut to = new.version();
+    if (to.admin_epoch, to.epoch) <= (from.admin_epoch, from.epoch) {
+        // Compare at equal versions, so that only a real change raises the epoch.
+        new.set_version(from);
+        if rhapsody_cib::patch::diff(old, &new).is_none() {
+            return String::new();
+        }
+        to = from;
+        to.epoch += 1;
+        to.num_updates = 0;
+        new.set_version(to);
+    }
+    rhapsody_cib::patch::diff(old, &new).unwrap_or_default()
+}
+
+/// A warning for each added resource that this engine will not run.
+fn newly_unsupported(ctx: &Ctx, old: &Cib, new: &Cib) -> Vec<Message> {
+    let unsupported = |cib| migration::unsupported_resources(ctx.app.engine().capabilities(), cib);
+    let before = std::cell::LazyCell::new(|| unsupported(old));
+    let added = unsupported(new).into_iter().filter(|resource| !before.contains(resource));
+    added
+        .map(|(subject, feature)| messages::needs_pacemaker_engine(&subject, feature.description()))
+        .collect()
+}
+
+/// Checks quorum again after a change, which may have waited for a view that has quorum.
+async fn still_lacks_quorum(ctx: &Ctx) -> bool {
+    let snapshot = ctx.app.engine().snapshot().await.ok();
+    snapshot
+        .and_then(|snapshot| Cib::parse(&snapshot.cib).ok())
+        .is_none_or(|cib| node_state::lacks_quorum(&cib))
+}

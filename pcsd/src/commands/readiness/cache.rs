@@ -1,0 +1,141 @@
+//! Computes the prediction for the cluster's current state, and caches it with the probe results that it rests on.
+
+use super::resources::Validations;
+use super::{blocking, spares};
+use crate::app::App;
+use rhapsody_cib::Cib;
+use rhapsody_conf::Conf;
+use rhapsody_engine::{EngineError, VersionKey};
+use rhapsody_readiness::{Evidence, Readiness, Scope, Site};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+/// Up to this size of the CIB, a prediction takes so little time that a status or a page can wait for it.
+const SMALL_CIB_BYTES: usize = 256 << 10;
+/// How long a result is cached. Rules and failure timeouts can change it without a change of the CIB.
+const PREDICTION_AGE_MAX: Duration = Duration::from_secs(60);
+/// Older results of probes are dropped. They are renewed much sooner while the cluster runs.
+const EVIDENCE_AGE_MAX_S: i64 = 3600;
+
+#[derive(Default)]
+pub struct Cache {
+    cached: Mutex<Cached>,
+    /// Lets one request compute the prediction while the others wait for its result.
+    predicting: tokio::sync::Mutex<()>,
+    /// Lets one round of probes run at a time.
+    pub(super) probing: tokio::sync::Mutex<()>,
+}
+
+#[derive(Default)]
+pub(super) struct Cached {
+    prediction: Option<Prediction>,
+    /// The results of the last round of probes, from all nodes.
+    pub evidence: Option<Evidence>,
+    alike: spares::Alike,
+    pub validations: Validations,
+    /// Counts the changes of `evidence`.
+    pub generation: u64,
+}
+
+/// A cached result, with the CIB version and the generation of evidence that it was computed from.
+#[derive(Clone)]
+struct Prediction {
+    version: Option<VersionKey>,
+    generation: u64,
+    scope: Scope,
+    computed_at: Instant,
+    /// True if the CIB had at most [`SMALL_CIB_BYTES`].
+    is_small: bool,
+    readiness: Arc<Readiness>,
+}
+
+impl Cache {
+    pub(super) fn cached(&self) -> MutexGuard<'_, Cached> {
+        self.cached.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the prediction if it is for this version of the CIB and the current evidence, and covers the scope.
+    pub(super) fn find(
+        &self,
+        version: Option<VersionKey>,
+        scope: Scope,
+        age_max: Duration,
+    ) -> Option<Arc<Readiness>> {
+        let cached = self.cached();
+        let prediction = cached.prediction.as_ref()?;
+        let is_current = version.is_some()
+            && prediction.version == version
+            && prediction.generation == cached.generation
+            && prediction.computed_at.elapsed() < age_max;
+        (is_current && prediction.scope >= scope).then(|| prediction.readiness.clone())
+    }
+
+    pub(super) fn clear_prediction(&self) {
+        self.cached().prediction = None;
+    }
+
+    pub(super) fn set_evidence(&self, evidence: Evidence, alike: spares::Alike) {
+        let mut cached = self.cached();
+        cached.evidence = Some(evidence);
+        cached.alike = alike;
+        cached.generation += 1;
+    }
+}
+
+/// Collects the inputs of a prediction other than the CIB.
+pub(super) async fn site(app: &App) -> Site {
+    let conf = crate::corosync::text(&app.paths).ok().flatten().map(|text| Conf::parse(&text));
+    let now = rhapsody_host::unix_seconds() as i64;
+    let mut site = Site::new(now, conf.as_ref().and_then(|parsed| parsed.as_ref().ok()));
+    site.conf_errors.extend(conf.and_then(Result::err).map(|error| format!("this corosync.conf: {error}")));
+    site.expected_votes = app.engine().quorum().await.ok().map(|quorum| quorum.expected_votes);
+    let cached = app.readiness.cached();
+    let evidence = cached.evidence.clone();
+    site.alike = cached.alike.clone();
+    site.evidence =
+        evidence.filter(|evidence| site.now.saturating_sub(evidence.taken_at) < EVIDENCE_AGE_MAX_S);
+    site
+}
+
+/// Returns the readiness of the cluster's current state, or `None` if it is not cached and the CIB is larger than
+/// `bytes_max`.
+pub(super) async fn predict(
+    app: &App,
+    scope: Scope,
+    bytes_max: usize,
+) -> Result<Option<Arc<Readiness>>, EngineError> {
+    let cache = &app.readiness;
+    if let Some(cached) = cache.find(app.engine().version().await?, scope, PREDICTION_AGE_MAX) {
+        return Ok(Some(cached));
+    }
+    let snapshot = app.engine().snapshot().await?;
+    if snapshot.cib.len() > bytes_max {
+        return Ok(None);
+    }
+    let _predicting = cache.predicting.lock().await;
+    // Another request may have computed it while this one waited.
+    if let Some(cached) = cache.find(snapshot.key, scope, PREDICTION_AGE_MAX) {
+        return Ok(Some(cached));
+    }
+
+    let (version, is_small) = (snapshot.key, snapshot.cib.len() <= SMALL_CIB_BYTES);
+    let generation = cache.cached().generation;
+    let site = site(app).await;
+    let check = move || Cib::parse(&snapshot.cib).map(|cib| rhapsody_readiness::check(&cib, &site, scope));
+    let unreadable = |error| EngineError::Failed(format!("the live CIB cannot be read: {error}"));
+    let readiness = Arc::new(blocking(check).await?.map_err(unreadable)?);
+    let computed_at = Instant::now();
+    cache.cached().prediction =
+        Some(Prediction { version, generation, scope, computed_at, is_small, readiness: readiness.clone() });
+    Ok(Some(readiness))
+}
+
+/// Returns the readiness without a long wait. For a large cluster it is the last result, which the monitor renews when
+/// the cluster is quiet.
+pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Readiness>> {
+    let last = app.readiness.cached().prediction.clone().filter(|prediction| !prediction.is_small);
+    match last {
+        Some(prediction) => Some(prediction.readiness),
+        None => predict(app, scope, SMALL_CIB_BYTES).await.ok().flatten(),
+    }
+}

@@ -1,0 +1,214 @@
+//! Decides which of the paths that a service refers to a spare needs, and records them.
+
+use super::{Collector, VOLATILE_DIRECTORIES};
+use crate::commands::readiness::spares::files::{self, is_below, parent};
+use crate::commands::readiness::spares::usage::{Kind, Need, PathUse};
+use crate::commands::readiness::spares::{network, settings};
+use std::fs::Metadata;
+use std::os::unix::fs::FileTypeExt;
+use std::path::Path;
+
+/// The most paths that are recorded for one service.
+const PATHS_MAX: usize = 600;
+/// Files in these directories come from packages, so their contents are not compared.
+const PACKAGED_DIRECTORIES: [&str; 10] = [
+    "/usr/bin",
+    "/usr/sbin",
+    "/usr/lib",
+    "/usr/lib64",
+    "/usr/libexec",
+    "/usr/share",
+    "/bin",
+    "/sbin",
+    "/lib",
+    "/lib64",
+];
+const CONFIGURATION_DIRECTORIES: [&str; 2] = ["/etc", "/usr/local/etc"];
+/// These hold keys and certificates, which may differ between nodes.
+const CERTIFICATE_DIRECTORIES: [&str; 2] = ["/etc/ssl", "/etc/pki"];
+/// Outside the packaged and configuration directories, only programs and files with these extensions count as
+/// installed. Other files are assumed to be the service's state.
+const INSTALLED_EXTENSIONS: [&str; 18] = [
+    "conf",
+    "cnf",
+    "cfg",
+    "ini",
+    "toml",
+    "yaml",
+    "yml",
+    "properties",
+    "env",
+    "pem",
+    "crt",
+    "key",
+    "py",
+    "pl",
+    "rb",
+    "js",
+    "sh",
+    "jar",
+];
+const SCRIPT_EXTENSIONS: [&str; 5] = ["py", "pl", "rb", "js", "sh"];
+/// Files with these extensions are state in any directory.
+const STATE_EXTENSIONS: [&str; 4] = ["pid", "log", "lock", "state"];
+const SHARED_FILE_SYSTEMS: [&str; 8] =
+    ["nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.glusterfs", "gfs2", "ocfs2"];
+
+impl Collector<'_> {
+    /// Adds a path that the service refers to. `need` applies to installed files and devices. A directory gets only a
+    /// warning, because the service could create it at its start.
+    pub(super) fn add(&mut self, path: &str, need: Need, named_by: Option<&str>) {
+        let Ok(metadata) = std::fs::metadata(path) else { return };
+        if self.is_skipped(path) || self.host.masks.names_a_node(path) || self.is_recorded(path) {
+            return;
+        }
+        let file_type = metadata.file_type();
+        if file_type.is_socket() {
+            if network::bound_to(path).first().is_some_and(|&inode| self.outside_server(inode).is_some()) {
+                self.record(path, Kind::Socket, Need::Warning, named_by);
+            }
+            return;
+        }
+        if is_below(path, &VOLATILE_DIRECTORIES) {
+            return;
+        }
+        if file_type.is_block_device() || file_type.is_char_device() {
+            self.record(path, Kind::Device, need, named_by);
+        } else if file_type.is_dir() {
+            self.add_directory(path, named_by);
+        } else if is_installed(path, &metadata) {
+            let kind = if files::is_executable(&metadata) { Kind::Program } else { Kind::File };
+            self.add_installed_file(path, kind, need, named_by);
+        } else {
+            // The service creates its state files, so a spare needs only their directory.
+            self.record(parent(path), Kind::Directory, Need::Warning, named_by);
+        }
+    }
+
+    fn add_installed_file(&mut self, path: &str, kind: Kind, need: Need, named_by: Option<&str>) {
+        if !self.record(path, kind, need, named_by) || is_below(path, &PACKAGED_DIRECTORIES) {
+            return;
+        }
+        let Some(text) = self.add_digests(path) else { return };
+        if kind != Kind::Program {
+            self.add_paths_named_in(path, &text, need);
+        }
+    }
+
+    /// Adds a directory. If it holds configuration, its files are added too.
+    fn add_directory(&mut self, path: &str, named_by: Option<&str>) {
+        let holds_configuration = is_configuration(parent(path)) && !is_below(path, &CERTIFICATE_DIRECTORIES);
+        if !self.record(path, Kind::Directory, Need::Warning, named_by) || !holds_configuration {
+            return;
+        }
+        let entries = files::entries(path);
+        if let Some(directory) = self.usage.paths.last_mut() {
+            directory.entries = entries.clone();
+        }
+        // Subdirectories count only where a file names them.
+        for file in entries.into_iter().flatten().map(|name| format!("{path}/{name}")) {
+            if Path::new(&file).is_file() {
+                self.add(&file, Need::Warning, named_by);
+            }
+        }
+    }
+
+    /// Adds a unit file or a drop-in, whose contents matter in any directory, and the paths that it names.
+    pub(super) fn add_unit_file(&mut self, path: &str) {
+        if self.record(path, Kind::File, Need::Warning, None)
+            && let Some(text) = self.add_digests(path)
+        {
+            self.add_paths_named_in(path, &text, Need::Warning);
+        }
+    }
+
+    /// Adds the file of an agent, whose contents matter in any directory.
+    pub(super) fn add_agent(&mut self, path: &str) {
+        if self.record(path, Kind::File, Need::Doubt, None) {
+            self.add_digests(path);
+        }
+    }
+
+    /// Adds the digests to the file that was recorded last. Returns its text, unless it cannot be compared.
+    fn add_digests(&mut self, path: &str) -> Option<String> {
+        let text = files::comparable(path)?;
+        let digests = self.host.masks.digests(&text);
+        self.usage.paths.last_mut()?.digests = digests;
+        Some(text)
+    }
+
+    /// Adds the paths in the text of `file`, which was itself recorded with `file_need`.
+    fn add_paths_named_in(&mut self, file: &str, text: &str, file_need: Need) {
+        // A file that was found only by listing a directory may be unused, and so may the paths in it.
+        // A script may name paths that it creates, or never uses.
+        let is_script = SCRIPT_EXTENSIONS.contains(&extension(file));
+        let paths_are_used = (file_need == Need::Loss && !is_script) || file.ends_with(".service");
+        for named in settings::named_paths(text, Some(parent(file))) {
+            let need = if paths_are_used && !named.is_optional { Need::Loss } else { Need::Warning };
+            self.add(&named.path, need, Some(file));
+        }
+    }
+
+    /// Whether the path, as it is written or with its links resolved, is below a skipped one.
+    pub(super) fn is_skipped(&self, path: &str) -> bool {
+        let resolved = std::fs::canonicalize(path).unwrap_or_default();
+        is_below(path, &self.skipped) || is_below(&resolved.to_string_lossy(), &self.skipped)
+    }
+
+    fn is_recorded(&self, path: &str) -> bool {
+        self.usage.paths.iter().any(|used| used.path == path)
+    }
+
+    /// Records a path. Returns false if it is already recorded, does not exist, or exceeds the limit.
+    pub(super) fn record(&mut self, path: &str, kind: Kind, need: Need, named_by: Option<&str>) -> bool {
+        if self.usage.paths.len() >= PATHS_MAX {
+            self.usage.is_partial = true;
+            return false;
+        }
+        let Some(metadata) = std::fs::metadata(path).ok().filter(|_| !self.is_recorded(path)) else {
+            return false;
+        };
+        // The mount points are sorted, so the last one that matches is the innermost.
+        let mount = self.mounts.iter().rfind(|(point, _)| Path::new(path).starts_with(point));
+        if let Some((point, file_system)) = mount
+            && SHARED_FILE_SYSTEMS.contains(&file_system.as_str())
+        {
+            self.usage.mounts.insert(point.clone());
+        }
+        self.usage.paths.push(PathUse {
+            path: path.to_owned(),
+            kind,
+            need,
+            named_by: named_by.map(str::to_owned),
+            owner: files::owner(&metadata),
+            mode: files::permissions(&metadata),
+            bytes: metadata.len(),
+            is_writable: kind == Kind::Directory
+                && !is_below(path, &["/etc", "/usr"])
+                && files::unwritable(path).is_none(),
+            digests: Vec::new(),
+            entries: None,
+        });
+        true
+    }
+}
+
+pub(super) fn is_configuration(path: &str) -> bool {
+    is_below(path, &CONFIGURATION_DIRECTORIES)
+}
+
+/// Whether a package or an administrator has put the file there, as opposed to the service itself.
+fn is_installed(path: &str, metadata: &Metadata) -> bool {
+    let extension = extension(path);
+    if STATE_EXTENSIONS.contains(&extension) {
+        return false;
+    }
+    let looks_installed = files::is_executable(metadata) || INSTALLED_EXTENSIONS.contains(&extension);
+    is_configuration(path)
+        || is_below(path, &PACKAGED_DIRECTORIES)
+        || (looks_installed && !path.starts_with("/var/"))
+}
+
+fn extension(path: &str) -> &str {
+    path.rsplit_once('.').map_or("", |(_, extension)| extension)
+}

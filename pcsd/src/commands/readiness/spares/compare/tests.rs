@@ -1,0 +1,117 @@
+//! Tests of the comparison, in which this machine is both the active node `n1` and the spare `n2`.
+
+use super::super::network;
+use super::super::processes::Processes;
+use super::super::usage::{Account, Port};
+use super::*;
+use rhapsody_scheduler::config::Agent;
+
+/// The resource `svc`.
+fn service(parameters: &[(&str, &str)]) -> Candidate {
+    Candidate {
+        id: "svc".to_owned(),
+        agent: Agent { class: "ocf".into(), provider: Some("heartbeat".into()), name: "Dummy".into() },
+        parameters: parameters.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
+        meta: Vec::new(),
+        is_single: true,
+    }
+}
+
+fn host(name: &str) -> Host {
+    Host { name: name.to_owned(), ..Host::default() }
+}
+
+/// The usage of a service whose only parameter names `/bin/sh`.
+fn shell_usage(active: &Host) -> Usage {
+    collect::describe_service(active, &service(&[("program", "/bin/sh")]), &[], &BTreeMap::new())
+}
+
+fn compare_on(spare: &Host, usage: &Usage) -> Comparison {
+    compare_service(spare, &service(&[]), usage, None)
+}
+
+/// The usage of a service that listens on a TCP port at all IPv4 addresses.
+fn listening_usage(number: u16) -> Usage {
+    let port =
+        Port { is_tcp: true, address: [0, 0, 0, 0].into(), number, beside: Vec::new(), is_closed: false };
+    Usage { ports: vec![port], ..Usage::default() }
+}
+
+#[test]
+fn a_spare_with_the_same_files_is_alike() {
+    assert!(compare_on(&host("n2"), &shell_usage(&host("n1"))).is_alike());
+}
+
+#[test]
+fn a_missing_file_is_a_loss_unless_the_file_that_names_it_differs() {
+    let mut usage = shell_usage(&host("n1"));
+    usage.paths[0].path = "/bin/no-such-program".to_owned();
+    assert_eq!(
+        compare_on(&host("n2"), &usage).losses,
+        ["/bin/no-such-program is missing, which svc uses on n1"]
+    );
+    usage.paths[0].named_by = Some("/etc/other.conf".to_owned());
+    assert!(compare_on(&host("n2"), &usage).losses.is_empty());
+}
+
+#[test]
+fn a_file_that_moves_with_the_service_is_not_compared() {
+    let mut active = host("n1");
+    active.layout.moving_paths.push("/bin".to_owned());
+    assert!(shell_usage(&active).paths.is_empty());
+}
+
+#[test]
+fn a_program_of_another_size_gets_a_warning() {
+    let mut usage = shell_usage(&host("n1"));
+    usage.paths[0].bytes += 1;
+    assert_eq!(compare_on(&host("n2"), &usage).warnings[0].id, "program-differs@/bin/sh@n2");
+}
+
+#[test]
+fn a_taken_port_is_a_loss() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let number = listener.local_addr().unwrap().port();
+    let spare = Host { sockets: network::sockets(), processes: Processes::read(), ..host("n2") };
+    let losses = compare_on(&spare, &listening_usage(number)).losses;
+    assert!(losses.len() == 1 && losses[0].contains(&format!("port {number} is taken")), "{losses:?}");
+}
+
+#[test]
+fn a_port_on_a_moving_address_is_noted() {
+    let mut spare = host("n2");
+    spare.layout.moving_addresses.push("0.0.0.0".to_owned());
+    assert!(compare_on(&spare, &listening_usage(80)).binds_moving_address);
+}
+
+#[test]
+fn another_uid_is_a_loss_only_with_shared_storage() {
+    let user = Account { name: "root".to_owned(), uid: 4711, gid: 0, groups: Vec::new() };
+    let usage = Usage { users: vec![user], ..Usage::default() };
+    let mut spare = host("n2");
+    assert!(compare_on(&spare, &usage).losses.is_empty());
+    spare.layout.after_mount.insert("svc".to_owned());
+    assert!(compare_on(&spare, &usage).losses[0].contains("4711"));
+}
+
+#[test]
+fn a_drop_in_that_only_the_spare_has_gets_a_warning() {
+    let files = ["/lib/systemd/system/a.service", "/run/a.service.d/b.conf", "/etc/a.service.d/c.conf"];
+    let warnings = extra_drop_ins(&host("n2"), "svc", &Usage::default(), &files.map(str::to_owned));
+    let ids: Vec<&str> = warnings.iter().map(|finding| finding.id.as_str()).collect();
+    assert_eq!(ids, ["path-extra@/etc/a.service.d/c.conf@n2"]);
+}
+
+#[test]
+fn a_link_needs_its_directory_and_a_free_name() {
+    let losses = |link: &str, backup_suffix: &str| {
+        let mut symlink =
+            service(&[("link", link), ("target", "/dev/null"), ("backup_suffix", backup_suffix)]);
+        symlink.agent.name = "symlink".into();
+        compare_service(&host("n2"), &symlink, &Usage::default(), None).losses.concat()
+    };
+    assert!(losses("/bin/sh", "").contains("is not the link"));
+    assert!(losses("/no-such-directory/link", "").contains("is missing"));
+    assert_eq!(losses("/bin/sh", ".old"), "");
+    assert_eq!(losses("/bin/no-such-link", ""), "");
+}

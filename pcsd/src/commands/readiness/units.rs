@@ -1,0 +1,114 @@
+//! Probes the systemd units that are resources, for settings that prevent a start or bypass the cluster.
+
+use crate::app::App;
+use rhapsody_agents_run::installed::UNIT_KINDS;
+use rhapsody_engine::systemd;
+use rhapsody_readiness::{Candidate, NodeEvidence, ResourceProblem, warning};
+use std::time::Duration;
+
+const SYSTEMCTL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Adds the problems of all resources of the class `systemd` to the evidence.
+pub async fn probe(app: &App, here: &str, candidates: &[Candidate], evidence: &mut NodeEvidence) {
+    let units: Vec<&Candidate> =
+        candidates.iter().filter(|candidate| candidate.agent.class == "systemd").collect();
+    if units.is_empty() || !app.paths.is_system() {
+        return;
+    }
+    let names: Vec<String> = units.iter().map(|candidate| unit_name(candidate)).collect();
+    let mut arguments = vec!["show", "--property=Id,LoadState,UnitFileState,After", "--"];
+    arguments.extend(names.iter().map(String::as_str));
+    let output = systemd::systemctl(&arguments, SYSTEMCTL_TIMEOUT).await.unwrap_or_default();
+    for (candidate, properties) in pair_with_properties(units, &output) {
+        check_unit(here, candidate, properties, evidence);
+    }
+}
+
+/// Pairs the units with their blocks in the output of `systemctl show`. Returns nothing if a block is missing, because
+/// they are matched by position.
+pub fn pair_with_properties<'a>(units: Vec<&'a Candidate>, output: &'a str) -> Vec<(&'a Candidate, &'a str)> {
+    let blocks: Vec<&str> = output.trim().split("\n\n").collect();
+    if blocks.len() != units.len() {
+        return Vec::new();
+    }
+    units.into_iter().zip(blocks).collect()
+}
+
+/// The name of a resource's unit. It is a service unless the agent's name has another suffix.
+pub fn unit_name(candidate: &Candidate) -> String {
+    let name = &candidate.agent.name;
+    if UNIT_KINDS.iter().any(|kind| name.ends_with(kind)) {
+        name.to_string()
+    } else {
+        format!("{name}.service")
+    }
+}
+
+/// Adds the problems that the unit's `systemctl show` properties reveal.
+fn check_unit(here: &str, candidate: &Candidate, properties: &str, evidence: &mut NodeEvidence) {
+    let property =
+        |name: &str| properties.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
+    let (id, unit) = (&candidate.id, unit_name(candidate));
+    if let Some(state @ ("masked" | "bad-setting")) = property("LoadState") {
+        let verb = if state == "masked" { "unmask" } else { "status" };
+        let text = format!("the unit {unit} cannot be loaded: {state}");
+        let fix = format!("run 'systemctl {verb} {unit}' on {here}");
+        evidence.resources.insert(id.clone(), ResourceProblem::Missing { text, fix });
+    }
+    if property("UnitFileState") == Some("enabled") {
+        let outcome =
+            if candidate.is_single { "so it can run twice" } else { "outside of the cluster's control" };
+        evidence.findings.push(warning(
+            format!("enabled-at-boot@{id}@{here}"),
+            format!("{unit} is enabled on {here} and also starts at boot, {outcome}"),
+            format!("run 'systemctl disable {unit}' on {here}"),
+        ));
+    }
+    if property("After").is_some_and(|after| after.split(' ').any(|unit| unit == "rhapsody-core.service")) {
+        let text = format!(
+            "{unit} on {here} is ordered after rhapsody-core, \
+             so a shutdown can stop it behind the cluster's back"
+        );
+        let fix = "remove that ordering from the unit";
+        evidence.findings.push(warning(format!("ordered-after-core@{id}@{here}"), text, fix));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rhapsody_scheduler::config::Agent;
+
+    /// The evidence of `n2` about the resource `web`, whose unit has these properties.
+    fn evidence_for(properties: &str) -> NodeEvidence {
+        let web = Candidate {
+            id: "web".to_owned(),
+            agent: Agent { class: "systemd".into(), provider: None, name: "web".into() },
+            parameters: Vec::new(),
+            meta: Vec::new(),
+            is_single: true,
+        };
+        let mut evidence = NodeEvidence::default();
+        check_unit("n2", &web, properties, &mut evidence);
+        evidence
+    }
+
+    #[test]
+    fn a_disabled_unit_passes() {
+        let evidence = evidence_for("LoadState=loaded\nUnitFileState=disabled\nAfter=network.target");
+        assert_eq!(evidence, NodeEvidence::default());
+    }
+
+    #[test]
+    fn a_masked_unit_cannot_start() {
+        assert_eq!(evidence_for("LoadState=masked\nUnitFileState=masked").resources.len(), 1);
+    }
+
+    #[test]
+    fn a_unit_that_is_enabled_and_ordered_after_the_core_gets_two_warnings() {
+        let evidence =
+            evidence_for("LoadState=loaded\nUnitFileState=enabled\nAfter=a.target rhapsody-core.service");
+        let ids: Vec<&str> = evidence.findings.iter().map(|finding| finding.id.as_str()).collect();
+        assert_eq!(ids, ["enabled-at-boot@web@n2", "ordered-after-core@web@n2"]);
+    }
+}

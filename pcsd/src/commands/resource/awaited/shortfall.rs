@@ -1,0 +1,120 @@
+//! Compares the placement of a resource with the state that a change has requested.
+
+use super::placement::{Nodes, Placement};
+use crate::commands::resource::Roles;
+use rhapsody_ops::awaited::{Awaited, Wish};
+use std::time::Duration;
+
+/// How a resource differs from the requested state. Each variant has the id of a primitive.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Shortfall {
+    /// The primitive does not run, or not on a node where it should.
+    Stopped(String),
+    /// The primitive is still active where it should not be.
+    Active(String),
+    /// No instance of the primitive is promoted, or the wrong one is.
+    Unpromoted(String),
+}
+
+impl Shortfall {
+    /// Returns the shortfall of the resource's first primitive that has one.
+    pub fn find(awaited: &Awaited, before: &Placement, after: &Placement) -> Option<Shortfall> {
+        after.primitives(&awaited.resource).into_iter().find_map(|id| match &awaited.wish {
+            Wish::Stopped => still_active(id, after),
+            // A disabled member may stay stopped, unless nothing that was requested runs.
+            Wish::Running if after.is_disabled(&id) && after.runs(&awaited.resource) => None,
+            Wish::Running => not_running(&id, after).or_else(|| not_promoted(id, after)),
+            Wish::Any => after_update(id, before, after),
+            Wish::Moved { to, promoted } => {
+                let goal = to.as_ref().map_or(Goal::Elsewhere, Goal::On);
+                after_move(id, goal, Roles::of_move(*promoted), before, after)
+            }
+            Wish::Banned { from, promoted } => {
+                let goal = from.as_ref().map_or(Goal::Elsewhere, Goal::NotOn);
+                after_move(id, goal, Roles::of_move(*promoted), before, after)
+            }
+        })
+    }
+
+    pub fn primitive(&self) -> &str {
+        let (Shortfall::Stopped(id) | Shortfall::Active(id) | Shortfall::Unpromoted(id)) = self;
+        id
+    }
+
+    /// How long an idle cluster may need to end the shortfall by itself. Only a promotion can still come.
+    pub fn grace(&self, placement: &Placement) -> Duration {
+        match self {
+            Shortfall::Unpromoted(id) if !placement.has_failed(id) => placement.promotion_time(id),
+            _ => Duration::ZERO,
+        }
+    }
+}
+
+/// Where a move or a ban wants a resource.
+enum Goal<'a> {
+    On(&'a String),
+    NotOn(&'a String),
+    /// On other nodes than before.
+    Elsewhere,
+}
+
+fn still_active(id: String, after: &Placement) -> Option<Shortfall> {
+    (!after.active(&id, Roles::Any).is_empty()).then_some(Shortfall::Active(id))
+}
+
+fn not_running(id: &str, after: &Placement) -> Option<Shortfall> {
+    (!after.runs(id) || after.lacks_failed_instance(id)).then(|| Shortfall::Stopped(id.to_owned()))
+}
+
+fn not_promoted(id: String, after: &Placement) -> Option<Shortfall> {
+    (after.is_promotable(&id) && !after.is_promoted(&id)).then_some(Shortfall::Unpromoted(id))
+}
+
+/// The shortfall after an update. A resource that stays stopped for a reason other than a failure, such as a ticket,
+/// does not count.
+fn after_update(id: String, before: &Placement, after: &Placement) -> Option<Shortfall> {
+    let is_new = !before.exists(&id);
+    if after.is_disabled(&id) {
+        let must_stop = !before.is_disabled(&id) && after.is_managed(&id);
+        return if must_stop { still_active(id, after) } else { None };
+    }
+    if !is_new && !after.is_managed(&id) {
+        return None;
+    }
+    let must_start = is_new || before.is_disabled(&id) || after.has_failed(&id);
+    if !must_start && !before.runs(&id) {
+        return None;
+    }
+    if let Some(shortfall) = not_running(&id, after) {
+        return Some(shortfall);
+    }
+    let must_be_promoted = must_start || !before.is_promotable(&id) || before.is_promoted(&id);
+    if must_be_promoted { not_promoted(id, after) } else { None }
+}
+
+/// The shortfall after a move or a ban. A resource that did not run before has none.
+fn after_move(
+    id: String,
+    goal: Goal,
+    roles: Roles,
+    before: &Placement,
+    after: &Placement,
+) -> Option<Shortfall> {
+    let previous = before.active(&id, roles);
+    let meets_goal = |nodes: &Nodes| match goal {
+        Goal::On(node) => nodes.contains(node),
+        Goal::NotOn(node) => !nodes.contains(node),
+        Goal::Elsewhere => *nodes != previous,
+    };
+    let healthy = after.healthy(&id, roles);
+    // An instance that is blocked after a failure has neither arrived nor left.
+    let has_moved = !healthy.is_empty() && meets_goal(&healthy) && meets_goal(&after.active(&id, roles));
+    if previous.is_empty() || has_moved {
+        return None;
+    }
+    Some(match roles {
+        Roles::Promoted => Shortfall::Unpromoted(id),
+        Roles::Any if healthy.is_empty() || after.has_failed(&id) => Shortfall::Stopped(id),
+        Roles::Any => Shortfall::Active(id),
+    })
+}
