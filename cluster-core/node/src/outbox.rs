@@ -15,15 +15,18 @@ pub(crate) const BATCH_VERSION: u16 = 3;
 const LINGER_MS: u64 = 50;
 /// A batch of this size is sent at once, because the receiver applies it in one step.
 const BATCH_BYTES: usize = 32 << 10;
-/// MessagePack's `array 32`. A single message is a map or a string.
-const ARRAY: u8 = 0xdd;
+/// The first byte of MessagePack's `array 32`. It marks a batch, because a single message is a map or a string.
+const ARRAY_32: u8 = 0xdd;
 
+/// The unsent batch of each member.
 #[derive(Default)]
 pub(crate) struct Outbox(BTreeMap<NodeId, Batch>);
 
 struct Batch {
+    /// The encoded messages, one after the other.
     bytes: Vec<u8>,
     count: u32,
+    /// When the most urgent message must be sent, on the monotonic clock.
     due: u64,
 }
 
@@ -40,9 +43,10 @@ impl Outbox {
     /// Removes the member's batch, and encodes it for the channel.
     pub fn take(&mut self, to: NodeId) -> Option<Vec<u8>> {
         let Batch { bytes, count, .. } = self.0.remove(&to)?;
-        Some(if count == 1 { bytes } else { [&[ARRAY][..], &count.to_be_bytes(), &bytes].concat() })
+        Some(if count == 1 { bytes } else { [&[ARRAY_32][..], &count.to_be_bytes(), &bytes].concat() })
     }
 
+    /// The members whose batches must be sent by `time`.
     pub fn due_by(&self, time: u64) -> Vec<NodeId> {
         self.0.iter().filter(|(_, batch)| batch.due <= time).map(|(to, _)| *to).collect()
     }
@@ -67,7 +71,7 @@ pub(crate) fn linger_ms(entry: &Entry, to: NodeId) -> u64 {
 
 /// Reads a batch, or a single message.
 pub(crate) fn read(bytes: &[u8]) -> Option<Vec<Message>> {
-    if bytes.first() == Some(&ARRAY) { format::read(bytes) } else { Some(vec![Message::read(bytes)?]) }
+    if bytes.first() == Some(&ARRAY_32) { format::read(bytes) } else { Some(vec![Message::read(bytes)?]) }
 }
 
 #[cfg(test)]
@@ -78,16 +82,32 @@ mod tests {
         format::write(&Message::YouWereFenced { incarnation })
     }
 
+    /// The bytes for the channel, after these messages were queued for one member.
+    fn batch_of(messages: &[Vec<u8>]) -> Vec<u8> {
+        let mut outbox = Outbox::default();
+        for message in messages {
+            assert!(!outbox.push(2, message, 0));
+        }
+        outbox.take(2).unwrap()
+    }
+
     #[test]
-    fn a_batch_keeps_the_order_and_no_truncation_is_read() {
+    fn a_batch_keeps_the_order() {
         for count in [1, 2, 17] {
-            let (mut outbox, sent) = (Outbox::default(), (0..count).map(message).collect::<Vec<_>>());
-            assert!(sent.iter().all(|message| !outbox.push(2, message, 0)));
-            let bytes = outbox.take(2).unwrap();
-            assert_eq!(read(&bytes).unwrap().iter().map(format::write).collect::<Vec<_>>(), sent);
+            let sent: Vec<_> = (0..count).map(message).collect();
+            let received: Vec<_> = read(&batch_of(&sent)).unwrap().iter().map(format::write).collect();
+            assert_eq!(received, sent);
+        }
+    }
+
+    #[test]
+    fn a_truncated_batch_is_not_read() {
+        for count in [1, 2, 17] {
+            let bytes = batch_of(&(0..count).map(message).collect::<Vec<_>>());
             assert!((0..bytes.len()).all(|end| read(&bytes[..end]).is_none()));
         }
-        assert!(read(&[ARRAY, 0xff, 0xff, 0xff, 0xff]).is_none());
+        let longest_header = [ARRAY_32, 0xff, 0xff, 0xff, 0xff];
+        assert!(read(&longest_header).is_none());
     }
 
     #[test]
@@ -96,9 +116,16 @@ mod tests {
         for (to, due) in [(2, 50), (3, 50), (2, 10), (3, 60)] {
             outbox.push(to, &message(1), due);
         }
-        assert_eq!((outbox.due_by(9), outbox.due_by(10)), (vec![], vec![2]));
+        assert!(outbox.due_by(9).is_empty());
+        assert_eq!(outbox.due_by(10), [2]);
         outbox.take(2);
         assert_eq!(outbox.deadline(), Some(50));
-        assert!(outbox.push(3, &[0; BATCH_BYTES], 60));
+    }
+
+    #[test]
+    fn a_batch_is_full_at_its_size_limit() {
+        let mut outbox = Outbox::default();
+        assert!(!outbox.push(2, &message(1), 0));
+        assert!(outbox.push(2, &[0; BATCH_BYTES], 0));
     }
 }

@@ -18,10 +18,11 @@ pub enum PermitKind {
     Manual,
 }
 
-/// The answer to [`Node::request_permit`](crate::Node::request_permit).
+/// The grant, refusal or revocation of a permit from [`Node::request_permit`](crate::Node::request_permit).
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PermitEvent {
+    /// The id of the request.
     pub id: u64,
     /// An error after a grant revokes the permit: the agent must be killed at once.
     pub result: Result<(), String>,
@@ -31,8 +32,12 @@ pub struct PermitEvent {
 /// [`Message`](crate::wire::Message). An older node ignores it, and so grants nothing.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) enum PermitMessage {
+    /// Requests a permit for a query of a fence device. The other messages repeat its `id`.
     AskPermit { id: u64, device: String, timeout_ms: u64 },
+    /// The requester may run the agent.
     Grant { id: u64 },
+    /// The permit is refused, or the requester must kill the agent.
     Revoke { id: u64, reason: String },
+    /// The requester no longer needs the permit.
     Release { id: u64 },
 }

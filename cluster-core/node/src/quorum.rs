@@ -6,11 +6,18 @@ use crate::bugs::planted;
 use crate::config::{CorosyncConf, TieBreaker};
 use crate::membership::view::ViewId;
 use crate::{Config, NodeId, QuorumConfig};
+use count::Count;
 use rhapsody_cib::{ClusterOptions, NoQuorumPolicy};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
+mod count;
 pub mod standing;
+
+/// The default of `last_man_standing_window`.
+const WINDOW_DEFAULT_MS: u64 = 10_000;
+/// The flag of a quorate partition.
+const QUORATE_FLAG: &str = "Quorate";
 
 /// The quorum state that is carried from one view to the next.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,9 +68,13 @@ pub struct Memory {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
     pub quorate: bool,
+    /// The expected votes, without those that `last_man_standing` has dropped.
     pub expected: u32,
+    /// The expected votes of the whole cluster.
     pub highest_expected: u32,
+    /// The votes of the partition's members.
     pub total: u32,
+    /// The votes that quorum needs.
     pub quorum: u32,
     /// The flags, spelled as corosync-quorumtool prints them.
     pub flags: Vec<String>,
@@ -72,6 +83,15 @@ pub struct Verdict {
     /// The votes of the quorum device. They are among the expected ones, but never in `total`.
     #[serde(default, skip_serializing_if = "crate::format::is_default")]
     pub device: u32,
+}
+
+impl Verdict {
+    /// Withholds quorum from a partition that has enough votes, because it must wait for other nodes.
+    pub fn wait(&mut self) {
+        self.quorate = false;
+        self.waiting = true;
+        self.flags.retain(|flag| flag != QUORATE_FLAG);
+    }
 }
 
 /// How a quorum device counts for a partition.
@@ -86,6 +106,7 @@ pub enum DeviceVote {
 }
 
 impl QuorumConfig {
+    /// Whether both have a quorum device, and use the same witness for it.
     pub fn has_same_witness(&self, other: &QuorumConfig) -> bool {
         self.device.as_ref().zip(other.device.as_ref()).is_some_and(|(one, other)| one.is_same_witness(other))
     }
@@ -102,7 +123,10 @@ impl QuorumConfig {
 
     /// The time after which `last_man_standing` recomputes the expected votes.
     pub fn window_ms(&self) -> u64 {
-        if self.last_man_standing_window_ms == 0 { 10_000 } else { self.last_man_standing_window_ms }
+        match self.last_man_standing_window_ms {
+            0 => WINDOW_DEFAULT_MS,
+            configured => configured,
+        }
     }
 }
 
@@ -113,7 +137,7 @@ pub(crate) fn is_ignored(cib: &crate::Cib, now: i64) -> bool {
 
 /// The votes of the nodelist.
 pub fn votes(config: &Config) -> BTreeMap<NodeId, u32> {
-    config.corosync.nodes.iter().map(|p| (p.id, p.votes)).collect()
+    config.corosync.nodes.iter().map(|peer| (peer.id, peer.votes)).collect()
 }
 
 /// Computes the quorum of a partition with these members, without the vote of a quorum device.
@@ -124,125 +148,64 @@ pub fn judge(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> Ve
 /// Like [`judge`], with this state of the quorum device's vote.
 pub fn judge_with(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>, vote: DeviceVote) -> Verdict {
     let options = &config.corosync.quorum;
-    let count = Count::with(&config.corosync, memory, members, vote);
-    let is_agreed = memory.before.iter().all(|old| {
-        // Added nodes have no data, and do not replace those that the old file waits for.
-        let has_new = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
-        let has_new = has_new || memory.edited;
-        let lacks_old_node = old.nodes.iter().any(|peer| !members.contains(&peer.id));
-        let waits = has_new && lacks_old_node && old.quorum.waits_for_all() && !memory.waited;
-        let vote = if old.quorum.has_same_witness(options) { vote } else { DeviceVote::Withheld };
-        Count::with(old, memory, members, vote).enough && !waits
-    });
-    let by_next = || Memory { standing: memory.next_standing.clone(), ..memory.clone() };
-    let is_agreed = is_agreed
-        && (memory.next_standing.is_empty() || Count::of(&config.corosync, &by_next(), members).enough);
-    let waits = options.waits_for_all() && !planted!(config, IgnoresWaitForAll);
-    let awaits_all =
-        (waits || memory.standing_unknown) && !memory.waited && count.total + count.device < count.configured;
-    let waiting = awaits_all || (count.enough && !is_agreed) || count.lacks_standing_majority;
-    let quorate = count.enough && !waiting;
-    let mut flags = Vec::new();
-    for (on, flag) in [
-        (options.is_two_node(), "2Node"),
-        (quorate, "Quorate"),
-        (options.waits_for_all(), "WaitForAll"),
-        (options.last_man_standing, "LastManStanding"),
-        (options.auto_tie_breaker, "AutoTieBreaker"),
-        (options.device.is_some(), "Qdevice"),
-    ] {
-        if on {
-            flags.push(flag.to_owned());
-        }
-    }
+    let count = Count::new(&config.corosync, memory, members, vote);
+    let is_agreed =
+        memory.before.iter().all(|old| old_conf_gives_quorum(old, options, memory, members, vote))
+            && next_standing_gives_quorum(&config.corosync, memory, members);
+    let must_see_all =
+        (options.waits_for_all() && !planted!(config, IgnoresWaitForAll)) || memory.standing_unknown;
+    let awaits_all = must_see_all && !memory.waited && count.total + count.device < count.configured;
+    let waiting = awaits_all || (count.is_enough && !is_agreed) || count.lacks_standing_majority;
+    let quorate = count.is_enough && !waiting;
     Verdict {
         quorate,
         expected: count.expected,
         highest_expected: count.configured.max(count.total),
         total: count.total,
         quorum: count.quorum,
-        flags,
+        flags: flags(options, quorate),
         waiting,
         device: count.device,
     }
 }
 
-/// The votes of a partition under one corosync.conf.
-struct Count {
-    configured: u32,
-    expected: u32,
-    total: u32,
-    device: u32,
-    quorum: u32,
-    enough: bool,
-    /// The partition has a majority of all nodes, but not of the `last_man_standing` set, which may be quorate
-    /// elsewhere.
-    lacks_standing_majority: bool,
+/// Whether the partition is quorate by `old`, one of [`Memory::before`]. `current` is the quorum section in force.
+fn old_conf_gives_quorum(
+    old: &CorosyncConf,
+    current: &QuorumConfig,
+    memory: &Memory,
+    members: &BTreeSet<NodeId>,
+    vote: DeviceVote,
+) -> bool {
+    // Added nodes have no data, and do not replace those that the old file waits for.
+    let has_added_node = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
+    let lacks_old_node = old.nodes.iter().any(|peer| !members.contains(&peer.id));
+    let awaits_old_node =
+        (has_added_node || memory.edited) && lacks_old_node && old.quorum.waits_for_all() && !memory.waited;
+    let vote = if old.quorum.has_same_witness(current) { vote } else { DeviceVote::Withheld };
+    Count::new(old, memory, members, vote).is_enough && !awaits_old_node
 }
 
-impl Count {
-    fn of(corosync: &CorosyncConf, memory: &Memory, members: &BTreeSet<NodeId>) -> Count {
-        Count::with(corosync, memory, members, DeviceVote::Withheld)
+/// Whether the partition is quorate by [`Memory::next_standing`]. It is true if no such change is under way.
+fn next_standing_gives_quorum(corosync: &CorosyncConf, memory: &Memory, members: &BTreeSet<NodeId>) -> bool {
+    if memory.next_standing.is_empty() {
+        return true;
     }
+    let changed = Memory { standing: memory.next_standing.clone(), ..memory.clone() };
+    Count::without_device_vote(corosync, &changed, members).is_enough
+}
 
-    fn with(corosync: &CorosyncConf, memory: &Memory, members: &BTreeSet<NodeId>, vote: DeviceVote) -> Count {
-        let options = &corosync.quorum;
-        let votes = |counts: &dyn Fn(&NodeId) -> bool| -> u32 {
-            corosync.nodes.iter().filter(|peer| counts(&peer.id)).map(|peer| peer.votes).sum()
-        };
-        let configured = match (memory.ordered, options.expected_votes) {
-            (0, 0) => votes(&|_| true),
-            // As in votequorum, expected votes never fall below the votes that were seen.
-            (0, expected_votes) if !options.unasked => {
-                expected_votes.max(votes(&|id| memory.met.contains(id)))
-            }
-            (0, votes) | (votes, _) => votes,
-        };
-        // Manually set expected votes do not include the device.
-        let device = options.device.as_ref().filter(|_| vote != DeviceVote::Ignored && memory.ordered == 0);
-        let device = device.map_or(0, |device| device.votes);
-        // `expected_votes` may or may not include the device.
-        let configured = if device > 0 { configured.max(votes(&|_| true) + device) } else { configured };
-        let total = votes(&|id| members.contains(id));
-        let has_dropped_nodes =
-            options.last_man_standing && memory.ordered == 0 && !memory.standing.is_empty();
-        let (present_votes, counted_votes) = if has_dropped_nodes {
-            let standing = &memory.standing;
-            (votes(&|id| standing.contains(id) && members.contains(id)), votes(&|id| standing.contains(id)))
-        } else {
-            (total + if vote == DeviceVote::Cast { device } else { 0 }, configured.max(total))
-        };
-        let expected = counted_votes.max(total);
-        // votequorum(5) sets the quorum of a two-node cluster to 1, however many votes its nodes have.
-        let is_two_node_sized = expected == 2 || (corosync.nodes.len() == 2 && expected == votes(&|_| true));
-        let two_node = options.is_two_node() && is_two_node_sized;
-        let tie = options.auto_tie_breaker
-            && present_votes * 2 == counted_votes
-            && !memory.tie_unnoted
-            && tie_breaker(options, &memory.last_quorate).is_some_and(|node| members.contains(&node))
-            && memory.unseen.iter().all(|(_, node)| members.contains(node));
-        let quorum = if two_node {
-            1
-        } else if tie {
-            total
-        } else {
-            expected / 2 + 1
-        };
-        // The other half of the set can have neither a majority of it nor one of all nodes.
-        let has_overall_majority = has_dropped_nodes && total * 2 > configured;
-        let outnumbers =
-            has_overall_majority && present_votes * 2 == counted_votes && !options.auto_tie_breaker;
-        let enough = total > 0 && (two_node || tie || outnumbers || present_votes * 2 > counted_votes);
-        Count {
-            configured,
-            expected,
-            total,
-            device,
-            quorum,
-            enough,
-            lacks_standing_majority: has_overall_majority && !enough,
-        }
-    }
+/// The value of [`Verdict::flags`].
+fn flags(options: &QuorumConfig, quorate: bool) -> Vec<String> {
+    let candidates = [
+        (options.is_two_node(), "2Node"),
+        (quorate, QUORATE_FLAG),
+        (options.waits_for_all(), "WaitForAll"),
+        (options.last_man_standing, "LastManStanding"),
+        (options.auto_tie_breaker, "AutoTieBreaker"),
+        (options.device.is_some(), "Qdevice"),
+    ];
+    candidates.into_iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| flag.to_owned()).collect()
 }
 
 /// Ends all waiting for absent nodes, because an administrator has confirmed that they are down.
@@ -250,24 +213,15 @@ pub fn stop_waiting(config: &Config, memory: &mut Memory, members: &BTreeSet<Nod
     memory.waited = true;
     memory.before.clear();
     memory.next_standing.clear();
-    if Count::of(&config.corosync, memory, members).lacks_standing_majority {
+    if Count::without_device_vote(&config.corosync, memory, members).lacks_standing_majority {
         memory.standing.clear();
     }
 }
 
 /// Whether a corosync.conf gives quorum when all its nodes are present.
 pub fn can_be_had(corosync: &CorosyncConf) -> bool {
-    let all = corosync.nodes.iter().map(|peer| peer.id).collect();
-    Count::of(corosync, &Memory::default(), &all).enough
-}
-
-impl Verdict {
-    /// Withholds quorum from a partition that has enough votes, because it must wait for other nodes.
-    pub fn wait(&mut self) {
-        self.quorate = false;
-        self.waiting = true;
-        self.flags.retain(|flag| flag != "Quorate");
-    }
+    let all_nodes = corosync.nodes.iter().map(|peer| peer.id).collect();
+    Count::without_device_vote(corosync, &Memory::default(), &all_nodes).is_enough
 }
 
 /// The node that decides an even split. As in votequorum, it is a member of the last quorate view, so that two halves
@@ -276,7 +230,7 @@ fn tie_breaker(options: &QuorumConfig, last_quorate: &BTreeSet<NodeId>) -> Optio
     match &options.auto_tie_breaker_node {
         TieBreaker::Lowest => last_quorate.first().copied(),
         TieBreaker::Highest => last_quorate.last().copied(),
-        TieBreaker::List(list) => list.iter().copied().find(|n| last_quorate.contains(n)),
+        TieBreaker::List(list) => list.iter().copied().find(|id| last_quorate.contains(id)),
     }
 }
 
@@ -311,40 +265,54 @@ pub fn promise(config: &Config, memory: &Memory, view: ViewId, members: &BTreeSe
 pub fn together<'a>(members: impl Iterator<Item = (ViewId, &'a Memory)>, corosync: u64) -> Memory {
     let mut merged = Memory::default();
     let mut latest_view = ViewId::default();
-    let mut before: BTreeMap<u64, &CorosyncConf> = BTreeMap::new();
+    let mut old_confs: BTreeMap<u64, &CorosyncConf> = BTreeMap::new();
     let mut is_conf_established = false;
-    for (last, memory) in members {
+    for (last_view, memory) in members {
+        // Once a quorate view has used this corosync.conf, the earlier ones no longer count.
         is_conf_established |=
             memory.corosync == corosync && memory.latest != ViewId::default() && memory.before.is_empty();
         merged.waited |= memory.waited;
         merged.met.extend(&memory.met);
         merged.unseen.extend(&memory.unseen);
         // Of different manual settings, that of the later view wins.
-        if last >= latest_view {
-            (latest_view, merged.ordered) = (last, memory.ordered);
+        if last_view >= latest_view {
+            (latest_view, merged.ordered) = (last_view, memory.ordered);
         }
-        // Each quorate view shares a member with the one before it, so the latest memory is complete.
-        if memory.latest >= merged.latest {
-            merged.tie_unnoted = memory.tie_unnoted && (memory.latest > merged.latest || merged.tie_unnoted);
-            if memory.latest > merged.latest {
-                merged.next_standing.clear();
-            }
-            merged.next_standing.extend(&memory.next_standing);
-            merged.latest = memory.latest;
-            merged.last_quorate.clone_from(&memory.last_quorate);
-            merged.standing.clone_from(&memory.standing);
-        }
+        merge_latest_quorate_view(&mut merged, memory);
         merged.corosync = merged.corosync.max(memory.corosync);
-        before.extend(memory.before.iter().map(|old| (old.version, old)));
+        old_confs.extend(memory.before.iter().map(|old| (old.version, old)));
         merged.edited |= memory.edited && !memory.before.is_empty();
     }
-    merged.unseen.retain(|(view, _)| *view > merged.latest);
-    merged.unseen.sort_by_key(|(view, node)| (*node, std::cmp::Reverse(*view)));
-    merged.unseen.dedup_by_key(|(_, node)| *node);
+    prune_unseen_views(&mut merged);
     if !is_conf_established {
-        merged.before = before.into_values().cloned().collect();
+        merged.before = old_confs.into_values().cloned().collect();
     }
     merged
+}
+
+/// Takes what a member remembers of its latest quorate view, unless `merged` has a later one. Each quorate view shares
+/// a member with the one before it, so the latest memory is complete.
+fn merge_latest_quorate_view(merged: &mut Memory, member: &Memory) {
+    if member.latest < merged.latest {
+        return;
+    }
+    if member.latest > merged.latest {
+        merged.tie_unnoted = member.tie_unnoted;
+        merged.next_standing.clear();
+    } else {
+        merged.tie_unnoted &= member.tie_unnoted;
+    }
+    merged.next_standing.extend(&member.next_standing);
+    merged.latest = member.latest;
+    merged.last_quorate.clone_from(&member.last_quorate);
+    merged.standing.clone_from(&member.standing);
+}
+
+/// Keeps only the promised views that are later than the latest quorate one, and only the last for each tie breaker.
+fn prune_unseen_views(memory: &mut Memory) {
+    memory.unseen.retain(|(view, _)| *view > memory.latest);
+    memory.unseen.sort_by_key(|(view, node)| (*node, std::cmp::Reverse(*view)));
+    memory.unseen.dedup_by_key(|(_, node)| *node);
 }
 
 /// The memory after a view with this verdict was installed.
@@ -357,8 +325,8 @@ pub fn remember(
 ) -> Memory {
     let mut next = memory.clone();
     // The nodes of an edited file may not include all those that the previous file waits for.
-    let are_all = verdict.quorate || !memory.edited || memory.before.is_empty();
-    next.waited |= are_all && verdict.total + verdict.device >= verdict.highest_expected;
+    let is_nodelist_trusted = verdict.quorate || !memory.edited || memory.before.is_empty();
+    next.waited |= is_nodelist_trusted && verdict.total + verdict.device >= verdict.highest_expected;
     next.met.extend(members);
     if next.ordered > 0 {
         // A node that returns raises the expected votes permanently.

@@ -1,9 +1,10 @@
 //! The reliable channels to all peers.
 
-use crate::channel::{Channel, Full};
+use crate::channel::{Channel, Counters, Full};
 use crate::{Config, Incarnation, NodeId, Output};
 use std::collections::{BTreeMap, VecDeque};
 
+/// One [`Channel`] for each other node of the nodelist. Calls for any other node have no effect.
 #[derive(Default)]
 pub(crate) struct Transport {
     channels: BTreeMap<NodeId, Channel>,
@@ -15,8 +16,8 @@ pub(crate) struct Transport {
 impl Transport {
     /// Opens and closes channels to match the nodelist.
     pub fn configure(&mut self, config: &Config) {
-        let all = std::mem::take(&mut self.channels).into_iter();
-        let (listed, removed): (_, BTreeMap<_, _>) = all.partition(|(id, _)| config.peer(*id).is_some());
+        let previous = std::mem::take(&mut self.channels).into_iter();
+        let (listed, removed): (_, BTreeMap<_, _>) = previous.partition(|(id, _)| config.peer(*id).is_some());
         self.channels = listed;
         self.removed.extend(removed);
         for peer in config.corosync.nodes.iter().filter(|peer| peer.id != config.id) {
@@ -36,15 +37,17 @@ impl Transport {
         self.channels.get(&peer).map_or(0, Channel::peer)
     }
 
+    /// Directs the channel to this incarnation of the peer.
     pub fn connect(&mut self, peer: NodeId, incarnation: Incarnation) {
         self.channels.entry(peer).and_modify(|channel| channel.set_peer(incarnation));
     }
 
+    /// See [`Channel::reset`].
     pub fn reset(&mut self, peer: NodeId) {
         self.channels.entry(peer).and_modify(Channel::reset);
     }
 
-    /// If the queue is full, everything in it is dropped.
+    /// Queues a message. If the queue is full, everything in it is dropped.
     pub fn send(&mut self, to: NodeId, bytes: &[u8]) -> Result<(), Full> {
         let Some(channel) = self.channels.get_mut(&to) else { return Ok(()) };
         channel.send(bytes).inspect_err(|_| channel.reset())
@@ -65,10 +68,12 @@ impl Transport {
         self.channels.get(&peer).map_or(0, Channel::backlog_bytes)
     }
 
+    /// Handles a datagram, and returns the messages that it completes.
     pub fn receive(&mut self, now: u64, from: NodeId, bytes: &[u8]) -> Vec<Vec<u8>> {
         self.channels.get_mut(&from).map(|channel| channel.receive(now, bytes)).unwrap_or_default()
     }
 
+    /// Appends the datagrams that are due to `outputs`.
     pub fn poll(&mut self, now: u64, outputs: &mut VecDeque<Output>) {
         for (&to, channel) in &mut self.channels {
             outputs.extend(channel.poll(now).into_iter().map(|bytes| Output::Datagram { to, bytes }));
@@ -86,7 +91,8 @@ impl Transport {
         self.channels.values().filter_map(Channel::deadline).min()
     }
 
-    pub fn counters(&self, config: &Config) -> BTreeMap<String, crate::channel::Counters> {
+    /// The channels' statistics, by node name.
+    pub fn counters(&self, config: &Config) -> BTreeMap<String, Counters> {
         self.channels.iter().map(|(id, channel)| (config.name_of(*id), channel.counters)).collect()
     }
 }

@@ -11,6 +11,7 @@ use crate::quorum::Memory;
 use crate::replica::config::{Lineage, PersistentState, Stamp};
 use crate::replica::entry::Entry;
 use crate::replica::status::{NodeState, Status};
+use crate::replica::watchdogs::Records;
 use crate::{Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,7 +52,7 @@ pub enum Message {
     Confirm { view: ViewId, sent: u64 },
     /// The reply to `Confirm`: the sender is still in the view. It also reports whether it has persisted that the
     /// receiver detaches, and its records of absent nodes' watchdogs.
-    Confirmed { view: ViewId, sent: u64, stored_detach: bool, absent: crate::replica::watchdogs::Records },
+    Confirmed { view: ViewId, sent: u64, stored_detach: bool, absent: Records },
     /// The receiver is being fenced, and must have its watchdog reset it.
     Reset { view: ViewId },
     /// The sender shuts down or detaches.
@@ -74,6 +75,7 @@ pub enum Message {
 }
 
 impl Message {
+    /// Decodes a message; `None` if the bytes are damaged, or of a kind that this version does not know.
     pub fn read(bytes: &[u8]) -> Option<Message> {
         crate::format::read(bytes)
     }
@@ -101,16 +103,19 @@ impl Message {
 pub struct Proposal {
     pub view: ViewId,
     pub members: BTreeMap<NodeId, Incarnation>,
-    /// The proposer's versions of the configuration, corosync.conf and the status.
+    /// The proposer's configuration. A member that has the same one does not send its XML.
     pub config: Stamp,
+    /// The `config_version` of the proposer's corosync.conf.
     #[serde(rename = "layout")]
     pub corosync: u64,
+    /// The proposer's version of each node's status. Members send only the differences to these.
     pub known: Known,
 }
 
 /// The state that a member brings into a new view.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FlushState {
+    /// The last view that the member has installed.
     pub last_view: ViewId,
     /// The member was quorate when it left `last_view`.
     pub was_quorate: bool,
@@ -118,14 +123,18 @@ pub struct FlushState {
     pub was_active: bool,
     /// The member was the DC of `last_view`.
     pub was_dc: bool,
+    /// The member's quorum state from earlier views.
     pub quorum: Memory,
     /// The member's disk fails to store changes.
     pub cannot_persist: bool,
+    /// The identity of the member's configuration.
     pub stamp: Stamp,
-    /// The configuration is on its disk.
+    /// That configuration is on the member's disk.
     pub stored: bool,
+    /// The state that the member stores with its configuration.
     #[serde(rename = "beside")]
     pub persistent: PersistentState,
+    /// The ancestors of the member's configuration.
     pub lineage: Lineage,
     /// The configuration, if it is not the one that the proposer has.
     pub xml: Option<String>,
@@ -134,6 +143,7 @@ pub struct FlushState {
     pub state: NodeState,
     /// The member's copy of the whole status, also as a difference.
     pub others: Status,
+    /// The member has the `shutdown` attribute.
     pub shutting_down: bool,
     /// The member has no pending operation, so the DC need not search its histories.
     #[serde(default)]
@@ -152,8 +162,9 @@ pub struct FlushState {
 /// A member's state with the witness.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Ballot {
-    /// The partition that the member has reported to the witness, and the vote that it holds for it.
+    /// The partition that the member has reported to the witness.
     pub partition: Option<rhapsody_witness::Partition>,
+    /// The vote that the member holds for that partition.
     pub grant: Option<rhapsody_witness::Grant>,
     /// How much longer the member may hold its resources without quorum.
     pub hold_ms: u64,
@@ -165,7 +176,9 @@ pub struct Ballot {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Install {
     pub view: View,
+    /// The identity of the view's configuration.
     pub stamp: Stamp,
+    /// The ancestors of that configuration.
     pub lineage: Lineage,
     /// The configuration; `None` if the receiver already has it.
     pub xml: Option<String>,
@@ -173,6 +186,7 @@ pub struct Install {
     pub status: Status,
     /// The members whose configuration lost the merge, with its stamp.
     pub losers: Vec<(NodeId, Stamp)>,
+    /// The merged quorum state of all members.
     pub quorum: Memory,
     /// The latest quorate view that the configuration is from.
     pub since: ViewId,
@@ -193,9 +207,11 @@ pub struct Install {
 /// An entry or request that a member sends to the DC.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Submission {
+    /// An entry to be sequenced.
     Entry(Entry),
     /// A client's request (the JSON of a [`rhapsody_protocol::Request`]).
     Request {
+        /// The sender's id for the request, which [`Message::Answer`] repeats.
         request: u64,
         json: String,
         /// For a retried change: the configuration that an earlier DC prepared for it.

@@ -29,13 +29,14 @@ pub fn change(
         return Some(Change::TakeBack(&memory.standing | members));
     }
     // The set may shrink to a single node only with a tie breaker.
-    let floor = if options.auto_tie_breaker { 1 } else { 2 };
-    (floor..verdict.expected).contains(&verdict.total).then(|| Change::GiveUp(members.clone()))
+    let min_votes = if options.auto_tie_breaker { 1 } else { 2 };
+    let can_shrink = (min_votes..verdict.expected).contains(&verdict.total);
+    can_shrink.then(|| Change::GiveUp(members.clone()))
 }
 
 /// Whether no node is dropped from the expected votes, or about to be.
 pub fn do_all_stand(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>) -> bool {
-    let are_all =
+    let has_all_nodes =
         |nodes: &BTreeSet<NodeId>| config.corosync.nodes.iter().all(|peer| nodes.contains(&peer.id));
-    are_all(members) && (memory.standing.is_empty() || are_all(&memory.standing))
+    has_all_nodes(members) && (memory.standing.is_empty() || has_all_nodes(&memory.standing))
 }

@@ -1,18 +1,16 @@
 //! Tests of the quorum rules.
-//!
-//! Each row of `TABLE` has a number of nodes with options, and then steps. `12` installs the partition of nodes 1 and
-//! 2, `12!` does so after the `last_man_standing` window, and `boot` clears the memory. The expected result follows
-//! `=`: `Q` for quorate, `-` for not quorate or `w` for waiting, and then the quorum.
 
 use super::standing::Change;
 use super::*;
-use crate::Peer;
-use crate::config::CorosyncConf;
+use crate::fixture;
 
+/// Parses a number of nodes, followed by options. `wfa` is `wait_for_all`, `lms` is `last_man_standing`, `atb` is
+/// `auto_tie_breaker`, and `ev` is `expected_votes`.
 fn config(line: &str) -> Config {
-    let mut quorum = QuorumConfig::default();
-    let mut n = 0;
-    for word in line.split_whitespace() {
+    let mut words = line.split_whitespace();
+    let mut config = fixture::config(words.next().unwrap().parse().unwrap());
+    let quorum = &mut config.corosync.quorum;
+    for word in words {
         match word {
             "two_node" => quorum.two_node = true,
             "wfa" => quorum.wait_for_all = Some(true),
@@ -25,27 +23,15 @@ fn config(line: &str) -> Config {
             }
             "ev=1" => quorum.expected_votes = 1,
             "ev=3" => quorum.expected_votes = 3,
-            n_nodes => n = n_nodes.parse().unwrap(),
+            _ => panic!("unknown option {word}"),
         }
     }
-    Config {
-        id: 1,
-        cluster_name: "t".into(),
-        incarnation: 1,
-        corosync: CorosyncConf {
-            nodes: (1..=n).map(|id| Peer { id, name: format!("n{id}"), votes: 1 }).collect(),
-            token_ms: 1000,
-            quorum,
-            ..CorosyncConf::default()
-        },
-        version: String::new(),
-        have_watchdog: false,
-        speaks: crate::format::SPEAKS,
-        cores: 8,
-        bug: None,
-    }
+    config
 }
 
+/// Each row has a [`config`], and then steps. `12` installs the partition of nodes 1 and 2, `12!` does so after the
+/// `last_man_standing` window, and `boot` clears the memory. The expected result follows `=`: `Q` for quorate, `-` for
+/// not quorate or `w` for waiting, and then the votes that quorum needs.
 const TABLE: &str = "
 3                  | 1=-2 12=Q2 123=Q2 23=Q2 3=-2
 2                  | 1=-2 12=Q2 2=-2
@@ -64,45 +50,53 @@ const TABLE: &str = "
 3 ev=1             | 1=Q1 123=Q2 1=-2 23=Q2
 ";
 
+/// The verdict in the notation of [`TABLE`].
+fn notation(verdict: &Verdict) -> String {
+    let state = if verdict.waiting {
+        'w'
+    } else if verdict.quorate {
+        'Q'
+    } else {
+        '-'
+    };
+    format!("{state}{}", verdict.quorum)
+}
+
+/// Updates the memory after a step. Each step is a separate partition, so most of its memory is carried over only if it
+/// is quorate.
+fn carry_over(config: &Config, memory: &mut Memory, verdict: &Verdict, members: &BTreeSet<NodeId>) {
+    if verdict.quorate {
+        *memory = remember(memory, verdict, ViewId::default(), members, 1);
+        if let Some(Change::TakeBack(restored)) = standing::change(config, memory, verdict, members) {
+            memory.standing = restored;
+        }
+    }
+    memory.waited |= verdict.total >= verdict.highest_expected;
+}
+
 #[test]
 fn partitions_are_judged_as_votequorum_judges_them() {
-    for line in TABLE.lines().filter(|l| !l.is_empty()) {
-        let (head, steps) = line.split_once('|').unwrap();
-        let config = config(head);
+    for row in TABLE.trim().lines() {
+        let (settings, steps) = row.split_once('|').unwrap();
+        let config = config(settings);
         let mut memory = Memory::default();
-        let mut last = Verdict::default();
+        let mut verdict = Verdict::default();
         for step in steps.split_whitespace() {
             if step == "boot" {
                 memory = Memory::default();
                 continue;
             }
-            let (partition, want) = step.split_once('=').unwrap();
-            if partition.ends_with('!') {
-                let partition: BTreeSet<NodeId> = partition.chars().filter_map(|c| c.to_digit(10)).collect();
-                if let Some(Change::GiveUp(rest)) = standing::change(&config, &memory, &last, &partition) {
-                    memory.standing = rest;
-                }
+            let (partition, expected) = step.split_once('=').unwrap();
+            let members: BTreeSet<NodeId> = partition.chars().filter_map(|c| c.to_digit(10)).collect();
+            if partition.ends_with('!')
+                && let Some(Change::GiveUp(remaining)) =
+                    standing::change(&config, &memory, &verdict, &members)
+            {
+                memory.standing = remaining;
             }
-            let members = partition.chars().filter_map(|c| c.to_digit(10)).collect();
-            last = judge(&config, &memory, &members);
-            let before = memory.clone();
-            // Each step is a separate partition, so its memory is carried over only if it is quorate.
-            let learned = remember(&memory, &last, ViewId::default(), &members, 1);
-            let state = if last.waiting {
-                "w"
-            } else if last.quorate {
-                "Q"
-            } else {
-                "-"
-            };
-            assert_eq!(format!("{state}{}", last.quorum), want, "{line} at {step}, {before:?}");
-            if last.quorate {
-                memory = learned;
-                if let Some(Change::TakeBack(more)) = standing::change(&config, &memory, &last, &members) {
-                    memory.standing = more;
-                }
-            }
-            memory.waited |= last.total >= last.highest_expected;
+            verdict = judge(&config, &memory, &members);
+            assert_eq!(notation(&verdict), expected, "{row} at {step}, {memory:?}");
+            carry_over(&config, &mut memory, &verdict, &members);
         }
     }
 }
@@ -125,9 +119,9 @@ fn dropped_node_cannot_form_a_second_quorum() {
     let view = |counter| ViewId { counter, proposer: 1 };
     // Node 4 was lost and dropped from the expected votes. Then 1 and 2 lose node 3, which meets 4. Node 4 knows of
     // neither event.
-    let three = Memory { waited: true, latest: view(5), standing: [1, 2, 3].into(), ..Memory::default() };
-    let four = Memory { waited: true, latest: view(4), ..Memory::default() };
-    let memory = together([(view(5), &three), (view(4), &four)].into_iter(), 0);
+    let node_3 = Memory { waited: true, latest: view(5), standing: [1, 2, 3].into(), ..Memory::default() };
+    let node_4 = Memory { waited: true, latest: view(4), ..Memory::default() };
+    let memory = together([(view(5), &node_3), (view(4), &node_4)].into_iter(), 0);
     assert!(judge(&config, &memory, &[1, 2].into()).quorate);
     assert!(!judge(&config, &memory, &[3, 4].into()).quorate);
     // When node 4 joins the nodes that continued, its vote counts again.
@@ -143,19 +137,19 @@ fn dropped_node_cannot_form_a_second_quorum() {
 
 #[test]
 fn dropped_nodes_complete_a_majority_of_all() {
-    for (options, standing, by_itself) in
+    for (options, standing, is_quorate) in
         [("5 lms", &[1, 2][..], true), ("5 lms", &[1, 2, 3], false), ("5 lms atb", &[1, 2], false)]
     {
         let (config, standing) = (config(options), standing.iter().copied().collect::<BTreeSet<_>>());
         let mut memory =
             Memory { waited: true, last_quorate: standing.clone(), standing, ..Memory::default() };
-        let few = judge(&config, &memory, &[2, 4].into());
-        assert!(!few.quorate && !few.waiting, "{options}");
-        let most = [2, 4, 5].into();
-        let verdict = judge(&config, &memory, &most);
-        assert_eq!((verdict.quorate, verdict.waiting), (by_itself, !by_itself), "{options}");
-        stop_waiting(&config, &mut memory, &most);
-        assert!(judge(&config, &memory, &most).quorate, "{options}");
+        let minority = judge(&config, &memory, &[2, 4].into());
+        assert!(!minority.quorate && !minority.waiting, "{options}");
+        let majority = [2, 4, 5].into();
+        let verdict = judge(&config, &memory, &majority);
+        assert_eq!((verdict.quorate, verdict.waiting), (is_quorate, !is_quorate), "{options}");
+        stop_waiting(&config, &mut memory, &majority);
+        assert!(judge(&config, &memory, &majority).quorate, "{options}");
     }
 }
 
@@ -189,14 +183,14 @@ fn added_node_does_not_satisfy_wait_for_all() {
     // With node discovery, each node begins with a nodelist of only itself.
     let mut alone = config("1 two_node").corosync;
     alone.quorum.expected_votes = 2;
-    let found = Memory { before: vec![alone], ..Memory::default() };
-    assert!(judge(&config("2 two_node"), &found, &[1, 2].into()).quorate);
+    let discovered = Memory { before: vec![alone], ..Memory::default() };
+    assert!(judge(&config("2 two_node"), &discovered, &[1, 2].into()).quorate);
 }
 
 #[test]
-fn a_file_may_expect_more_than_it_lists() {
-    for (text, can) in [("1 ev=3", false), ("2 ev=3", true), ("2 two_node", true), ("3", true)] {
-        assert_eq!(can_be_had(&config(text).corosync), can, "{text}");
+fn quorum_is_unreachable_if_the_nodelist_lacks_a_majority_of_the_expected_votes() {
+    for (text, is_reachable) in [("1 ev=3", false), ("2 ev=3", true), ("2 two_node", true), ("3", true)] {
+        assert_eq!(can_be_had(&config(text).corosync), is_reachable, "{text}");
     }
 }
 

@@ -1,6 +1,7 @@
 //! Reports settings that do not fit this node's watchdog, for example after an upgrade, each with the command that
 //! corrects it.
 
+use super::FULL_WAIT_VERSION;
 use crate::membership::Cluster;
 use rhapsody_cib::sbd;
 use rhapsody_watchdog::{Announcement, timing};
@@ -12,16 +13,17 @@ impl Cluster<'_> {
         if !armed.is_diskless() {
             return self.partial_device_advice(armed);
         }
-        let shared = self.shared_quorum(self.cib()).map(str::to_owned);
-        shared.or_else(|| self.short_timeout_advice(armed)).or_else(|| self.short_wait_advice(armed))
+        let quorum_advice = self.shared_quorum(self.cib()).map(str::to_owned);
+        quorum_advice.or_else(|| self.short_timeout_advice(armed)).or_else(|| self.short_wait_advice(armed))
     }
 
     /// The watchdog's timeout must outlast the detection of a lost peer and the wait for the witness.
     fn short_timeout_advice(&self, armed: &Announcement) -> Option<String> {
-        let (token_ms, vote_ms) = self.recovery_ms();
+        let (token_ms, vote_ms) = (self.token_ms(), self.longest_vote_wait_ms());
         let why = timing::check_recovery(armed.timeout_s, token_ms, vote_ms).err()?;
         Some(format!(
-            "{why}: run 'rhapsody stonith sbd enable SBD_WATCHDOG_TIMEOUT={}', then stop and start one node at a time",
+            "{why}: run 'rhapsody stonith sbd enable SBD_WATCHDOG_TIMEOUT={}', \
+             then stop and start one node at a time",
             timing::timeout_min_s(token_ms, vote_ms)
         ))
     }
@@ -31,17 +33,19 @@ impl Cluster<'_> {
     fn short_wait_advice(&self, armed: &Announcement) -> Option<String> {
         let needed_ms = self.computed_wait_ms(armed.timeout_s);
         let (setting, wait_ms) = sbd::watchdog_waits(self.cib()).into_iter().min_by_key(|(_, ms)| *ms)?;
-        let why = if wait_ms < needed_ms && self.last_view()?.version < super::VERSION {
+        let why = if wait_ms < needed_ms && self.last_view()?.version < FULL_WAIT_VERSION {
             "members with an older version wait less".to_owned()
         } else if (1..timing::msgwait_ms(armed.timeout_s)).contains(&wait_ms) {
+            // A wait of 0 stands for a negative setting, which selects the computed wait.
             format!("{setting} is less")
         } else {
             return None;
         };
+        let (property, _value) = setting.split_once('=')?;
         Some(format!(
-            "the watchdog may need twice its timeout of {}s, and {why}: run 'rhapsody property set {}={}s'",
+            "the watchdog may need twice its timeout of {}s, and {why}: \
+             run 'rhapsody property set {property}={}s'",
             armed.timeout_s,
-            setting.split_once('=')?.0,
             needed_ms.div_ceil(1000)
         ))
     }
@@ -53,7 +57,8 @@ impl Cluster<'_> {
         }
         let device = sbd::devices(self.cib()).into_iter().find(|device| device.disks.len() == 1)?;
         Some(format!(
-            "a pill on one of {} disks does not count: name them all with 'rhapsody stonith update {} devices=DISK,DISK'",
+            "a pill on one of {} disks does not count: \
+             name them all with 'rhapsody stonith update {} devices=DISK,DISK'",
             armed.disks, device.id
         ))
     }

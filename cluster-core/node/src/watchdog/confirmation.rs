@@ -4,7 +4,7 @@
 //! A response counts from the time at which its request was sent, so neither a delayed packet nor a stall can make it
 //! look newer.
 
-use super::{Context, Effect, Reads, Watchdog};
+use super::{Context, Effect, FULL_WAIT_VERSION, Reads, Watchdog};
 use crate::NodeId;
 use crate::bugs::planted;
 use crate::coverage::cover;
@@ -14,10 +14,11 @@ use crate::replica::watchdogs::Records;
 use crate::wire::Message;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The results of the round trips. All times are on the monotonic clock.
 #[derive(Default)]
 pub(super) struct Confirmation {
     /// The latest time at which a quorum was in this node's view.
-    at: Option<u64>,
+    by_quorum_at: Option<u64>,
     /// The latest time at which all nodes of the cluster were in it.
     by_all_at: Option<u64>,
     /// For each member, the sending time of the last request that it has answered in this view.
@@ -27,23 +28,25 @@ pub(super) struct Confirmation {
 }
 
 impl Confirmation {
-    pub fn last(&self) -> Option<u64> {
-        self.at
+    pub fn by_quorum_at(&self) -> Option<u64> {
+        self.by_quorum_at
     }
 
-    pub fn last_by_all(&self) -> Option<u64> {
+    pub fn by_all_at(&self) -> Option<u64> {
         self.by_all_at
     }
 
+    /// Drops the members' responses, which hold only for the view that they name.
     pub fn on_view(&mut self) {
-        *self = Confirmation { at: self.at, by_all_at: self.by_all_at, ..Confirmation::default() };
+        self.confirmed_at.clear();
+        self.stored_detach.clear();
     }
 
     /// Asks all other members of the last quorate view to confirm that they are still in it.
     pub fn request(&mut self, cx: &mut Context) {
         let sent = cx.now.mono_ms;
         if planted!(cx.config, FeedsWithoutQuorum) {
-            self.at = Some(sent);
+            self.by_quorum_at = Some(sent);
         }
         let Some(view) = cx.last_quorate_view().filter(|_| !cx.local.is_declared_fenced()) else { return };
         let (id, me) = (view.id, cx.me());
@@ -57,27 +60,36 @@ impl Confirmation {
     /// Records a member's response. Returns true if it may extend the lease.
     fn record_response(&mut self, cx: &Reads, member: NodeId, sent: u64) -> bool {
         self.confirmed_at.insert(member, sent);
-        if cx.last_view().is_some_and(|view| view.version >= super::VERSION) {
-            let responses =
-                cx.config.corosync.nodes.iter().map(|peer| self.confirmed_at.get(&peer.id).copied());
-            self.by_all_at = self.by_all_at.max(responses.min().flatten());
+        if cx.last_view().is_some_and(|view| view.version >= FULL_WAIT_VERSION) {
+            self.by_all_at = self.by_all_at.max(self.oldest_response(cx));
         }
-        let since = || self.confirmed_at.iter().filter(|(_, at)| **at >= sent).map(|(id, _)| *id).collect();
-        let is_later = self.at < Some(sent) && cx.is_quorum(&since());
-        if is_later {
+        let extends_quorum = self.by_quorum_at < Some(sent) && cx.is_quorum(&self.confirmed_since(sent));
+        if extends_quorum {
             cover!(LeaseRenewedBetweenViews, cx.view().is_none());
-            self.at = Some(sent);
+            self.by_quorum_at = Some(sent);
         }
-        is_later || self.by_all_at == Some(sent)
+        extends_quorum || self.by_all_at == Some(sent)
+    }
+
+    /// The time up to which every node of the nodelist has confirmed the view; `None` if one has not responded.
+    fn oldest_response(&self, cx: &Reads) -> Option<u64> {
+        cx.config.corosync.nodes.iter().map(|peer| self.confirmed_at.get(&peer.id).copied()).min().flatten()
+    }
+
+    /// The members that have responded to the request of this time, or to a later one.
+    fn confirmed_since(&self, sent: u64) -> BTreeSet<NodeId> {
+        self.confirmed_at.iter().filter(|(_, at)| **at >= sent).map(|(id, _)| *id).collect()
     }
 
     /// Whether quorum is confirmed in this view, and all other members have persisted that this node detaches.
     pub fn all_stored_detach(&self, cx: &Reads) -> bool {
-        self.at >= Some(cx.installed_at()) && cx.other_members().all(|id| self.stored_detach.contains(&id))
+        self.by_quorum_at >= Some(cx.installed_at())
+            && cx.other_members().all(|id| self.stored_detach.contains(&id))
     }
 }
 
 impl Watchdog {
+    /// Responds to a [`Message::Confirm`].
     pub fn handle_confirm(&mut self, cx: &mut Context, from: NodeId, view: ViewId, sent: u64) {
         let absent = cx.replica.watchdogs().iter().filter(|(id, _)| !cx.is_member(**id));
         let absent = absent.map(|(id, record)| (*id, record.clone())).collect();
@@ -85,6 +97,7 @@ impl Watchdog {
         cx.send(from, Message::Confirmed { view, sent, stored_detach, absent });
     }
 
+    /// Handles the fields of a [`Message::Confirmed`], and renews the lease if that response allows it.
     pub fn handle_confirmed(
         &mut self,
         cx: &mut Context,
@@ -107,12 +120,13 @@ impl Watchdog {
             self.confirmation.stored_detach.remove(&from);
         }
         if self.confirmation.record_response(cx, from, sent) {
-            self.grant(cx);
+            self.send_lease(cx);
         }
     }
 
     /// For how long the installed view is known to have had quorum. No node outside of it has renewed its lease since.
     pub fn quorate_for_ms(&self, cx: &Cluster) -> u64 {
-        self.confirmation.at.filter(|_| cx.quorate()).map_or(0, |at| at.saturating_sub(cx.installed_at()))
+        let confirmed_at = self.confirmation.by_quorum_at.filter(|_| cx.quorate());
+        confirmed_at.map_or(0, |at| at.saturating_sub(cx.installed_at()))
     }
 }

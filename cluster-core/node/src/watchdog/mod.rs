@@ -5,9 +5,11 @@
 
 mod advice;
 mod confirmation;
+mod queries;
 mod rules;
 #[cfg(test)]
 mod tests;
+mod validation;
 
 use crate::context::{ComponentContext, extends};
 use crate::coverage::cover;
@@ -23,25 +25,28 @@ use rhapsody_watchdog::feeder::Lease;
 use rhapsody_watchdog::{Announcement, LOST_DISKS_ATTRIBUTE, timing};
 
 /// The first protocol version whose nodes wait for two timeouts, and also after a pill in a two-node cluster.
-const VERSION: u16 = 3;
+const FULL_WAIT_VERSION: u16 = 3;
 
-/// The keys of the state that is saved for the next node process.
-const ENGAGED: &str = "watchdog-engaged";
-const RESET: &str = "watchdog-reset";
+/// The key that saves [`Watchdog::engaged`] for the next node process.
+const ENGAGED_KEY: &str = "watchdog-engaged";
+/// The key that saves [`Watchdog::must_reset`] for the next node process.
+const RESET_KEY: &str = "watchdog-reset";
 /// This key is set if the node shut down with active resources. The prefix [`crate::KEPT`] makes it survive that
 /// shutdown.
-const LEFT_ACTIVE: &str = "kept/watchdog-engaged";
+const LEFT_ACTIVE_KEY: &str = "kept/watchdog-engaged";
 
 #[derive(Default)]
 pub(crate) struct Watchdog {
+    /// This node's watchdog, if the feeder has armed one.
     armed: Option<Announcement>,
     /// The node may run resources, so the others rely on its reset.
     engaged: bool,
     /// This node was ordered to reset itself.
-    reset: bool,
+    must_reset: bool,
     /// The view has no quorum only because nodes have shut down, and no resource was active when it began.
     is_wound_down: bool,
     confirmation: Confirmation,
+    /// When quorum is confirmed next, on the monotonic clock.
     renew_at: u64,
 }
 
@@ -61,11 +66,12 @@ pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 
 impl Watchdog {
     pub fn restore(&mut self, cx: &Reads, start: &Start) {
-        let has = |key: &str| start.remembered.contains_key(key);
+        let is_saved = |key: &str| start.remembered.contains_key(key);
         self.armed.clone_from(&start.watchdog);
         // The last case is a watchdog that was enabled while the core was running.
-        self.engaged = has(ENGAGED) || has(LEFT_ACTIVE) || cx.local.own_state().has_active_service();
-        self.reset = has(RESET);
+        self.engaged =
+            is_saved(ENGAGED_KEY) || is_saved(LEFT_ACTIVE_KEY) || cx.local.own_state().has_active_service();
+        self.must_reset = is_saved(RESET_KEY);
     }
 
     /// Must be called before the view's first operation, so that the feeder stops treating the node as idle.
@@ -88,19 +94,24 @@ impl Watchdog {
         }
         self.renew_at = cx.now.mono_ms + timing::RENEWAL_MS;
         self.confirmation.request(cx);
-        if self.armed.is_none() {
-            return;
+        if self.armed.is_some() {
+            self.update_engaged(cx);
+            self.send_lease(cx);
         }
+    }
+
+    /// Engages the watchdog when resources may start. It stays engaged until the cluster has wound down, and this node
+    /// runs nothing.
+    fn update_engaged(&mut self, cx: &mut Context) {
         let may_start = cx.quorate() || (!self.is_diskless() && cx.ignores_quorum());
-        let is_done = self.is_wound_down && cx.local.runs_nothing();
-        let engaged = may_start || (self.engaged && !is_done);
+        let may_disengage = self.is_wound_down && cx.local.runs_nothing();
+        let engaged = may_start || (self.engaged && !may_disengage);
         if engaged != self.engaged {
             cover!(LastNodeIsNotReset, !engaged);
             self.engaged = engaged;
-            cx.remember(ENGAGED, engaged.then(|| b"1".to_vec()));
-            cx.remember(LEFT_ACTIVE, None);
+            cx.remember(ENGAGED_KEY, engaged.then(flag_value));
+            cx.remember(LEFT_ACTIVE_KEY, None);
         }
-        self.grant(cx);
     }
 
     /// A node without a watchdog confirms its quorum too, because it may have to wait for another's.
@@ -111,7 +122,7 @@ impl Watchdog {
     }
 
     pub fn check_invariants(&self, cx: &Cluster) -> Checked {
-        let is_past = self.confirmation.last().is_none_or(|at| at <= cx.now.mono_ms);
+        let is_past = self.confirmation.by_quorum_at().is_none_or(|at| at <= cx.now.mono_ms);
         ensure(is_past, "quorum is confirmed only for the past")?;
         ensure(self.armed.is_none() || !cx.quorate() || self.engaged, "a quorate node's lease is not idle")
     }
@@ -121,25 +132,26 @@ impl Watchdog {
     }
 
     /// Hands the current lease to the feeder.
-    fn grant(&self, cx: &mut Context) {
+    fn send_lease(&self, cx: &mut Context) {
         if let Some(lease) = self.lease(cx) {
             cx.output(Output::Watchdog(lease));
         }
     }
 
+    /// Until when the feeder may feed the watchdog; `None` if none is armed.
     fn lease(&self, cx: &Reads) -> Option<Lease> {
         let lease_ms = timing::lease_ms(self.armed.as_ref()?.timeout_s);
         // Where both sides of a split may act, any node could be fencing this one.
         let confirmed = if self.is_diskless() || cx.shared_quorum(cx.cib()).is_none() {
-            self.confirmation.last()
+            self.confirmation.by_quorum_at()
         } else {
-            self.confirmation.last_by_all()
+            self.confirmation.by_all_at()
         };
         Some(Lease {
             alive_until: cx.now.mono_ms + lease_ms,
             quorate_until: confirmed.map_or(0, |at| at + lease_ms),
             idle: !self.engaged,
-            reset: self.reset,
+            reset: self.must_reset,
         })
     }
 
@@ -154,11 +166,13 @@ impl Watchdog {
                 let is_needed = self.engaged && cx.local.own_state().has_active_service();
                 cover!(UnmanagedResourceKeepsWatchdogArmed, is_needed);
                 lease.idle = !is_needed;
-                let value = is_needed.then(|| b"1".to_vec());
-                outputs.push(Output::Remember { key: LEFT_ACTIVE.to_owned(), value });
+                let value = is_needed.then(flag_value);
+                outputs.push(Output::Remember { key: LEFT_ACTIVE_KEY.to_owned(), value });
             }
+            // Quorum cannot be confirmed while the node is detached.
             Exit::Detached if self.is_diskless() => lease.quorate_until += ABSENCE_MS,
             Exit::Detached => {}
+            // The next process follows at once, so the last lease stays in force.
             Exit::Restart { .. } | Exit::Outlive(_) => return outputs,
         }
         outputs.push(Output::Watchdog(lease));
@@ -167,14 +181,14 @@ impl Watchdog {
 
     /// Handles an order to reset. A member that is to be fenced has quorum, so its lease would not expire by itself.
     pub fn handle_reset(&mut self, cx: &mut Context, from: NodeId) {
-        if self.armed.is_none() || std::mem::replace(&mut self.reset, true) {
+        if self.armed.is_none() || std::mem::replace(&mut self.must_reset, true) {
             return;
         }
         cover!(MemberResetsItself);
         let text = format!("{} has ordered this node to reset itself", cx.name(from));
         cx.event(text, EventData::ResetOrdered { node: cx.name(cx.me()) });
-        cx.remember(RESET, Some(b"1".to_vec()));
-        self.grant(cx);
+        cx.remember(RESET_KEY, Some(flag_value()));
+        self.send_lease(cx);
     }
 
     /// Why detaching could get this node or a peer reset by its watchdog.
@@ -203,7 +217,13 @@ impl Watchdog {
             || (self.detach_refusal(cx).is_none() && self.confirmation.all_stored_detach(cx))
     }
 
+    /// Whether the watchdog would fire on a detached node, for lack of confirmed quorum.
     fn needs_long_lease(&self) -> bool {
         self.engaged && self.is_diskless()
     }
+}
+
+/// The saved value of a flag. Only the presence of its key is read.
+fn flag_value() -> Vec<u8> {
+    b"1".to_vec()
 }
