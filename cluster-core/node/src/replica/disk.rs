@@ -5,7 +5,7 @@ use super::{Context, Effect, Reads, Replica};
 use crate::coverage::cover;
 use crate::invariant::{Checked, ensure};
 use crate::membership::view::ViewId;
-use crate::{Document, Output, Start, kept};
+use crate::{Output, Start};
 use rhapsody_protocol::EventData;
 
 /// A disk that takes longer counts as failing, and is not waited for if the others are enough.
@@ -19,14 +19,6 @@ pub(crate) const VIEWS_AHEAD: u64 = 20;
 pub(crate) const DISK_FAILING: &str = "#disk-refuses";
 /// The delay before a failed write is retried.
 const RETRY_MS: u64 = 5000;
-/// The key under which the executor holds the committed configuration while the disk fails. A `two_node` peer keeps its
-/// quorum across a restart, and must not continue from an older configuration.
-const UNSTORED: &str = "unstored";
-/// The key for rolled-back changes, in case the process dies before the disk is rolled back too.
-const WITHDRAWN: &str = "withdrawn";
-/// The maximum number of saved rollbacks. The latest are kept, and also the first, which a hung disk may still be
-/// writing.
-const WITHDRAWN_MAX: usize = 32;
 
 #[derive(Default)]
 pub(crate) struct Disk {
@@ -34,23 +26,24 @@ pub(crate) struct Disk {
     stored: Option<Stamp>,
     /// The persistent state as it is on disk.
     pub(super) persisted: PersistentState,
+    /// The persistent state as it should be on disk.
     pub(super) persistent: PersistentState,
+    /// The latest write, until its result arrives.
     writing: Option<Writing>,
-    next_seq: u64,
+    /// The sequence number of the latest [`Output::Persist`].
+    last_seq: u64,
     /// Writes fail or are slow.
-    broken: bool,
+    is_failing: bool,
+    /// When a failed write is repeated, on the monotonic clock.
     retry_at: Option<u64>,
-    /// The configuration that is saved under [`UNSTORED`].
-    unstored: Option<Stamp>,
-    /// The changes that are saved under [`WITHDRAWN`]. A slow disk may be behind by several.
-    withdrawn: Vec<Stamp>,
 }
 
 struct Writing {
     seq: u64,
     stamp: Stamp,
     persistent: PersistentState,
-    since: u64,
+    /// When the first of the unfinished writes began, on the monotonic clock.
+    began_at: u64,
 }
 
 impl PersistentState {
@@ -78,60 +71,6 @@ impl PersistentState {
 }
 
 impl Replica {
-    pub(super) fn load_unstored(&mut self, start: &Start) {
-        let document = start.remembered.get(UNSTORED).and_then(|bytes| kept::read::<Document>(bytes));
-        let Some(Ok((configuration, persistent))) = document.as_ref().map(Configuration::load) else {
-            return;
-        };
-        self.disk.unstored = Some(configuration.stamp.clone());
-        if configuration.stamp.version() > self.committed.stamp.version() {
-            self.committed = configuration;
-            self.disk.persistent = persistent;
-        }
-    }
-
-    pub(super) fn load_rollbacks(&mut self, start: &Start) {
-        let saved =
-            start.remembered.get(WITHDRAWN).and_then(|bytes| kept::read::<(Vec<Stamp>, Document)>(bytes));
-        let Some((stamps, before)) = saved else { return };
-        if let Some((configuration, _)) =
-            Configuration::load(&before).ok().filter(|_| stamps.contains(&self.committed.stamp))
-        {
-            cover!(RollbackRestored);
-            self.committed = configuration;
-        }
-        self.disk.withdrawn = stamps;
-    }
-
-    pub(super) fn save_rollback(&mut self, cx: &mut Context, stamp: &Stamp) {
-        let withdrawn = &mut self.disk.withdrawn;
-        if withdrawn.len() >= WITHDRAWN_MAX {
-            withdrawn.remove(1);
-        }
-        withdrawn.push(stamp.clone());
-        self.save_rollbacks(cx);
-    }
-
-    fn save_rollbacks(&mut self, cx: &mut Context) {
-        let (configuration, disk) = (&self.committed, &self.disk);
-        let value = (!disk.withdrawn.is_empty())
-            .then(|| kept::write(&(&disk.withdrawn, configuration.document(&disk.persistent))));
-        cx.remember(WITHDRAWN, value);
-    }
-
-    /// Saves the committed configuration with the executor while the disk lacks it, and deletes that copy afterwards.
-    pub(super) fn save_unstored(&mut self, cx: &mut Context) {
-        let (configuration, disk) = (&self.committed, &mut self.disk);
-        let lags =
-            (disk.broken || disk.unstored.is_some()) && disk.stored.as_ref() != Some(&configuration.stamp);
-        let wanted = lags.then(|| configuration.stamp.clone());
-        if wanted != disk.unstored {
-            disk.unstored = wanted;
-            let value = lags.then(|| kept::write(&configuration.document(&disk.persistent)));
-            cx.remember(UNSTORED, value);
-        }
-    }
-
     /// Loads the configuration from disk. Returns the highest view that an earlier process may have promised.
     pub(super) fn load_stored(&mut self, cx: &mut Context, start: &Start) -> ViewId {
         self.disk.persistent.lost = start.lost;
@@ -163,76 +102,48 @@ impl Replica {
     /// Writes the newest configuration, unless it is already on disk or being written.
     pub(super) fn persist_newest(&mut self, cx: &mut Context) {
         let stamp = self.newest().stamp.clone();
-        // Drop rollbacks of a change that is current again, or superseded.
-        let withdrawn = &mut self.disk.withdrawn;
-        let before = withdrawn.len();
-        withdrawn.retain(|old| *old != stamp && old.version() >= stamp.version());
-        if withdrawn.len() < before {
-            self.save_rollbacks(cx);
-        }
-        let promised = cx.promised;
-        let disk = &mut self.disk;
-        if promised + VIEWS_AHEAD / 2 > disk.persistent.views {
-            disk.persistent.views = promised + VIEWS_AHEAD;
-        }
-        let is_stored = disk.stored.as_ref() == Some(&stamp) && !disk.persistent.differs(&disk.persisted);
-        let is_being_written = disk
-            .writing
-            .as_ref()
-            .is_some_and(|writing| writing.stamp == stamp && !disk.persistent.differs(&writing.persistent));
-        if is_stored || is_being_written {
+        self.prune_rollbacks(cx, &stamp);
+        self.disk.reserve_views(cx.promised);
+        if !self.disk.needs_write(&stamp) {
             return;
         }
-        let persistent = self.disk.persistent.clone();
-        let document = self.newest().document(&persistent);
-        let disk = &mut self.disk;
-        disk.next_seq += 1;
-        let seq = disk.next_seq;
-        let since = disk.writing.as_ref().map_or(cx.now.mono_ms, |writing| writing.since);
-        disk.writing = Some(Writing { seq, stamp, persistent, since });
-        disk.retry_at = None;
+        let document = self.newest().document(&self.disk.persistent);
+        let seq = self.disk.begin_write(stamp, cx.now.mono_ms);
         cx.output(Output::Persist { seq, document });
     }
 
-    /// Returns false if a later write has replaced this one. Otherwise `after_write` must follow.
+    /// Handles the result of a write. Returns false if a later write has replaced it. Otherwise the caller must call
+    /// [`after_write`](Self::after_write) next.
     pub fn handle_persisted(&mut self, cx: &mut Context, seq: u64, result: Result<(), String>) -> bool {
         let disk = &mut self.disk;
         let Some(writing) = disk.writing.take_if(|writing| writing.seq == seq) else { return false };
-        let stamp = writing.stamp;
+        let ok = result.is_ok();
+        let was_failing = std::mem::replace(&mut disk.is_failing, !ok);
         match result {
             Ok(()) => {
-                disk.stored = Some(stamp.clone());
+                disk.stored = Some(writing.stamp.clone());
                 disk.persisted = writing.persistent;
-                let was_failing = std::mem::replace(&mut disk.broken, false);
                 if was_failing {
-                    cx.event("the disk takes changes again", EventData::Disk { ok: true });
+                    cx.event("the disk takes changes again", EventData::Disk { ok });
                     cx.emit(Effect::DiskHealthChanged);
                 }
-                cx.emit(Effect::Stored { stamp, ok: true });
             }
             Err(text) => {
                 disk.retry_at = Some(cx.now.mono_ms + RETRY_MS);
-                let is_first_failure = !std::mem::replace(&mut disk.broken, true);
-                if is_first_failure {
-                    cx.event(
-                        format!("the configuration cannot be stored: {text}"),
-                        EventData::Disk { ok: false },
-                    );
+                if !was_failing {
+                    cx.event(format!("the configuration cannot be stored: {text}"), EventData::Disk { ok });
                     cx.emit(Effect::DiskHealthChanged);
                 }
-                cx.emit(Effect::Stored { stamp, ok: false });
             }
         }
+        cx.emit(Effect::Stored { stamp: writing.stamp, ok });
         true
     }
 
     /// A node that lost data votes again once its disk has a quorum's configuration.
     pub fn finish_recovery(&mut self, cx: &mut Context) {
-        let disk = &self.disk;
-        let has_configuration = [&self.committed, self.newest()]
-            .iter()
-            .any(|configuration| disk.stored.as_ref() == Some(&configuration.stamp));
-        if disk.persistent.lost && has_configuration && cx.quorate {
+        let has_configuration = self.is_stored(&self.committed.stamp) || self.is_stored(&self.newest().stamp);
+        if self.disk.persistent.lost && has_configuration && cx.quorate {
             cover!(RecoveredNodeVotesAgain);
             self.disk.persistent.lost = false;
             self.persist_newest(cx);
@@ -249,20 +160,23 @@ impl Replica {
 
     /// In a two-node cluster the DC waits for its peer's report, so a slow disk is reported as failed.
     pub(super) fn report_slow_disk(&mut self, cx: &mut Context) {
-        let lags = self.disk.broken && cx.peer_commits_alone;
-        if let Some(staged) = self.staged.as_ref().filter(|_| lags && self.is_disk_slow(cx)) {
+        if let Some(staged) = &self.staged
+            && self.disk.is_failing
+            && cx.peer_commits_alone
+            && self.is_disk_slow(cx)
+        {
             cx.emit(Effect::Stored { stamp: staged.stamp.clone(), ok: false });
         }
     }
 
     fn is_disk_slow(&self, cx: &Reads) -> bool {
-        self.disk.writing.as_ref().is_some_and(|writing| cx.now.mono_ms >= writing.since + SLOW_MS)
+        self.disk.writing.as_ref().is_some_and(|writing| cx.now.mono_ms >= writing.began_at + SLOW_MS)
     }
 
     pub fn tick(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
-        if self.is_disk_slow(cx) && !self.disk.broken {
-            self.disk.broken = true;
+        if self.is_disk_slow(cx) && !self.disk.is_failing {
+            self.disk.is_failing = true;
             self.report_slow_disk(cx);
             cx.event(format!("the disk did not answer for {SLOW_MS} ms"), EventData::Disk { ok: false });
             cx.emit(Effect::DiskHealthChanged);
@@ -276,13 +190,14 @@ impl Replica {
 
     pub fn deadline(&self) -> Option<u64> {
         let disk = &self.disk;
-        let slow = disk.writing.as_ref().filter(|_| !disk.broken).map(|writing| writing.since + SLOW_MS);
-        [slow, disk.retry_at].into_iter().flatten().min()
+        let slow_at =
+            disk.writing.as_ref().filter(|_| !disk.is_failing).map(|writing| writing.began_at + SLOW_MS);
+        [slow_at, disk.retry_at].into_iter().flatten().min()
     }
 
     /// Runs once the DC has reacted to the result of a write, which may have committed or rolled back a change.
     pub fn after_write(&mut self, cx: &mut Context) {
-        if self.disk.broken {
+        if self.disk.is_failing {
             cx.emit(Effect::CannotPersist);
         } else {
             self.finish_recovery(cx);
@@ -294,7 +209,7 @@ impl Replica {
 
     /// Reports a write that finished during the view change, when there was no DC to report to.
     pub fn report_stored(&mut self, cx: &mut Context) {
-        if self.is_stored(&self.committed.stamp) && !self.disk.broken {
+        if self.is_stored(&self.committed.stamp) && !self.disk.is_failing {
             cx.emit(Effect::Stored { stamp: self.committed.stamp.clone(), ok: true });
         }
     }
@@ -303,8 +218,9 @@ impl Replica {
         self.disk.stored.as_ref() == Some(stamp)
     }
 
+    /// Whether writes fail or are slow.
     pub fn disk_is_failing(&self) -> bool {
-        self.disk.broken
+        self.disk.is_failing
     }
 
     /// Whether the last write ended with an error.
@@ -329,15 +245,41 @@ impl Replica {
 }
 
 impl Disk {
+    /// Extends the reserve of view numbers once half of it is used, so that a view rarely waits for a write.
+    fn reserve_views(&mut self, promised: u64) {
+        if promised + VIEWS_AHEAD / 2 > self.persistent.views {
+            self.persistent.views = promised + VIEWS_AHEAD;
+        }
+    }
+
+    /// Whether this configuration, with the current persistent state, is neither on disk nor being written.
+    fn needs_write(&self, stamp: &Stamp) -> bool {
+        let is_stored = self.stored.as_ref() == Some(stamp) && !self.persistent.differs(&self.persisted);
+        let is_being_written = self
+            .writing
+            .as_ref()
+            .is_some_and(|writing| writing.stamp == *stamp && !self.persistent.differs(&writing.persistent));
+        !is_stored && !is_being_written
+    }
+
+    /// Notes a write, which replaces any unfinished one. Returns its sequence number.
+    fn begin_write(&mut self, stamp: Stamp, now: u64) -> u64 {
+        self.last_seq += 1;
+        let began_at = self.writing.as_ref().map_or(now, |writing| writing.began_at);
+        self.writing =
+            Some(Writing { seq: self.last_seq, stamp, persistent: self.persistent.clone(), began_at });
+        self.retry_at = None;
+        self.last_seq
+    }
+
     pub(super) fn check_invariants(&self) -> Checked {
         ensure(
-            self.writing.as_ref().is_none_or(|writing| writing.seq == self.next_seq),
+            self.writing.as_ref().is_none_or(|writing| writing.seq == self.last_seq),
             "only the latest write is awaited",
         )?;
         ensure(
-            self.retry_at.is_none() || (self.broken && self.writing.is_none()),
+            self.retry_at.is_none() || (self.is_failing && self.writing.is_none()),
             "only a failed write is retried",
-        )?;
-        ensure(self.withdrawn.len() <= WITHDRAWN_MAX, "the list of rollbacks is bounded")
+        )
     }
 }

@@ -2,7 +2,7 @@
 
 use super::config::Stamp;
 use super::fencings;
-use super::status::OpRecord;
+use super::status::{OpRecord, target_rc_in};
 use crate::config::CorosyncConf;
 use crate::context::Env;
 use crate::ocf::{ExecStatus, Task};
@@ -13,6 +13,10 @@ use rhapsody_transition::{Action, ActionResource};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Pacemaker's default for an action without a timeout.
+pub(crate) const TIMEOUT_DEFAULT_MS: u64 = 20_000;
+
+/// One change of the replicated state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Entry {
     /// The DC requests an operation on a node. It is pending from this entry on, and the node begins it when it applies
@@ -78,11 +82,15 @@ pub struct Intent {
     pub resource: ActionResource,
     /// `cancel` ends a recurring operation; everything else is an agent's action.
     pub task: Task,
+    /// The operation key, such as `vip_monitor_10000`.
     pub key: String,
     pub interval_ms: u64,
     pub timeout_ms: u64,
+    /// The resource's parameters, and the action's meta attributes as `CRM_meta_*`.
     pub params: BTreeMap<String, String>,
+    /// `ACTION:TRANSITION:TARGET_RC:UUID`, as in the operation history.
     pub transition_key: String,
+    /// The `op-digest` of the parameters.
     pub digest: String,
     /// The operation is written into the history. `notify` and `cancel` are not.
     pub recorded: bool,
@@ -99,23 +107,23 @@ impl Intent {
         node: NodeId,
         incarnation: Incarnation,
     ) -> Option<Intent> {
+        let resource = action.resource.clone()?;
+        let task = Task::of(action);
+        let recorded = task.is_recorded();
+        let transition_key =
+            format!("{}:{number}:{}:{}", action.id.0, action.target_rc(), env.transition_uuid());
         Some(Intent {
             node,
             incarnation,
-            resource: action.resource.clone()?,
-            task: Task::of(action),
+            resource,
+            task,
             key: action.key.clone(),
             interval_ms: action.interval_ms(),
             timeout_ms: action.timeout_ms().unwrap_or(TIMEOUT_DEFAULT_MS),
             params: action.params.clone(),
-            transition_key: format!(
-                "{}:{number}:{}:{}",
-                action.id.0,
-                action.target_rc(),
-                env.transition_uuid()
-            ),
+            transition_key,
             digest: digest_of(&action.params, action.interval_ms()),
-            recorded: Task::of(action).is_recorded(),
+            recorded,
             ordered_at: env.wall_s(),
         })
     }
@@ -125,9 +133,9 @@ impl Intent {
         self.params.get("CRM_meta_shutdown_lock").and_then(|since| since.parse().ok())
     }
 
-    /// The exit code that is expected, from the transition key (`action:transition:rc:uuid`).
+    /// The expected exit code, from the transition key.
     pub fn target_rc(&self) -> i32 {
-        self.transition_key.split(':').nth(2).and_then(|rc| rc.parse().ok()).unwrap_or(0)
+        target_rc_in(&self.transition_key)
     }
 
     /// The `start-delay`, or the time until the next interval counted from `interval-origin`.
@@ -188,9 +196,6 @@ pub struct Origin {
 /// The `op-digest` of an operation with these parameters.
 pub(crate) fn digest_of(params: &BTreeMap<String, String>, interval_ms: u64) -> String {
     let recurring = interval_ms > 0;
-    let params = params.iter().map(|(k, v)| (k.as_str(), v.as_str()));
+    let params = params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     digest::op_digest(params.filter(|(name, _)| digest::in_op_digest(name, recurring)))
 }
-
-/// Pacemaker's default for an action without a timeout.
-pub(crate) const TIMEOUT_DEFAULT_MS: u64 = 20_000;

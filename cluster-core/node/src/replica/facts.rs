@@ -19,8 +19,10 @@ pub type Mark = (ViewId, u64);
 /// Makes a mark specific to one incarnation. A node whose disk was erased or restored uses view ids again until it
 /// meets the others, and must not give a different state the mark of one that they still hold.
 pub(crate) fn of_incarnation((view, number): Mark, incarnation: Incarnation) -> Mark {
-    // The top bit tells local marks from the numbers of entries, and the low half holds the node's id or the number.
-    (view, number ^ ((incarnation & 0x7fff_ffff) << 32))
+    // Only bits 32 to 62 change. The top bit distinguishes local marks from the numbers of entries, and the low half
+    // holds the node's id or the number.
+    const LOW_31_BITS: u64 = 0x7fff_ffff;
+    (view, number ^ ((incarnation & LOW_31_BITS) << 32))
 }
 
 /// A node's operation histories and transient attributes, either whole or as a difference to an earlier version.
@@ -28,10 +30,13 @@ pub(crate) fn of_incarnation((view, number): Mark, incarnation: Incarnation) -> 
 pub struct Facts {
     /// `None` if the state was changed locally, so that no other node has this version.
     pub mark: Option<Mark>,
-    /// If set, this is a difference to that version, and `gone` lists the removed resources.
+    /// If set, this is a difference to that version.
     base: Option<Mark>,
+    /// In a difference: the resources whose histories were removed.
     gone: Vec<String>,
+    /// The histories by resource. A difference has only the changed ones.
     pub resources: BTreeMap<String, Shared<History>>,
+    /// The transient attributes. A difference has all of them too.
     pub attributes: BTreeMap<String, String>,
     /// The same state as a difference, for receivers that have the previous version.
     #[serde(skip)]
@@ -52,6 +57,7 @@ impl Default for Facts {
     }
 }
 
+/// Only the content counts, and not the marks.
 impl PartialEq for Facts {
     fn eq(&self, other: &Self) -> bool {
         self.resources == other.resources && self.attributes == other.attributes
@@ -65,12 +71,13 @@ impl Shared<Facts> {
     pub fn after(&self, before: &Shared<Facts>, mark: Mark) -> Shared<Facts> {
         let differs =
             |(id, history): &(&String, &Shared<History>)| before.resources.get(*id) != Some(*history);
-        let resources = self.resources.iter().filter(differs).map(|(id, h)| (id.clone(), h.clone()));
+        let changed =
+            self.resources.iter().filter(differs).map(|(id, history)| (id.clone(), history.clone()));
         let difference = before.mark.map(|base| Facts {
             mark: Some(mark),
             base: Some(base),
             gone: before.resources.keys().filter(|id| !self.resources.contains_key(*id)).cloned().collect(),
-            resources: resources.collect(),
+            resources: changed.collect(),
             attributes: self.attributes.clone(),
             difference: None,
         });
@@ -89,13 +96,14 @@ impl Shared<Facts> {
 
     /// Encodes the facts as briefly as possible for a receiver whose copy has this mark.
     pub fn told_to(&self, receiver_mark: Option<Mark>) -> Shared<Facts> {
-        match &self.difference {
-            _ if receiver_mark.is_some() && receiver_mark == self.mark => self.named(),
-            Some(difference) if receiver_mark.is_some() && receiver_mark == difference.base => {
-                difference.clone()
-            }
-            _ => self.clone(),
+        if receiver_mark.is_none() {
+            return self.clone();
         }
+        if receiver_mark == self.mark {
+            return self.named();
+        }
+        let difference = self.difference.as_ref().filter(|difference| difference.base == receiver_mark);
+        difference.unwrap_or(self).clone()
     }
 
     /// Decodes received facts against the local copy. Returns `None` if that is not the base of the difference.
@@ -171,14 +179,14 @@ mod tests {
         let mut state = NodeState::default();
         state.change(at, |state| {
             for id in resources {
-                let agent = ActionResource {
+                let resource = ActionResource {
                     id: (*id).to_owned(),
                     long_id: None,
                     class: "ocf".into(),
                     provider: None,
                     agent: "Dummy".into(),
                 };
-                state.resources.insert((*id).to_owned(), History::of(&agent).into());
+                state.resources.insert((*id).to_owned(), History::of(&resource).into());
             }
         });
         state
@@ -187,12 +195,12 @@ mod tests {
     #[test]
     fn previous_version_gets_a_difference() {
         let before = state(&["a", "b", "c"], mark(1));
-        let now = state(&["b", "c", "d"], mark(2)).facts.after(&before.facts, mark(2));
-        let encoded = now.told_to(Some(mark(1)));
-        assert_eq!((encoded.resources.len(), encoded.resources.contains_key("d")), (1, true));
+        let current = state(&["b", "c", "d"], mark(2)).facts.after(&before.facts, mark(2));
+        let encoded = current.told_to(Some(mark(1)));
+        assert_eq!(encoded.resources.keys().collect::<Vec<_>>(), ["d"]);
         assert_eq!(encoded.gone, ["a"]);
         let decoded = encoded.heard(Some(&before.facts)).unwrap();
-        assert!(decoded == now && decoded.mark == now.mark);
+        assert!(decoded == current && decoded.mark == current.mark);
         // The decoded facts can be passed on as the same difference.
         assert_eq!(decoded.told_to(Some(mark(1))).resources.len(), 1);
         assert!(encoded.heard(Some(&state(&["a"], mark(5)).facts)).is_none());
@@ -201,19 +209,20 @@ mod tests {
 
     #[test]
     fn current_version_gets_only_the_mark() {
-        let now = state(&["a", "b"], mark(1)).facts;
-        let encoded = now.told_to(Some(mark(1)));
+        let current = state(&["a", "b"], mark(1)).facts;
+        let encoded = current.told_to(Some(mark(1)));
         assert!(encoded.resources.is_empty());
-        assert_eq!(encoded.heard(Some(&now)).unwrap(), now);
-        assert_eq!(now.told_to(Some(mark(3))).resources.len(), 2);
+        assert_eq!(encoded.heard(Some(&current)).unwrap(), current);
+        assert_eq!(current.told_to(Some(mark(3))).resources.len(), 2);
     }
 
     #[test]
     fn another_incarnation_at_the_same_position_sends_its_whole_state() {
         let mut reinstalled = state(&["b"], mark(1));
         reinstalled.replace_mark(mark(1), of_incarnation(mark(1), 10_397));
-        let held = state(&["a"], mark(1)).facts;
-        assert_eq!(reinstalled.facts.told_to(held.mark).heard(Some(&held)).unwrap(), reinstalled.facts);
+        let old_copy = state(&["a"], mark(1)).facts;
+        let encoded = reinstalled.facts.told_to(old_copy.mark);
+        assert_eq!(encoded.heard(Some(&old_copy)).unwrap(), reinstalled.facts);
     }
 
     #[test]

@@ -1,17 +1,20 @@
 //! The fencing history, replicated in memory only, as Pacemaker's is.
 //!
 //! An owner publishes its pending operations again in each view, so none stays pending after its owner is lost.
+//!
+//! Entries can also be imported from the journal of a node whose files were in the oldest stored format, format 0.
 
 use crate::NodeId;
 use rhapsody_protocol::{FenceEvent, FenceState};
 use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// The maximum number of entries in the history.
 pub const KEPT: usize = 100;
 /// Imported entries for one target that are at most this many seconds apart may describe the same operation.
 pub const SAME_FENCING_S: i64 = 30;
-/// The owner of entries imported from format 0; no node has this id.
+/// The owner of imported entries; no node has this id.
 const IMPORTED: NodeId = 0;
 
 /// The owner, and its number for the operation.
@@ -41,20 +44,21 @@ impl Fencings {
         self.prune();
     }
 
+    /// Whether any entry comes from [`import`](Self::import).
     pub fn has_imported(&self) -> bool {
         self.events.keys().any(|(owner, _)| *owner == IMPORTED)
     }
 
-    /// In format 0 every member logged a fencing. The DC's entry is preferred: only it has a delegate.
+    /// Whether another entry stands for this imported one. In format 0 every member logged a fencing. The DC's entry is
+    /// preferred, which alone has a delegate; otherwise the one with the lowest key.
     fn is_duplicate(&self, key: Key, event: &FenceEvent) -> bool {
-        let is_preferred = |(other_key, other): (&Key, &FenceEvent)| {
-            let apart =
-                other.completed.zip(event.completed).map(|(a, b)| a.saturating_sub(b).saturating_abs());
-            (&other.target, other.state) == (&event.target, event.state)
-                && apart.is_some_and(|seconds| seconds <= SAME_FENCING_S)
-                && (other.delegate.is_some() || *other_key < key)
-        };
-        key.0 == IMPORTED && event.delegate.is_none() && self.events.iter().any(is_preferred)
+        let (owner, _) = key;
+        if owner != IMPORTED || event.delegate.is_some() {
+            return false;
+        }
+        self.events.iter().any(|(other_key, other)| {
+            may_be_same_fencing(other, event) && (other.delegate.is_some() || *other_key < key)
+        })
     }
 
     /// Removes the finished operations of a target, or of all targets.
@@ -67,7 +71,7 @@ impl Fencings {
         self.prune();
     }
 
-    /// Merges another node's copy into this one.
+    /// Merges another node's copy into this one. A finished operation is never overwritten.
     pub fn merge(&mut self, other: &Fencings) {
         for (target, until) in &other.cleaned {
             let local = self.cleaned.entry(target.clone()).or_default();
@@ -85,6 +89,7 @@ impl Fencings {
         self.events.values().any(|event| event.state == FenceState::Pending)
     }
 
+    /// Whether an operation on the target has not ended.
     pub fn is_pending(&self, target: &str) -> bool {
         self.events.values().any(|event| event.target == target && event.state == FenceState::Pending)
     }
@@ -99,10 +104,12 @@ impl Fencings {
         self.events.retain(|_, event| event.state != FenceState::Pending);
     }
 
+    /// Drops the entries that were cleaned up, and then the oldest ones above the limit of [`KEPT`].
     fn prune(&mut self) {
-        let cleaned = &self.cleaned;
-        self.events
-            .retain(|_, event| event.completed.is_none_or(|at| cleaned.get(&event.target) < Some(&at)));
+        self.events.retain(|_, event| match (event.completed, self.cleaned.get(&event.target)) {
+            (Some(completed), Some(cleaned_until)) => completed > *cleaned_until,
+            _ => true,
+        });
         while self.events.len() > KEPT {
             let oldest = self.events.iter().min_by_key(|(key, event)| (event.completed, **key));
             let Some(key) = oldest.map(|(key, _)| *key) else { return };
@@ -114,9 +121,17 @@ impl Fencings {
     pub fn list(&self) -> Vec<FenceEvent> {
         let mut events: Vec<_> =
             self.events.iter().filter(|(key, event)| !self.is_duplicate(**key, event)).collect();
-        events.sort_by_key(|(key, event)| std::cmp::Reverse((event.completed.unwrap_or(i64::MAX), key.1)));
+        events.sort_by_key(|((_, number), event)| Reverse((event.completed.unwrap_or(i64::MAX), *number)));
         events.into_iter().map(|(_, event)| event.clone()).collect()
     }
+}
+
+/// Whether two finished entries have the same target and result, and ended within [`SAME_FENCING_S`] of each other.
+fn may_be_same_fencing(one: &FenceEvent, other: &FenceEvent) -> bool {
+    let (Some(one_end), Some(other_end)) = (one.completed, other.completed) else { return false };
+    one.target == other.target
+        && one.state == other.state
+        && one_end.saturating_sub(other_end).saturating_abs() <= SAME_FENCING_S
 }
 
 #[cfg(test)]
@@ -151,11 +166,11 @@ mod tests {
 
     #[test]
     fn the_oldest_entry_is_dropped_first() {
-        let mut all = Fencings::default();
+        let mut history = Fencings::default();
         for n in 0..200 {
-            all.set((1, n), Some(&event("n2", Some(1000 - n as i64))));
+            history.set((1, n), Some(&event("n2", Some(1000 - n as i64))));
         }
-        assert_eq!((listed(&all).len(), listed(&all)[99].1), (KEPT, Some(901)));
+        assert_eq!((listed(&history).len(), listed(&history)[KEPT - 1].1), (KEPT, Some(901)));
     }
 
     #[test]
@@ -165,12 +180,12 @@ mod tests {
             fencings.import(&BTreeMap::from([(number, event)]));
             fencings
         };
-        let mut all = imported(100_200, event("n3", Some(100)));
-        all.merge(&imported(101_100, event("n3", Some(101))));
-        all.merge(&imported(900_000, event("n3", Some(900))));
-        assert_eq!(listed(&all), [("n3".to_owned(), Some(900)), ("n3".to_owned(), Some(100))]);
+        let mut history = imported(100_200, event("n3", Some(100)));
+        history.merge(&imported(101_100, event("n3", Some(101))));
+        history.merge(&imported(900_000, event("n3", Some(900))));
+        assert_eq!(listed(&history), [("n3".to_owned(), Some(900)), ("n3".to_owned(), Some(100))]);
         let of_dc = FenceEvent { delegate: Some("n1".into()), ..event("n3", Some(102)) };
-        all.merge(&imported(102_000, of_dc.clone()));
-        assert_eq!(all.list()[1..], [of_dc]);
+        history.merge(&imported(102_000, of_dc.clone()));
+        assert_eq!(history.list()[1..], [of_dc]);
     }
 }

@@ -3,6 +3,7 @@
 use super::entry::Entry;
 use std::collections::VecDeque;
 
+/// Numbers the entries, and holds them until this node has applied them.
 #[derive(Default)]
 pub(crate) struct Log {
     last: u64,
@@ -20,10 +21,12 @@ impl Log {
         self.unapplied.push_back((self.last, entry));
     }
 
+    /// Removes the oldest unapplied entry, and returns it with its number.
     pub fn next_unapplied(&mut self) -> Option<(u64, Entry)> {
         self.unapplied.pop_front()
     }
 
+    /// Whether all entries are applied.
     pub fn is_applied(&self) -> bool {
         self.unapplied.is_empty()
     }

@@ -36,26 +36,27 @@ pub enum Rule {
 
 /// The member whose configuration wins. `None` only if there are no members.
 pub fn winner(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<NodeId> {
-    let (id, first) = highest_ranked(rule, flushes)?;
+    let (leader_id, leader) = highest_ranked(rule, flushes)?;
     // A node that was forced to work alone may know less than those that return.
-    let extends_first = |(_, flush): &(&NodeId, &FlushState)| {
-        flush.stamp != first.stamp
-            && !is_withdrawn(flush, flushes)
-            && if has_same_history(flush, first) {
-                flush.lineage.contains(&first.stamp)
-            } else {
-                flush.lineage.has_gone_on_from(&first.stamp)
-            }
-    };
-    Some(
-        best_of_history(rule, flushes.iter().filter(extends_first))
-            .map_or(*id, |(descendant, _)| *descendant),
-    )
+    let descendants =
+        flushes.iter().filter(|(_, flush)| extends(flush, leader) && !is_withdrawn(flush, flushes));
+    Some(best_of_history(rule, descendants).map_or(*leader_id, |(descendant, _)| *descendant))
+}
+
+/// Whether the member's configuration contains all of `base`, and more.
+fn extends(flush: &FlushState, base: &FlushState) -> bool {
+    if flush.stamp == base.stamp {
+        false
+    } else if has_same_history(flush, base) {
+        flush.lineage.contains(&base.stamp)
+    } else {
+        flush.lineage.has_gone_on_from(&base.stamp)
+    }
 }
 
 type Member<'a> = (&'a NodeId, &'a FlushState);
 
-/// The best copy of the best history.
+/// The best copy of the best history. Rolled-back changes compete only if no member has anything else.
 fn highest_ranked(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<Member<'_>> {
     let all_withdrawn = flushes.values().all(|flush| is_withdrawn(flush, flushes));
     let candidates =
@@ -63,32 +64,66 @@ fn highest_ranked(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<
     let (_, mut leader) = candidates().next()?;
     if candidates().any(|(_, flush)| !has_same_history(flush, leader)) {
         cover!(HistoriesCompared);
-        let rank = |flush: &&FlushState| {
-            let since = flush.persistent.since;
-            let is_in_use = has_rank(flush) && has_resources(flush, flushes);
-            let is_active = is_in_use && flush.was_active && rule != Rule::LatestQuorum;
-            (is_in_use, is_active, flush.lineage.last_change_in(since), since)
-        };
-        leader = candidates().map(|(_, flush)| flush).max_by_key(rank)?;
+        let copies = candidates().map(|(_, flush)| flush);
+        leader = copies.max_by_key(|flush| HistoryRank::new(rule, flush, flushes))?;
     }
     best_of_history(rule, candidates().filter(|(_, flush)| has_same_history(flush, leader)))
 }
 
-/// The best copy among members of one history: by the rule, then the higher version, the later view and the smallest
-/// digest.
+/// Ranks copies of different histories. The fields are compared in this order, and the greater wins.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct HistoryRank {
+    /// A quorum has used the copy, and it has resources.
+    is_in_use: bool,
+    /// The copy is in use, and its member was active under a rule that counts that.
+    is_active: bool,
+    /// The version of the last change that a quorum has used.
+    last_change: Option<(u64, u64)>,
+    quorate_view: ViewId,
+}
+
+impl HistoryRank {
+    fn new(rule: Rule, flush: &FlushState, flushes: &BTreeMap<NodeId, FlushState>) -> HistoryRank {
+        let quorate_view = flush.persistent.since;
+        let is_in_use = has_rank(flush) && has_resources(flush, flushes);
+        HistoryRank {
+            is_in_use,
+            is_active: is_in_use && flush.was_active && rule != Rule::LatestQuorum,
+            last_change: flush.lineage.last_change_in(quorate_view),
+            quorate_view,
+        }
+    }
+}
+
+/// Ranks copies of one history by a [`Rule`]. The fields are compared in this order, and the greater wins. Those that
+/// the rule ignores keep their defaults.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+struct CopyRank {
+    was_active: bool,
+    quorate_view: ViewId,
+    /// The version in that view, so that a version which a merge without quorum has raised gains nothing.
+    quorate_version: Option<(u64, u64)>,
+}
+
+impl CopyRank {
+    fn new(rule: Rule, flush: &FlushState) -> CopyRank {
+        let (was_active, quorate_view) = (flush.was_active, flush.persistent.since);
+        let quorate_version = flush.lineage.version_in(quorate_view);
+        match rule {
+            Rule::LatestQuorum => CopyRank { quorate_view, quorate_version, ..CopyRank::default() },
+            Rule::LastActive => CopyRank { was_active, quorate_version, ..CopyRank::default() },
+            Rule::LastActiveWithoutQuorum => CopyRank { was_active, ..CopyRank::default() },
+        }
+    }
+}
+
+/// The best copy among members of one history: by the rule, then by [`Stamp::rank`], and then the lowest node id.
 fn best_of_history<'a>(rule: Rule, members: impl Iterator<Item = Member<'a>>) -> Option<Member<'a>> {
-    let rank = |flush: &FlushState| match rule {
-        // A version that a merge without quorum has raised gains nothing.
-        Rule::LatestQuorum => {
-            (false, flush.persistent.since, flush.lineage.version_in(flush.persistent.since))
-        }
-        Rule::LastActive => {
-            (flush.was_active, ViewId::default(), flush.lineage.version_in(flush.persistent.since))
-        }
-        Rule::LastActiveWithoutQuorum => (flush.was_active, ViewId::default(), None),
-    };
-    members.max_by(|(ia, a), (ib, b)| {
-        rank(a).cmp(&rank(b)).then_with(|| a.stamp.rank(&b.stamp)).then_with(|| ib.cmp(ia))
+    members.max_by(|(one_id, one), (other_id, other)| {
+        CopyRank::new(rule, one)
+            .cmp(&CopyRank::new(rule, other))
+            .then_with(|| one.stamp.rank(&other.stamp))
+            .then_with(|| other_id.cmp(one_id))
     })
 }
 
@@ -132,15 +167,19 @@ pub fn doubtful(flushes: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
     }
     // A member that was absent cannot know whether this node has been in a quorum meanwhile.
     let had_quorum = flushes.values().any(|flush| !flush.persistent.holders.is_empty());
-    let first = highest_ranked(Rule::LatestQuorum, flushes).map(|(_, first)| first);
-    let has_lost = |flush: &FlushState| {
+    let leader = highest_ranked(Rule::LatestQuorum, flushes).map(|(_, leader)| leader);
+    let has_lost_data = |flush: &FlushState| {
         if flush.persistent.holders.is_empty() {
             had_quorum && !flush.persistent.added && !planted!(ErasedNodesVote)
         } else {
-            first.is_some_and(|first| flush.stamp != first.stamp && !has_same_history(flush, first))
+            leader.is_some_and(|leader| flush.stamp != leader.stamp && !has_same_history(flush, leader))
         }
     };
-    flushes.iter().filter(|(_, flush)| flush.persistent.lost || has_lost(flush)).map(|(id, _)| *id).collect()
+    flushes
+        .iter()
+        .filter(|(_, flush)| flush.persistent.lost || has_lost_data(flush))
+        .map(|(id, _)| *id)
+        .collect()
 }
 
 /// The configuration of a new view. After a conflict the winner gets an epoch above all known ones, so that it cannot
@@ -152,61 +191,73 @@ pub fn configuration(
     flushes: &BTreeMap<NodeId, FlushState>,
 ) -> Result<Winner, String> {
     let best = winner(rule, flushes).and_then(|id| flushes.get(&id));
-    let (best, (_, first)) =
+    let (best, (_, leader)) =
         best.zip(highest_ranked(rule, flushes)).ok_or("no member has a configuration")?;
-    let mut merged = if best.stamp == proposer.stamp {
-        Configuration { lineage: best.lineage.clone(), ..proposer.clone() }
-    } else {
-        let xml = best.xml.as_deref().ok_or("a member did not bring its configuration")?;
-        let cib = crate::Cib::parse(xml).map_err(|e| e.to_string())?;
-        let mut merged = Configuration::new(cib, best.stamp.made_in, Some(&best.lineage));
-        // Keep the member's stamp, even if our digest of the text differs.
-        merged.stamp.clone_from(&best.stamp);
-        merged
-    };
-    if let Some(origin) = first.lineage.origin() {
+    let mut merged = flushed_configuration(best, proposer)?;
+    if let Some(origin) = leader.lineage.origin() {
         merged.lineage.set_origin(origin);
     }
-    let is_ancestor = |flush: &FlushState| {
-        if has_same_history(flush, first) {
-            merged.lineage.descends_from(&flush.stamp)
-        } else {
-            flush.stamp.version() == (0, 0) || merged.lineage.has_gone_on_from(&flush.stamp)
+    let mut losers = Vec::new();
+    let mut since = ViewId::default();
+    for (id, flush) in flushes {
+        if flush.stamp != merged.stamp
+            && !lags_behind(flush, &merged, leader)
+            && !is_withdrawn(flush, flushes)
+        {
+            losers.push((*id, flush.stamp.clone()));
+        } else if has_same_history(flush, leader) {
+            since = since.max(flush.persistent.since);
         }
-    };
-    let loses = |flush: &&FlushState| {
-        flush.stamp != merged.stamp && !is_ancestor(flush) && !is_withdrawn(flush, flushes)
-    };
-    let losers: Vec<(NodeId, Stamp)> = flushes
-        .iter()
-        .filter(|(_, flush)| loses(flush))
-        .map(|(id, flush)| (*id, flush.stamp.clone()))
-        .collect();
-    let ancestors = flushes.values().filter(|flush| !loses(flush) && has_same_history(flush, first));
-    let since = ancestors.map(|flush| flush.persistent.since).max().unwrap_or_default();
-    if losers.is_empty() {
-        return Ok(Winner { held: merged, since, losers });
     }
+    let held = if losers.is_empty() { merged } else { with_highest_epoch(&merged, view, flushes) };
+    Ok(Winner { held, since, losers })
+}
+
+/// The configuration that a member has brought. It is parsed only if it differs from the proposer's.
+fn flushed_configuration(flush: &FlushState, proposer: &Configuration) -> Result<Configuration, String> {
+    if flush.stamp == proposer.stamp {
+        return Ok(Configuration { lineage: flush.lineage.clone(), ..proposer.clone() });
+    }
+    let xml = flush.xml.as_deref().ok_or("a member did not bring its configuration")?;
+    Configuration::received(xml, &flush.stamp, &flush.lineage)
+}
+
+/// Whether the member's configuration is an ancestor of `merged`, which is of the history of `leader`.
+fn lags_behind(flush: &FlushState, merged: &Configuration, leader: &FlushState) -> bool {
+    if has_same_history(flush, leader) {
+        merged.lineage.descends_from(&flush.stamp)
+    } else {
+        let is_new_node = flush.stamp.version() == (0, 0);
+        is_new_node || merged.lineage.has_gone_on_from(&flush.stamp)
+    }
+}
+
+/// The same configuration as a change of `view`, with a version above those of all members.
+fn with_highest_epoch(
+    merged: &Configuration,
+    view: ViewId,
+    flushes: &BTreeMap<NodeId, FlushState>,
+) -> Configuration {
     let highest = flushes.values().map(|flush| flush.stamp.version()).max().unwrap_or_default();
     let mut cib = merged.cib.clone();
     let mut version = cib.version();
     (version.admin_epoch, version.epoch) = highest.max(merged.stamp.version());
     version.epoch += 1;
     cib.set_version(version);
-    Ok(Winner { held: Configuration::new(cib, view, Some(&merged.lineage)), since, losers })
+    Configuration::new(cib, view, Some(&merged.lineage))
 }
 
 /// The status of a new view: each member's own state, and the newest known state of each absent node. Only shutdown
 /// locks carry over from a member's earlier incarnation.
 pub fn status(view: ViewId, flushes: &BTreeMap<NodeId, FlushState>) -> Status {
     // Start with the proposer's copy, since the others sent only marks for what is not newer.
-    let mut merged = flushes.get(&view.proposer).map(|own| own.others.clone()).unwrap_or_default();
+    let mut merged = flushes.get(&view.proposer).map(|flush| flush.others.clone()).unwrap_or_default();
     for flush in flushes.values() {
         merged.merge(&flush.others);
     }
     for (id, flush) in flushes {
         let mut state = flush.state.clone();
-        if let Some(earlier) = merged.nodes.get(id).filter(|p| p.incarnation < state.incarnation) {
+        if let Some(earlier) = merged.nodes.get(id).filter(|copy| copy.incarnation < state.incarnation) {
             state.inherit_locks(earlier);
         }
         state.member = true;

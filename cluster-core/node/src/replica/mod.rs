@@ -7,13 +7,17 @@ pub mod apply;
 pub(crate) mod attributes;
 pub mod config;
 pub mod disk;
+mod disk_lag;
 pub mod entry;
 pub mod facts;
+mod fail_counts;
 pub mod fencings;
 pub(crate) mod former;
 pub(crate) mod log;
+mod maintenance;
 pub mod merge;
 pub(crate) mod migration;
+mod migration_halves;
 pub(crate) mod node_removal;
 pub(crate) mod provisional;
 pub mod render;
@@ -26,32 +30,43 @@ pub mod unconfirmed;
 mod view_change;
 pub mod watchdogs;
 
+// The released names of these modules.
 pub use {snapshot as picture, unconfirmed as witnesses};
 
 use crate::context::{ComponentContext, Env, extends};
 use crate::fencing::devices::{Device, device, devices};
 use crate::invariant::{Checked, ensure};
 use crate::membership::view::ViewId;
+use crate::resources::settings::Unmanaged;
 use crate::{Cib, Incarnation, NodeId, Start};
 use config::{Configuration, Stamp};
 use disk::Disk;
+use disk_lag::DiskLag;
+use former::Deleted;
 use rhapsody_cib::ClusterOptions;
+use spent::Spent;
 use status::{NodeState, Status};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 pub(crate) struct Replica {
+    /// The configuration in force.
     committed: Configuration,
     /// The next configuration, prepared but not committed.
     staged: Option<Configuration>,
     status: Status,
-    spent: spent::Spent,
+    /// Replaced parts of the status that are still to be freed.
+    spent: Spent,
     /// The CIB's `num_updates`.
     updates: u64,
     disk: Disk,
+    disk_lag: DiskLag,
     /// The last change that this node prepared as DC, if it rolled it back. It is kept because a node that missed the
     /// rollback may join many views later.
-    rolled_back: Option<config::Stamp>,
-    former: former::Former,
+    rolled_back: Option<Stamp>,
+    deleted: Arc<Deleted>,
+    /// The resources that were unmanaged before the last change. A view that brings no change clears it.
+    formerly_unmanaged: Unmanaged,
     /// Detached nodes whose state is saved for the next process.
     detached: BTreeSet<NodeId>,
 }
@@ -60,6 +75,7 @@ pub(crate) struct Reads<'a> {
     pub env: &'a Env,
     /// The counter of the highest view that this node has promised.
     pub promised: u64,
+    /// This node is in a quorate view.
     pub quorate: bool,
     /// The other node of a two-node cluster is the DC, and needs only its own disk.
     pub peer_commits_alone: bool,
@@ -90,11 +106,13 @@ impl Replica {
             committed: Configuration::new(Cib::empty(), Default::default(), None),
             staged: None,
             status: Status::default(),
-            spent: spent::Spent::default(),
+            spent: Spent::default(),
             updates: 0,
             disk: Disk::default(),
+            disk_lag: DiskLag::default(),
             rolled_back: None,
-            former: former::Former::default(),
+            deleted: Arc::default(),
+            formerly_unmanaged: Unmanaged::default(),
             detached: BTreeSet::new(),
         }
     }
@@ -142,10 +160,19 @@ impl Replica {
         (self.staged, self.rolled_back) = (Some(next), None);
     }
 
+    /// Puts a configuration in force, and keeps what is still needed of the previous one.
+    fn replace_committed(&mut self, cx: &mut Context, next: Configuration) {
+        let previous = std::mem::replace(&mut self.committed, next).cib;
+        self.formerly_unmanaged = Unmanaged::of(&previous, cx.wall_s());
+        self.update_deleted(cx, &previous);
+    }
+
+    /// Notes that this node has rolled back the change that it prepared as DC.
     pub fn note_rollback(&mut self, stamp: Stamp) {
         self.rolled_back = Some(stamp);
     }
 
+    /// Frees a few obsolete histories; see [`spent`].
     pub fn free_next_batch(&mut self) {
         self.spent.free_next_batch();
     }
@@ -161,7 +188,8 @@ impl Replica {
             fenced.all(|state| !state.member && !state.expected),
             "a fenced node is neither a member nor expected",
         )?;
-        self.disk.check_invariants()
+        self.disk.check_invariants()?;
+        self.disk_lag.check_invariants()
     }
 }
 
@@ -199,14 +227,14 @@ impl<'a> Replicated<'a> {
     /// The id of a node. It also finds one that only the CIB lists, because that may still have to be fenced.
     pub fn id_of(&self, name: &str) -> Option<NodeId> {
         let cib = self.cib();
-        let listed = || {
+        let id_in_cib = || {
             let mut nodes = cib.children_named(cib.nodes()?, "node");
             nodes.find(|e| cib.attr(*e, "uname") == Some(name)).and_then(|e| cib.attr(e, "id")?.parse().ok())
         };
-        self.config.id_of(name).or_else(listed)
+        self.config.id_of(name).or_else(id_in_cib)
     }
 
-    /// The devices as this node would use them.
+    /// The fence devices as this node would use them.
     pub fn own_devices(&self) -> Vec<Device> {
         devices(self.cib(), &self.name(self.me()), self.wall_s())
     }

@@ -16,8 +16,8 @@ pub(crate) const PROVISIONAL: &str = "#provisional-";
 impl NodeState {
     /// The resources in a provisional recovery, each with the end of its period.
     pub(crate) fn provisional(&self) -> impl Iterator<Item = (&str, u64)> {
-        let from = self.attributes.range::<str, _>((Bound::Included(PROVISIONAL), Bound::Unbounded));
-        from.map_while(|(name, end)| Some((name.strip_prefix(PROVISIONAL)?, end.parse().unwrap_or(0))))
+        let attributes = self.attributes.range::<str, _>((Bound::Included(PROVISIONAL), Bound::Unbounded));
+        attributes.map_while(|(name, end)| Some((name.strip_prefix(PROVISIONAL)?, end.parse().unwrap_or(0))))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Renders the status as the XML that Pacemaker writes.
 
 use super::attributes::DAMPENED;
-use super::migration::Halves;
+use super::migration_halves::Halves;
 use super::status::{History, NodeState, OpRecord, Status};
 use crate::coverage::cover;
 use crate::ocf::Task;
@@ -11,6 +11,8 @@ use std::collections::BTreeMap;
 
 /// A node attribute that distinguishes a detached node from one that an administrator has put in maintenance.
 const DETACHED: &str = "#away";
+/// The value of `crm-debug-origin`, which names the writer of an element.
+const DEBUG_ORIGIN: &str = "rhapsody";
 
 /// The consumer for which the status is rendered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,7 +30,7 @@ pub fn status(cib: &mut Cib, status: &Status, names: &BTreeMap<NodeId, String>, 
     let root = cib.status_mut();
     cib.clear(root);
     for (id, state) in &status.nodes {
-        node_state(cib, root, *id, state, Halves { status, names, reader });
+        append_node_state(cib, root, *id, state, Halves { status, names, reader });
     }
     status.tickets.render(cib, root);
 }
@@ -45,11 +47,40 @@ fn record_for_reader<'a>(op: &'a OpRecord, state: &NodeState, reader: Reader) ->
     }
 }
 
-fn node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, halves: Halves<'_>) {
+/// A detached node is shown online and in maintenance: its resources are left alone, and start nowhere else.
+fn is_shown_online(state: &NodeState) -> bool {
+    state.member || state.detached
+}
+
+fn append_node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, halves: Halves<'_>) {
     let id_text = id.to_string();
     let name = halves.names.get(&id).unwrap_or(&id_text);
-    // A detached node is in maintenance: its resources are left alone, and start nowhere else.
-    let is_online = state.member || state.detached;
+    let is_online = is_shown_online(state);
+    let node_state = cib.append(status, "node_state");
+    for (key, value) in [
+        ("id", id_text.as_str()),
+        ("uname", name),
+        ("in_ccm", if is_online { "true" } else { "false" }),
+        ("crmd", if is_online { "online" } else { "offline" }),
+        ("crm-debug-origin", DEBUG_ORIGIN),
+        ("join", if is_online { "member" } else { "down" }),
+        ("expected", if state.expected || state.detached { "member" } else { "down" }),
+    ] {
+        cib.set_attr(node_state, key, value);
+    }
+    if !state.resources.is_empty() || is_online {
+        let lrm = cib.append(node_state, "lrm");
+        cib.set_attr(lrm, "id", &id_text);
+        append_lrm_resources(cib, lrm, name, state, halves);
+    }
+    let attributes = shown_attributes(state);
+    if !attributes.is_empty() {
+        append_transient_attributes(cib, node_state, &id_text, &attributes);
+    }
+}
+
+/// The node's attributes as the CIB has them.
+fn shown_attributes(state: &NodeState) -> BTreeMap<String, String> {
     let mut attributes = state.attributes.clone();
     attributes.retain(|name, _| !name.starts_with(DAMPENED));
     if state.detached {
@@ -58,53 +89,30 @@ fn node_state(cib: &mut Cib, status: Element, id: NodeId, state: &NodeState, hal
     }
     // The node was lost during its shutdown. With the attribute, the scheduler would fence it only for active
     // resources, which a refresh may have erased.
-    if !is_online && state.expected {
+    if !is_shown_online(state) && state.expected {
         attributes.remove("shutdown");
     }
-    let e = cib.append(status, "node_state");
-    for (key, value) in [
-        ("id", id_text.as_str()),
-        ("uname", name),
-        ("in_ccm", if is_online { "true" } else { "false" }),
-        ("crmd", if is_online { "online" } else { "offline" }),
-        ("crm-debug-origin", "rhapsody"),
-        ("join", if is_online { "member" } else { "down" }),
-        ("expected", if state.expected || state.detached { "member" } else { "down" }),
-    ] {
-        cib.set_attr(e, key, value);
-    }
-    if !state.resources.is_empty() || is_online {
-        let lrm = cib.append(e, "lrm");
-        cib.set_attr(lrm, "id", &id_text);
-        let resources = cib.append(lrm, "lrm_resources");
-        for (rsc, history) in &state.resources {
-            let history = halves.history(name, state, rsc, history);
-            let resource = lrm_resource(cib, resources, rsc, &history);
-            for (slot, op) in &history.ops {
-                lrm_rsc_op(
-                    cib,
-                    resource,
-                    &format!("{rsc}_{slot}"),
-                    record_for_reader(op, state, halves.reader),
-                    name,
-                );
-            }
-        }
-    }
-    if !attributes.is_empty() {
-        let transient = cib.append(e, "transient_attributes");
-        cib.set_attr(transient, "id", &id_text);
-        let set = cib.append(transient, "instance_attributes");
-        let set_id = format!("status-{id}");
-        cib.set_attr(set, "id", &set_id);
-        for (key, value) in &attributes {
-            let pair = cib.append(set, "nvpair");
-            // As in attrd, characters that are not allowed in an id are replaced.
-            let safe: String = key.chars().map(|c| if is_id_char(c) { c } else { '.' }).collect();
-            cib.set_attr(pair, "id", &format!("{set_id}-{safe}"));
-            cib.set_attr(pair, "name", key);
-            cib.set_attr(pair, "value", value);
-        }
+    attributes
+}
+
+fn append_transient_attributes(
+    cib: &mut Cib,
+    node_state: Element,
+    node_id: &str,
+    attributes: &BTreeMap<String, String>,
+) {
+    let transient = cib.append(node_state, "transient_attributes");
+    cib.set_attr(transient, "id", node_id);
+    let set = cib.append(transient, "instance_attributes");
+    let set_id = format!("status-{node_id}");
+    cib.set_attr(set, "id", &set_id);
+    for (name, value) in attributes {
+        let pair = cib.append(set, "nvpair");
+        // As in attrd, characters that are not allowed in an id are replaced.
+        let id_suffix: String = name.chars().map(|c| if is_id_char(c) { c } else { '.' }).collect();
+        cib.set_attr(pair, "id", &format!("{set_id}-{id_suffix}"));
+        cib.set_attr(pair, "name", name);
+        cib.set_attr(pair, "value", value);
     }
 }
 
@@ -112,22 +120,34 @@ fn is_id_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.')
 }
 
-fn lrm_resource(cib: &mut Cib, parent: Element, id: &str, history: &History) -> Element {
-    let e = cib.append(parent, "lrm_resource");
-    cib.set_attr(e, "id", id);
-    cib.set_attr(e, "class", &history.class);
-    if let Some(provider) = &history.provider {
-        cib.set_attr(e, "provider", provider);
+fn append_lrm_resources(cib: &mut Cib, lrm: Element, node: &str, state: &NodeState, halves: Halves<'_>) {
+    let resources = cib.append(lrm, "lrm_resources");
+    for (id, history) in &state.resources {
+        let history = halves.history(node, state, id, history);
+        let resource = append_lrm_resource(cib, resources, id, &history);
+        for (slot, op) in &history.ops {
+            let op = record_for_reader(op, state, halves.reader);
+            append_lrm_rsc_op(cib, resource, &format!("{id}_{slot}"), op, node);
+        }
     }
-    cib.set_attr(e, "type", &history.agent);
-    if let Some(since) = history.shutdown_lock {
-        cib.set_attr(e, "shutdown-lock", &since.to_string());
-    }
-    e
 }
 
-fn lrm_rsc_op(cib: &mut Cib, parent: Element, id: &str, op: &OpRecord, node: &str) {
-    let e = cib.append(parent, "lrm_rsc_op");
+fn append_lrm_resource(cib: &mut Cib, parent: Element, id: &str, history: &History) -> Element {
+    let element = cib.append(parent, "lrm_resource");
+    cib.set_attr(element, "id", id);
+    cib.set_attr(element, "class", &history.class);
+    if let Some(provider) = &history.provider {
+        cib.set_attr(element, "provider", provider);
+    }
+    cib.set_attr(element, "type", &history.agent);
+    if let Some(since) = history.shutdown_lock {
+        cib.set_attr(element, "shutdown-lock", &since.to_string());
+    }
+    element
+}
+
+fn append_lrm_rsc_op(cib: &mut Cib, parent: Element, id: &str, op: &OpRecord, node: &str) {
+    let element = cib.append(parent, "lrm_rsc_op");
     let magic = format!("{}:{};{}", op.status, op.rc, op.transition_key);
     cover!(PendingOperationIsNewest, op.is_pending());
     // A pending operation has no call id yet. With -1, it counts as later than all finished ones.
@@ -136,7 +156,7 @@ fn lrm_rsc_op(cib: &mut Cib, parent: Element, id: &str, op: &OpRecord, node: &st
         ("id", id),
         ("operation_key", &op.key),
         ("operation", op.task.as_str()),
-        ("crm-debug-origin", "rhapsody"),
+        ("crm-debug-origin", DEBUG_ORIGIN),
         ("crm_feature_set", rhapsody_cib::CRM_FEATURE_SET),
         ("transition-key", &op.transition_key),
         ("transition-magic", &magic),
@@ -151,23 +171,23 @@ fn lrm_rsc_op(cib: &mut Cib, parent: Element, id: &str, op: &OpRecord, node: &st
         ("queue-time", &op.queue_ms.to_string()),
         ("op-digest", &op.digest),
     ] {
-        cib.set_attr(e, name, value);
+        cib.set_attr(element, name, value);
     }
     if !op.stderr.is_empty() {
-        cib.set_attr(e, "rhapsody-stderr", &op.stderr);
+        cib.set_attr(element, "rhapsody-stderr", &op.stderr);
     }
     if let Some((source, target)) = &op.migration {
         cover!(MigrationEndsRendered);
-        cib.set_attr(e, "migrate_source", source);
-        cib.set_attr(e, "migrate_target", target);
+        cib.set_attr(element, "migrate_source", source);
+        cib.set_attr(element, "migrate_target", target);
     }
-    for (names, digest, listed) in [
+    for (names_attr, digest_attr, listed) in [
         ("op-force-restart", "op-restart-digest", &op.restart),
         ("op-secure-params", "op-secure-digest", &op.secure),
     ] {
         if let Some(listed) = listed {
-            cib.set_attr(e, names, &listed.names);
-            cib.set_attr(e, digest, &listed.digest);
+            cib.set_attr(element, names_attr, &listed.names);
+            cib.set_attr(element, digest_attr, &listed.digest);
         }
     }
 }
@@ -175,17 +195,30 @@ fn lrm_rsc_op(cib: &mut Cib, parent: Element, id: &str, op: &OpRecord, node: &st
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ocf::ExecStatus;
     use rhapsody_transition::ActionResource;
+
+    fn resource(id: &str, class: &str, provider: Option<&str>, agent: &str) -> ActionResource {
+        ActionResource {
+            id: id.into(),
+            long_id: None,
+            class: class.into(),
+            provider: provider.map(str::to_owned),
+            agent: agent.into(),
+        }
+    }
+
+    /// The XML of a status that has only this node.
+    fn rendered(state: &NodeState, reader: Reader) -> String {
+        let nodes = Status { nodes: BTreeMap::from([(2, state.clone())]), ..Status::default() };
+        let mut cib = Cib::empty();
+        status(&mut cib, &nodes, &BTreeMap::new(), reader);
+        cib.to_xml()
+    }
 
     #[test]
     fn status_is_written_as_pacemaker_writes_it() {
-        let resource = ActionResource {
-            id: "vip".into(),
-            long_id: None,
-            class: "ocf".into(),
-            provider: Some("heartbeat".into()),
-            agent: "IPaddr2".into(),
-        };
+        let resource = resource("vip", "ocf", Some("heartbeat"), "IPaddr2");
         let mut state = NodeState { member: true, expected: true, ..NodeState::default() };
         let record = OpRecord {
             key: "vip_monitor_10000".into(),
@@ -204,7 +237,7 @@ mod tests {
         let nodes = Status { nodes: BTreeMap::from([(2, state), (3, detached)]), ..Status::default() };
         status(&mut cib, &nodes, &BTreeMap::from([(2, "n2".to_owned())]), Reader::Tools);
         let text = cib.to_xml();
-        for want in [
+        for expected in [
             r#"<node_state id="2" uname="n2" in_ccm="true" crmd="online""#,
             r#"join="member" expected="member""#,
             r#"<lrm_resource id="vip" class="ocf" provider="heartbeat" type="IPaddr2""#,
@@ -213,7 +246,7 @@ mod tests {
             r#"<nvpair id="status-2-fail-count-vip.monitor_10000" name="fail-count-vip#monitor_10000" value="1""#,
             r##"<nvpair id="status-3-.away" name="#away" value="true""##,
         ] {
-            assert!(text.contains(want), "{want}\n{text}");
+            assert!(text.contains(expected), "{expected}\n{text}");
         }
         // Rendering again gives the same result.
         status(&mut cib, &nodes, &BTreeMap::from([(2, "n2".to_owned())]), Reader::Tools);
@@ -222,50 +255,27 @@ mod tests {
 
     #[test]
     fn shutdown_lock_is_rendered() {
-        let resource = ActionResource {
-            id: "a".into(),
-            long_id: None,
-            class: "lsb".into(),
-            provider: None,
-            agent: "x".into(),
-        };
         let mut state = NodeState::default();
-        let stop =
-            OpRecord { task: "stop".into(), shutdown_lock: Some(1_700_000_000), ..OpRecord::default() };
-        state.record(&resource, stop, false);
-        let mut cib = Cib::empty();
-        let nodes = Status { nodes: BTreeMap::from([(2, state)]), ..Status::default() };
-        status(&mut cib, &nodes, &BTreeMap::new(), Reader::Scheduler);
-        let want = r#"<lrm_resource id="a" class="lsb" type="x" shutdown-lock="1700000000""#;
-        assert!(cib.to_xml().contains(want), "{}", cib.to_xml());
+        let stop = OpRecord { task: Task::Stop, shutdown_lock: Some(1_700_000_000), ..OpRecord::default() };
+        state.record(&resource("a", "lsb", None, "x"), stop, false);
+        let xml = rendered(&state, Reader::Scheduler);
+        assert!(
+            xml.contains(r#"<lrm_resource id="a" class="lsb" type="x" shutdown-lock="1700000000""#),
+            "{xml}"
+        );
     }
 
     #[test]
     fn the_scheduler_does_not_see_a_pending_stop() {
-        let resource = ActionResource {
-            id: "a".into(),
-            long_id: None,
-            class: "ocf".into(),
-            provider: None,
-            agent: "Dummy".into(),
-        };
-        let op = |task: &str, status: i32| OpRecord {
-            key: format!("a_{task}_0"),
-            task: task.into(),
-            status: status.into(),
-            ..OpRecord::default()
-        };
+        let resource = resource("a", "ocf", None, "Dummy");
+        let op =
+            |task: Task, status| OpRecord { key: format!("a_{task}_0"), task, status, ..OpRecord::default() };
         let mut state = NodeState { member: true, ..NodeState::default() };
-        state.record(&resource, op("start", 0), false);
-        state.record(&resource, op("stop", -1), false);
-        state.record(&resource, op("stop", -1), false);
-        let nodes = Status { nodes: BTreeMap::from([(2, state)]), ..Status::default() };
-        let text = |reader| {
-            let mut cib = Cib::empty();
-            status(&mut cib, &nodes, &BTreeMap::new(), reader);
-            cib.to_xml()
-        };
-        assert!(text(Reader::Tools).contains("operation=\"stop\""));
-        assert!(text(Reader::Scheduler).contains("operation=\"start\""));
+        state.record(&resource, op(Task::Start, ExecStatus::Done), false);
+        // A repeated intent must not displace the start either.
+        state.record(&resource, op(Task::Stop, ExecStatus::Pending), false);
+        state.record(&resource, op(Task::Stop, ExecStatus::Pending), false);
+        assert!(rendered(&state, Reader::Tools).contains("operation=\"stop\""));
+        assert!(rendered(&state, Reader::Scheduler).contains("operation=\"start\""));
     }
 }

@@ -58,6 +58,7 @@ pub type Freshness = (Incarnation, bool, Mark);
 pub struct History {
     pub class: String,
     pub provider: Option<String>,
+    /// The agent's `type`, such as `IPaddr2`.
     pub agent: String,
     /// When the resource was stopped for the node's shutdown, in seconds since 1970. It is locked to this node.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -75,14 +76,19 @@ pub struct OpRecord {
     pub task: Task,
     #[serde(skip_serializing_if = "is_default")]
     pub interval_ms: u64,
+    /// `ACTION:TRANSITION:TARGET_RC:UUID`.
     pub transition_key: String,
+    /// Orders the finished operations of one node.
     pub call_id: u32,
     pub rc: OcfCode,
     pub status: ExecStatus,
     /// Seconds since 1970.
     pub last_rc_change: i64,
+    /// How long the agent ran.
     pub exec_ms: u64,
+    /// How long the operation waited before that.
     pub queue_ms: u64,
+    /// The `op-digest` of the parameters.
     pub digest: String,
     /// The parameters that a reload cannot change, with their digest.
     #[serde(skip_serializing_if = "is_default")]
@@ -93,6 +99,7 @@ pub struct OpRecord {
     /// The source and the target of a live migration.
     #[serde(skip_serializing_if = "is_default")]
     pub migration: Option<(String, String)>,
+    /// The explanation of a failure, for display.
     #[serde(skip_serializing_if = "is_default")]
     pub exit_reason: String,
     /// The end of the agent's stderr, if the operation has failed.
@@ -118,21 +125,48 @@ impl OpRecord {
         self.status == ExecStatus::Pending
     }
 
+    /// Whether the resource may be active after this operation. Only a successful stop or a monitor shows otherwise.
     fn shows_active(&self) -> bool {
-        match (self.is_pending(), &self.previous) {
-            (true, Some(previous)) => previous.shows_active(),
-            (true, None) => self.task != Task::Monitor,
-            _ if self.task == Task::Monitor => self.rc.is_active(),
-            _ => self.task != Task::Stop || self.rc != OcfCode::Success,
+        if self.is_pending() {
+            return self.previous.as_deref().map_or(self.task != Task::Monitor, OpRecord::shows_active);
+        }
+        match self.task {
+            Task::Monitor => self.rc.is_active(),
+            Task::Stop => self.rc != OcfCode::Success,
+            _ => true,
         }
     }
 
     fn shows_promoted(&self) -> bool {
-        let known = self.previous.as_deref().unwrap_or(self);
+        let last_result = self.previous.as_deref().unwrap_or(self);
         matches!(
-            (&known.task, known.rc),
+            (&last_result.task, last_result.rc),
             (Task::Promote, OcfCode::Success) | (Task::Monitor, OcfCode::Promoted)
         )
+    }
+
+    /// Rewrites a finished reload that takes the place of `replaced`. As in Pacemaker, a successful one is recorded as a
+    /// start with the new parameters. A promoted instance stays promoted whatever the result, because otherwise a
+    /// second one would be promoted beside it.
+    fn rewrite_reload(&mut self, resource: &str, replaced: Option<&OpRecord>) {
+        let task = if replaced.is_some_and(OpRecord::shows_promoted) {
+            Task::Promote
+        } else if (self.status, self.rc) == (ExecStatus::Done, OcfCode::Success) {
+            Task::Start
+        } else {
+            return;
+        };
+        self.key = format!("{resource}_{task}_0");
+        self.task = task;
+    }
+
+    /// The value of [`previous`](Self::previous) for a pending record that takes the place of this one.
+    fn to_previous_of(&self, pending: &OpRecord) -> Box<OpRecord> {
+        match &self.previous {
+            // A repeated intent keeps the result from before the first one.
+            Some(previous) if self.is_pending() && self.key == pending.key => previous.clone(),
+            _ => Box::new(OpRecord { previous: None, ..self.clone() }),
+        }
     }
 
     /// Whether this result ends a role. As in Pacemaker, the records of that role's recurring monitors are then erased.
@@ -152,14 +186,20 @@ impl OpRecord {
             && (self.status != ExecStatus::Done || self.rc != self.expected())
     }
 
+    /// [`target_rc`](Self::target_rc) as a code.
     pub(crate) fn expected(&self) -> OcfCode {
         self.target_rc().into()
     }
 
-    /// The expected exit code, from the transition key (`action:transition:rc:uuid`).
+    /// The expected exit code, from the transition key.
     pub fn target_rc(&self) -> i32 {
-        self.transition_key.split(':').nth(2).and_then(|rc| rc.parse().ok()).unwrap_or(0)
+        target_rc_in(&self.transition_key)
     }
+}
+
+/// The third field of a transition key (`ACTION:TRANSITION:TARGET_RC:UUID`); 0 if it is missing.
+pub(super) fn target_rc_in(transition_key: &str) -> i32 {
+    transition_key.split(':').nth(2).and_then(|rc| rc.parse().ok()).unwrap_or(0)
 }
 
 /// The key under which an operation is stored in the history.
@@ -193,6 +233,10 @@ impl History {
             provider: self.provider.clone(),
             agent: self.agent.clone(),
         }
+    }
+
+    pub(super) fn is_fence_device(&self) -> bool {
+        self.class == "stonith"
     }
 
     /// The last operation that is neither recurring nor a migration.
@@ -232,6 +276,19 @@ impl History {
             _ => None,
         }
     }
+
+    /// Puts the record into its slot, and carries over what still matters of the one that it replaces.
+    fn replace_slot(&mut self, resource: &str, mut record: OpRecord) {
+        let slot = record.task.slot(record.interval_ms);
+        let replaced = self.ops.get(&slot);
+        record.previous = None;
+        if record.is_pending() {
+            record.previous = replaced.map(|replaced| replaced.to_previous_of(&record));
+        } else if record.task.is_reload() {
+            record.rewrite_reload(resource, replaced);
+        }
+        self.ops.insert(slot, record);
+    }
 }
 
 /// The released name of [`NodeState`].
@@ -252,31 +309,7 @@ impl NodeState {
         if record.ends_monitors() {
             history.ops.retain(|slot, op| op.interval_ms == 0 || slot == LAST_FAILURE_SLOT);
         }
-        let slot_name = record.task.slot(record.interval_ms);
-        let mut record = record;
-        record.previous = None;
-        let was_promoted = history.ops.get(&slot_name).is_some_and(OpRecord::shows_promoted);
-        if record.task.is_reload()
-            && !record.is_pending()
-            && (was_promoted || (record.status, record.rc) == (ExecStatus::Done, OcfCode::Success))
-        {
-            // As in Pacemaker, a reload is recorded as a start with the new parameters. A promoted instance stays
-            // promoted whatever the result, because otherwise a second one would be promoted beside it.
-            let task = if was_promoted { Task::Promote } else { Task::Start };
-            record.key = format!("{}_{task}_0", resource.id);
-            record.task = task;
-        }
-        if record.is_pending() {
-            record.previous = history.ops.get(&slot_name).map(|old| {
-                // A repeated intent keeps the result from before the first one.
-                let is_repeated = old.is_pending() && old.key == record.key;
-                match (&old.previous, is_repeated) {
-                    (Some(previous), true) => previous.clone(),
-                    _ => Box::new(OpRecord { previous: None, ..old.clone() }),
-                }
-            });
-        }
-        history.ops.insert(slot_name, record);
+        history.replace_slot(&resource.id, record);
     }
 
     /// Erases a resource's history, or one slot. A pending operation stays, since nothing else shows that it runs.
@@ -303,6 +336,7 @@ impl NodeState {
         }
     }
 
+    /// Sets a transient attribute. `None` deletes it.
     pub fn set_attribute(&mut self, name: &str, value: Option<&str>) {
         match value {
             Some(value) => self.attributes.insert(name.to_owned(), value.to_owned()),
@@ -310,18 +344,19 @@ impl NodeState {
         };
     }
 
-    /// The operations that have begun and not ended.
+    /// The operations that have begun and not ended, each with its resource.
     pub fn pending(&self) -> impl Iterator<Item = (&String, &OpRecord)> {
-        self.resources
-            .iter()
-            .flat_map(|(id, h)| h.ops.values().filter(|op| op.is_pending()).map(move |op| (id, op)))
+        self.resources.iter().flat_map(|(id, history)| {
+            history.ops.values().filter(|op| op.is_pending()).map(move |op| (id, op))
+        })
     }
 
     /// Whether a resource other than a fence device is active.
     pub fn has_active_service(&self) -> bool {
-        self.resources.values().any(|history| history.class != "stonith" && history.shows_active())
+        self.resources.values().any(|history| !history.is_fence_device() && history.shows_active())
     }
 
+    /// The key by which the newer of two copies is chosen.
     pub fn freshness(&self) -> Freshness {
         (self.incarnation, self.fenced, self.touched)
     }
@@ -355,6 +390,7 @@ impl Status {
 mod tests {
     use super::*;
     use crate::membership::view::ViewId;
+    use crate::ocf::OcfCode::{Error, NotRunning, Promoted, Success};
 
     fn resource(id: &str) -> ActionResource {
         ActionResource {
@@ -366,11 +402,12 @@ mod tests {
         }
     }
 
-    fn op(task: &str, interval_ms: u64, rc: i32) -> OpRecord {
+    /// A finished operation of the resource `a`.
+    fn op(task: &str, interval_ms: u64, rc: OcfCode) -> OpRecord {
         OpRecord {
             task: task.into(),
             interval_ms,
-            rc: rc.into(),
+            rc,
             key: format!("a_{task}_{interval_ms}"),
             ..OpRecord::default()
         }
@@ -379,9 +416,9 @@ mod tests {
     #[test]
     fn stop_erases_monitors_but_not_the_last_failure() {
         let mut state = NodeState::default();
-        state.record(&resource("a"), op("start", 0, 0), false);
-        state.record(&resource("a"), op("monitor", 10_000, 7), true);
-        state.record(&resource("a"), op("stop", 0, 0), false);
+        state.record(&resource("a"), op("start", 0, Success), false);
+        state.record(&resource("a"), op("monitor", 10_000, NotRunning), true);
+        state.record(&resource("a"), op("stop", 0, Success), false);
         let slots: Vec<&String> = state.resources["a"].ops.keys().collect();
         assert_eq!(slots, ["last_0", "last_failure_0"]);
         assert_eq!(state.resources["a"].ops["last_0"].task.as_str(), "stop");
@@ -390,43 +427,47 @@ mod tests {
     #[test]
     fn a_reload_is_kept_as_a_start_with_its_parameters() {
         let mut state = NodeState::default();
-        state.record(&resource("a"), OpRecord { digest: "red".into(), ..op("start", 0, 0) }, false);
-        state.record(&resource("a"), OpRecord { digest: "blue".into(), ..op("reload-agent", 0, 0) }, false);
+        state.record(&resource("a"), OpRecord { digest: "red".into(), ..op("start", 0, Success) }, false);
+        state.record(
+            &resource("a"),
+            OpRecord { digest: "blue".into(), ..op("reload-agent", 0, Success) },
+            false,
+        );
         let last = &state.resources["a"].ops["last_0"];
         assert_eq!(
             (last.key.as_str(), last.task.as_str(), last.digest.as_str()),
             ("a_start_0", "start", "blue")
         );
-        state.record(&resource("a"), op("reload-agent", 0, 1), true);
+        state.record(&resource("a"), op("reload-agent", 0, Error), true);
         assert_eq!(state.resources["a"].ops["last_0"].task.as_str(), "reload-agent");
     }
 
     #[test]
     fn a_shutdown_lock_lasts_until_the_resource_is_used_again() {
-        let stop = OpRecord { shutdown_lock: Some(1000), ..op("stop", 0, 0) };
+        let stop = OpRecord { shutdown_lock: Some(1000), ..op("stop", 0, Success) };
         let pending = OpRecord { status: ExecStatus::Pending, rc: OcfCode::Pending, ..stop.clone() };
-        let failed = OpRecord { rc: OcfCode::Error, ..stop.clone() };
+        let failed = OpRecord { rc: Error, ..stop.clone() };
         let steps = [
-            (op("start", 0, 0), None),
+            (op("start", 0, Success), None),
             (pending, None),
             (failed, None),
             (stop.clone(), Some(1000)),
-            (op("monitor", 0, 7), Some(1000)),
-            (OpRecord { status: ExecStatus::Pending, rc: OcfCode::Pending, ..op("start", 0, 0) }, None),
+            (op("monitor", 0, NotRunning), Some(1000)),
+            (OpRecord { status: ExecStatus::Pending, rc: OcfCode::Pending, ..op("start", 0, Success) }, None),
             (stop, Some(1000)),
-            (op("stop", 0, 0), None),
+            (op("stop", 0, Success), None),
         ];
         let mut state = NodeState::default();
-        for (record, want) in steps {
+        for (record, expected) in steps {
             state.record(&resource("a"), record.clone(), false);
-            assert_eq!(state.resources["a"].shutdown_lock, want, "{record:?}");
+            assert_eq!(state.resources["a"].shutdown_lock, expected, "{record:?}");
         }
     }
 
     #[test]
     fn a_lock_is_erased_with_the_whole_history_but_not_with_a_slot() {
         let mut state = NodeState::default();
-        let stop = OpRecord { shutdown_lock: Some(1000), ..op("stop", 0, 0) };
+        let stop = OpRecord { shutdown_lock: Some(1000), ..op("stop", 0, Success) };
         state.record(&resource("a"), stop, false);
         state.forget("a", Some("last_0"));
         assert_eq!(state.resources["a"].shutdown_lock, Some(1000));
@@ -472,18 +513,18 @@ mod tests {
         let pending = |task: &str, previous: Option<OpRecord>| OpRecord {
             status: ExecStatus::Pending,
             previous: previous.map(Box::new),
-            ..op(task, 193)
+            ..op(task, OcfCode::Pending)
         };
         for (op, active) in [
-            (op("monitor", 1), false),
-            (op("monitor", 7), false),
-            (op("monitor", 0), true),
-            (op("start", 0), true),
-            (op("start", 1), true),
-            (op("stop", 0), false),
-            (op("stop", 1), true),
-            (pending("stop", Some(op("monitor", 1))), false),
-            (pending("stop", Some(op("start", 0))), true),
+            (op("monitor", Error), false),
+            (op("monitor", NotRunning), false),
+            (op("monitor", Success), true),
+            (op("start", Success), true),
+            (op("start", Error), true),
+            (op("stop", Success), false),
+            (op("stop", Error), true),
+            (pending("stop", Some(op("monitor", Error))), false),
+            (pending("stop", Some(op("start", Success))), true),
             (pending("start", None), true),
         ] {
             assert_eq!(op.shows_active(), active, "{op:?}");
@@ -492,7 +533,12 @@ mod tests {
 
     #[test]
     fn a_reload_leaves_an_instance_promoted() {
-        for (before, rc) in [(op("promote", 0, 0), 0), (op("monitor", 0, 8), 0), (op("promote", 0, 0), 1)] {
+        let cases = [
+            (op("promote", 0, Success), Success),
+            (op("monitor", 0, Promoted), Success),
+            (op("promote", 0, Success), Error),
+        ];
+        for (before, rc) in cases {
             let (mut state, reload) = (NodeState::default(), op("reload-agent", 0, rc));
             for record in [before, OpRecord { status: ExecStatus::Pending, ..reload.clone() }, reload] {
                 state.record(&resource("a"), record, false);

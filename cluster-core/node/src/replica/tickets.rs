@@ -1,6 +1,7 @@
 //! The tickets of geo-clusters. An external client grants and revokes them. All members hold them in memory, until the
 //! cluster stops.
 
+use super::facts::Mark;
 use super::{Context, Replica};
 use crate::coverage::cover;
 use crate::membership::view::ViewId;
@@ -9,6 +10,9 @@ use rhapsody_cib::{Element, boolean};
 use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// The key that saves [`Tickets`] for the next node process.
+const TICKETS_KEY: &str = "tickets";
 
 /// The state of all tickets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +26,7 @@ pub struct Tickets {
     restrictions: Vec<Restriction>,
 }
 
+/// A change of a ticket's attributes. `None` deletes one.
 type Values = BTreeMap<String, Option<String>>;
 
 /// A revocation or standby without quorum. In a merge it overrides every grant that did not know of it, because another
@@ -32,29 +37,50 @@ struct Restriction {
     values: Values,
     /// The position of its entry.
     #[serde(rename = "made")]
-    made_at: (ViewId, u64),
+    made_at: Mark,
 }
 
 impl Restriction {
+    fn proposer(&self) -> NodeId {
+        let (view, _) = self.made_at;
+        view.proposer
+    }
+
+    /// Whether this is the same restriction as `other`, or a later repetition in a view of the same proposer.
     fn supersedes(&self, other: &Restriction) -> bool {
-        let kind = |restriction: &Restriction| (restriction.made_at.0.proposer, flags(&restriction.values));
-        self.ticket == other.ticket && kind(self) == kind(other) && self.made_at >= other.made_at
+        self.ticket == other.ticket
+            && self.proposer() == other.proposer()
+            && Flags::set_by(&self.values) == Flags::set_by(&other.values)
+            && self.made_at >= other.made_at
     }
 }
 
-/// The values that a change gives to `granted` and `standby`.
-fn flags(values: &Values) -> [Option<bool>; 2] {
-    ["granted", "standby"].map(|name| Some(values.get(name)?.as_deref().is_some_and(boolean::is_true)))
+/// The attributes that decide whether a ticket's resources may run. `None` if a change leaves one as it is.
+#[derive(PartialEq)]
+struct Flags {
+    granted: Option<bool>,
+    standby: Option<bool>,
+}
+
+impl Flags {
+    /// A deleted attribute counts as false.
+    fn set_by(values: &Values) -> Flags {
+        let flag = |name: &str| Some(values.get(name)?.as_deref().is_some_and(boolean::is_true));
+        Flags { granted: flag("granted"), standby: flag("standby") }
+    }
 }
 
 /// Whether a change can stop resources, and can start none.
 pub(crate) fn is_restriction(values: &Values) -> bool {
-    matches!(flags(values), [Some(false), None | Some(true)] | [None, Some(true)])
+    let Flags { granted, standby } = Flags::set_by(values);
+    let can_stop = granted == Some(false) || standby == Some(true);
+    let can_start = granted == Some(true) || standby == Some(false);
+    can_stop && !can_start
 }
 
 impl Tickets {
     /// Applies a restriction. `touched` is not advanced, because the rest of a minority's table may be out of date.
-    pub(super) fn restrict(&mut self, ticket: &str, values: &Values, made_at: (ViewId, u64)) {
+    pub(super) fn restrict(&mut self, ticket: &str, values: &Values, made_at: Mark) {
         let new = Restriction { ticket: ticket.to_owned(), values: values.clone(), made_at };
         self.set(ticket, Some(values), self.touched);
         self.restrictions.retain(|old| !new.supersedes(old));
@@ -68,7 +94,7 @@ impl Tickets {
             std::mem::swap(self, &mut older);
         }
         for missed in older.restrictions {
-            if !self.restrictions.iter().any(|known| known.supersedes(&missed)) {
+            if !self.restrictions.iter().any(|applied| applied.supersedes(&missed)) {
                 self.restrict(&missed.ticket, &missed.values, missed.made_at);
             }
         }
@@ -78,7 +104,9 @@ impl Tickets {
     /// lease.
     fn is_renewal(&self, ticket: &str, values: &Values) -> bool {
         let granted = self.states.get(ticket).and_then(|state| state.get("granted"));
-        granted.is_some_and(|granted| flags(values) == [Some(boolean::is_true(granted)), None])
+        granted.is_some_and(|granted| {
+            Flags::set_by(values) == Flags { granted: Some(boolean::is_true(granted)), standby: None }
+        })
     }
 
     /// Changes a ticket, or deletes it if `values` is `None`.
@@ -107,9 +135,9 @@ impl Tickets {
         if self.states.is_empty() {
             return;
         }
-        let all = cib.append(status, "tickets");
+        let tickets = cib.append(status, "tickets");
         for (ticket, values) in &self.states {
-            let state = cib.append(all, "ticket_state");
+            let state = cib.append(tickets, "ticket_state");
             cib.set_attr(state, "id", ticket);
             for (name, value) in values.iter().filter(|(name, _)| *name != "id") {
                 cib.set_attr(state, name, value);
@@ -117,8 +145,6 @@ impl Tickets {
         }
     }
 }
-
-const KEY: &str = "tickets";
 
 impl Replica {
     /// Logs a change of a ticket, unless it is a renewal. Call it before the change is applied.
@@ -133,13 +159,14 @@ impl Replica {
     pub(super) fn save_tickets(&mut self, cx: &mut Context) {
         let tickets = &self.status.tickets;
         if *tickets != Tickets::default() {
-            cx.remember(KEY, Some(kept::write(tickets)));
+            cx.remember(TICKETS_KEY, Some(kept::write(tickets)));
         }
     }
 
     pub(super) fn restore_tickets(&mut self, remembered: &BTreeMap<String, Vec<u8>>) {
-        cover!(TicketsRestored, remembered.contains_key(KEY));
-        self.status.tickets = remembered.get(KEY).and_then(|bytes| kept::read(bytes)).unwrap_or_default();
+        cover!(TicketsRestored, remembered.contains_key(TICKETS_KEY));
+        self.status.tickets =
+            remembered.get(TICKETS_KEY).and_then(|bytes| kept::read(bytes)).unwrap_or_default();
     }
 }
 
@@ -158,68 +185,83 @@ pub fn told(values: Option<&BTreeMap<String, Option<String>>>) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use super::*;
     use crate::Input;
     use crate::testing::{SingleNode, action};
     use rhapsody_protocol::Request;
-    use std::collections::BTreeMap;
 
-    fn set(single: &mut SingleNode, values: Option<&str>) -> String {
-        let pair = |text: &str| {
-            let (name, value) = text.split_once('=').unwrap();
+    /// Parses `name=value` pairs. An empty value is a deletion.
+    fn values(text: &str) -> Values {
+        let parse_pair = |pair: &str| {
+            let (name, value) = pair.split_once('=').unwrap();
             (name.to_owned(), (!value.is_empty()).then(|| value.to_owned()))
         };
-        let values = values.map(|text| text.split(' ').map(pair).collect::<BTreeMap<_, _>>());
-        single.handle(Input::Request { id: 1, request: Request::SetTicket { ticket: "T".into(), values } });
-        let text = single.node.cib().to_xml();
-        let at = text.find("<ticket_state").unwrap_or(text.len());
-        text[at..].split("/>").next().unwrap_or_default().to_owned()
+        text.split(' ').map(parse_pair).collect()
+    }
+
+    fn in_view(counter: u64) -> Mark {
+        (ViewId { counter, proposer: 1 }, 0)
+    }
+
+    /// Merges two copies, and checks that their order does not matter.
+    fn merged(one: &Tickets, other: &Tickets) -> Tickets {
+        let (mut forward, mut backward) = (one.clone(), other.clone());
+        forward.merge(other);
+        backward.merge(one);
+        assert_eq!(forward, backward);
+        forward
     }
 
     #[test]
     fn a_revocation_without_quorum_overrides_only_the_grants_that_missed_it() {
-        let granted = |value: &str| BTreeMap::from([("granted".to_owned(), Some(value.to_owned()))]);
-        let view = |counter| (super::ViewId { counter, proposer: 1 }, 0);
-        let merged = |a: &super::Tickets, b: &super::Tickets| {
-            let (mut ab, mut ba) = (a.clone(), b.clone());
-            ab.merge(b);
-            ba.merge(a);
-            assert_eq!(ab, ba);
-            ab
-        };
-        let mut majority = super::Tickets::default();
-        for ticket in ["T", "U"] {
-            majority.set(ticket, Some(&granted("true")), view(1));
-        }
+        let (grant, revoke) = (values("granted=true"), values("granted=false"));
+        let mut majority = Tickets::default();
+        majority.set("T", Some(&grant), in_view(1));
+        majority.set("U", Some(&grant), in_view(1));
         let mut minority = majority.clone();
-        minority.restrict("T", &granted("false"), view(9));
-        majority.set("T", Some(&granted("true")), view(2));
-        majority.set("U", Some(&granted("false")), view(3));
-        let mut all = merged(&majority, &minority);
-        assert!(all.states.values().all(|state| state["granted"] == "false"));
-        all.set("T", Some(&granted("true")), view(10));
-        assert_eq!(merged(&all, &minority).states["T"]["granted"], "true");
-        assert!(super::is_restriction(&granted("no")) && !super::is_restriction(&granted("yes")));
+        minority.restrict("T", &revoke, in_view(9));
+        majority.set("T", Some(&grant), in_view(2));
+        majority.set("U", Some(&revoke), in_view(3));
+
+        let mut healed = merged(&majority, &minority);
+        assert!(healed.states.values().all(|state| state["granted"] == "false"));
+
+        healed.set("T", Some(&grant), in_view(10));
+        assert_eq!(merged(&healed, &minority).states["T"]["granted"], "true");
     }
 
     #[test]
-    fn ticket_change_triggers_the_scheduler() {
+    fn a_revocation_is_a_restriction_and_a_grant_is_not() {
+        assert!(is_restriction(&values("granted=no")));
+        assert!(!is_restriction(&values("granted=yes")));
+    }
+
+    /// Changes or deletes the ticket `T`. Returns its element in the CIB without the closing `/>`, or an empty string.
+    fn set_ticket(single: &mut SingleNode, change: Option<&str>) -> String {
+        let request = Request::SetTicket { ticket: "T".into(), values: change.map(values) };
+        single.handle(Input::Request { id: 1, request });
+        let xml = single.node.cib().to_xml();
+        let start = xml.find("<ticket_state").unwrap_or(xml.len());
+        xml[start..].split("/>").next().unwrap_or_default().to_owned()
+    }
+
+    #[test]
+    fn ticket_change_reaches_the_cib_and_the_scheduler_and_outlasts_the_view() {
         let mut single = SingleNode::new("<resources/>");
         single.run_transition(vec![action(1, "start", "a", "")]);
         single.finish_last(0);
         single.advance(100);
-        assert_eq!(
-            set(&mut single, Some("granted=true owner=x")),
-            "<ticket_state id=\"T\" granted=\"true\" owner=\"x\""
-        );
+
+        let granted = set_ticket(&mut single, Some("granted=true owner=x"));
+        assert_eq!(granted, r#"<ticket_state id="T" granted="true" owner="x""#);
         assert!(single.schedule_request.is_some());
-        assert_eq!(
-            set(&mut single, Some("granted=false owner=")),
-            "<ticket_state id=\"T\" granted=\"false\""
-        );
-        // The ticket survives a new view of the same members.
+        let revoked = set_ticket(&mut single, Some("granted=false owner="));
+        assert_eq!(revoked, r#"<ticket_state id="T" granted="false""#);
+
+        // Setting the expected votes forms a new view of the same members.
         single.handle(Input::Request { id: 2, request: Request::ExpectedVotes { votes: 1 } });
         single.advance(1000);
-        assert!(single.node.cib().to_xml().contains("<ticket_state id=\"T\""));
-        assert_eq!(set(&mut single, None), "");
+        assert!(single.node.cib().to_xml().contains(r#"<ticket_state id="T""#));
+        assert_eq!(set_ticket(&mut single, None), "");
     }
 }

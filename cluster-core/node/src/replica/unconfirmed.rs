@@ -9,46 +9,59 @@ use crate::membership::view::ViewId;
 use crate::wire::FlushState;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The state that each member brings into the view.
 type States = BTreeMap<NodeId, FlushState>;
 
-/// The nodes that are reported as down, but only in reports for which `is_trusted` is false.
-fn unconfirmed_down(
-    flushes: &States,
-    is_trusted: impl Fn(NodeId, &NodeState, &FlushState) -> bool,
-) -> BTreeSet<NodeId> {
-    let reports = flushes
-        .values()
-        .flat_map(|flush| flush.others.nodes.iter().map(move |(id, state)| (*id, state, flush)));
-    let down = reports.filter(|(id, state, _)| !state.expected && !flushes.contains_key(id));
-    let (trusted, untrusted): (Vec<_>, Vec<_>) =
-        down.partition(|(id, state, flush)| is_trusted(*id, state, flush));
-    let is_confirmed = |id, incarnation| {
-        trusted.iter().any(|(other, state, _)| *other == id && state.incarnation >= incarnation)
-    };
-    untrusted
-        .iter()
-        .filter(|(id, state, _)| !is_confirmed(*id, state.incarnation))
-        .map(|(id, ..)| *id)
-        .collect()
+/// A member's report that an absent node has shut down or was fenced.
+struct DownReport<'a> {
+    node: NodeId,
+    /// The reporter's copy of that node's state.
+    state: &'a NodeState,
+    reporter: &'a FlushState,
 }
 
 /// Nodes that were fenced or stopped without quorum, and of which some member knows nothing. A shutdown is trusted from
 /// a member that remembers a quorum; [`outdated`] checks for a later one.
 pub fn unwitnessed(flushes: &States) -> BTreeSet<NodeId> {
-    unconfirmed_down(flushes, |id, state, flush| {
-        state.touched.0 <= flush.quorum.latest
-            || (!state.fenced && flush.quorum.latest != ViewId::default())
-            || flushes.values().all(|other| other.others.nodes.contains_key(&id))
+    unconfirmed_down(flushes, |report| {
+        let (down_in, _) = report.state.touched;
+        let last_quorate_view = report.reporter.quorum.latest;
+        down_in <= last_quorate_view
+            || (!report.state.fenced && last_quorate_view != ViewId::default())
+            || flushes.values().all(|member| has_state_of(member, report.node))
     })
 }
 
 /// Nodes that were down before a join that only a disk records. Fencing all members that missed that join is not
 /// enough, because they can pass the outdated report to each other in between.
 pub fn outdated(flushes: &States) -> BTreeSet<NodeId> {
-    let latest = flushes.values().map(|flush| flush.persistent.came_in).max().unwrap_or_default();
-    let remembers =
-        |flush: &FlushState, id| flush.quorum.latest >= latest && flush.others.nodes.contains_key(&id);
-    unconfirmed_down(flushes, |id, _, flush| {
-        flush.persistent.came_in == latest || flushes.values().any(|other| remembers(other, id))
+    let last_join = flushes.values().map(|flush| flush.persistent.came_in).max().unwrap_or_default();
+    unconfirmed_down(flushes, |report| {
+        report.reporter.persistent.came_in == last_join
+            || flushes
+                .values()
+                .any(|member| member.quorum.latest >= last_join && has_state_of(member, report.node))
     })
+}
+
+/// The nodes with an incarnation that is reported as down, but only in reports for which `is_trusted` is false.
+fn unconfirmed_down(flushes: &States, is_trusted: impl Fn(&DownReport) -> bool) -> BTreeSet<NodeId> {
+    let (trusted, untrusted): (Vec<_>, Vec<_>) = down_reports(flushes).partition(is_trusted);
+    let is_confirmed = |report: &DownReport| {
+        trusted
+            .iter()
+            .any(|other| other.node == report.node && other.state.incarnation >= report.state.incarnation)
+    };
+    untrusted.iter().filter(|report| !is_confirmed(report)).map(|report| report.node).collect()
+}
+
+fn down_reports(flushes: &States) -> impl Iterator<Item = DownReport<'_>> {
+    let reports = flushes.values().flat_map(|reporter| {
+        reporter.others.nodes.iter().map(move |(node, state)| DownReport { node: *node, state, reporter })
+    });
+    reports.filter(move |report| !report.state.expected && !flushes.contains_key(&report.node))
+}
+
+fn has_state_of(member: &FlushState, node: NodeId) -> bool {
+    member.others.nodes.contains_key(&node)
 }

@@ -9,7 +9,7 @@ use crate::wire::Install;
 use rhapsody_protocol::EventData;
 
 impl Replica {
-    /// Returns false, with nothing changed, if the view's configuration cannot be read.
+    /// Puts the view's configuration in force. Returns false, with nothing changed, if it cannot be read.
     ///
     /// `offered` is the configuration that this node brought into the view. Only the proposer has `merged`; the others
     /// parse the XML.
@@ -23,53 +23,24 @@ impl Replica {
     ) -> bool {
         let stamp = &install.stamp;
         if install.losers.iter().any(|(id, _)| *id == cx.me()) {
-            let losing =
-                self.staged.as_ref().filter(|staged| staged.stamp == *offered).unwrap_or(&self.committed);
-            let origin = format!("{} before view {}", cx.name(cx.me()), install.view.id);
-            cx.output(Output::KeepLoser { origin, document: losing.document(&persistent) });
+            self.keep_losing_copy(cx, install, offered, &persistent);
         }
-        for (id, loser) in &install.losers {
-            let text = format!(
-                "the configuration {}.{} of {} lost against {}.{}; it is kept on its disk",
-                loser.admin_epoch,
-                loser.epoch,
-                cx.name(*id),
-                stamp.admin_epoch,
-                stamp.epoch
-            );
-            let data = EventData::ConfigConflict {
-                node: cx.name(*id),
-                epoch: loser.epoch,
-                digest: loser.digest.clone(),
-            };
-            cx.event(text, data);
-        }
-        let dropped = self.staged.as_ref().map(|s| s.stamp.clone()).filter(|staged| staged != stamp);
+        log_conflicts(cx, install);
+        // A prepared change that the view does not have is rolled back.
+        let dropped =
+            self.staged.as_ref().map(|staged| staged.stamp.clone()).filter(|staged| staged != stamp);
+        // `None` if the committed configuration stays in force.
         let next = if offered == stamp {
-            self.staged.take().filter(|s| s.stamp == *stamp)
-        } else if merged.is_some() {
-            merged
+            self.staged.take().filter(|staged| staged.stamp == *stamp)
         } else {
-            let Some(xml) = &install.xml else { return false };
-            match crate::Cib::parse(xml) {
-                Ok(cib) => {
-                    let mut parsed = Configuration::new(cib, stamp.made_in, Some(&install.lineage));
-                    parsed.stamp = stamp.clone();
-                    Some(parsed)
-                }
-                Err(e) => {
-                    cx.event(
-                        format!("the view's configuration is unreadable: {e}"),
-                        EventData::ConfigUnreadable {},
-                    );
-                    return false;
-                }
-            }
+            let Some(next) = merged.or_else(|| parse_configuration(cx, install)) else { return false };
+            Some(next)
         };
-        (self.staged, self.disk.persistent) = (None, persistent);
+        self.staged = None;
+        self.disk.persistent = persistent;
         match next {
             Some(next) => self.replace_committed(cx, next),
-            None => self.former.unmanaged = Default::default(),
+            None => self.formerly_unmanaged = Default::default(),
         }
         if let Some(origin) = install.lineage.origin() {
             self.committed.lineage.set_origin(origin);
@@ -82,6 +53,21 @@ impl Replica {
         true
     }
 
+    /// Has this node's configuration, which lost the merge, set aside on disk.
+    fn keep_losing_copy(
+        &self,
+        cx: &mut Context,
+        install: &Install,
+        offered: &Stamp,
+        persistent: &PersistentState,
+    ) {
+        let losing =
+            self.staged.as_ref().filter(|staged| staged.stamp == *offered).unwrap_or(&self.committed);
+        let origin = format!("{} before view {}", cx.name(cx.me()), install.view.id);
+        cx.output(Output::KeepLoser { origin, document: losing.document(persistent) });
+    }
+
+    /// Replaces the status with that of the view, and saves the parts that the next process needs.
     pub fn adopt_status(&mut self, cx: &mut Context, status: Status, updates: u64) {
         let before = std::mem::replace(&mut self.status, status);
         self.spent.defer(before, &self.status);
@@ -91,5 +77,29 @@ impl Replica {
         self.save_peer_down(cx);
         self.save_unstored(cx);
         self.save_tickets(cx);
+    }
+}
+
+fn log_conflicts(cx: &mut Context, install: &Install) {
+    let winner = &install.stamp;
+    for (id, loser) in &install.losers {
+        let node = cx.name(*id);
+        let text = format!(
+            "the configuration {}.{} of {node} lost against {}.{}; it is kept on its disk",
+            loser.admin_epoch, loser.epoch, winner.admin_epoch, winner.epoch
+        );
+        cx.event(text, EventData::ConfigConflict { node, epoch: loser.epoch, digest: loser.digest.clone() });
+    }
+}
+
+/// Parses the view's configuration, and logs an error in it. `None` also if the message has no XML.
+fn parse_configuration(cx: &mut Context, install: &Install) -> Option<Configuration> {
+    match Configuration::received(install.xml.as_deref()?, &install.stamp, &install.lineage) {
+        Ok(configuration) => Some(configuration),
+        Err(error) => {
+            let text = format!("the view's configuration is unreadable: {error}");
+            cx.event(text, EventData::ConfigUnreadable {});
+            None
+        }
     }
 }

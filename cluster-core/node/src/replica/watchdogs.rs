@@ -24,26 +24,36 @@ pub struct Record {
     pub detached: bool,
 }
 
+impl Record {
+    fn announced_in(state: &NodeState) -> Record {
+        Record {
+            seen: (state.incarnation, state.touched),
+            armed: state.attributes.get(ATTRIBUTE).and_then(|text| Announcement::parse(text)),
+            detached: state.detached,
+        }
+    }
+
+    /// Whether this record must replace the `current` one. A later position alone is no reason for a write.
+    fn differs_from(&self, current: Option<&Record>) -> bool {
+        let Some(current) = current else { return self.armed.is_some() };
+        let ((incarnation, _), (current_incarnation, _)) = (self.seen, current.seen);
+        incarnation != current_incarnation || self.armed != current.armed || self.detached != current.detached
+    }
+}
+
 impl Replica {
     pub fn watchdogs(&self) -> &Records {
         &self.disk.persistent.watchdogs
     }
 
+    /// Persists the members' announcements that have changed.
     pub(super) fn record_watchdogs(&mut self, cx: &mut Context) {
-        let changed = |(id, state): (&NodeId, &NodeState)| {
-            let armed = state.attributes.get(ATTRIBUTE).and_then(|text| Announcement::parse(text));
-            let has_changed = self.watchdogs().get(id).map_or(armed.is_some(), |current| {
-                (current.seen.0, &current.armed, current.detached)
-                    != (state.incarnation, &armed, state.detached)
-            });
-            has_changed.then_some((
-                *id,
-                Record { seen: (state.incarnation, state.touched), armed, detached: state.detached },
-            ))
-        };
         let members = self.status.nodes.iter().filter(|(_, state)| state.member && state.expected);
-        let records = members.filter_map(changed).collect();
-        self.store_watchdogs(cx, records);
+        let changed = members
+            .map(|(id, state)| (*id, Record::announced_in(state)))
+            .filter(|(id, record)| record.differs_from(self.watchdogs().get(id)))
+            .collect();
+        self.store_watchdogs(cx, changed);
     }
 
     /// Adopts the records of another member that are newer than the local ones.
@@ -64,6 +74,7 @@ impl Replica {
         }
     }
 
+    /// Whether this disk has the node's current record, and that shows it as detached.
     pub fn has_stored_detach(&self, node: NodeId) -> bool {
         let stored = self.disk.persisted.watchdogs.get(&node);
         stored.is_some_and(|record| record.detached) && stored == self.watchdogs().get(&node)
