@@ -10,16 +10,18 @@ use std::collections::BTreeSet;
 /// A meta attribute of a primitive. The innermost setting wins, and the defaults come last.
 pub(crate) fn meta(cib: &Cib, primitive: Element, name: &str, now: i64) -> Option<String> {
     let template = devices::kind(cib, primitive);
-    let agent_attr = |name| cib.attr(template, name).unwrap_or_default();
-    let context = RuleContext {
-        agent: Some((agent_attr("class"), agent_attr("provider"), agent_attr("type"))),
-        ..RuleContext::at(now)
-    };
+    let context = rule_context(cib, template, now);
     let mut owners =
         [primitive, template].into_iter().chain(parents(cib, primitive)).chain(cib.section("rsc_defaults"));
     owners.find_map(|owner| {
         Some(nvpair::resolve(cib, owner, "meta_attributes", &context).get(name)?.to_string())
     })
+}
+
+/// The context for the rules in a resource's settings. `definition` is the primitive or template that names the agent.
+fn rule_context(cib: &Cib, definition: Element, now: i64) -> RuleContext<'_> {
+    let attr = |name| cib.attr(definition, name).unwrap_or_default();
+    RuleContext { agent: Some((attr("class"), attr("provider"), attr("type"))), ..RuleContext::at(now) }
 }
 
 /// The group, clone or bundle that contains the primitive, innermost first.
@@ -34,6 +36,7 @@ pub(crate) fn requires_fencing(cib: &Cib, primitive: Element, now: i64) -> bool 
     !["quorum", "nothing"].iter().any(|weak| requires.eq_ignore_ascii_case(weak))
 }
 
+/// The `timeout` attribute of the primitive's stop operation. Unlike [`timeout_ms`], it ignores rules and defaults.
 pub(crate) fn stop_timeout_ms(cib: &Cib, primitive: Element) -> Option<u64> {
     operations(cib, primitive, "stop").find_map(|op| duration::parse_ms(cib.attr(op, "timeout")?))
 }
@@ -44,16 +47,14 @@ pub(crate) fn operations<'a>(
     primitive: Element,
     name: &'a str,
 ) -> impl Iterator<Item = Element> + 'a {
-    let all = [primitive, devices::kind(cib, primitive)].into_iter().flat_map(|e| cib.descendants(e));
-    all.filter(move |e| cib.name(*e) == "op" && cib.attr(*e, "name") == Some(name))
+    let elements = [primitive, devices::kind(cib, primitive)].into_iter().flat_map(|e| cib.descendants(e));
+    elements.filter(move |e| cib.name(*e) == "op" && cib.attr(*e, "name") == Some(name))
 }
 
 /// The timeout of an operation without an interval: its own, or that of the defaults.
 pub(crate) fn timeout_ms(cib: &Cib, primitive: Element, name: &str, now: i64) -> Option<u64> {
     let template = devices::kind(cib, primitive);
-    let agent_attr = |name| cib.attr(template, name).unwrap_or_default();
-    let agent = Some((agent_attr("class"), agent_attr("provider"), agent_attr("type")));
-    let context = RuleContext { agent, operation: Some((name, 0)), ..RuleContext::at(now) };
+    let context = RuleContext { operation: Some((name, 0)), ..rule_context(cib, template, now) };
     let from_meta_sets =
         |owner| duration::parse_ms(nvpair::resolve(cib, owner, "meta_attributes", &context).get("timeout")?);
     let own_timeout =
@@ -63,38 +64,48 @@ pub(crate) fn timeout_ms(cib: &Cib, primitive: Element, name: &str, now: i64) ->
         .or_else(|| from_meta_sets(cib.section("op_defaults")?))
 }
 
+/// Whether this `<node>` has the permanent attribute `maintenance`.
+pub(crate) fn is_node_in_maintenance(cib: &Cib, node: Element) -> bool {
+    nvpair::value(cib, node, "instance_attributes", "maintenance").and_then(boolean::parse) == Some(true)
+}
+
 /// The nodes and resources that are in maintenance, or have `is-managed=false`.
 #[derive(Default, PartialEq)]
 pub(crate) struct Unmanaged {
+    /// `maintenance-mode` is set.
     everything: bool,
     nodes: BTreeSet<String>,
     primitives: BTreeSet<String>,
 }
 
 impl Unmanaged {
+    /// Reads the configuration, with its rules evaluated at `now`.
     pub fn of(cib: &Cib, now: i64) -> Unmanaged {
-        let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes)).filter(|node| {
-            nvpair::value(cib, *node, "instance_attributes", "maintenance").and_then(boolean::parse)
-                == Some(true)
-        });
-        // Most configurations have neither attribute, and this runs at each change.
-        let mut all = [cib.resources(), cib.section("rsc_defaults")]
-            .into_iter()
-            .flatten()
-            .flat_map(|e| cib.descendants(e));
-        let is_used = all.any(|e| matches!(cib.attr(e, "name"), Some("maintenance" | "is-managed")));
-        let flag = |e, name| boolean::parse(&meta(cib, e, name, now)?);
-        let primitives = primitives(cib)
-            .take_while(|_| is_used)
-            .filter(|(_, e)| flag(*e, "maintenance") == Some(true) || flag(*e, "is-managed") == Some(false));
+        let nodes = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes));
+        let in_maintenance = nodes.filter(|node| is_node_in_maintenance(cib, *node));
         Unmanaged {
             everything: ClusterOptions::at(cib, now).maintenance_mode(),
-            nodes: nodes.filter_map(|node| cib.attr(node, "uname")).map(str::to_owned).collect(),
-            primitives: primitives.map(|(id, _)| id.to_owned()).collect(),
+            nodes: in_maintenance.filter_map(|node| cib.attr(node, "uname")).map(str::to_owned).collect(),
+            primitives: unmanaged_primitives(cib, now),
         }
     }
 
+    /// Whether the resource of this history is unmanaged on the node with this name.
     pub fn has(&self, node: &str, history: &str) -> bool {
         self.everything || self.nodes.contains(node) || self.primitives.contains(base(history))
     }
+}
+
+fn unmanaged_primitives(cib: &Cib, now: i64) -> BTreeSet<String> {
+    // Most configurations have neither attribute, and this runs at each change.
+    let sections = [cib.resources(), cib.section("rsc_defaults")].into_iter().flatten();
+    let mut elements = sections.flat_map(|section| cib.descendants(section));
+    if !elements.any(|e| matches!(cib.attr(e, "name"), Some("maintenance" | "is-managed"))) {
+        return BTreeSet::new();
+    }
+    let flag = |primitive, name| boolean::parse(&meta(cib, primitive, name, now)?);
+    primitives(cib)
+        .filter(|(_, e)| flag(*e, "maintenance") == Some(true) || flag(*e, "is-managed") == Some(false))
+        .map(|(id, _)| id.to_owned())
+        .collect()
 }

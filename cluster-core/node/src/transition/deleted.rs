@@ -1,57 +1,82 @@
 //! Orders the stops of resources that were deleted while they ran.
 
-use super::ordering::{followers, reachable};
+use super::graph::{Edges, ids_where, reachable, remove_with_dependents, successors};
 use crate::ocf::Task;
 use crate::replica::former::Deleted;
 use crate::resources::base;
 use rhapsody_transition::{Action, ActionId, Transition};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The stops and demotes of a transition, by primitive.
+type Stops = BTreeMap<String, Vec<ActionId>>;
+
 /// Stops deleted resources in the order that they last had, and probes inactive resources only afterwards. One of those
 /// may be the same service under a new name: its probe would find it running just before the old name's stop ends it.
 ///
 /// `active` has the primitives that run somewhere, and `stuck` those whose stop has failed.
-pub(super) fn order(
+pub(super) fn order_stops(
     transition: &mut Transition,
     deleted: &Deleted,
     active: &BTreeSet<&str>,
     stuck: &BTreeSet<&str>,
 ) {
     let actions = &mut transition.actions;
-    let mut stops = BTreeMap::<String, Vec<ActionId>>::new();
-    for action in actions.iter() {
-        stopped_by(action).into_iter().for_each(|id| stops.entry(id.to_owned()).or_default().push(action.id));
-    }
+    let stops = stops_by_primitive(actions);
     let deleted_stops: Vec<ActionId> =
         stops.iter().filter(|(id, _)| deleted.has(id)).flat_map(|(_, ids)| ids).copied().collect();
     if deleted_stops.is_empty() {
         return;
     }
-    let is_new = |action: &Action| {
-        action.is_probe() && action.resource.as_ref().is_some_and(|r| !active.contains(base(&r.id)))
+    let probes_inactive = |action: &Action| {
+        action.is_probe()
+            && action.resource.as_ref().is_some_and(|resource| !active.contains(base(&resource.id)))
     };
-    let renamed = probes_of_renamed(actions, deleted, is_new);
+
     // The dependents of a renamed resource stop before its old name, so they cannot wait for the new name's probe.
-    for action in actions.iter_mut().filter(|action| stopped_by(action).is_some()) {
-        action.inputs.retain(|input| !renamed.contains(input));
+    let renamed_probes = probes_of_renamed(actions, deleted, probes_inactive);
+    for stop in actions.iter_mut().filter(|action| stopped_by(action).is_some()) {
+        stop.inputs.retain(|input| !renamed_probes.contains(input));
     }
 
-    let (mut successors, mut blocked) = (followers(actions), BTreeSet::new());
-    for action in actions.iter_mut() {
+    let mut forward = successors(actions);
+    let blocked = restore_stop_order(actions, &mut forward, deleted, &stops, stuck);
+    remove_with_dependents(actions, &forward, &blocked);
+    for probe in actions.iter_mut().filter(|action| probes_inactive(action)) {
+        add_inputs(probe, &deleted_stops, &mut forward);
+    }
+}
+
+fn stops_by_primitive(actions: &[Action]) -> Stops {
+    let mut stops = Stops::new();
+    for action in actions {
+        if let Some(id) = stopped_by(action) {
+            stops.entry(id.to_owned()).or_default().push(action.id);
+        }
+    }
+    stops
+}
+
+/// Makes each stop wait for those that preceded it before the deletion. Returns the stops that must not run, because
+/// one of those has failed and is not tried again.
+fn restore_stop_order(
+    actions: &mut [Action],
+    successors: &mut Edges,
+    deleted: &Deleted,
+    stops: &Stops,
+    stuck: &BTreeSet<&str>,
+) -> Vec<ActionId> {
+    let mut blocked = Vec::new();
+    for action in actions {
         let Some(id) = stopped_by(action) else { continue };
         let earlier = stopped_before(id, deleted, |other| deleted.has(other) && stops.contains_key(other));
         if earlier.iter().any(|other| stuck.contains(other) && !stops.contains_key(*other)) {
-            blocked.insert(action.id);
+            blocked.push(action.id);
         }
         let inputs: Vec<ActionId> =
             earlier.into_iter().filter_map(|other| stops.get(other)).flatten().copied().collect();
-        add_inputs(action, &inputs, &mut successors);
+        add_inputs(action, &inputs, successors);
     }
-    blocked.extend(reachable(&successors, blocked.clone()));
-    actions.retain(|action| !blocked.contains(&action.id));
-    for probe in actions.iter_mut().filter(|action| is_new(action)) {
-        add_inputs(probe, &deleted_stops, &mut successors);
-    }
+    blocked
 }
 
 /// The resource of a stop or demote. It is taken from the key, because a stop that fencing implies has nothing else.
@@ -63,32 +88,36 @@ fn stopped_by(action: &Action) -> Option<&str> {
     }
 }
 
-/// The probes of new resources that have the agent of a deleted one.
+/// The probes of inactive resources that have the agent of a deleted one.
 fn probes_of_renamed(
     actions: &[Action],
     deleted: &Deleted,
-    is_new: impl Fn(&Action) -> bool,
+    probes_inactive: impl Fn(&Action) -> bool,
 ) -> BTreeSet<ActionId> {
-    let resources = actions
+    let deleted_agents: BTreeSet<&String> = actions
         .iter()
         .filter(|action| stopped_by(action).is_some())
-        .filter_map(|action| action.resource.as_ref());
-    let agents: BTreeSet<&String> = resources.filter(|r| deleted.has(&r.id)).map(|r| &r.agent).collect();
-    let has_agent = |action: &Action| action.resource.as_ref().is_some_and(|r| agents.contains(&r.agent));
-    actions.iter().filter(|action| is_new(action) && has_agent(action)).map(|action| action.id).collect()
+        .filter_map(|stop| stop.resource.as_ref())
+        .filter(|resource| deleted.has(&resource.id))
+        .map(|resource| &resource.agent)
+        .collect();
+    let has_deleted_agent = |action: &Action| {
+        action.resource.as_ref().is_some_and(|resource| deleted_agents.contains(&resource.agent))
+    };
+    BTreeSet::from_iter(ids_where(actions, |action| probes_inactive(action) && has_deleted_agent(action)))
 }
 
-/// The resources that stop before `id`, directly or indirectly, where one of the two is deleted. The search does not
-/// continue past a resource that `waits_itself` for the rest.
+/// The resources that stop before `id`, directly or indirectly, where one of the two is deleted. The search ends at a
+/// resource for which `is_ordered_itself` is true, because its stop already waits for the earlier ones.
 fn stopped_before<'a>(
     id: &str,
     deleted: &'a Deleted,
-    waits_itself: impl Fn(&str) -> bool,
+    is_ordered_itself: impl Fn(&str) -> bool,
 ) -> BTreeSet<&'a str> {
     let (mut earlier_ids, mut open) = (BTreeSet::new(), vec![id]);
     while let Some(later) = open.pop() {
         for earlier in deleted.order.get(later).into_iter().flatten() {
-            if earlier != id && earlier_ids.insert(earlier.as_str()) && !waits_itself(earlier) {
+            if earlier != id && earlier_ids.insert(earlier.as_str()) && !is_ordered_itself(earlier) {
                 open.push(earlier);
             }
         }
@@ -98,7 +127,7 @@ fn stopped_before<'a>(
 }
 
 /// Adds the inputs that close no cycle: the present configuration may order two resources the other way round.
-fn add_inputs(action: &mut Action, inputs: &[ActionId], successors: &mut BTreeMap<ActionId, Vec<ActionId>>) {
+fn add_inputs(action: &mut Action, inputs: &[ActionId], successors: &mut Edges) {
     if inputs.is_empty() {
         return;
     }

@@ -2,6 +2,7 @@
 
 pub(crate) mod basis;
 mod deleted;
+mod graph;
 mod instance_names;
 pub(crate) mod ordering;
 pub(crate) mod runner;

@@ -27,6 +27,16 @@ enum Load {
     Migration,
 }
 
+impl Load {
+    fn new(action: &Action) -> Load {
+        match (action.kind, Task::of(action)) {
+            (ActionKind::Resource, Task::MigrateTo | Task::MigrateFrom) => Load::Migration,
+            (ActionKind::Resource, _) => Load::Operation,
+            _ => Load::Nothing,
+        }
+    }
+}
+
 /// The progress of the action with the same index in the transition.
 #[derive(Debug, Clone)]
 struct Step {
@@ -35,7 +45,8 @@ struct Step {
     /// The index in [`Runner::lanes`].
     lane: usize,
     /// The number of inputs that are not confirmed yet.
-    missing: usize,
+    missing_inputs: usize,
+    /// The indices of the actions that have this one as an input.
     followers: Vec<usize>,
 }
 
@@ -50,16 +61,38 @@ struct Lane {
     limit: Option<u32>,
     /// The actions that wait only for the node's limits, by [`Load`].
     unblocked: [BTreeSet<Rank>; 3],
+    /// The number of operations in flight, including migrations.
     operations: u32,
+    /// The number of migrations in flight.
     migrations: u32,
+}
+
+impl Lane {
+    /// The unblocked actions of at least this priority that fit under the node's limits.
+    fn ready(&self, min_priority: i32, migration_limit: Option<u32>) -> impl Iterator<Item = Rank> {
+        let free_operations = free_slots(self.limit, self.operations);
+        let free_migrations = free_slots(migration_limit, self.migrations).min(free_operations);
+        let mut limited: Vec<Rank> =
+            self.candidates(Load::Operation, min_priority).take(free_operations).collect();
+        limited.extend(self.candidates(Load::Migration, min_priority).take(free_migrations));
+        limited.sort_unstable();
+        limited.into_iter().take(free_operations).chain(self.candidates(Load::Nothing, min_priority))
+    }
+
+    fn candidates(&self, load: Load, min_priority: i32) -> impl Iterator<Item = Rank> {
+        let ranks = self.unblocked[load as usize].iter().copied();
+        ranks.take_while(move |(Reverse(priority), _)| *priority >= min_priority)
+    }
 }
 
 /// A transition and its progress. [`Basis`](super::basis::Basis) builds it.
 #[derive(Debug, Clone)]
 pub struct Runner {
     transition: Transition,
+    /// The transition's number, for transition keys and the journal.
     pub(crate) number: u32,
     steps: Vec<Step>,
+    /// The index of each action in the transition and in `steps`. The other fields refer to actions by that index.
     index: BTreeMap<ActionId, usize>,
     lanes: Vec<Lane>,
     /// Pseudo actions whose inputs are confirmed.
@@ -74,44 +107,24 @@ pub struct Runner {
 impl Runner {
     pub(crate) fn new(transition: Transition) -> Runner {
         let actions = &transition.actions;
-        let index: BTreeMap<ActionId, usize> = actions.iter().enumerate().map(|(i, a)| (a.id, i)).collect();
-        let mut nodes = BTreeMap::new();
-        let mut steps: Vec<Step> = Vec::with_capacity(actions.len());
-        for action in actions {
-            let next = nodes.len();
-            let lane = *nodes.entry(action.node.as_deref()).or_insert(next);
-            steps.push(Step {
-                state: State::Waiting,
-                load: load(action),
-                lane,
-                missing: 0,
-                followers: Vec::new(),
-            });
-        }
-        for (i, action) in actions.iter().enumerate() {
-            // An input that is not in the graph was optional.
-            for input in action.inputs.iter().filter_map(|id| index.get(id)) {
-                steps[*input].followers.push(i);
-                steps[i].missing += 1;
-            }
-        }
-        let mut lanes: Vec<Lane> = nodes.values().map(|_| Lane::default()).collect();
-        for (node, lane) in nodes {
-            node.unwrap_or_default().clone_into(&mut lanes[lane].node);
-        }
-        let (ready_pseudo, in_flight, deferred) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        let index: BTreeMap<ActionId, usize> =
+            actions.iter().enumerate().map(|(i, action)| (action.id, i)).collect();
+        let (mut steps, lanes) = steps_and_lanes(actions);
+        link_steps(&mut steps, actions, &index);
         let mut runner = Runner {
             transition,
             number: 0,
             steps,
             index,
             lanes,
-            ready_pseudo,
-            in_flight,
-            deferred,
+            ready_pseudo: Vec::new(),
+            in_flight: BTreeSet::new(),
+            deferred: BTreeSet::new(),
             aborted: None,
         };
-        (0..runner.steps.len()).for_each(|i| runner.make_ready(i));
+        for i in 0..runner.steps.len() {
+            runner.make_ready(i);
+        }
         runner
     }
 
@@ -132,7 +145,7 @@ impl Runner {
     /// Makes the action available to [`ready`](Self::ready), if all its inputs are confirmed.
     fn make_ready(&mut self, i: usize) {
         let (step, rank) = (&self.steps[i], self.rank(i));
-        if step.missing > 0 || step.state != State::Waiting {
+        if step.missing_inputs > 0 || step.state != State::Waiting {
             return;
         }
         if self.transition.actions[i].kind == ActionKind::Pseudo {
@@ -143,29 +156,31 @@ impl Runner {
     }
 
     /// Changes the action's state, updates its node's counters, and on confirmation unblocks its followers.
-    fn set(&mut self, id: ActionId, state: State) {
+    fn set_state(&mut self, id: ActionId, state: State) {
         let Some(&i) = self.index.get(&id) else { return };
         let rank = self.rank(i);
         let step = &mut self.steps[i];
         let lane = &mut self.lanes[step.lane];
-        let (operation, migration) = (step.load >= Load::Operation, step.load == Load::Migration);
+        let (is_operation, is_migration) = (step.load >= Load::Operation, step.load == Load::Migration);
         match step.state {
-            State::Waiting => drop(lane.unblocked[step.load as usize].remove(&rank)),
+            State::Waiting => {
+                lane.unblocked[step.load as usize].remove(&rank);
+            }
             State::InFlight => {
                 self.in_flight.remove(&i);
-                lane.operations -= u32::from(operation);
-                lane.migrations -= u32::from(migration);
+                lane.operations -= u32::from(is_operation);
+                lane.migrations -= u32::from(is_migration);
             }
             State::Confirmed | State::Failed => return,
         }
         step.state = state;
         if state == State::InFlight {
             self.in_flight.insert(i);
-            lane.operations += u32::from(operation);
-            lane.migrations += u32::from(migration);
+            lane.operations += u32::from(is_operation);
+            lane.migrations += u32::from(is_migration);
         } else if state == State::Confirmed {
             for follower in std::mem::take(&mut step.followers) {
-                self.steps[follower].missing -= 1;
+                self.steps[follower].missing_inputs -= 1;
                 self.make_ready(follower);
             }
         }
@@ -190,23 +205,9 @@ impl Runner {
                 self.confirm(action.id);
             }
         }
-        let room =
-            |limit: Option<u32>, used: u32| limit.map_or(usize::MAX, |max| max.saturating_sub(used) as usize);
-        let mut ready: Vec<Rank> = Vec::new();
-        for lane in &self.lanes {
-            let unblocked = |load: Load| {
-                lane.unblocked[load as usize]
-                    .iter()
-                    .copied()
-                    .take_while(|(Reverse(priority), _)| *priority >= min_priority)
-            };
-            let operations = room(lane.limit, lane.operations);
-            let migrations = room(self.transition.migration_limit, lane.migrations).min(operations);
-            let mut on_node: Vec<Rank> = unblocked(Load::Operation).take(operations).collect();
-            on_node.extend(unblocked(Load::Migration).take(migrations));
-            on_node.sort_unstable();
-            ready.extend(on_node.into_iter().take(operations).chain(unblocked(Load::Nothing)));
-        }
+        let migration_limit = self.transition.migration_limit;
+        let mut ready: Vec<Rank> =
+            self.lanes.iter().flat_map(|lane| lane.ready(min_priority, migration_limit)).collect();
         ready.sort_unstable();
         if self.transition.batch_limit > 0 {
             ready.truncate((self.transition.batch_limit as usize).saturating_sub(self.in_flight()));
@@ -215,15 +216,15 @@ impl Runner {
     }
 
     pub(crate) fn mark_in_flight(&mut self, id: ActionId) {
-        self.set(id, State::InFlight);
+        self.set_state(id, State::InFlight);
     }
 
     pub(crate) fn confirm(&mut self, id: ActionId) {
-        self.set(id, State::Confirmed);
+        self.set_state(id, State::Confirmed);
     }
 
     pub(crate) fn fail(&mut self, id: ActionId) {
-        self.set(id, State::Failed);
+        self.set_state(id, State::Failed);
     }
 
     /// Sets a ready action aside, so that it does not count against its node's limit meanwhile.
@@ -247,6 +248,7 @@ impl Runner {
         }
     }
 
+    /// Starts no further action, except those of [`ABORT_PROOF_PRIORITY`]. The first reason is kept.
     pub(crate) fn abort(&mut self, why: &str) {
         self.resume(u64::MAX);
         if self.aborted.is_none() {
@@ -259,28 +261,39 @@ impl Runner {
     }
 
     pub(crate) fn find_in_flight(&self, matches: impl Fn(&Action) -> bool) -> Option<ActionId> {
-        self.in_flight.iter().map(|i| &self.transition.actions[*i]).find(|a| matches(a)).map(|a| a.id)
+        let mut actions = self.in_flight.iter().map(|i| &self.transition.actions[*i]);
+        actions.find(|action| matches(action)).map(|action| action.id)
     }
 
-    /// Whether an action of [`ABORT_PROOF_PRIORITY`] is in flight, or will follow one that is.
+    /// Whether an action of [`ABORT_PROOF_PRIORITY`] is unblocked or in flight, or will follow one that is in flight.
     pub(crate) fn awaits_post_notification(&self) -> bool {
-        let is_abort_proof = |i: &usize| self.transition.actions[*i].priority >= ABORT_PROOF_PRIORITY;
-        let mut first = self.lanes.iter().flat_map(|lane| &lane.unblocked).filter_map(BTreeSet::first);
-        if first.any(|(_, i)| is_abort_proof(i)) || self.in_flight.iter().any(is_abort_proof) {
-            return true;
-        }
-        let mut upcoming: Vec<usize> = self.in_flight.iter().copied().collect();
-        upcoming.extend(self.ready_pseudo.iter().filter(|i| is_abort_proof(i)));
-        let mut missing = BTreeMap::new();
-        while let Some(i) = upcoming.pop() {
-            for follower in self.steps[i].followers.iter().copied().filter(is_abort_proof) {
-                let left = missing.entry(follower).or_insert(self.steps[follower].missing);
-                *left -= 1;
-                match self.transition.actions[follower].kind {
-                    _ if *left > 0 => {}
-                    ActionKind::Pseudo => upcoming.push(follower),
-                    _ => return true,
+        // Each set is sorted by priority, so only its first action has to be checked.
+        let mut unblocked = self.lanes.iter().flat_map(|lane| &lane.unblocked).filter_map(BTreeSet::first);
+        unblocked.any(|(_, i)| self.is_abort_proof(*i))
+            || self.in_flight.iter().any(|i| self.is_abort_proof(*i))
+            || self.will_unblock_abort_proof_action()
+    }
+
+    fn is_abort_proof(&self, i: usize) -> bool {
+        self.transition.actions[i].priority >= ABORT_PROOF_PRIORITY
+    }
+
+    /// Whether an abort-proof action, other than a pseudo action, gets all its inputs if those in flight succeed.
+    fn will_unblock_abort_proof_action(&self) -> bool {
+        let mut succeeding: Vec<usize> = self.in_flight.iter().copied().collect();
+        succeeding.extend(self.ready_pseudo.iter().filter(|i| self.is_abort_proof(**i)));
+        let mut missing_inputs = BTreeMap::new();
+        while let Some(i) = succeeding.pop() {
+            for follower in self.steps[i].followers.iter().copied().filter(|i| self.is_abort_proof(*i)) {
+                let missing = missing_inputs.entry(follower).or_insert(self.steps[follower].missing_inputs);
+                *missing -= 1;
+                if *missing > 0 {
+                    continue;
                 }
+                if self.transition.actions[follower].kind != ActionKind::Pseudo {
+                    return true;
+                }
+                succeeding.push(follower);
             }
         }
         false
@@ -296,18 +309,43 @@ impl Runner {
         self.steps.iter().filter(|step| step.state == State::Waiting).count()
     }
 
+    /// The actions that have not been initiated.
     pub(crate) fn waiting(&self) -> impl Iterator<Item = &Action> {
         let steps = self.steps.iter().zip(&self.transition.actions);
         steps.filter(|(step, _)| step.state == State::Waiting).map(|(_, action)| action)
     }
 }
 
-fn load(action: &Action) -> Load {
-    match (action.kind, Task::of(action)) {
-        (ActionKind::Resource, Task::MigrateTo | Task::MigrateFrom) => Load::Migration,
-        (ActionKind::Resource, _) => Load::Operation,
-        _ => Load::Nothing,
+/// A waiting step for each action, and an empty lane for each node.
+fn steps_and_lanes(actions: &[Action]) -> (Vec<Step>, Vec<Lane>) {
+    let mut steps = Vec::with_capacity(actions.len());
+    let mut lanes = Vec::new();
+    let mut lane_by_node = BTreeMap::new();
+    for action in actions {
+        let node = action.node.as_deref();
+        let lane = *lane_by_node.entry(node).or_insert_with(|| {
+            lanes.push(Lane { node: node.unwrap_or_default().to_owned(), ..Lane::default() });
+            lanes.len() - 1
+        });
+        let load = Load::new(action);
+        steps.push(Step { state: State::Waiting, load, lane, missing_inputs: 0, followers: Vec::new() });
     }
+    (steps, lanes)
+}
+
+/// Enters the actions' inputs into their steps. An input that is not in the graph was optional.
+fn link_steps(steps: &mut [Step], actions: &[Action], index: &BTreeMap<ActionId, usize>) {
+    for (i, action) in actions.iter().enumerate() {
+        for input in action.inputs.iter().filter_map(|id| index.get(id)) {
+            steps[*input].followers.push(i);
+            steps[i].missing_inputs += 1;
+        }
+    }
+}
+
+/// How many more actions fit under a limit.
+fn free_slots(limit: Option<u32>, in_flight: u32) -> usize {
+    limit.map_or(usize::MAX, |limit| limit.saturating_sub(in_flight) as usize)
 }
 
 #[cfg(test)]
