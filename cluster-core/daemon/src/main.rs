@@ -17,6 +17,7 @@ mod stand_in;
 mod store;
 mod sys;
 mod systemd;
+mod threads;
 mod upgrade;
 mod witness;
 

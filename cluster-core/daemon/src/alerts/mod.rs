@@ -97,7 +97,7 @@ impl Alerts {
         let variables = alert.variables.iter().map(|(name, value)| (*name, value.clone())).chain([
             ("kind", alert.kind.word().to_owned()),
             ("node_sequence", self.sequence.to_string()),
-            ("timestamp", sys::local_time(&target.timestamp, wall_ms)),
+            ("timestamp", sys::format_local_time(&target.timestamp, wall_ms)),
             ("timestamp_epoch", seconds.to_string()),
             ("timestamp_usec", (wall_ms % 1000 * 1000).to_string()),
         ]);

@@ -56,7 +56,9 @@ fn spawn(name: &str, work: impl FnOnce() + Send + 'static) -> io::Result<()> {
 
 /// Raises the priority of this thread. Returns false if it does not get real-time priority.
 fn raise_priority() -> bool {
-    sys::real_time(REAL_TIME_PRIORITY).inspect_err(|_| sys::highest_ordinary_priority()).is_ok()
+    sys::set_real_time_priority(REAL_TIME_PRIORITY)
+        .inspect_err(|_| sys::set_highest_ordinary_priority())
+        .is_ok()
 }
 
 /// The settings and files that both the feeder and its standby use.
@@ -104,7 +106,7 @@ pub fn stand_by(paths: &Paths, node_id: &str, feeder: &str) -> anyhow::Result<()
 impl FeederContext {
     /// Prepares this process to run undisturbed by signals and load, and opens the shared files and the log.
     fn set_up_process(paths: &Paths, node_id: u32) -> anyhow::Result<FeederContext> {
-        sys::lean_malloc();
+        sys::limit_malloc();
         sys::signals(&[libc::SIGTERM, libc::SIGINT, libc::SIGHUP, libc::SIGPIPE])?;
         let _ = std::fs::write("/proc/self/oom_score_adj", OOM_SCORE_ADJ);
         let (grants, states) = shared::open(paths)?;

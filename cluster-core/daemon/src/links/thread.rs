@@ -107,7 +107,7 @@ impl LinksThread {
 
     /// Runs until [`LinkCommand::Stop`]. Returns the sockets.
     pub fn run(mut self) -> Vec<Arc<UdpSocket>> {
-        self.state.real_time = sys::real_time(REAL_TIME_PRIORITY).is_ok();
+        self.state.real_time = sys::set_real_time_priority(REAL_TIME_PRIORITY).is_ok();
         while !self.stop {
             let now = clock::mono_ms();
             self.bind(now);

@@ -4,9 +4,9 @@
 //! open, read their own disks, and switch if the key there opens them. A key that was only written to a disk, or
 //! only to some, breaks no link: see [`Sessions`](crate::links::Sessions).
 
-use super::{LoopEvent, Shell, workers};
+use super::{LoopEvent, Shell};
 use crate::links::Secret;
-use crate::log;
+use crate::{log, threads};
 use anyhow::{Context, bail};
 use rhapsody_conf::{Conf, defaults};
 use rhapsody_host::Paths;
@@ -82,7 +82,7 @@ impl KeyReader {
     /// Starts the thread. It sends [`LoopEvent::KeyChecked`] periodically.
     pub fn start(paths: Paths, to_loop: SyncSender<LoopEvent>) -> std::io::Result<KeyReader> {
         let (requests, waiting) = sync_channel(1);
-        workers::spawn("authkey", STACK_BYTES, move || {
+        threads::spawn("authkey", STACK_BYTES, move || {
             loop {
                 let to_event = match waiting.recv_timeout(CHECK_INTERVAL) {
                     Ok(()) => LoopEvent::KeyOnDisk,
@@ -113,8 +113,8 @@ impl Shell {
 
     /// Records the key that the links have changed to.
     pub fn on_new_key(&mut self, key: Vec<u8>) {
-        if let Some(searching) = &self.searching {
-            searching.set_secret(Secret::new(&key, self.setup.encrypted));
+        if let Some(discovery) = &self.discovery {
+            discovery.set_secret(Secret::new(&key, self.setup.encrypted));
         }
         self.setup.authkey = key;
         self.setup.has_former_key = false;

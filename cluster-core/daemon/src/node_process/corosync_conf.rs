@@ -1,10 +1,10 @@
 //! Reads a changed corosync.conf for a reload, and applies and stores the one that the members have agreed on.
 
+use super::clients::Requester;
 use super::setup::{self, Setup};
 use super::{Shell, authkey, discovery, now};
 use crate::links::{Addresses, LINKS_MAX, Secret};
 use crate::log;
-use crate::node_process::socket::ClientId;
 use anyhow::{Context, bail};
 use rhapsody_conf::Conf;
 use rhapsody_host::{Paths, files};
@@ -15,11 +15,11 @@ use std::os::unix::fs::PermissionsExt;
 
 impl Shell {
     /// Handles a client's request to put this node's corosync.conf into force.
-    pub fn reload(&mut self, client: ClientId, id: u64) -> Option<i32> {
+    pub fn reload(&mut self, requester: Requester) -> Option<i32> {
         let next = match self.read_for_reload() {
             Ok(next) => next,
             Err(error) => {
-                self.refuse(client, id, format!("{error:#}"));
+                self.refuse(requester, format!("{error:#}"));
                 return None;
             }
         };
@@ -27,7 +27,7 @@ impl Shell {
         if next.text == self.setup.text {
             self.use_key(&next.authkey);
         }
-        let request = self.requests.open(client, id);
+        let request = self.requests.open(requester);
         let up = self.links.state().up;
         let in_force = &self.setup;
         let up_and_unchanged_links = |peer: NodeId| {
@@ -86,8 +86,8 @@ impl Shell {
             // Unexpected, because the node that proposed the file has parsed it.
             Err(error) => return log::error(format!("the new corosync.conf is not understood: {error:#}")),
         };
-        if let Some(searching) = &self.searching {
-            searching.set_in_force(discovery::discovered_nodes(&corosync.text));
+        if let Some(search) = &self.discovery {
+            search.set_in_force(discovery::discovered_nodes(&corosync.text));
         }
         let addresses = self.addresses_of(&next);
         self.setup = next;
@@ -95,12 +95,12 @@ impl Shell {
         self.remember_addresses(&addresses);
         let consensus_ms = self.setup.usable_consensus_ms(self.feeder.as_ref());
         self.links.set_corosync_conf(corosync.clone(), consensus_ms, addresses, self.setup.routing);
-        self.names.watch(&self.setup, &self.addresses);
+        self.name_resolver.watch(&self.setup, &self.addresses);
     }
 
     /// The addresses in a new file. A host name that is unchanged keeps its resolved address until the next lookup.
     fn addresses_of(&self, next: &Setup) -> Addresses {
-        let mut addresses = next.addresses(false);
+        let mut addresses = next.literal_addresses();
         for (id, links) in &mut addresses {
             for (link, address) in links.iter_mut().enumerate() {
                 if address.is_none() {

@@ -3,9 +3,9 @@
 //! If the executor dies, this starts a successor, which adopts the node process and all running operations. A stalled
 //! executor is killed first.
 
-use super::{LoopEvent, workers};
+use super::LoopEvent;
 use crate::executor::protocol::{FRAME_BYTES_MAX, KnownOperation, Run, ToExecutor, ToNode};
-use crate::log;
+use crate::{log, threads};
 use anyhow::{Context, bail};
 use rhapsody_client::frame;
 use rhapsody_host::Process;
@@ -120,9 +120,9 @@ impl ExecutorLink {
         let connection = self.connection;
         let (writer, queue) = channel();
         let outgoing = stream.try_clone()?;
-        workers::spawn("executor-out", STACK_BYTES, move || write_messages(outgoing, &queue))?;
+        threads::spawn("executor-out", STACK_BYTES, move || write_messages(outgoing, &queue))?;
         let to_loop = self.to_loop.clone();
-        workers::spawn("executor", STACK_BYTES, move || read_messages(stream, connection, &to_loop))?;
+        threads::spawn("executor", STACK_BYTES, move || read_messages(stream, connection, &to_loop))?;
         self.writer = Some(writer);
         Ok(())
     }
@@ -142,11 +142,11 @@ impl ExecutorLink {
         self.writer = None;
         log::error("the executor is gone; starting its successor");
         let (launcher, to_loop) = (self.launcher.clone(), self.to_loop.clone());
-        let started = workers::spawn("successor", STACK_BYTES, move || launcher.run_successor(&to_loop));
+        let started = threads::spawn("successor", STACK_BYTES, move || launcher.run_successor(&to_loop));
         if let Err(error) = started {
             // Without the thread, only a restart of the core can recover from this.
             log::error(format!("cannot start a thread: {error}"));
-            super::abort(1);
+            super::abort(super::EXIT_FAILURE);
         }
     }
 
@@ -155,7 +155,7 @@ impl ExecutorLink {
     pub fn on_reconnected(&mut self, stream: UnixStream, greeting: Greeting) -> Vec<KnownOperation> {
         if let Err(error) = self.attach(stream) {
             log::error(format!("cannot talk to the executor: {error:#}"));
-            super::abort(1);
+            super::abort(super::EXIT_FAILURE);
         }
         for (key, value) in &self.values {
             self.send(ToExecutor::Remember { key: key.clone(), value: Some(value.clone()) });

@@ -128,7 +128,7 @@ impl FeederLink {
     pub fn grant(&mut self, lease: Lease) {
         if std::mem::take(&mut self.is_first_grant) {
             // Once a lease is granted, a stall of this thread resets the machine.
-            sys::highest_ordinary_priority();
+            sys::set_highest_ordinary_priority();
             let _ = std::thread::Builder::new().name("lock".to_owned()).spawn(sys::lock_code);
         }
         self.end_outdated_feeder(&lease);

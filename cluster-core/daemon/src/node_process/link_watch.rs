@@ -149,7 +149,7 @@ impl Shell {
         if self.link_watch.should_warn_of_wrong_key(now_ms, wrong_key_packets) {
             let text = "another node does not have the authkey of this one, and they cannot connect: copy \
                         /etc/corosync/authkey from a node that works, and start the cluster there again";
-            self.event(text.to_owned(), EventData::WrongAuthkey {});
+            self.publish_event(text.to_owned(), EventData::WrongAuthkey {});
         }
     }
 
@@ -161,7 +161,7 @@ impl Shell {
             let text = format!(
                 "link {link} to {node} loses long datagrams and counts as down; check the MTU along its path"
             );
-            self.event(text, EventData::Link { node, link, up: false });
+            self.publish_event(text, EventData::Link { node, link, up: false });
         }
     }
 
@@ -174,7 +174,7 @@ impl Shell {
             let port = self.setup.ports.get(link).copied().unwrap_or_default();
             format!("link {link} to {node} is down (udp port {port})")
         };
-        self.event(text, EventData::Link { node, link, up });
+        self.publish_event(text, EventData::Link { node, link, up });
     }
 
     /// Empty for a node that is no longer in the nodelist.
@@ -213,10 +213,7 @@ impl Shell {
             (LINKS_ATTRIBUTE, self.link_watch.links_attribute(&others, &links)),
         ] {
             // The request is repeated until it has taken effect, because it may be lost between two views.
-            if self.driver.node().own_attribute(name) != value.as_deref() {
-                let input = self.own_attribute(name, value);
-                self.driver.on_input(super::now(), input);
-            }
+            self.set_attribute_if_changed(name, value);
         }
     }
 

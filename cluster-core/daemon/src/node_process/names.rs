@@ -2,10 +2,10 @@
 //! repeated, because a node may return with another address. A working link keeps its address, whatever the name
 //! server answers.
 
-use super::setup::{self, Setup};
+use super::setup::{self, Setup, WrittenAddresses};
 use super::{LoopEvent, Shell};
-use crate::links::Addresses;
-use crate::log;
+use crate::links::{Addresses, LINKS_MAX};
+use crate::{log, threads};
 use rhapsody_node::NodeId;
 use rhapsody_node::driver::OWN_KEYS;
 use std::collections::BTreeMap;
@@ -19,22 +19,28 @@ use std::time::Duration;
 const RESOLVE_INTERVAL: Duration = Duration::from_secs(30);
 /// The interval while a name is unresolved.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-/// The key under which the executor stores the addresses in use.
-pub const ADDRESSES_KEY: &str = "addresses";
+const STACK_BYTES: usize = 512 << 10;
 
 impl Shell {
+    /// Gives the result of a lookup to the links, unless it is for an earlier corosync.conf.
     pub fn handle_addresses(&mut self, generation: u64, resolved: &Addresses) {
         let next = merge_resolved(self.setup.id, &self.addresses, resolved, &self.links.state().up);
-        if self.names.is_current(generation) && next != self.addresses {
+        if self.name_resolver.is_current(generation) && next != self.addresses {
             self.remember_addresses(&next);
             self.links.set_addresses(next);
         }
     }
 
+    /// Records the addresses in use, and has the executor store them for the next node process.
     pub fn remember_addresses(&mut self, addresses: &Addresses) {
         self.addresses.clone_from(addresses);
-        self.executor.remember(format!("{OWN_KEYS}{ADDRESSES_KEY}"), serde_json::to_string(addresses).ok());
+        self.executor.remember(addresses_key(), serde_json::to_string(addresses).ok());
     }
+}
+
+/// The key under which the executor stores the addresses in use.
+pub fn addresses_key() -> String {
+    format!("{OWN_KEYS}addresses")
 }
 
 /// Fills in unresolved addresses from the last process. A new process must reach its peers within `token`, and the
@@ -53,13 +59,14 @@ pub fn with_remembered(mut addresses: Addresses, remembered: Option<&str>) -> Ad
 /// Takes the newly resolved addresses only for links that do not work. `up` has the working links of each peer.
 fn merge_resolved(
     local_id: NodeId,
-    known: &Addresses,
+    in_use: &Addresses,
     resolved: &Addresses,
     up: &BTreeMap<NodeId, Vec<bool>>,
 ) -> Addresses {
-    let mut next = known.clone();
+    let mut next = in_use.clone();
     for (id, links) in &mut next {
         for (link, address) in links.iter_mut().enumerate() {
+            // This node's own address works if the link reaches any peer.
             let works =
                 up.iter().any(|(peer, up)| (peer == id || *id == local_id) && up.get(link) == Some(&true));
             if address.is_none() || !works {
@@ -70,15 +77,15 @@ fn merge_resolved(
     next
 }
 
-pub struct Names {
+pub struct NameResolver {
     to_loop: SyncSender<LoopEvent>,
     /// Counts the versions of corosync.conf. The thread of an earlier version ends when this changes.
     generation: Arc<AtomicU64>,
 }
 
-impl Names {
-    pub fn new(to_loop: SyncSender<LoopEvent>) -> Names {
-        Names { to_loop, generation: Arc::default() }
+impl NameResolver {
+    pub fn new(to_loop: SyncSender<LoopEvent>) -> NameResolver {
+        NameResolver { to_loop, generation: Arc::default() }
     }
 
     fn is_current(&self, generation: u64) -> bool {
@@ -86,55 +93,81 @@ impl Names {
     }
 
     /// Starts a thread that resolves the names of `setup` periodically. The thread for the previous file ends.
-    pub fn watch(&self, setup: &Setup, known: &Addresses) {
-        let own_generation = self.generation.fetch_add(1, Ordering::SeqCst) + 1;
+    pub fn watch(&self, setup: &Setup, in_use: &Addresses) {
+        let generation = self.generation.fetch_add(1, Ordering::SeqCst) + 1;
         if !setup.has_names() {
             return;
         }
-        let (id, written, ports) = (setup.id, setup.written.clone(), setup.ports);
-        let ip_version = setup.ip_version.clone();
-        let (to_loop, generation) = (self.to_loop.clone(), self.generation.clone());
-        let is_all_resolved = unresolved(&written, known).is_empty();
-        let work = move || {
+        let lookups = Lookups {
+            local_id: setup.id,
+            written: setup.written.clone(),
+            ports: setup.ports,
+            ip_version: setup.ip_version.clone(),
+            generation,
+            current_generation: self.generation.clone(),
+            to_loop: self.to_loop.clone(),
+        };
+        let is_all_resolved = unresolved_names(&setup.written, in_use).is_empty();
+        let started = threads::spawn("names", STACK_BYTES, move || {
             if is_all_resolved {
                 // Gives the links time to show whether they work.
                 std::thread::sleep(RESOLVE_INTERVAL);
             }
-            let mut last = None;
-            while generation.load(Ordering::SeqCst) == own_generation {
-                let addresses = setup::resolve(&written, &ports, Some(&ip_version));
-                let unresolved = unresolved(&written, &addresses);
-                if last.as_ref() != Some(&addresses) {
-                    last = Some(addresses.clone());
-                    if let Some(loopback) = unreachable_loopback(id, &addresses) {
-                        log::error(format!(
-                            "this node's address in corosync.conf resolves to {loopback} here, where no other node \
-                             reaches it; give the name its real address in /etc/hosts and start the cluster again"
-                        ));
-                    }
-                    if !unresolved.is_empty() {
-                        log::warning(format!(
-                            "cannot look up {}; addresses that are known stay in use",
-                            unresolved.join(", ")
-                        ));
-                    }
-                }
-                if to_loop.send(LoopEvent::Addresses { generation: own_generation, addresses }).is_err() {
-                    return;
-                }
-                std::thread::sleep(if unresolved.is_empty() { RESOLVE_INTERVAL } else { RETRY_INTERVAL });
-            }
-        };
-        let thread = std::thread::Builder::new().name("names".to_owned()).stack_size(512 << 10);
-        if let Err(error) = thread.spawn(work) {
+            lookups.repeat();
+        });
+        if let Err(error) = started {
             log::error(format!("cannot look up names: {error}"));
         }
     }
 }
 
-fn unresolved<'a>(written: &'a BTreeMap<NodeId, Vec<Option<String>>>, addresses: &Addresses) -> Vec<&'a str> {
-    let both = written.values().flatten().zip(addresses.values().flatten());
-    both.filter(|(_, address)| address.is_none()).filter_map(|(name, _)| name.as_deref()).collect()
+/// The thread that looks up the names of one version of corosync.conf.
+struct Lookups {
+    local_id: NodeId,
+    written: WrittenAddresses,
+    ports: [u16; LINKS_MAX],
+    ip_version: String,
+    generation: u64,
+    current_generation: Arc<AtomicU64>,
+    to_loop: SyncSender<LoopEvent>,
+}
+
+impl Lookups {
+    /// Sends each result to the loop, until another version of the file is in force.
+    fn repeat(&self) {
+        let mut last_result = None;
+        while self.current_generation.load(Ordering::SeqCst) == self.generation {
+            let addresses = setup::resolve(&self.written, &self.ports, Some(&self.ip_version));
+            let unresolved = unresolved_names(&self.written, &addresses);
+            if last_result.as_ref() != Some(&addresses) {
+                last_result = Some(addresses.clone());
+                self.log_problems(&addresses, &unresolved);
+            }
+            if self.to_loop.send(LoopEvent::Addresses { generation: self.generation, addresses }).is_err() {
+                return;
+            }
+            std::thread::sleep(if unresolved.is_empty() { RESOLVE_INTERVAL } else { RETRY_INTERVAL });
+        }
+    }
+
+    fn log_problems(&self, addresses: &Addresses, unresolved: &[&str]) {
+        if let Some(loopback) = unreachable_loopback(self.local_id, addresses) {
+            log::error(format!(
+                "this node's address in corosync.conf resolves to {loopback} here, where no other node \
+                 reaches it; give the name its real address in /etc/hosts and start the cluster again"
+            ));
+        }
+        if !unresolved.is_empty() {
+            let names = unresolved.join(", ");
+            log::warning(format!("cannot look up {names}; addresses that are known stay in use"));
+        }
+    }
+}
+
+/// The names in `written` that have no address. Both maps must have the same nodes and links.
+fn unresolved_names<'a>(written: &'a WrittenAddresses, addresses: &Addresses) -> Vec<&'a str> {
+    let links = written.values().flatten().zip(addresses.values().flatten());
+    links.filter(|(_, address)| address.is_none()).filter_map(|(name, _)| name.as_deref()).collect()
 }
 
 /// Returns this node's address if it is a loopback address in a cluster of several machines. Debian's installer maps
@@ -151,24 +184,26 @@ mod tests {
     use super::*;
 
     /// Builds the addresses of nodes 1 to 3 from the last byte of each. 0 means unresolved.
-    fn at(hosts: [u8; 3]) -> Addresses {
+    fn hosts(last_bytes: [u8; 3]) -> Addresses {
         (1..)
-            .zip(hosts)
+            .zip(last_bytes)
             .map(|(id, host)| (id, vec![(host > 0).then(|| ([10, 0, 0, host], 5405).into())]))
             .collect()
     }
 
     #[test]
     fn dns_results_never_remove_a_working_link() {
+        // Node 1 reaches node 2, but not node 3.
         let up = BTreeMap::from([(2, vec![true]), (3, vec![false])]);
-        assert_eq!(merge_resolved(1, &at([1, 2, 3]), &at([0, 0, 0]), &up), at([1, 2, 3]));
-        assert_eq!(merge_resolved(1, &at([1, 2, 3]), &at([7, 8, 9]), &up), at([1, 2, 9]), "3 may have moved");
-        assert_eq!(merge_resolved(1, &at([0, 0, 0]), &at([1, 2, 0]), &up), at([1, 2, 0]));
+        let merge = |in_use, resolved| merge_resolved(1, &hosts(in_use), &hosts(resolved), &up);
+        assert_eq!(merge([1, 2, 3], [0, 0, 0]), hosts([1, 2, 3]), "the name server is down");
+        assert_eq!(merge([1, 2, 3], [7, 8, 9]), hosts([1, 2, 9]), "node 3 may have moved");
+        assert_eq!(merge([0, 0, 0], [1, 2, 0]), hosts([1, 2, 0]), "the first lookup");
     }
 
     #[test]
     fn a_new_process_begins_with_the_addresses_of_the_last() {
-        let remembered = serde_json::to_string(&at([1, 2, 3])).unwrap();
-        assert_eq!(with_remembered(at([0, 0, 9]), Some(&remembered)), at([1, 2, 9]));
+        let remembered = serde_json::to_string(&hosts([1, 2, 3])).unwrap();
+        assert_eq!(with_remembered(hosts([0, 0, 9]), Some(&remembered)), hosts([1, 2, 9]));
     }
 }

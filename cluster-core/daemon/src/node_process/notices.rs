@@ -1,22 +1,30 @@
-//! Facts about this node's settings that every member needs, published as node attributes.
+//! Facts about this node that every member needs, published as transient node attributes.
 
-use super::Shell;
+use super::feeder_link::FeederLink;
+use super::{Shell, now};
+use crate::log;
 use rhapsody_cib::sbd::{DISKS_ATTRIBUTE, MISFIT_ATTRIBUTE};
+use rhapsody_node::Input;
 use rhapsody_options::{
     AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE, WITNESS_DISK_ATTRIBUTE,
 };
-use rhapsody_protocol::EventData;
+use rhapsody_protocol::{EventData, Request};
 
-/// Peers take a new key within a fraction of this time if they have it.
+/// Names the file of a configuration that lost in a merge. The status shows it until this node restarts.
+const LOST_CONFIGURATION_ATTRIBUTE: &str = "#lost-configuration";
+/// A mismatch of authkeys is published after this time. Peers that have a new key change to it much sooner.
 const KEY_TIMEOUT_MS: u64 = 5000;
 
 #[derive(Default)]
 pub struct Notices {
+    /// The value of [`DISKS_ATTRIBUTE`].
     pub sbd_disks: Option<String>,
+    /// The authkey on this disk is not the one in use.
     pub has_other_key_on_disk: bool,
     /// The time since which this node's disk or a connected peer has had another key than the one in use.
     key_differs_since: Option<u64>,
-    logged_small_buffers: bool,
+    has_logged_small_buffers: bool,
+    /// The last reported reason why the witness gives no vote.
     witness_problem: Option<String>,
 }
 
@@ -24,61 +32,105 @@ impl Notices {
     pub fn new(sbd_disks: Option<String>) -> Notices {
         Notices { sbd_disks, ..Notices::default() }
     }
+
+    fn warn_of_small_buffers_once(&mut self) {
+        if !std::mem::replace(&mut self.has_logged_small_buffers, true) {
+            log::warning(
+                "the links have small socket buffers and may lose packets under load; raise \
+                 net.core.rmem_max and net.core.wmem_max to 2097152",
+            );
+        }
+    }
+
+    /// Records whether another key exists now. Returns true if that has lasted for [`KEY_TIMEOUT_MS`].
+    fn track_key_mismatch(&mut self, now_ms: u64, has_peer_on_former_key: bool) -> bool {
+        let differs = self.has_other_key_on_disk || has_peer_on_former_key;
+        self.key_differs_since = differs.then(|| self.key_differs_since.unwrap_or(now_ms));
+        self.key_differs_since.is_some_and(|since| now_ms >= since + KEY_TIMEOUT_MS)
+    }
 }
 
 impl Shell {
-    /// Returns the reason why the witness gives no vote, and logs each change of it.
-    fn witness_problem(&mut self) -> Option<String> {
-        let problem = self
-            .driver
-            .node()
-            .witness_status()
-            .map_or_else(|| self.setup.witness_problem.clone(), |status| status.problem);
-        match (std::mem::replace(&mut self.notices.witness_problem, problem.clone()), &problem) {
-            (before, _) if before == problem => {}
-            (_, Some(text)) => {
-                self.warning_event(format!("the quorum device gives no vote: {text}"), EventData::Witness)
-            }
-            _ => self.event("the problem with the quorum device is over".to_owned(), EventData::Witness),
-        }
-        problem
-    }
-
     /// Publishes the attributes that differ. It is called periodically, because a request may be lost between two
     /// views.
     pub fn publish_notices(&mut self, now_ms: u64) -> Option<i32> {
         let links = self.links.state();
-        if links.small_buffers && !std::mem::replace(&mut self.notices.logged_small_buffers, true) {
-            crate::log::warning(
-                "the links have small socket buffers and may lose packets under load; raise net.core.rmem_max and \
-                 net.core.wmem_max to 2097152",
-            );
+        if links.small_buffers {
+            self.notices.warn_of_small_buffers_once();
         }
-        let differs = self.notices.has_other_key_on_disk
-            || links.on_former_key.iter().any(|peer| links.up.get(peer).is_some_and(|up| up.contains(&true)));
-        let since = differs.then(|| self.notices.key_differs_since.unwrap_or(now_ms));
-        self.notices.key_differs_since = since;
-        let key_differs = self.setup.has_former_key || since.is_some_and(|at| now_ms >= at + KEY_TIMEOUT_MS);
-        let alert_notices = std::mem::take(&mut self.alerts.notices);
-        let alert_notices = alert_notices.iter().map(|(name, value)| (name.as_str(), value.clone()));
-        for (name, value) in alert_notices.chain([
-            (WITNESS_ATTRIBUTE, self.witness_problem()),
-            (WITNESS_DISK_ATTRIBUTE, self.driver.node().witness_disk_is_failing().then(|| "true".to_owned())),
+        let has_peer_on_former_key =
+            links.on_former_key.iter().any(|peer| links.up.get(peer).is_some_and(|up| up.contains(&true)));
+        let has_key_mismatch = self.notices.track_key_mismatch(now_ms, has_peer_on_former_key);
+        let alert_attributes = std::mem::take(&mut self.alerts.notices);
+        self.update_witness_problem();
+        let node = self.driver.node();
+        let attributes = [
+            (WITNESS_ATTRIBUTE, self.notices.witness_problem.clone()),
+            (WITNESS_DISK_ATTRIBUTE, flag_value(node.witness_disk_is_failing())),
             (IGNORED_OPTIONS_ATTRIBUTE, Some(self.setup.ignored.join(" ")).filter(|paths| !paths.is_empty())),
-            (
-                rhapsody_watchdog::LOST_DISKS_ATTRIBUTE,
-                self.feeder.as_mut().and_then(|feeder| feeder.lost_disks()),
-            ),
-            (rhapsody_watchdog::IGNORED_ATTRIBUTE, self.feeder.as_ref().and_then(|feeder| feeder.ignored())),
-            (MISFIT_ATTRIBUTE, self.driver.node().watchdog_misfit()),
-            (AUTHKEY_ATTRIBUTE, key_differs.then(|| "true".to_owned())),
+            (rhapsody_watchdog::LOST_DISKS_ATTRIBUTE, self.feeder.as_mut().and_then(FeederLink::lost_disks)),
+            (rhapsody_watchdog::IGNORED_ATTRIBUTE, self.feeder.as_ref().and_then(FeederLink::ignored)),
+            (MISFIT_ATTRIBUTE, node.watchdog_misfit()),
+            (AUTHKEY_ATTRIBUTE, flag_value(self.setup.has_former_key || has_key_mismatch)),
             (DISKS_ATTRIBUTE, self.notices.sbd_disks.clone()),
-        ]) {
-            if self.driver.node().own_attribute(name) != value.as_deref() {
-                let input = self.own_attribute(name, value);
-                self.driver.on_input(super::now(), input);
-            }
+        ];
+        for (name, value) in alert_attributes {
+            self.set_attribute_if_changed(&name, value);
+        }
+        for (name, value) in attributes {
+            self.set_attribute_if_changed(name, value);
         }
         self.carry_out_effects()
     }
+
+    /// Publishes a change of the disks that sbd reads.
+    pub fn report_sbd_disks(&mut self, disks: Option<String>) -> Option<i32> {
+        self.notices.sbd_disks.clone_from(&disks);
+        self.set_attribute(DISKS_ATTRIBUTE, disks);
+        self.carry_out_effects()
+    }
+
+    /// Publishes the file name of a configuration that lost in a merge.
+    pub fn report_lost_configuration(&mut self, file: String) -> Option<i32> {
+        self.set_attribute(LOST_CONFIGURATION_ATTRIBUTE, Some(file));
+        self.carry_out_effects()
+    }
+
+    /// Requests a transient attribute for this node. `None` deletes it. The caller must carry out the effects.
+    pub fn set_attribute(&mut self, name: &str, value: Option<String>) {
+        let request = Request::SetAttribute { node: None, name: name.to_owned(), value, dampen_ms: None };
+        let id = self.requests.next_number();
+        self.driver.on_input(now(), Input::Request { id, request });
+    }
+
+    /// Like [`set_attribute`](Self::set_attribute), unless the attribute has this value already.
+    pub fn set_attribute_if_changed(&mut self, name: &str, value: Option<String>) {
+        if self.driver.node().own_attribute(name) != value.as_deref() {
+            self.set_attribute(name, value);
+        }
+    }
+
+    /// Finds out why the witness gives no vote, and publishes an event if the reason has changed.
+    fn update_witness_problem(&mut self) {
+        let problem = match self.driver.node().witness_status() {
+            Some(status) => status.problem,
+            None => self.setup.witness_problem.clone(),
+        };
+        if problem == self.notices.witness_problem {
+            return;
+        }
+        match &problem {
+            Some(reason) => {
+                self.publish_warning(format!("the quorum device gives no vote: {reason}"), EventData::Witness)
+            }
+            None => self
+                .publish_event("the problem with the quorum device is over".to_owned(), EventData::Witness),
+        }
+        self.notices.witness_problem = problem;
+    }
+}
+
+/// The value of an attribute that exists only while it is true.
+fn flag_value(is_set: bool) -> Option<String> {
+    is_set.then(|| "true".to_owned())
 }

@@ -1,28 +1,15 @@
-//! Carries out the driver's effects, up to the end of this process.
+//! Carries out the driver's effects: sends datagrams, has the executor run agents, and publishes events.
 
 use super::agents::Step;
+use super::feeder_link::FeederLink;
 use super::{Shell, now, thresholds};
 use crate::executor::protocol::{OperationResult, Run};
-use crate::{clock, log, stand_in};
+use crate::{clock, log, systemd};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rhapsody_node::Input;
-use rhapsody_node::driver::{Effect, StandIn};
+use rhapsody_node::driver::Effect;
 use rhapsody_protocol::{Event, EventData};
-use std::time::Duration;
-
-/// How long a process that exits cleanly waits for the write of a new corosync.conf.
-const LAST_WRITE_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Why this process exits.
-#[derive(Clone, Copy, PartialEq)]
-enum Exit {
-    /// The executor stays, and starts another node process.
-    Restart,
-    /// The executor exits too.
-    Shutdown,
-    /// The executor exits too, but keeps its state for the next core.
-    Detach,
-}
+use rhapsody_transition::ActionResource;
 
 impl Shell {
     /// Handles one input and all that follows from it. Returns the exit code if the process is to end.
@@ -61,28 +48,15 @@ impl Shell {
                 let step = self.agents.describe(*resource);
                 self.advance(step);
             }
-            Effect::ReadFeeder => {
-                self.driver
-                    .on_feeder_state(now(), self.feeder.as_ref().is_some_and(|feeder| feeder.is_fenced()));
-            }
+            Effect::ReadFeeder => self.report_feeder_state(),
             Effect::Fence(request) => {
                 let step = self.agents.fence(&request);
                 self.advance(step);
             }
             Effect::Cancel(id) => self.executor.cancel(self.agents.run_of(id)),
             Effect::ReplaceExecutor(id) => self.executor.kill(id),
-            Effect::GiveUp(id) => {
-                self.finished(
-                    id,
-                    &OperationResult { lost: true, ..OperationResult::not_started("the result is unknown") },
-                );
-            }
-            Effect::LeftAlone(resource) => {
-                self.service_events.forget(&resource.id);
-                if matches!(resource.class.as_str(), "systemd" | "service") {
-                    crate::systemd::unit::leave_alone(&resource.agent);
-                }
-            }
+            Effect::GiveUp(id) => self.report_lost_run(id),
+            Effect::LeftAlone(resource) => self.stop_managing(&resource),
             Effect::Watchdog(lease) => self.feeder.iter_mut().for_each(|feeder| feeder.grant(lease)),
             Effect::Permit(event) => self.permits.deliver(&event),
             Effect::Remember(key, value) => {
@@ -97,31 +71,40 @@ impl Shell {
             }
             Effect::ApplyCorosyncConf(corosync) => self.apply_corosync_conf(&corosync),
             Effect::StoreCorosyncConf(corosync) => self.workers.store_corosync_conf(*corosync),
-            Effect::Leave => {
-                let _ = std::fs::remove_file(self.paths.corosync_conf_in_force());
-                self.prepare_exit(Exit::Shutdown);
-                return Some(0);
-            }
-            Effect::Detach(stand_in) => {
-                log::info("detached: resources keep running");
-                stand_in.into_iter().for_each(|stand_in| self.start_stand_in(*stand_in));
-                self.prepare_exit(Exit::Detach);
-                return Some(0);
-            }
+            Effect::Leave => return Some(self.leave()),
+            Effect::Detach(stand_in) => return Some(self.detach(stand_in)),
             Effect::Restart(reason) => return Some(self.restart(&reason)),
             _ => unreachable!("the lint above rejects an effect without an arm"),
         }
         None
     }
 
+    fn report_feeder_state(&mut self) {
+        self.driver.on_feeder_state(now(), self.feeder.as_ref().is_some_and(FeederLink::is_fenced));
+    }
+
+    fn report_lost_run(&mut self, id: u64) {
+        let result = OperationResult { lost: true, ..OperationResult::not_started("the result is unknown") };
+        self.on_run_finished(id, &result);
+    }
+
+    /// Ends the watch on a resource that may keep running, and returns its unit to systemd's control.
+    fn stop_managing(&mut self, resource: &ActionResource) {
+        self.service_events.forget(&resource.id);
+        if matches!(resource.class.as_str(), "systemd" | "service") {
+            systemd::unit::leave_alone(&resource.agent);
+        }
+    }
+
     pub(super) fn send_run(&mut self, run: Run) {
+        // After the timeout, one grace period follows SIGTERM and another follows SIGKILL.
         let limit_ms = run.command.timeout_ms.saturating_add(2 * run.command.grace_ms);
         self.driver.on_run_sent(clock::mono_ms(), run.id, limit_ms);
         self.executor.run(run);
     }
 
-    /// Passes the result of a run on. The caller must carry out the effects.
-    pub(super) fn finished(&mut self, id: u64, result: &OperationResult) {
+    /// Passes the result of a run to the alerts or to the agents. The caller must carry out the effects.
+    pub(super) fn on_run_finished(&mut self, id: u64, result: &OperationResult) {
         self.driver.on_run_reported(id);
         self.executor.acknowledge(id);
         if !self.alerts.finished(id, &result.finished)
@@ -131,6 +114,7 @@ impl Shell {
         }
     }
 
+    /// Continues the call of an agent: starts its next run, or gives its result to the driver.
     fn advance(&mut self, step: Step) {
         match step {
             Step::Run(run) => self.send_run(*run),
@@ -140,67 +124,32 @@ impl Shell {
             Step::Fenced { id, result } => self.driver.on_input(now(), Input::Fenced { id, result }),
             Step::Described { agent, has_metadata } => {
                 if let Some(bytes) = self.agents.descriptions.take_if_changed() {
-                    self.workers.cache(self.paths.descriptions(), bytes);
+                    self.workers.write_cache(self.paths.descriptions(), bytes);
                 }
                 self.driver.on_description(now(), agent, has_metadata);
             }
         }
     }
 
-    /// Prepares for a restart by the executor. Returns the exit code.
-    pub(super) fn restart(&mut self, reason: &str) -> i32 {
-        log::warning(format!("the node process starts again: {reason}"));
-        self.prepare_exit(Exit::Restart);
-        1
-    }
-
-    fn start_stand_in(&mut self, StandIn { config, members, .. }: StandIn) {
-        let settings = stand_in::Settings {
-            id: config.id,
-            incarnation: config.incarnation,
-            cluster_name: config.cluster_name,
-            corosync: config.corosync,
-            consensus_ms: self.setup.usable_consensus_ms(self.feeder.as_ref()),
-            members,
-            addresses: self.addresses.clone(),
-            authkey: self.setup.authkey.clone(),
-            encrypted: self.setup.encrypted,
-        };
-        if let Err(error) = stand_in::handover::start(&settings, &self.links.stop()) {
-            log::warning(format!("no stand-in sends heartbeats while the core is away: {error:#}"));
-        }
-    }
-
-    fn prepare_exit(&mut self, exit: Exit) {
-        self.permits.revoke_all();
-        self.links.stop();
-        if exit != Exit::Restart {
-            self.deliver_last_alerts();
-            if self.driver.is_storing_corosync_conf() {
-                self.workers.await_writes(LAST_WRITE_TIMEOUT);
-            }
-            self.executor.leave(exit == Exit::Detach);
-        }
-        self.clients.flush();
-    }
-
+    /// Numbers an event, and passes it to the subscribers, the alerts and the journal.
     fn publish(&mut self, mut event: Event) {
         let node = self.driver.node();
         thresholds::annotate(&mut event, node.configuration());
-        let event = self.recent.add(event);
+        let event = self.recent_events.add(event);
         let id_of =
             |name: &str| node.corosync().nodes.iter().find(|peer| peer.name == name).map(|peer| peer.id);
         self.alerts.on_event(&event, node.configuration(), id_of);
-        self.workers.write_line(event);
+        self.workers.write_to_journal(event);
     }
 
     /// Publishes an event of the daemon itself, and also logs it as a warning.
-    pub(super) fn warning_event(&mut self, text: String, data: EventData) {
+    pub(super) fn publish_warning(&mut self, text: String, data: EventData) {
         log::warning(&text);
-        self.event(text, data);
+        self.publish_event(text, data);
     }
 
-    pub(super) fn event(&mut self, text: String, data: EventData) {
+    /// Publishes an event of the daemon itself.
+    pub(super) fn publish_event(&mut self, text: String, data: EventData) {
         let now = now();
         self.publish(Event { wall_ms: now.wall_ms, mono_ms: now.mono_ms, ..Event::new(text, data) });
     }

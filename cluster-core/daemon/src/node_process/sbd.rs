@@ -2,7 +2,8 @@
 //!
 //! sbd runs one process for each disk and names the disk in that process's title.
 
-use super::{LoopEvent, workers};
+use super::LoopEvent;
+use crate::threads;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,19 +12,23 @@ use std::time::{Duration, Instant};
 
 const PROGRAMS: [&str; 2] = ["/usr/sbin/sbd", "/sbin/sbd"];
 const PID_FILE: &str = "/run/sbd.pid";
-const INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Once a disk is known, all processes are searched for further ones only this often.
 const RESCAN_INTERVAL: Duration = Duration::from_secs(30);
 /// After sbd has died, an armed watchdog resets the machine within this time.
 const WATCHDOG_MAX: Duration = Duration::from_secs(120);
 const STACK_BYTES: usize = 256 << 10;
 
+/// The last known state of the sbd daemon.
 #[derive(Default)]
 struct Watch {
     pid: Option<u32>,
-    /// Kept while the same daemon runs: one that loses a disk resets the machine, so fencing must still count.
+    /// All paths of its disks. None is removed while the same daemon runs: one that loses a disk resets the machine,
+    /// so fencing through that disk must still count.
     paths: BTreeSet<String>,
+    /// When all processes were last searched for disks.
     scanned_at: Option<Instant>,
+    /// When the daemon was last seen running.
     seen_at: Option<Instant>,
 }
 
@@ -35,9 +40,9 @@ pub fn watch(to_loop: SyncSender<LoopEvent>) -> std::io::Result<Option<String>> 
     let mut watch = Watch::default();
     let first = watch.poll();
     let mut last = first.clone();
-    workers::spawn("sbd", STACK_BYTES, move || {
+    threads::spawn("sbd", STACK_BYTES, move || {
         loop {
-            std::thread::sleep(INTERVAL);
+            std::thread::sleep(POLL_INTERVAL);
             let disks = watch.poll();
             if disks != last && to_loop.send(LoopEvent::SbdDisks(disks.clone())).is_err() {
                 return;
@@ -48,32 +53,48 @@ pub fn watch(to_loop: SyncSender<LoopEvent>) -> std::io::Result<Option<String>> 
     Ok(first)
 }
 
+/// Whether sbd runs and reads at least one disk.
 pub fn is_running() -> bool {
     Watch::default().poll().is_some()
 }
 
 impl Watch {
+    /// Updates the state. Returns the paths of the disks, separated by semicolons.
     fn poll(&mut self) -> Option<String> {
-        let pid = fs::read_to_string(PID_FILE).ok().and_then(|text| text.trim().parse().ok());
-        let pid = pid.filter(|pid: &u32| title(&Path::new("/proc").join(pid.to_string())).is_some());
-        if pid.is_some() {
-            if pid != self.pid {
-                *self = Watch { pid, ..Watch::default() };
-            }
-            self.seen_at = Some(Instant::now());
-            if self.paths.is_empty() || self.scanned_at.is_none_or(|at| at.elapsed() >= RESCAN_INTERVAL) {
-                self.scanned_at = self.seen_at;
-                let titles = entries(Path::new("/proc")).filter_map(|process| title(&process));
-                self.paths.extend(titles.flat_map(|title| disk_in(&title).map(aliases).unwrap_or_default()));
-            }
-        } else if !(self.seen_at.is_some_and(|at| at.elapsed() < WATCHDOG_MAX) && is_watchdog_armed()) {
-            *self = Watch::default();
+        match daemon_pid() {
+            Some(pid) => self.follow_daemon(pid),
+            None if self.is_reset_imminent() => {}
+            None => *self = Watch::default(),
         }
         (!self.paths.is_empty()).then(|| Vec::from_iter(self.paths.iter().map(String::as_str)).join(";"))
     }
+
+    fn follow_daemon(&mut self, pid: u32) {
+        if self.pid != Some(pid) {
+            *self = Watch { pid: Some(pid), ..Watch::default() };
+        }
+        self.seen_at = Some(Instant::now());
+        if self.paths.is_empty() || self.scanned_at.is_none_or(|at| at.elapsed() >= RESCAN_INTERVAL) {
+            self.scanned_at = self.seen_at;
+            for title in entries(Path::new("/proc")).filter_map(|process| title(&process)) {
+                self.paths.extend(disk_in(&title).into_iter().flat_map(aliases));
+            }
+        }
+    }
+
+    /// Whether the daemon has died recently and left the watchdog armed.
+    fn is_reset_imminent(&self) -> bool {
+        self.seen_at.is_some_and(|at| at.elapsed() < WATCHDOG_MAX) && is_watchdog_armed()
+    }
 }
 
-/// The title of a process of sbd; `None` for any other.
+/// The pid in sbd's pid file, if it still belongs to a process of sbd.
+fn daemon_pid() -> Option<u32> {
+    let pid: u32 = fs::read_to_string(PID_FILE).ok()?.trim().parse().ok()?;
+    title(&Path::new("/proc").join(pid.to_string())).is_some().then_some(pid)
+}
+
+/// The title of the process with this directory in /proc. `None` if it is no process of sbd.
 fn title(process: &Path) -> Option<String> {
     fs::read(process.join("comm")).ok().filter(|name| name == b"sbd\n")?;
     let title = fs::read(process.join("cmdline")).ok().filter(|title| !title.is_empty())?;

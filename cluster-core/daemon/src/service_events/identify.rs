@@ -2,10 +2,12 @@
 //! that another program has started.
 
 use rhapsody_host::Process;
+use rustix::fs::{Mode, OFlags, open};
 use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+/// Pid files are looked for in /run and in its direct subdirectories.
 const RUN_DEPTH_MAX: usize = 2;
 const DIRECTORY_ENTRIES_MAX: usize = 500;
 const ENVIRONMENT_BYTES_MAX: u64 = 256 << 10;
@@ -13,6 +15,8 @@ const ENVIRONMENT_BYTES_MAX: u64 = 256 << 10;
 const NAME_BYTES_MAX: usize = 15;
 const ANCESTORS_MAX: usize = 64;
 const PID_FILE_BYTES_MAX: u64 = 32;
+/// /proc counts the start time of a process in ticks of 10 ms since the boot.
+const MS_PER_TICK: u64 = 10;
 // The numbers of fields in /proc/PID/stat; see proc_pid_stat(5).
 const STAT_STATE: usize = 3;
 const STAT_PARENT: usize = 4;
@@ -31,19 +35,22 @@ pub struct Service {
 
 impl Service {
     pub fn new<'a>(agent: &str, params: impl Iterator<Item = (&'a str, &'a str)>) -> Service {
-        let path = |(name, value): (&str, &str)| {
-            let value = value.strip_prefix("/var").filter(|rest| rest.starts_with("/run/")).unwrap_or(value);
-            (name.contains("pid") || value.ends_with(".pid") || value.starts_with("/run/"))
-                .then(|| value.into())
-        };
-        let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
-        // /proc counts the start time of a process in ticks of 10 ms.
-        let monitored_at = now.tv_sec as u64 * 100 + now.tv_nsec as u64 / 10_000_000;
-        let paths = params.filter(|(_, value)| !value.is_empty()).filter_map(path).collect();
-        Service { agent: agent.to_lowercase(), paths, monitored_at }
+        Service {
+            agent: agent.to_lowercase(),
+            monitored_at: crate::clock::mono_ms() / MS_PER_TICK,
+            paths: params.filter_map(|(name, value)| runtime_path(name, value)).collect(),
+        }
     }
 }
 
+/// The value of a parameter, if it looks like a pid file or a path in /run. /var/run is changed to /run.
+fn runtime_path(name: &str, value: &str) -> Option<PathBuf> {
+    let value = value.strip_prefix("/var").filter(|rest| rest.starts_with("/run/")).unwrap_or(value);
+    let is_match = name.contains("pid") || value.ends_with(".pid") || value.starts_with("/run/");
+    (is_match && !value.is_empty()).then(|| value.into())
+}
+
+/// A process that may be the main process of a service.
 #[derive(Clone)]
 pub struct Candidate {
     pub process: Process,
@@ -51,6 +58,7 @@ pub struct Candidate {
     parent: u32,
     /// The resource whose agent has started it. A program that sets its process title erases this.
     resource: Option<String>,
+    /// The pid file by which it was found.
     pid_file: Option<PathBuf>,
     /// The exit status in the format of `wait`, if it is a zombie.
     pub status: Option<i32>,
@@ -91,13 +99,9 @@ pub struct Inventory {
 
 impl Inventory {
     pub fn read() -> Inventory {
-        // A daemon is adopted by init, or by a subreaper among the ancestors of the core.
-        let ancestors =
-            std::iter::successors(Candidate::read(std::process::id()), |c| Candidate::read(c.parent));
-        let adopters: Vec<u32> =
-            ancestors.take(ANCESTORS_MAX).map(|c| c.parent).filter(|pid| *pid > 0).chain([1]).collect();
-        let pids = fs::read_dir("/proc").into_iter().flatten().flatten();
-        let daemons = pids
+        let adopters = adopter_pids();
+        let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+        let daemons = entries
             .filter_map(|entry| Candidate::read(entry.file_name().to_str()?.parse().ok()?))
             .filter(|candidate| adopters.contains(&candidate.parent))
             .map(|daemon| Candidate { resource: owning_resource(daemon.process.pid), ..daemon });
@@ -106,27 +110,32 @@ impl Inventory {
 
     /// Pid files in the parameters and the agent's environment identify a process. Without them, names are compared.
     pub fn main_processes(&self, resource: &str, service: &Service) -> Vec<Candidate> {
-        let in_run = self.pid_files.iter().filter(|file| {
-            service.paths.iter().any(|path| file.ends_with(path) || file.parent() == Some(path))
-        });
-        let configured = service.paths.iter().filter(|path| path.is_absolute()).chain(in_run);
-        let mut candidates: Vec<_> = configured.filter_map(|file| read_pid_file(file)).collect();
+        let mut candidates = self.by_configured_paths(&service.paths);
         candidates.extend(
             self.daemons.iter().filter(|daemon| daemon.resource.as_deref() == Some(resource)).cloned(),
         );
-        let is_older = |candidate: &Candidate| candidate.process.started <= service.monitored_at;
-        if !candidates.iter().any(is_older) {
+        let predates_monitor = |candidate: &Candidate| candidate.process.started <= service.monitored_at;
+        if !candidates.iter().any(predates_monitor) {
             candidates = self.by_name(resource, &service.agent);
         }
-        candidates.retain(is_older);
+        candidates.retain(predates_monitor);
         candidates
     }
 
+    /// The processes in these pid files, and in those in /run that have such a name or are in such a directory.
+    fn by_configured_paths(&self, paths: &[PathBuf]) -> Vec<Candidate> {
+        let in_run = self.pid_files.iter().filter(|file| {
+            paths.iter().any(|path| file.ends_with(path) || file.parent() == Some(path.as_path()))
+        });
+        let files = paths.iter().filter(|path| path.is_absolute()).chain(in_run);
+        files.filter_map(|file| read_pid_file(file)).collect()
+    }
+
+    /// The processes whose name or pid file equals the resource's id, or begins with the agent's name.
     fn by_name(&self, resource: &str, agent: &str) -> Vec<Candidate> {
         let agent = agent.get(..NAME_BYTES_MAX).unwrap_or(agent);
         let matches_name = |name: &str| name == resource || name.to_lowercase().starts_with(agent);
-        let files = self.pid_files.iter();
-        let files = files.filter(|file| {
+        let files = self.pid_files.iter().filter(|file| {
             file.with_extension("").iter().any(|component| component.to_str().is_some_and(matches_name))
         });
         let daemons =
@@ -135,6 +144,14 @@ impl Inventory {
     }
 }
 
+/// The processes that may have adopted a daemon: init, and the ancestors of the core, which may be subreapers.
+fn adopter_pids() -> Vec<u32> {
+    let this_process = Candidate::read(std::process::id());
+    let lineage = std::iter::successors(this_process, |child| Candidate::read(child.parent));
+    lineage.take(ANCESTORS_MAX).map(|process| process.parent).filter(|pid| *pid > 0).chain([1]).collect()
+}
+
+/// The resource that a process has in the environment that it inherited from an agent.
 fn owning_resource(pid: u32) -> Option<String> {
     let environment = read_head(format!("/proc/{pid}/environ").as_ref(), ENVIRONMENT_BYTES_MAX)?;
     environment.split('\0').find_map(|entry| entry.strip_prefix("OCF_RESOURCE_INSTANCE=")).map(str::to_owned)
@@ -154,14 +171,13 @@ fn pid_files(directory: &Path, depth: usize) -> Vec<PathBuf> {
 }
 
 fn read_pid_file(path: &Path) -> Option<Candidate> {
-    let candidate =
-        Candidate::read(read_head(path, PID_FILE_BYTES_MAX)?.split_ascii_whitespace().next()?.parse().ok()?)?;
+    let text = read_head(path, PID_FILE_BYTES_MAX)?;
+    let candidate = Candidate::read(text.split_ascii_whitespace().next()?.parse().ok()?)?;
     Some(Candidate { pid_file: Some(path.to_owned()), ..candidate })
 }
 
 /// The beginning of a regular file. A service's user may put a FIFO or a link to a device in place of its pid file.
 fn read_head(path: &Path, bytes_max: u64) -> Option<String> {
-    use rustix::fs::{Mode, OFlags, open};
     path.symlink_metadata().ok().filter(fs::Metadata::is_file)?;
     let file = open(path, OFlags::CLOEXEC | OFlags::NOFOLLOW | OFlags::NONBLOCK, Mode::empty()).ok()?;
     let mut bytes = Vec::new();
@@ -173,44 +189,51 @@ fn read_head(path: &Path, bytes_max: u64) -> Option<String> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_environment_takes_precedence_over_names() {
-        let daemons = [
-            (1, "redis-server", None, 0),
-            (2, "redis-server", Some("cache"), 0),
-            (3, "java", Some("shop"), 0),
-            (4, "logger", Some("db"), u64::MAX),
-        ];
-        let daemons = daemons.map(|(pid, name, resource, started)| Candidate {
-            process: Process { pid, started },
+    /// A daemon that has run since the boot. `resource` is its `OCF_RESOURCE_INSTANCE`.
+    fn daemon(pid: u32, name: &str, resource: Option<&str>) -> Candidate {
+        Candidate {
+            process: Process { pid, started: 0 },
             name: name.into(),
             parent: 1,
             resource: resource.map(Into::into),
             pid_file: None,
             status: None,
-        });
-        let inventory = Inventory { daemons: daemons.into(), pid_files: Vec::new() };
+        }
+    }
+
+    #[test]
+    fn the_environment_takes_precedence_over_names() {
+        let mut child_of_monitor = daemon(4, "logger", Some("db"));
+        child_of_monitor.process.started = u64::MAX;
+        let daemons = vec![
+            daemon(1, "redis-server", None),
+            daemon(2, "redis-server", Some("cache")),
+            daemon(3, "java", Some("shop")),
+            child_of_monitor,
+        ];
+        let inventory = Inventory { daemons, pid_files: Vec::new() };
         for (resource, agent, expected) in [
             ("db", "redis", &[1][..]),
             ("cache", "redis", &[2]),
             ("shop", "tomcat", &[3]),
             ("d", "Dummy", &[]),
         ] {
-            let found = inventory.main_processes(resource, &Service::new(agent, std::iter::empty()));
-            assert_eq!(found.iter().map(|c| c.process.pid).collect::<Vec<_>>(), expected, "{resource}");
+            let candidates = inventory.main_processes(resource, &Service::new(agent, std::iter::empty()));
+            let pids: Vec<u32> = candidates.iter().map(|candidate| candidate.process.pid).collect();
+            assert_eq!(pids, expected, "{resource}");
         }
     }
 
     #[test]
     fn a_pid_file_begins_with_a_pid() {
-        let own = std::process::id();
+        let pid = std::process::id();
         let temp = tempfile::tempdir().unwrap();
         let file = temp.path().join("service.pid");
         for (text, expected) in
-            [(&*format!(" {own}\r\n/data\n"), Some(own)), ("", None), ("-1", None), ("self", None)]
+            [(&*format!(" {pid}\r\n/data\n"), Some(pid)), ("", None), ("-1", None), ("self", None)]
         {
             fs::write(&file, text).unwrap();
-            assert_eq!(read_pid_file(&file).map(|found| found.process.pid), expected, "{text:?}");
+            assert_eq!(read_pid_file(&file).map(|candidate| candidate.process.pid), expected, "{text:?}");
         }
     }
 }

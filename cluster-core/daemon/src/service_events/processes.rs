@@ -8,6 +8,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
+/// The limit of watched processes for one resource.
 const PER_RESOURCE_MAX: usize = 8;
 /// Leaves most of the usual 1024 descriptors to clients and links.
 const DESCRIPTORS_MAX: usize = 256;
@@ -16,33 +17,45 @@ const SEARCH_PAUSE: Duration = Duration::from_millis(100);
 /// `kill -0` succeeds on a zombie, so the report waits this long for the process to be reaped. If that comes later,
 /// there is a second report.
 const REAP_WAIT: Duration = Duration::from_millis(20);
+/// A zombie that is not reaped within this time is forgotten.
 const REAP_WAIT_MAX: Duration = Duration::from_secs(60);
+/// A zombie is polled again after a quarter of the time that it has waited so far, but not sooner than this.
+const ZOMBIE_POLL_MIN: Duration = Duration::from_millis(1);
 
 #[derive(Default)]
 pub struct Processes {
+    /// The watches by resource.
     watches: BTreeMap<String, Watch>,
+    /// The resources whose processes the next search of /proc looks for.
     searches: BTreeMap<String, Service>,
+    /// No search begins before this time.
     next_search: Option<Instant>,
     exits: Vec<Exit>,
 }
 
 #[derive(Default)]
 struct Watch {
-    processes: Vec<(Candidate, OwnedFd)>,
+    processes: Vec<WatchedProcess>,
     /// The number of monitors since the last exit.
     monitors: u64,
 }
 
+struct WatchedProcess {
+    candidate: Candidate,
+    /// It gets readable when the process exits.
+    pidfd: OwnedFd,
+}
+
+/// A process that has exited, but may still be a zombie.
 struct Exit {
     resource: String,
-    candidate: Candidate,
-    pidfd: OwnedFd,
+    process: WatchedProcess,
     at: Instant,
     is_reported: bool,
 }
 
 impl Source for Processes {
-    const THREAD: &'static str = "watch-processes";
+    const THREAD_NAME: &'static str = "watch-processes";
     type Target = Service;
 
     fn watch(&mut self, resource: String, service: Service) {
@@ -62,34 +75,36 @@ impl Source for Processes {
 
     fn check(&mut self, report: &Report) -> Option<Instant> {
         let now = Instant::now();
-        for (resource, watch) in &mut self.watches {
-            for (candidate, pidfd) in watch.processes.extract_if(.., |(_, pidfd)| is_readable(pidfd)) {
-                self.exits.push(Exit {
-                    resource: resource.clone(),
-                    candidate,
-                    pidfd,
-                    at: now,
-                    is_reported: false,
-                });
-                watch.monitors = 0;
-            }
-        }
+        self.collect_exits(now);
         self.exits.retain_mut(|exit| exit.report_if_due(report));
         if !self.searches.is_empty() && self.next_search.is_none_or(|at| now >= at) {
             self.search();
         }
-        // A zombie is polled less often the longer it waits to be reaped.
-        let zombies =
-            self.exits.iter().map(|exit| now + (exit.at.elapsed() / 4).max(Duration::from_millis(1)));
-        zombies.chain(self.next_search.filter(|_| !self.searches.is_empty())).min()
+        let zombie_polls = self.exits.iter().map(|exit| now + (exit.at.elapsed() / 4).max(ZOMBIE_POLL_MIN));
+        zombie_polls.chain(self.next_search.filter(|_| !self.searches.is_empty())).min()
     }
 
     fn descriptors(&self) -> Vec<BorrowedFd<'_>> {
-        self.watches.values().flat_map(|watch| &watch.processes).map(|(_, pidfd)| pidfd.as_fd()).collect()
+        self.watches
+            .values()
+            .flat_map(|watch| &watch.processes)
+            .map(|process| process.pidfd.as_fd())
+            .collect()
     }
 }
 
 impl Processes {
+    /// Moves the processes that have exited from their watches to `exits`.
+    fn collect_exits(&mut self, now: Instant) {
+        for (resource, watch) in &mut self.watches {
+            for process in watch.processes.extract_if(.., |process| is_readable(&process.pidfd)) {
+                self.exits.push(Exit { resource: resource.clone(), process, at: now, is_reported: false });
+                watch.monitors = 0;
+            }
+        }
+    }
+
+    /// Finds the main processes of the resources in `searches`, and watches those that are new.
     fn search(&mut self) {
         let inventory = Inventory::read();
         let mut descriptor_count = self.descriptors().len();
@@ -99,10 +114,10 @@ impl Processes {
             for candidate in candidates {
                 if descriptor_count < DESCRIPTORS_MAX
                     && watched.len() < PER_RESOURCE_MAX
-                    && watched.iter().all(|(known, _)| known.process != candidate.process)
+                    && watched.iter().all(|other| other.candidate.process != candidate.process)
                     && let Some(pidfd) = candidate.process.watch()
                 {
-                    watched.push((candidate, pidfd));
+                    watched.push(WatchedProcess { candidate, pidfd });
                     descriptor_count += 1;
                 }
             }
@@ -112,13 +127,15 @@ impl Processes {
 }
 
 impl Exit {
-    /// Returns whether to check again.
+    /// Reports the exit unless it was clean; see [`REAP_WAIT`] for when. Returns whether to check again.
     fn report_if_due(&mut self, report: &Report) -> bool {
-        let Candidate { process, name, .. } = &self.candidate;
+        let WatchedProcess { candidate, pidfd } = &self.process;
+        let Candidate { process, name, .. } = candidate;
         let zombie = Candidate::read(process.pid).filter(|current| current.process == *process);
         let is_zombie = zombie.is_some();
-        let status = zombie.and_then(|zombie| zombie.status).or_else(|| crate::sys::exit_status(&self.pidfd));
-        if status.map_or_else(|| self.candidate.has_removed_pid_file(), is_clean) {
+        let status = zombie.and_then(|zombie| zombie.status).or_else(|| crate::sys::exit_status(pidfd));
+        // Older kernels keep no status of a reaped process.
+        if status.map_or_else(|| candidate.has_removed_pid_file(), is_clean) {
             return false;
         }
         if !is_zombie || (!self.is_reported && self.at.elapsed() >= REAP_WAIT) {
@@ -140,18 +157,30 @@ fn is_clean(status: i32) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::path::Path;
+    use std::process::{Child, Command};
     use std::sync::{Arc, mpsc};
+
+    /// Starts a process that stands for a service, and writes its pid file.
+    fn start_service(pid_file: &Path) -> Child {
+        let child = Command::new("sleep").arg("60").spawn().unwrap();
+        std::fs::write(pid_file, child.id().to_string()).unwrap();
+        child
+    }
+
+    fn service_with(pid_file: &Path) -> Service {
+        Service::new("x", [("pidfile", pid_file.to_str().unwrap())].into_iter())
+    }
 
     #[test]
     fn a_clean_stop_is_not_reported() {
         for is_reaped in [false, true] {
-            let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
             let temp = tempfile::tempdir().unwrap();
             let file = temp.path().join("service.pid");
-            std::fs::write(&file, child.id().to_string()).unwrap();
+            let mut child = start_service(&file);
             let report: Report = Arc::new(|_, reason| panic!("{reason}"));
             let mut source = Processes::default();
-            source.watch("a".into(), Service::new("x", [("pidfile", file.to_str().unwrap())].into_iter()));
+            source.watch("a".into(), service_with(&file));
             source.check(&report);
             assert_eq!(source.descriptors().len(), 1);
 
@@ -169,16 +198,14 @@ mod tests {
 
     #[test]
     fn a_zombie_is_reported_again_when_it_is_reaped() {
-        let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
         let temp = tempfile::tempdir().unwrap();
         let file = temp.path().join("service.pid");
-        std::fs::write(&file, child.id().to_string()).unwrap();
+        let mut child = start_service(&file);
         let (sender, reports) = mpsc::channel();
         let report: Report = Arc::new(move |resource, _| sender.send(resource.to_owned()).unwrap());
         let mut source = Processes::default();
         for resource in ["a", "stopped"] {
-            source
-                .watch(resource.into(), Service::new("x", [("pidfile", file.to_str().unwrap())].into_iter()));
+            source.watch(resource.into(), service_with(&file));
         }
         assert_eq!(source.check(&report), None);
         std::fs::remove_file(file).unwrap();

@@ -1,9 +1,10 @@
 //! A source of events, and the thread that waits for it.
 
 use crate::log;
-use rustix::event::{EventfdFlags, PollFd, PollFlags, Timespec, eventfd, poll};
+use crate::threads::{self, Waker};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use std::io;
-use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
 use std::time::{Duration, Instant};
@@ -12,10 +13,12 @@ use std::time::{Duration, Instant};
 const QUEUE_MAX: usize = 2048;
 const STACK_BYTES: usize = 512 << 10;
 
+/// Is called with the id of a resource and a description of its event.
 pub type Report = Arc<dyn Fn(&str, String) + Send + Sync>;
 
+/// One way to learn of changes of resources. All its methods run on its own thread.
 pub trait Source: Default + 'static {
-    const THREAD: &'static str;
+    const THREAD_NAME: &'static str;
     /// The description of what is watched for one resource.
     type Target: Send;
 
@@ -24,16 +27,27 @@ pub trait Source: Default + 'static {
     fn forget(&mut self, resource: &str);
     /// Reports what has happened since the last call. Returns when to call again, if no descriptor gets readable.
     fn check(&mut self, report: &Report) -> Option<Instant>;
+    /// The descriptors that get readable when there is something to check.
     fn descriptors(&self) -> Vec<BorrowedFd<'_>>;
 }
 
-/// A resource and its target; `None` forgets it. Boxed, because the queue is allocated whole.
-type Change<S> = Box<(String, Option<<S as Source>::Target>)>;
+/// A message to the thread of a source.
+struct Update<S: Source> {
+    resource: String,
+    /// `None` ends the watch.
+    target: Option<S::Target>,
+}
 
-/// Starts its thread with the first watch.
+/// The event loop's handle of a source. It starts the thread with the first watch.
 pub struct Watcher<S: Source> {
     report: Report,
-    thread: Option<(SyncSender<Change<S>>, OwnedFd)>,
+    thread: Option<SourceThread<S>>,
+}
+
+struct SourceThread<S: Source> {
+    /// The updates are boxed, because the queue is allocated whole.
+    updates: SyncSender<Box<Update<S>>>,
+    waker: Waker,
 }
 
 impl<S: Source> Watcher<S> {
@@ -43,7 +57,7 @@ impl<S: Source> Watcher<S> {
 
     pub fn watch(&mut self, resource: &str, target: S::Target) {
         if self.thread.is_none()
-            && let Err(error) = self.start()
+            && let Err(error) = self.start_thread()
         {
             log::warning(format!("cannot watch {resource} between its monitors: {error}"));
         }
@@ -55,44 +69,45 @@ impl<S: Source> Watcher<S> {
     }
 
     fn send(&self, resource: &str, target: Option<S::Target>) {
-        if let Some((changes, wake)) = &self.thread {
-            let _ = changes.try_send(Box::new((resource.to_owned(), target)));
-            let _ = rustix::io::write(wake, &1_u64.to_ne_bytes());
+        if let Some(thread) = &self.thread {
+            let _ = thread.updates.try_send(Box::new(Update { resource: resource.to_owned(), target }));
+            thread.waker.wake();
         }
     }
 
-    fn start(&mut self) -> io::Result<()> {
-        let wake = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
-        let (sender, changes) = sync_channel(QUEUE_MAX);
-        let (woken, report) = (wake.try_clone()?, self.report.clone());
-        let thread = std::thread::Builder::new().name(S::THREAD.to_owned()).stack_size(STACK_BYTES);
-        thread.spawn(move || run::<S>(&changes, &woken, &report))?;
-        self.thread = Some((sender, wake));
+    fn start_thread(&mut self) -> io::Result<()> {
+        let waker = Waker::new()?;
+        let (updates, queued) = sync_channel(QUEUE_MAX);
+        let (thread_waker, report) = (waker.clone(), self.report.clone());
+        threads::spawn(S::THREAD_NAME, STACK_BYTES, move || run::<S>(&queued, &thread_waker, &report))?;
+        self.thread = Some(SourceThread { updates, waker });
         Ok(())
     }
 }
 
-fn run<S: Source>(changes: &Receiver<Change<S>>, wake: &OwnedFd, report: &Report) {
+/// Applies all queued updates, checks the source, and sleeps until there is more to do.
+fn run<S: Source>(updates: &Receiver<Box<Update<S>>>, waker: &Waker, report: &Report) {
     let mut source = S::default();
     loop {
-        match changes.try_recv().map(|change| *change) {
-            Ok((resource, Some(target))) => source.watch(resource, target),
-            Ok((resource, None)) => source.forget(&resource),
+        match updates.try_recv().map(|update| *update) {
+            Ok(Update { resource, target: Some(target) }) => source.watch(resource, target),
+            Ok(Update { resource, target: None }) => source.forget(&resource),
             Err(TryRecvError::Disconnected) => return,
             Err(TryRecvError::Empty) => {
                 let timeout = source.check(report).map(|at| at.saturating_duration_since(Instant::now()));
-                wait(&[source.descriptors(), vec![wake.as_fd()]].concat(), timeout);
-                let _ = rustix::io::read(wake, &mut [0; 8]);
+                wait_readable(&[source.descriptors(), vec![waker.as_fd()]].concat(), timeout);
+                waker.reset();
             }
         }
     }
 }
 
 pub fn is_readable(fd: impl AsFd) -> bool {
-    wait(&[fd.as_fd()], Some(Duration::ZERO))
+    wait_readable(&[fd.as_fd()], Some(Duration::ZERO))
 }
 
-fn wait(fds: &[BorrowedFd], timeout: Option<Duration>) -> bool {
+/// Returns whether one of the descriptors became readable within the timeout.
+fn wait_readable(fds: &[BorrowedFd], timeout: Option<Duration>) -> bool {
     let mut fds: Vec<_> = fds.iter().map(|fd| PollFd::new(fd, PollFlags::IN)).collect();
     let timeout = timeout.and_then(|timeout| Timespec::try_from(timeout).ok());
     poll(&mut fds, timeout.as_ref()).is_ok_and(|ready| ready > 0)

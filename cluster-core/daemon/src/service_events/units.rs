@@ -2,6 +2,7 @@
 
 use super::source::{Report, Source, is_readable};
 use crate::systemd::subscription::{Change, Subscription};
+use crate::systemd::unit;
 use std::collections::BTreeMap;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
@@ -9,36 +10,52 @@ use std::time::{Duration, Instant};
 /// systemd closes the connection when it executes itself again.
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(500);
 
+/// A unit, and the change of its state that is to be reported.
+#[derive(PartialEq)]
+pub struct WatchedUnit {
+    name: String,
+    change: Change,
+}
+
+impl WatchedUnit {
+    /// `agent` is the type of the resource, which may lack the `.service`.
+    pub fn new(agent: &str, change: Change) -> WatchedUnit {
+        WatchedUnit { name: unit::full_name(agent), change }
+    }
+}
+
 #[derive(Default)]
 pub struct Units {
-    /// The unit of each resource, and the change to report.
-    watches: BTreeMap<String, (String, Change)>,
+    /// The watches by resource. Several resources may have the same unit.
+    watches: BTreeMap<String, WatchedUnit>,
+    /// It is dropped after any error, and opened again by the next check.
     subscription: Option<Subscription>,
 }
 
 impl Source for Units {
-    const THREAD: &'static str = "watch-units";
-    type Target = (String, Change);
+    const THREAD_NAME: &'static str = "watch-units";
+    type Target = WatchedUnit;
 
-    fn watch(&mut self, resource: String, (unit, change): Self::Target) {
-        self.subscription.take_if(|subscription| subscription.add(&unit).is_err());
-        self.watches.insert(resource, (unit, change));
+    fn watch(&mut self, resource: String, unit: WatchedUnit) {
+        self.subscription.take_if(|subscription| subscription.add(&unit.name).is_err());
+        self.watches.insert(resource, unit);
     }
 
     fn forget(&mut self, resource: &str) {
-        if let Some(((unit, _), subscription)) = self.watches.remove(resource).zip(self.subscription.as_mut())
-            && self.watches.values().all(|(other, _)| *other != unit)
+        if let Some(unit) = self.watches.remove(resource)
+            && let Some(subscription) = &mut self.subscription
+            && self.watches.values().all(|other| other.name != unit.name)
         {
-            subscription.remove(&unit);
+            subscription.remove(&unit.name);
         }
     }
 
     fn check(&mut self, report: &Report) -> Option<Instant> {
-        let subscription = self.subscription.take();
         if self.watches.is_empty() {
+            self.subscription = None;
             return None;
         }
-        self.subscription = self.receive(subscription, report).ok();
+        self.subscription = self.receive(report).ok();
         self.subscription.is_none().then(|| Instant::now() + RECONNECT_INTERVAL)
     }
 
@@ -48,19 +65,27 @@ impl Source for Units {
 }
 
 impl Units {
-    fn receive(&self, subscription: Option<Subscription>, report: &Report) -> anyhow::Result<Subscription> {
-        let mut subscription = subscription
-            .map_or_else(|| Subscription::open(self.watches.values().map(|(unit, _)| unit)), Ok)?;
+    /// Takes or opens the subscription, and handles one message if there is one. Returns the subscription.
+    fn receive(&mut self, report: &Report) -> anyhow::Result<Subscription> {
+        let mut subscription = match self.subscription.take() {
+            Some(subscription) => subscription,
+            None => Subscription::open(self.watches.values().map(|unit| unit.name.as_str()))?,
+        };
         if is_readable(&subscription)
-            && let Some((unit, change)) = subscription.receive()?
+            && let Some((name, change)) = subscription.receive()?
         {
-            let state = if change == Change::Failed { "failed" } else { "active" };
-            for (resource, _) in
-                self.watches.iter().filter(|(_, watched)| watched.0 == unit && watched.1 == change)
-            {
-                report(resource, format!("{unit} changed to '{state}'"));
-            }
+            self.report_change(&WatchedUnit { name, change }, report);
         }
         Ok(subscription)
+    }
+
+    fn report_change(&self, changed: &WatchedUnit, report: &Report) {
+        let state = match changed.change {
+            Change::Failed => "failed",
+            Change::Started => "active",
+        };
+        for (resource, _) in self.watches.iter().filter(|(_, unit)| *unit == changed) {
+            report(resource, format!("{} changed to '{state}'", changed.name));
+        }
     }
 }

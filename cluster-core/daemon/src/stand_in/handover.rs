@@ -1,6 +1,10 @@
 //! Passes the sockets of the links from a node process to its stand-in, and on to the next node process.
+//!
+//! Each side confirms with one byte: the stand-in that its heartbeats run, and the next node process that it takes
+//! over.
 
 use super::Settings;
+use crate::links::LINKS_MAX;
 use anyhow::Context;
 use rhapsody_host::Paths;
 use rustix::net::{
@@ -18,14 +22,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const IO_TIMEOUT: Option<Duration> = Some(Duration::from_secs(2));
-const LINKS_MAX: usize = rhapsody_conf::defaults::LINKS as usize;
 
 pub type Sockets = Vec<Arc<UdpSocket>>;
 
 /// Starts the stand-in, and returns once its heartbeats reach the peers.
 pub fn start(settings: &Settings, sockets: &Sockets) -> anyhow::Result<()> {
     // Runs the installed program, so that a version that could not take the sockets back fails here as an unknown
-    // command.
+    // command. The kernel appends " (deleted)" to the path of a program that was replaced.
     let program = std::env::current_exe()?.to_string_lossy().trim_end_matches(" (deleted)").to_owned();
     let (mut stream, child_end) = UnixStream::pair()?;
     Command::new(program)
@@ -50,6 +53,7 @@ pub struct StandIn {
 }
 
 impl StandIn {
+    /// Gets the sockets from the stand-in, which keeps using them. `None` if none runs.
     pub fn find(paths: &Paths) -> Option<StandIn> {
         let stream = UnixStream::connect(super::socket_path(paths)).ok()?;
         stream.set_read_timeout(IO_TIMEOUT).ok()?;
@@ -73,6 +77,7 @@ pub(super) fn send(stream: &UnixStream, sockets: &Sockets) -> io::Result<()> {
     Ok(())
 }
 
+/// Receives the sockets that [`send`] has sent.
 pub(super) fn receive(stream: &UnixStream) -> io::Result<Sockets> {
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(LINKS_MAX))];
     let mut control = RecvAncillaryBuffer::new(&mut space);
@@ -86,12 +91,18 @@ pub(super) fn receive(stream: &UnixStream) -> io::Result<Sockets> {
     Ok(sockets)
 }
 
-#[test]
-fn the_port_is_never_free() {
-    let sockets = vec![Arc::new(UdpSocket::bind("127.0.0.1:0").unwrap())];
-    let (address, (one, other)) = (sockets[0].local_addr().unwrap(), UnixStream::pair().unwrap());
-    send(&one, &sockets).unwrap();
-    drop(sockets);
-    assert!(UdpSocket::bind(address).is_err());
-    assert_eq!(receive(&other).unwrap()[0].local_addr().unwrap(), address);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_port_stays_bound_while_its_socket_is_in_transit() {
+        let sockets = vec![Arc::new(UdpSocket::bind("127.0.0.1:0").unwrap())];
+        let address = sockets[0].local_addr().unwrap();
+        let (sender, receiver) = UnixStream::pair().unwrap();
+        send(&sender, &sockets).unwrap();
+        drop(sockets);
+        assert!(UdpSocket::bind(address).is_err());
+        assert_eq!(receive(&receiver).unwrap()[0].local_addr().unwrap(), address);
+    }
 }

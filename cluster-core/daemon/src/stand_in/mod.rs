@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use std::io::{BufReader, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::{UnixListener, UnixStream};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::sync_channel;
 use std::time::{Duration, Instant};
 
@@ -29,7 +29,10 @@ const LIFETIME: Duration = Duration::from_secs(600);
 const CLAIM_TIMEOUT: Duration = Duration::from_millis(500);
 /// The timeout for the handshakes with the members.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(1);
+/// The interval of the checks that have no descriptor to wait for.
 const TICK: Duration = Duration::from_millis(10);
+/// Makes the OOM killer choose this process last.
+const OOM_SCORE_ADJ: &str = "-900";
 
 /// The settings that a detaching node process passes on. The next version reads them, so the fields must stay
 /// compatible.
@@ -40,6 +43,7 @@ pub struct Settings {
     pub cluster_name: String,
     pub corosync: CorosyncConf,
     pub consensus_ms: u64,
+    /// The members that the stand-in must reach before the node process exits.
     pub members: Vec<NodeId>,
     pub addresses: Addresses,
     pub authkey: Vec<u8>,
@@ -51,31 +55,44 @@ fn socket_path(paths: &Paths) -> PathBuf {
     paths.run().join("stand-in/socket")
 }
 
+/// Runs the stand-in. Its stdin is a connection to the detaching node process.
 pub fn run(paths: &Paths) -> anyhow::Result<()> {
     let signals = sys::signals(&[libc::SIGTERM, libc::SIGINT])?;
-    let _ = std::fs::write("/proc/self/oom_score_adj", "-900");
+    let _ = std::fs::write("/proc/self/oom_score_adj", OOM_SCORE_ADJ);
     let mut parent = UnixStream::from(std::io::stdin().as_fd().try_clone_to_owned()?);
     let sockets = handover::receive(&parent).context("only a core that detaches starts its stand-in")?;
     let settings: Settings = serde_json::from_reader(BufReader::new(&parent))?;
     let path = socket_path(paths);
-    path.parent().map(files::private_folder).transpose()?;
-    let _ = std::fs::remove_file(&path);
-    let listener = UnixListener::bind(&path)?;
-    listener.set_nonblocking(true)?;
+    let listener = listen(&path)?;
     let config = settings.config();
     let mut links = settings.start_links(sockets.clone())?;
     sys::lock_memory();
+    // Confirms the start, after which the node process exits.
     let _ = parent.write_all(&[0]);
     let end = serve(paths, &listener, &signals, &sockets);
     let _ = std::fs::remove_file(&path);
     if let End::ReleasesPort = end {
         links.advertise(Beacon::last_of_stand_in(&config));
-        std::thread::sleep(Duration::from_millis(interval_ms(config.corosync.token_ms)) + TICK);
+        wait_for_heartbeat(config.corosync.token_ms);
     }
     links.stop();
     Ok(())
 }
 
+fn listen(path: &Path) -> std::io::Result<UnixListener> {
+    path.parent().map(files::private_folder).transpose()?;
+    let _ = std::fs::remove_file(path);
+    let listener = UnixListener::bind(path)?;
+    listener.set_nonblocking(true)?;
+    Ok(listener)
+}
+
+/// Sleeps until the links have sent their next heartbeat.
+fn wait_for_heartbeat(token_ms: u64) {
+    std::thread::sleep(Duration::from_millis(interval_ms(token_ms)) + TICK);
+}
+
+/// Why the stand-in ends.
 enum End {
     /// The new node process waits for this connection to close.
     TakenOver { _connection: UnixStream },
@@ -87,15 +104,16 @@ enum End {
 
 /// Offers the sockets to the next node process, and returns when the stand-in has to end.
 fn serve(paths: &Paths, listener: &UnixListener, signals: &OwnedFd, sockets: &Sockets) -> End {
-    let (begun, old_core) = (Instant::now(), lock::owner(&paths.core_lock()));
-    let (mut claim_by, mut is_claimed, mut claimant) = (None, false, None);
+    let begun = Instant::now();
+    let old_core = lock::owner(&paths.core_lock());
+    // The connection of a node process that has the sockets, but has not confirmed that it takes over.
+    let mut claimant: Option<UnixStream> = None;
+    let mut was_claimed = false;
+    // Set once a new core runs.
+    let mut claim_deadline = None;
     while begun.elapsed() < LIFETIME && paths.corosync_conf().exists() {
-        let poll_fds =
-            [listener.as_fd(), signals.as_fd()].into_iter().chain(claimant.iter().map(UnixStream::as_fd));
-        let mut poll_fds: Vec<_> = poll_fds.map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN)).collect();
-        let _ = poll(&mut poll_fds, Some(&timespec(TICK)));
-        let has_confirmed = poll_fds.get(2).is_some_and(|wait| !wait.revents().is_empty());
-        if let Some(mut stream) = claimant.take_if(|_| has_confirmed)
+        let is_claimant_readable = wait_for_tick(listener, signals, claimant.as_ref());
+        if let Some(mut stream) = claimant.take_if(|_| is_claimant_readable)
             && stream.read_exact(&mut [0]).is_ok()
         {
             return End::TakenOver { _connection: stream };
@@ -106,19 +124,29 @@ fn serve(paths: &Paths, listener: &UnixListener, signals: &OwnedFd, sockets: &So
         if let Ok((stream, _)) = listener.accept()
             && handover::send(&stream, sockets).is_ok()
         {
-            (is_claimed, claimant) = (true, Some(stream));
+            claimant = Some(stream);
+            was_claimed = true;
         }
         if lock::owner(&paths.core_lock()).is_some_and(|core| Some(core) != old_core) {
-            claim_by.get_or_insert(Instant::now() + CLAIM_TIMEOUT);
+            claim_deadline.get_or_insert(Instant::now() + CLAIM_TIMEOUT);
         }
-        if !is_claimed && claim_by.is_some_and(|at| Instant::now() >= at) {
+        if !was_claimed && claim_deadline.is_some_and(|at| Instant::now() >= at) {
             break;
         }
     }
     End::ReleasesPort
 }
 
+/// Waits for one [`TICK`], or until a descriptor is readable. Returns whether the claimant's is.
+fn wait_for_tick(listener: &UnixListener, signals: &OwnedFd, claimant: Option<&UnixStream>) -> bool {
+    let fds = claimant.map(UnixStream::as_fd).into_iter().chain([listener.as_fd(), signals.as_fd()]);
+    let mut poll_fds: Vec<_> = fds.map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN)).collect();
+    let _ = poll(&mut poll_fds, Some(&timespec(TICK)));
+    claimant.is_some() && !poll_fds[0].revents().is_empty()
+}
+
 impl Settings {
+    /// The fields that heartbeats do not use have placeholder values.
     fn config(&self) -> Config {
         Config {
             id: self.id,
@@ -133,31 +161,44 @@ impl Settings {
         }
     }
 
+    /// Starts the links on the inherited sockets. Returns once the members have had time to get a heartbeat.
     fn start_links(self, inherited: Sockets) -> std::io::Result<Links> {
-        let peers = PeerLinks::of_stand_in(&self.config(), self.consensus_ms);
-        let Settings { id, incarnation, corosync, members, addresses, .. } = self;
-        let (ids, secret) =
-            (corosync.nodes.iter().map(|peer| peer.id), Secret::new(&self.authkey, self.encrypted));
-        let mut sessions =
-            Sessions::new(id, incarnation, &self.cluster_name, ids, secret, Box::new(sys::random_bytes));
-        sessions.set_boot(sys::boot());
-        sessions.set_token(corosync.token_ms);
-        let (token_ms, routing) = (corosync.token_ms, Routing::default());
+        let setup = links::Setup {
+            id: self.id,
+            peers: PeerLinks::of_stand_in(&self.config(), self.consensus_ms),
+            sessions: self.sessions(),
+            addresses: self.addresses,
+            routing: Routing::default(),
+            inherited,
+        };
+        let members = self.members;
         let (connected, all_connected) = sync_channel(1);
         #[allow(clippy::result_large_err, reason = "a box would allocate on the real-time thread")]
-        let links = Links::start(
-            links::Setup { id, addresses, sessions, peers, routing, inherited },
-            move |event| {
-                if matches!(event, LinkEvent::Connectivity(net) if members.iter().all(|id| net.rows.contains_key(id)))
-                {
-                    let _ = connected.try_send(());
-                }
-                Ok(())
-            },
-        )?;
+        let links = Links::start(setup, move |event| {
+            if let LinkEvent::Connectivity(connectivity) = event
+                && members.iter().all(|id| connectivity.rows.contains_key(id))
+            {
+                let _ = connected.try_send(());
+            }
+            Ok(())
+        })?;
         let _ = all_connected.recv_timeout(HANDSHAKE_TIMEOUT);
         // A heartbeat during the handshake may have been dropped.
-        std::thread::sleep(Duration::from_millis(interval_ms(token_ms)) + TICK);
+        wait_for_heartbeat(self.corosync.token_ms);
         Ok(links)
+    }
+
+    fn sessions(&self) -> Sessions {
+        let mut sessions = Sessions::new(
+            self.id,
+            self.incarnation,
+            &self.cluster_name,
+            self.corosync.nodes.iter().map(|peer| peer.id),
+            Secret::new(&self.authkey, self.encrypted),
+            Box::new(sys::random_bytes),
+        );
+        sessions.set_boot(sys::boot_id());
+        sessions.set_token(self.corosync.token_ms);
+        sessions
     }
 }

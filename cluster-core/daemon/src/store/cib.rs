@@ -17,13 +17,21 @@ use std::path::{Path, PathBuf};
 
 /// The number of versions that are kept, and also of configurations that lost in a merge.
 const FILES_MAX: usize = 100;
+/// Even on a full disk this many stay, so that a damaged file has a predecessor.
+const FILES_MIN: usize = 2;
 const NEWEST_RECORD: &str = "newest";
 
 pub struct Store {
     directory: PathBuf,
-    next: u64,
-    /// The current configuration and the number of its file.
-    current: Option<(u64, Document)>,
+    /// The number of the next version's file.
+    next_number: u64,
+    current: Option<Current>,
+}
+
+/// The current configuration and the number of its file.
+struct Current {
+    number: u64,
+    document: Document,
 }
 
 /// The state of the directory at the start.
@@ -43,108 +51,168 @@ impl Store {
     /// Opens the directory and finds the current configuration.
     pub fn open(directory: &Path) -> anyhow::Result<(Store, Recovered)> {
         files::private_folder(directory).with_context(|| format!("cannot make {}", directory.display()))?;
-        let mut recovered = Recovered::default();
-        let mut current = None;
-        let (good, bad) = (numbers(directory, "")?, numbers(directory, "bad-")?);
-        for number in good.iter().rev() {
-            let path = directory.join(format!("{number}.xml"));
-            match read(&path) {
-                Ok(document) => {
-                    current = Some((*number, document.clone()));
-                    recovered.document = Some(document);
-                    break;
-                }
-                Err(error) if is_newer(&error) => {
-                    return Err(error.context(format!("cannot use {}", path.display())));
-                }
-                Err(error) => {
-                    let bad = format!("bad-{number}.xml");
-                    crate::log::error(format!("{}: {error:#}; set aside as {bad}", path.display()));
-                    fs::rename(&path, directory.join(&bad))
-                        .with_context(|| format!("cannot set {} aside", path.display()))?;
-                    recovered.set_aside.push(bad);
-                }
-            }
-        }
-        // `good` was listed before the loop, so `newest` below also counts the files that were just set aside.
-        let record = fs::read_to_string(directory.join(NEWEST_RECORD)).unwrap_or_default();
-        let mut record = record.split_whitespace().map_while(|word| word.parse::<u64>().ok());
-        let (recorded, version) =
-            (record.next().filter(|_| current.is_some()), record.next().zip(record.next()));
-        let is_replaced = |(number, document): &(u64, Document)| {
-            recorded == Some(*number) && version > Some((document.admin_epoch, document.epoch))
+        let version_numbers = numbers(directory, Series::Version)?;
+        let damaged_numbers = numbers(directory, Series::Damaged)?;
+        let (current, set_aside) = find_current(directory, &version_numbers)?;
+        let record = NewestRecord::read(directory);
+        let recorded_number = record.number.filter(|_| current.is_some());
+        // This also counts the files that were just set aside, because they were listed before.
+        let all_numbers = version_numbers.into_iter().chain(damaged_numbers).chain(recorded_number);
+        let highest_number = all_numbers.max().unwrap_or(0);
+        let lost = match &current {
+            Some(current) => highest_number > current.number || record.shows_older_content_in(current),
+            None => highest_number > 0,
         };
-        let newest = good.iter().chain(&bad).chain(&recorded).max().copied().unwrap_or(0);
-        recovered.lost = newest > current.as_ref().map_or(0, |(number, _)| *number)
-            || current.as_ref().is_some_and(is_replaced);
-        recovered.missed = version.filter(|_| recovered.lost);
-        let next = newest + 1;
-        Ok((Store { directory: directory.to_owned(), next, current }, recovered))
+        let recovered = Recovered {
+            document: current.as_ref().map(|current| current.document.clone()),
+            set_aside,
+            lost,
+            missed: record.version.filter(|_| lost),
+        };
+        Ok((Store { directory: directory.to_owned(), next_number: highest_number + 1, current }, recovered))
     }
 
     /// Writes a version atomically. It is durable when this returns without an error.
     pub fn write(&mut self, document: &Document) -> anyhow::Result<()> {
-        let path = self.directory.join(format!("{}.xml", self.next));
+        let number = self.next_number;
+        let path = self.directory.join(Series::Version.file_name(number));
         let text = render(document, "");
         let mut written = files::write_whole(&path, text.as_bytes(), 0o600);
-        // On a full disk, old versions are deleted to make room.
         while written.as_ref().is_err_and(|error| error.kind() == ErrorKind::StorageFull)
-            && prune(&self.directory, "", numbers(&self.directory, "")?.len() / 2)
+            && self.delete_older_half()?
         {
             written = files::write_whole(&path, text.as_bytes(), 0o600);
         }
         // A version that was rolled back must not be found by a later start. Removing it works even on a full disk.
-        let is_rolled_back =
-            |old: &Document| (old.admin_epoch, old.epoch) > (document.admin_epoch, document.epoch);
+        let is_rolled_back = |old: &Document| version_of(old) > version_of(document);
         // A file that differs only in its metadata replaces the previous one, instead of adding a version.
-        let is_same = |old: &Document| old.xml == document.xml && written.is_ok();
-        if let Some((number, _)) = self.current.take_if(|(_, old)| is_rolled_back(old) || is_same(old)) {
+        let is_replaced = |old: &Document| old.xml == document.xml && written.is_ok();
+        if let Some(old) =
+            self.current.take_if(|old| is_rolled_back(&old.document) || is_replaced(&old.document))
+        {
             let _ = fs::remove_file(self.directory.join(NEWEST_RECORD));
-            let _ = fs::remove_file(self.directory.join(format!("{number}.xml")));
+            let _ = fs::remove_file(self.directory.join(Series::Version.file_name(old.number)));
         }
         written.with_context(|| format!("cannot write {}", path.display()))?;
-        self.current = Some((self.next, document.clone()));
-        // This is not synced, because an older number does no harm.
-        let _ = fs::write(
-            self.directory.join(NEWEST_RECORD),
-            format!("{} {} {}\n", self.next, document.admin_epoch, document.epoch),
-        );
-        self.next += 1;
-        prune(&self.directory, "", FILES_MAX);
+        self.current = Some(Current { number, document: document.clone() });
+        NewestRecord::write(&self.directory, number, document);
+        self.next_number += 1;
+        prune(&self.directory, Series::Version, FILES_MAX);
         Ok(())
     }
 
     /// Saves a configuration that lost in a merge. Returns the file name.
     pub fn keep_loser(&mut self, origin: &str, document: &Document) -> anyhow::Result<String> {
-        let next = numbers(&self.directory, "loser-")?.last().map_or(1, |last| last + 1);
-        let name = format!("loser-{next}.xml");
+        let number = numbers(&self.directory, Series::Loser)?.last().map_or(1, |last| last + 1);
+        let name = Series::Loser.file_name(number);
         let text = render(document, origin);
         files::write_whole(&self.directory.join(&name), text.as_bytes(), 0o600)
             .with_context(|| format!("cannot write {name}"))?;
-        prune(&self.directory, "loser-", FILES_MAX);
+        prune(&self.directory, Series::Loser, FILES_MAX);
         Ok(name)
     }
+
+    /// Makes room on a full disk. Returns whether any version was deleted.
+    fn delete_older_half(&self) -> anyhow::Result<bool> {
+        let count = numbers(&self.directory, Series::Version)?.len();
+        Ok(prune(&self.directory, Series::Version, count / 2))
+    }
+}
+
+/// The three kinds of numbered files in the directory.
+#[derive(Clone, Copy)]
+enum Series {
+    Version,
+    Damaged,
+    Loser,
+}
+
+impl Series {
+    fn prefix(self) -> &'static str {
+        match self {
+            Series::Version => "",
+            Series::Damaged => "bad-",
+            Series::Loser => "loser-",
+        }
+    }
+
+    fn file_name(self, number: u64) -> String {
+        format!("{}{number}.xml", self.prefix())
+    }
+}
+
+/// The content of the file `newest`: `NUMBER ADMIN_EPOCH EPOCH`.
+struct NewestRecord {
+    number: Option<u64>,
+    version: Option<(u64, u64)>,
+}
+
+impl NewestRecord {
+    fn read(directory: &Path) -> NewestRecord {
+        let text = fs::read_to_string(directory.join(NEWEST_RECORD)).unwrap_or_default();
+        let mut words = text.split_whitespace().map_while(|word| word.parse::<u64>().ok());
+        NewestRecord { number: words.next(), version: words.next().zip(words.next()) }
+    }
+
+    /// This is not synced, because an older number does no harm.
+    fn write(directory: &Path, number: u64, document: &Document) {
+        let text = format!("{number} {} {}\n", document.admin_epoch, document.epoch);
+        let _ = fs::write(directory.join(NEWEST_RECORD), text);
+    }
+
+    /// Whether this file was written with a higher version than it has now.
+    fn shows_older_content_in(&self, file: &Current) -> bool {
+        self.number == Some(file.number) && self.version > Some(version_of(&file.document))
+    }
+}
+
+/// Finds the newest intact version, and sets the damaged files above it aside. Also returns their new names.
+fn find_current(directory: &Path, numbers: &[u64]) -> anyhow::Result<(Option<Current>, Vec<String>)> {
+    let mut set_aside = Vec::new();
+    for &number in numbers.iter().rev() {
+        let path = directory.join(Series::Version.file_name(number));
+        match read(&path) {
+            Ok(document) => return Ok((Some(Current { number, document }), set_aside)),
+            Err(error) if is_newer_format(&error) => {
+                return Err(error.context(format!("cannot use {}", path.display())));
+            }
+            Err(error) => {
+                let new_name = Series::Damaged.file_name(number);
+                crate::log::error(format!("{}: {error:#}; set aside as {new_name}", path.display()));
+                fs::rename(&path, directory.join(&new_name))
+                    .with_context(|| format!("cannot set {} aside", path.display()))?;
+                set_aside.push(new_name);
+            }
+        }
+    }
+    Ok((None, set_aside))
 }
 
 /// Fails if the current configuration has a newer format. Changes nothing.
 pub fn check_format(directory: &Path) -> anyhow::Result<()> {
-    for number in numbers(directory, "").unwrap_or_default().iter().rev() {
-        let path = directory.join(format!("{number}.xml"));
+    for number in numbers(directory, Series::Version).unwrap_or_default().into_iter().rev() {
+        let path = directory.join(Series::Version.file_name(number));
         match read(&path) {
             Ok(_) => break,
-            Err(error) if is_newer(&error) => {
+            Err(error) if is_newer_format(&error) => {
                 return Err(error.context(format!("cannot use {}", path.display())));
             }
+            // A start would set this file aside.
             Err(_) => {}
         }
     }
     Ok(())
 }
 
-fn is_newer(error: &anyhow::Error) -> bool {
+fn is_newer_format(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(StoredError::Newer(_)))
 }
 
+fn version_of(document: &Document) -> (u64, u64) {
+    (document.admin_epoch, document.epoch)
+}
+
+/// The text of a file. `origin` is empty, except for a configuration that lost in a merge.
 fn render(document: &Document, origin: &str) -> String {
     let Document { xml, meta, admin_epoch, epoch } = document.clone();
     Stored { xml, meta, admin_epoch, epoch, origin: origin.to_owned() }.render()
@@ -155,25 +223,28 @@ fn read(path: &Path) -> anyhow::Result<Document> {
     Ok(Document { xml, meta, admin_epoch, epoch })
 }
 
-/// The numbers of the files `PREFIXnumber.xml`, ascending.
-fn numbers(directory: &Path, prefix: &str) -> anyhow::Result<Vec<u64>> {
+/// The numbers of the files in a series, ascending.
+fn numbers(directory: &Path, series: Series) -> anyhow::Result<Vec<u64>> {
     let mut numbers = Vec::new();
     for entry in fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))? {
         let name = entry?.file_name();
         let name = name.to_string_lossy();
-        let middle = name.strip_prefix(prefix).and_then(|rest| rest.strip_suffix(".xml"));
-        numbers.extend(middle.and_then(|middle| middle.parse::<u64>().ok()));
+        let digits = name.strip_prefix(series.prefix()).and_then(|rest| rest.strip_suffix(".xml"));
+        numbers.extend(digits.and_then(|digits| digits.parse::<u64>().ok()));
     }
     numbers.sort_unstable();
     Ok(numbers)
 }
 
-/// Deletes all but the newest `count` files, leaving at least two. Returns whether any was deleted. Errors are
-/// ignored, because they are no reason to refuse a new version.
-fn prune(directory: &Path, prefix: &str, count: usize) -> bool {
-    let Ok(numbers) = numbers(directory, prefix) else { return false };
-    let old = numbers.iter().rev().skip(count.max(2));
-    old.filter(|number| fs::remove_file(directory.join(format!("{prefix}{number}.xml"))).is_ok()).count() > 0
+/// Deletes all but the newest `keep` files, leaving at least [`FILES_MIN`]. Returns whether any was deleted. Errors
+/// are ignored, because they are no reason to refuse a new version.
+fn prune(directory: &Path, series: Series, keep: usize) -> bool {
+    let Ok(numbers) = numbers(directory, series) else { return false };
+    let mut has_deleted = false;
+    for number in numbers.into_iter().rev().skip(keep.max(FILES_MIN)) {
+        has_deleted |= fs::remove_file(directory.join(series.file_name(number))).is_ok();
+    }
+    has_deleted
 }
 
 #[cfg(test)]
@@ -193,10 +264,21 @@ mod tests {
         for epoch in 1..=120 {
             store.write(&document(epoch)).unwrap();
         }
-        store.keep_loser("n2 -- of the other side", &document(7)).unwrap();
-        assert_eq!(numbers(&directory, "").unwrap(), (21..=120).collect::<Vec<_>>());
-        let (mut store, recovered) = Store::open(&directory).unwrap();
+        assert_eq!(numbers(&directory, Series::Version).unwrap(), (21..=120).collect::<Vec<_>>());
+        let (_, recovered) = Store::open(&directory).unwrap();
         assert_eq!(recovered.document, Some(document(120)));
+    }
+
+    #[test]
+    fn losers_of_merges_are_numbered_apart_from_the_versions() {
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("cib");
+        let (mut store, _) = Store::open(&directory).unwrap();
+        store.write(&document(1)).unwrap();
+        store.keep_loser("n2 -- of the other side", &document(7)).unwrap();
+        assert_eq!(numbers(&directory, Series::Version).unwrap(), [1]);
+        let (mut store, recovered) = Store::open(&directory).unwrap();
+        assert_eq!(recovered.document, Some(document(1)));
         assert_eq!(store.keep_loser("n3", &document(8)).unwrap(), "loser-2.xml");
         assert_eq!(read(&directory.join("loser-1.xml")).unwrap(), document(7));
     }
@@ -208,7 +290,7 @@ mod tests {
         let (mut store, _) = Store::open(&directory).unwrap();
         (1..=3).for_each(|epoch| store.write(&document(epoch)).unwrap());
         store.write(&document(2)).unwrap();
-        assert_eq!(numbers(&directory, "").unwrap(), [1, 2, 4]);
+        assert_eq!(numbers(&directory, Series::Version).unwrap(), [1, 2, 4]);
         store.write(&document(3)).unwrap();
         // A directory in its place makes the next write fail.
         fs::create_dir_all(directory.join("6.xml/x")).unwrap();
@@ -227,7 +309,7 @@ mod tests {
         for record in 1..=5 {
             store.write(&Document { meta: vec![record], ..document(2) }).unwrap();
         }
-        assert_eq!(numbers(&directory, "").unwrap(), [1, 6]);
+        assert_eq!(numbers(&directory, Series::Version).unwrap(), [1, 6]);
         assert_eq!(
             Store::open(&directory).unwrap().1.document,
             Some(Document { meta: vec![5], ..document(2) })

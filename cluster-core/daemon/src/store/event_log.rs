@@ -16,22 +16,23 @@ const JOURNAL: &str = "/run/systemd/journal/socket";
 /// The socket of any other syslog daemon.
 const SYSLOG: &str = "/dev/log";
 const SYSLOG_IDENTIFIER: &str = "rhapsody-core";
-/// At this size the log is rotated. One older file is kept.
+/// At this size the `logfile` is rotated.
 const BYTES_MAX: u64 = 16 << 20;
+const ROTATED_FILES: u32 = 1;
 
 pub struct EventLog {
     paths: Paths,
     node: String,
     formatter: Story,
     logging: Logging,
-    /// The socket of the system's log, and whether it is systemd's journal.
-    syslog: Option<(UnixDatagram, bool)>,
+    syslog: Option<Syslog>,
     file: Option<LogFile>,
 }
 
 impl EventLog {
     pub fn open(paths: &Paths, node: &str) -> EventLog {
         let (paths, node) = (paths.clone(), node.to_owned());
+        // The defaults apply if corosync.conf cannot be parsed.
         let logging = Conf::new().settings().logging;
         let mut event_log =
             EventLog { paths, node, formatter: Story::default(), logging, syslog: None, file: None };
@@ -45,29 +46,22 @@ impl EventLog {
         let Ok(conf) = Conf::parse(&text) else { return };
         self.logging = conf.settings().logging;
         let Logging { to_syslog, to_logfile, logfile, .. } = self.logging.clone();
-        self.syslog = if to_syslog && self.paths.root().is_none() { connect_syslog() } else { None };
+        self.syslog = if to_syslog && self.paths.root().is_none() { Syslog::connect() } else { None };
         let path = logfile.filter(|_| to_logfile).map(|path| self.paths.at(&path));
         if self.file.as_ref().map(LogFile::path) != path.as_deref() {
-            self.file = path.map(|path| LogFile::new(path, BYTES_MAX, 1));
+            self.file = path.map(|path| LogFile::new(path, BYTES_MAX, ROTATED_FILES));
         }
     }
 
+    /// Logs the lines for an event. An event about corosync.conf also brings its `logging` section into force.
     pub fn write(&mut self, event: &Event) {
         if matches!(event.data(), EventData::CorosyncConf { .. }) {
             self.read_settings();
         }
         for line in self.formatter.tell(event) {
-            let (level, facility) = (line.priority as u8, self.logging.syslog_facility);
-            if let Some((socket, is_journal)) =
-                self.syslog.as_ref().filter(|_| level <= self.logging.syslog_priority)
-            {
-                let entry = if *is_journal {
-                    journal_entry(event, &line, facility)
-                } else {
-                    syslog_entry(&line, facility)
-                };
-                // Errors are ignored, because the event is also in the core's own journal.
-                let _ = socket.send(&entry);
+            let level = line.priority as u8;
+            if let Some(syslog) = self.syslog.as_ref().filter(|_| level <= self.logging.syslog_priority) {
+                syslog.send(event, &line, self.logging.syslog_facility);
             }
             if let Some(file) = self.file.as_mut().filter(|_| level <= self.logging.logfile_priority) {
                 // If the disk is full or broken, the line is dropped.
@@ -77,20 +71,39 @@ impl EventLog {
     }
 }
 
-/// Connects to the system's log. Returns the socket, and whether it accepts fields.
-fn connect_syslog() -> Option<(UnixDatagram, bool)> {
-    let socket = UnixDatagram::unbound().ok()?;
-    // A busy system journal must not delay the core's own journal.
-    socket.set_nonblocking(true).ok()?;
-    let is_journal = Path::new(JOURNAL).exists();
-    socket.connect(if is_journal { JOURNAL } else { SYSLOG }).ok()?;
-    Some((socket, is_journal))
+/// A connection to the system's log.
+struct Syslog {
+    socket: UnixDatagram,
+    /// It is systemd's journal, which accepts fields.
+    is_journal: bool,
+}
+
+impl Syslog {
+    fn connect() -> Option<Syslog> {
+        let socket = UnixDatagram::unbound().ok()?;
+        // A busy system journal must not delay the core's own journal.
+        socket.set_nonblocking(true).ok()?;
+        let is_journal = Path::new(JOURNAL).exists();
+        socket.connect(if is_journal { JOURNAL } else { SYSLOG }).ok()?;
+        Some(Syslog { socket, is_journal })
+    }
+
+    /// Errors are ignored, because the event is also in the core's own journal.
+    fn send(&self, event: &Event, line: &Line, facility: u8) {
+        let entry =
+            if self.is_journal { journal_entry(event, line, facility) } else { syslog_entry(line, facility) };
+        let _ = self.socket.send(&entry);
+    }
 }
 
 /// Formats an entry for systemd's journal, with one field on each line. Line breaks in values are escaped.
 fn journal_entry(event: &Event, line: &Line, facility: u8) -> Vec<u8> {
     let mut text = format!(
-        "MESSAGE={}\nPRIORITY={}\nSYSLOG_FACILITY={facility}\nSYSLOG_IDENTIFIER={SYSLOG_IDENTIFIER}\nRHAPSODY_EVENT={}\n",
+        "MESSAGE={}\n\
+         PRIORITY={}\n\
+         SYSLOG_FACILITY={facility}\n\
+         SYSLOG_IDENTIFIER={SYSLOG_IDENTIFIER}\n\
+         RHAPSODY_EVENT={}\n",
         printable::line(&line.text),
         line.priority as u8,
         event.code
@@ -106,6 +119,7 @@ fn journal_entry(event: &Event, line: &Line, facility: u8) -> Vec<u8> {
     text.into_bytes()
 }
 
+/// Formats an entry as syslog(3) does, but without a timestamp.
 fn syslog_entry(line: &Line, facility: u8) -> Vec<u8> {
     let priority = (facility << 3) | line.priority as u8;
     format!("<{priority}>{SYSLOG_IDENTIFIER}[{}]: {}", std::process::id(), printable::line(&line.text))
@@ -157,12 +171,13 @@ mod tests {
             let log = fs::read_to_string(paths.at("/a.log")).unwrap_or_default();
             assert_eq!(log.contains("n2"), is_logged, "{priority}");
             let line = Line { priority: rhapsody_story::Priority::Error, text: "x".into() };
+            // local4 is facility 20, and an error has level 3: 20 * 8 + 3.
             assert!(syslog_entry(&line, event_log.logging.syslog_facility).starts_with(b"<163>"));
         }
     }
 
     #[test]
-    fn entries_have_fields() {
+    fn journal_entries_have_the_escaped_fields_of_the_event() {
         let event =
             event("operation", json!({"node": "n1", "rc": 7, "reason": "a\nMESSAGE=b", "view": null}));
         let line = Line { priority: rhapsody_story::Priority::Error, text: "It failed.".into() };

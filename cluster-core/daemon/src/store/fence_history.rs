@@ -1,4 +1,5 @@
-//! The fencing history of format 0, which was read from the journal and survived restarts.
+//! Imports the fencing history of the versions with [storage format](rhapsody_host::format) 0. They read it from the
+//! journal, so it survived restarts.
 //!
 //! At the first start after the upgrade it is copied to `cib/fence-history.json`. Every start adds that file to the
 //! history in memory, until `stonith history cleanup` removes the entries.
@@ -15,6 +16,9 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
+
+/// The action of a fencing whose journal event names none.
+const DEFAULT_ACTION: &str = "reboot";
 
 /// The entries by the time of their journal event, in milliseconds since 1970.
 pub type History = BTreeMap<u64, FenceEvent>;
@@ -34,14 +38,17 @@ pub fn load(paths: &Paths, node: &str, stored: Option<&Document>) -> anyhow::Res
     if let Some(history) = read(paths)? {
         return Ok(history);
     }
-    // Only format 0 has binary metadata.
-    let is_binary = |meta: &[u8]| serde_json::from_slice::<serde::de::IgnoredAny>(meta).is_err();
-    if !stored.is_some_and(|document| !document.meta.is_empty() && is_binary(&document.meta)) {
+    if !stored.is_some_and(has_format_0) {
         return Ok(History::new());
     }
     let history = from_journal(paths, node);
     write(paths, history.clone());
     Ok(history)
+}
+
+/// Only format 0 has binary metadata; later ones have JSON.
+fn has_format_0(document: &Document) -> bool {
+    !document.meta.is_empty() && serde_json::from_slice::<serde::de::IgnoredAny>(&document.meta).is_err()
 }
 
 /// Removes the entries of `target` (`None`: all entries).
@@ -52,7 +59,8 @@ pub fn clean(paths: &Paths, target: Option<&str>) {
     }
 }
 
-/// Fails only for a newer format: an unreadable history is no reason to keep a node from starting.
+/// Reads the imported history. Fails only for a newer format: an unreadable history is no reason to keep a node
+/// from starting.
 pub fn read(paths: &Paths) -> anyhow::Result<Option<History>> {
     let path = path(paths);
     let Ok(Some(bytes)) = files::read_optional(&path) else { return Ok(None) };
@@ -68,25 +76,18 @@ fn write(paths: &Paths, events: History) {
     }
 }
 
+/// The last [`KEPT`] fencings in the journal, without those that an administrator has cleaned up.
 fn from_journal(paths: &Paths, node: &str) -> History {
     let marks = FenceMarks::read(paths);
     let files = super::journal::files(&paths.journal()).into_iter().filter_map(|path| File::open(path).ok());
     let lines = files.flat_map(|file| BufReader::new(file).split(b'\n').map_while(Result::ok));
     let mut history = History::new();
     for event in lines.filter_map(|line| serde_json::from_slice::<Event>(&line).ok()) {
-        let Some(entry) = entry(&event, node).filter(|entry| !marks.hides(&entry.target, event.wall_ms))
-        else {
-            continue;
-        };
-        // The DC logged both its own result and the notice that all members get.
-        let is_same = |other: &FenceEvent| {
-            other.target == entry.target
-                && other.state == FenceState::Success
-                && other.completed.unwrap_or(0) + SAME_FENCING_S >= entry.completed.unwrap_or(0)
-        };
-        if entry.delegate.is_none() && history.values().any(is_same) {
+        let Some(entry) = to_entry(&event, node) else { continue };
+        if marks.hides(&entry.target, event.wall_ms) || is_duplicate(&entry, &history) {
             continue;
         }
+        // Keys must be unique and ascending, even for events of the same millisecond.
         let key = history.last_key_value().map_or(0, |(last, _)| last + 1).max(event.wall_ms);
         history.insert(key, entry);
         if history.len() > KEPT {
@@ -96,34 +97,41 @@ fn from_journal(paths: &Paths, node: &str) -> History {
     history
 }
 
+/// The DC logged both its own result and the notice that all members get, which has no delegate.
+fn is_duplicate(entry: &FenceEvent, history: &History) -> bool {
+    entry.delegate.is_none()
+        && history.values().any(|earlier| {
+            earlier.target == entry.target
+                && earlier.state == FenceState::Success
+                && earlier.completed.unwrap_or(0) + SAME_FENCING_S >= entry.completed.unwrap_or(0)
+        })
+}
+
 /// The entry for an event that ends a fencing operation. Only the DC knew the details; the entries of the other
 /// members have no delegate.
-fn entry(event: &Event, node: &str) -> Option<FenceEvent> {
-    let reboot = || "reboot".to_owned();
-    let (target, state, action, delegate, reason) = match event.data() {
-        EventData::Fenced { node: target } => (target, FenceState::Success, reboot(), None, None),
-        EventData::FenceSucceeded { node: target, action, .. } => {
-            (target, FenceState::Success, action, Some(node), None)
+fn to_entry(event: &Event, local_node: &str) -> Option<FenceEvent> {
+    let success = |target| FenceEvent {
+        target,
+        action: DEFAULT_ACTION.to_owned(),
+        state: FenceState::Success,
+        client: "rhapsody-core".to_owned(),
+        origin: local_node.to_owned(),
+        delegate: Some(local_node.to_owned()),
+        completed: i64::try_from(event.wall_ms / 1000).ok(),
+        reason: None,
+    };
+    let failure = |target, reason| FenceEvent { state: FenceState::Failed, reason, ..success(target) };
+    Some(match event.data() {
+        EventData::Fenced { node } => FenceEvent { delegate: None, ..success(node) },
+        EventData::FenceSucceeded { node, action, .. } => FenceEvent { action, ..success(node) },
+        EventData::FenceFailed { node, action, reason, .. } => {
+            let action = action.unwrap_or_else(|| DEFAULT_ACTION.to_owned());
+            FenceEvent { action, ..failure(node, reason) }
         }
-        EventData::FenceFailed { node: target, action, reason, .. } => {
-            (target, FenceState::Failed, action.unwrap_or_else(reboot), Some(node), reason)
-        }
-        EventData::FenceDeviceFailed { node: target, reason, .. } => {
-            (target, FenceState::Failed, reboot(), Some(node), Some(reason))
-        }
-        EventData::FenceConfirmed { node: target } => {
-            (target, FenceState::Success, "off".to_owned(), Some("a human"), None)
+        EventData::FenceDeviceFailed { node, reason, .. } => failure(node, Some(reason)),
+        EventData::FenceConfirmed { node } => {
+            FenceEvent { action: "off".to_owned(), delegate: Some("a human".to_owned()), ..success(node) }
         }
         _ => return None,
-    };
-    Some(FenceEvent {
-        target,
-        action,
-        state,
-        client: "rhapsody-core".to_owned(),
-        origin: node.to_owned(),
-        delegate: delegate.map(str::to_owned),
-        completed: i64::try_from(event.wall_ms / 1000).ok(),
-        reason,
     })
 }

@@ -3,16 +3,17 @@
 //! The numbering continues across restarts as long as the file exists. The file is rotated by size, and the last few
 //! are kept. If the disk is full, lines are missing from the file, but subscribers still get the events.
 
-use super::log_file::{LogFile, older};
+use super::log_file::{LogFile, rotated_path};
 use super::old_events;
 use rhapsody_protocol::Event;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+/// At this size the file is rotated.
 const BYTES_MAX: u64 = 16 << 20;
 /// The number of rotated files: `journal.jsonl.1` to `.3`.
 const ROTATED_FILES: u32 = 3;
@@ -25,7 +26,7 @@ const TAIL_BYTES: [u64; 2] = [4 << 10, 256 << 10];
 
 /// Numbers the events, and keeps the latest in memory. The event loop only adds. Each subscriber fetches events on
 /// its own thread, at its own pace.
-pub struct Recent {
+pub struct RecentEvents {
     path: PathBuf,
     buffer: Mutex<Buffer>,
     event_added: Condvar,
@@ -34,23 +35,39 @@ pub struct Recent {
 }
 
 struct Buffer {
-    next: u64,
+    next_number: u64,
     events: VecDeque<Arc<Event>>,
 }
 
-impl Recent {
-    pub fn open(path: &Path) -> Recent {
-        let last = last_number(path).or_else(|| last_number(&older(path, 1))).unwrap_or(0);
-        let buffer = Buffer { next: last + 1, events: VecDeque::new() };
-        let (buffer, event_added, reading) = (Mutex::new(buffer), Condvar::new(), Mutex::new(()));
-        Recent { path: path.to_owned(), buffer, event_added, reading }
+impl Buffer {
+    /// The number of the oldest event in memory, or of the next one if there is none.
+    fn first_number(&self) -> u64 {
+        self.events.front().map_or(self.next_number, |event| event.number)
+    }
+
+    fn batch_from(&self, index: usize) -> Vec<Arc<Event>> {
+        self.events.iter().skip(index).take(BATCH_MAX).cloned().collect()
+    }
+}
+
+impl RecentEvents {
+    /// Continues the numbering of the journal at `path`.
+    pub fn open(path: &Path) -> RecentEvents {
+        let last_number =
+            last_number_in(path).or_else(|| last_number_in(&rotated_path(path, 1))).unwrap_or(0);
+        RecentEvents {
+            path: path.to_owned(),
+            buffer: Mutex::new(Buffer { next_number: last_number + 1, events: VecDeque::new() }),
+            event_added: Condvar::new(),
+            reading: Mutex::new(()),
+        }
     }
 
     /// Numbers an event, and wakes the subscribers.
     pub fn add(&self, mut event: Event) -> Arc<Event> {
         let mut buffer = self.buffer();
-        event.number = buffer.next;
-        buffer.next += 1;
+        event.number = buffer.next_number;
+        buffer.next_number += 1;
         if buffer.events.len() == RECENT_MAX {
             buffer.events.pop_front();
         }
@@ -61,49 +78,56 @@ impl Recent {
         event
     }
 
-    fn buffer(&self) -> MutexGuard<'_, Buffer> {
-        self.buffer.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
-    }
-
-    pub fn last(&self) -> u64 {
-        self.buffer().next - 1
+    /// The number of the latest event; 0 if there has been none.
+    pub fn last_number(&self) -> u64 {
+        self.buffer().next_number - 1
     }
 
     /// Returns a batch of the events after number `since`. Those that have left the memory are read from the files.
-    /// The batch is empty if nothing new arrives within `wait`.
-    pub fn after(&self, since: u64, wait: Duration) -> Vec<Arc<Event>> {
-        let nothing_new = |buffer: &mut Buffer| buffer.next <= since + 1;
-        let waited = self.event_added.wait_timeout_while(self.buffer(), wait, nothing_new);
-        let (buffer, _) = waited.unwrap_or_else(|poisoned| poisoned.into_inner());
-        let first = buffer.events.front().map_or(buffer.next, |event| event.number);
-        if since + 1 >= first {
-            let delivered = usize::try_from(since + 1 - first).unwrap_or(usize::MAX);
-            return buffer.events.iter().skip(delivered).take(BATCH_MAX).cloned().collect();
+    /// The batch is empty if nothing new arrives within `timeout`.
+    pub fn after(&self, since: u64, timeout: Duration) -> Vec<Arc<Event>> {
+        let buffer = self.wait_while(timeout, |buffer| buffer.next_number <= since + 1);
+        let first_in_memory = buffer.first_number();
+        if let Some(index) = (since + 1).checked_sub(first_in_memory) {
+            return buffer.batch_from(usize::try_from(index).unwrap_or(usize::MAX));
         }
         drop(buffer);
-        let _reading = self.reading.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-        let old = old_events::read(&files(&self.path), since, first, BATCH_MAX);
-        if old.is_empty() {
+        let _reading = self.reading.lock().unwrap_or_else(PoisonError::into_inner);
+        let from_files = old_events::read(&files(&self.path), since, first_in_memory, BATCH_MAX);
+        if from_files.is_empty() {
             // The events were lost to a full disk or to rotation. Continue with those in memory, or wait for the
             // next.
-            let is_empty = |buffer: &mut Buffer| buffer.events.is_empty();
-            let waited = self.event_added.wait_timeout_while(self.buffer(), wait, is_empty);
-            let (buffer, _) = waited.unwrap_or_else(|poisoned| poisoned.into_inner());
-            return buffer.events.iter().take(BATCH_MAX).cloned().collect();
+            return self.wait_while(timeout, |buffer| buffer.events.is_empty()).batch_from(0);
         }
-        old.into_iter().map(Arc::new).collect()
+        from_files.into_iter().map(Arc::new).collect()
+    }
+
+    fn buffer(&self) -> MutexGuard<'_, Buffer> {
+        self.buffer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Locks the buffer once the condition is false, or after the timeout.
+    fn wait_while(
+        &self,
+        timeout: Duration,
+        condition: impl FnMut(&mut Buffer) -> bool,
+    ) -> MutexGuard<'_, Buffer> {
+        let waited = self.event_added.wait_timeout_while(self.buffer(), timeout, condition);
+        let (buffer, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        buffer
     }
 }
 
 /// The rotated files and the current one, oldest first.
 pub fn files(path: &Path) -> Vec<PathBuf> {
-    (1..=ROTATED_FILES).rev().map(|n| older(path, n)).chain([path.to_owned()]).collect()
+    (1..=ROTATED_FILES).rev().map(|n| rotated_path(path, n)).chain([path.to_owned()]).collect()
 }
 
-fn last_number(path: &Path) -> Option<u64> {
+fn last_number_in(path: &Path) -> Option<u64> {
     TAIL_BYTES.into_iter().find_map(|tail| last_number_within(path, tail))
 }
 
+/// The number of the last event that lies completely within the last `tail` bytes of the file.
 fn last_number_within(path: &Path, tail: u64) -> Option<u64> {
     let mut file = File::open(path).ok()?;
     let length = file.metadata().ok()?.len();
@@ -136,40 +160,49 @@ mod tests {
     use std::fs::OpenOptions;
     use std::io::Write;
 
-    fn event(code: &str) -> Event {
-        let (code, text) = (code.to_owned(), "t".repeat(1000));
-        Event { number: 0, wall_ms: 1, mono_ms: 2, code, text, fields: serde_json::json!({"view": 1}) }
+    /// More events than stay in memory.
+    const EVENTS: u64 = 1500;
+
+    /// Opens the journal as a new process does, and adds this many events.
+    fn open_and_add(path: &Path, count: u64) -> RecentEvents {
+        let (recent, mut writer) = (RecentEvents::open(path), Writer::open(path));
+        for _ in 0..count {
+            let (code, text, fields) = ("dc".to_owned(), "t".repeat(1000), serde_json::json!({"view": 1}));
+            let event = Event { number: 0, wall_ms: 1, mono_ms: 2, code, text, fields };
+            writer.write(&recent.add(event)).unwrap();
+        }
+        recent
+    }
+
+    /// Fetches batches as a subscriber does, until there is no more.
+    fn numbers_after(recent: &RecentEvents, since: u64) -> Vec<u64> {
+        let mut numbers: Vec<u64> = Vec::new();
+        loop {
+            let batch = recent.after(numbers.last().copied().unwrap_or(since), Duration::ZERO);
+            assert!(batch.len() <= BATCH_MAX);
+            if batch.is_empty() {
+                return numbers;
+            }
+            numbers.extend(batch.iter().map(|event| event.number));
+        }
     }
 
     #[test]
-    fn numbers_go_on_and_streams_resume() {
+    fn a_subscriber_resumes_from_memory_or_from_the_file() {
         let temp = tempfile::tempdir().unwrap();
-        let directory = temp.path();
-        let path = directory.join("journal.jsonl");
-        let (recent, mut writer) = (Recent::open(&path), Writer::open(&path));
-        for _ in 0..1500 {
-            writer.write(&recent.add(event("dc"))).unwrap();
-        }
-        let numbers = |since: u64, recent: &Recent| -> Vec<u64> {
-            let mut numbers = vec![];
-            loop {
-                let after = numbers.last().copied().unwrap_or(since);
-                let next = recent.after(after, Duration::ZERO);
-                assert!(next.len() <= BATCH_MAX);
-                if next.is_empty() {
-                    return numbers;
-                }
-                numbers.extend(next.iter().map(|event| event.number));
-            }
-        };
-        assert_eq!(numbers(1498, &recent), [1499, 1500]);
-        assert_eq!(numbers(0, &recent), (1..=1500).collect::<Vec<_>>());
-        // Simulates a crash in the middle of a line.
+        let recent = open_and_add(&temp.path().join("journal.jsonl"), EVENTS);
+        assert_eq!(numbers_after(&recent, EVENTS - 2), [EVENTS - 1, EVENTS]);
+        assert_eq!(numbers_after(&recent, 0), (1..=EVENTS).collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn the_numbering_continues_after_a_crash_in_the_middle_of_a_line() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("journal.jsonl");
+        open_and_add(&path, EVENTS);
         OpenOptions::new().append(true).open(&path).unwrap().write_all(b"{\"number\":15").unwrap();
-        let (recent, mut writer) = (Recent::open(&path), Writer::open(&path));
-        assert_eq!(recent.last(), 1500);
-        writer.write(&recent.add(event("dc"))).unwrap();
-        let recent = Recent::open(&path);
-        assert_eq!(numbers(1499, &recent), [1500, 1501]);
+        assert_eq!(RecentEvents::open(&path).last_number(), EVENTS);
+        open_and_add(&path, 1);
+        assert_eq!(numbers_after(&RecentEvents::open(&path), EVENTS - 1), [EVENTS, EVENTS + 1]);
     }
 }

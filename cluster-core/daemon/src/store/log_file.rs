@@ -9,13 +9,14 @@ pub struct LogFile {
     path: PathBuf,
     bytes_max: u64,
     /// The number of rotated files that are kept. `NAME.1` is the newest.
-    older: u32,
+    rotated_files: u32,
+    /// `None` until the first write, and after an error.
     file: Option<File>,
 }
 
 impl LogFile {
-    pub fn new(path: PathBuf, bytes_max: u64, older: u32) -> LogFile {
-        LogFile { path, bytes_max, older, file: None }
+    pub fn new(path: PathBuf, bytes_max: u64, rotated_files: u32) -> LogFile {
+        LogFile { path, bytes_max, rotated_files, file: None }
     }
 
     pub fn path(&self) -> &Path {
@@ -25,14 +26,14 @@ impl LogFile {
     /// Returns the open file. It is reopened if it was deleted or is too long, as after a rotation by another
     /// process.
     pub fn file(&mut self) -> io::Result<&mut File> {
-        let state = self.file.as_ref().and_then(|file| file.metadata().ok());
-        if !state.is_some_and(|metadata| metadata.nlink() > 0 && metadata.len() <= self.bytes_max) {
+        let metadata = self.file.as_ref().and_then(|file| file.metadata().ok());
+        if !metadata.is_some_and(|metadata| metadata.nlink() > 0 && metadata.len() <= self.bytes_max) {
             self.file = None;
         }
         match &mut self.file {
             Some(file) => Ok(file),
             slot => {
-                rotate(&self.path, self.bytes_max, self.older);
+                rotate(&self.path, self.bytes_max, self.rotated_files);
                 Ok(slot.insert(open(&self.path)?))
             }
         }
@@ -50,21 +51,21 @@ impl LogFile {
 }
 
 /// The path of the `n`th rotated file, such as `core.log.1`.
-pub fn older(path: &Path, n: u32) -> PathBuf {
+pub fn rotated_path(path: &Path, n: u32) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(format!(".{n}"));
     PathBuf::from(name)
 }
 
-/// Renames a file that is longer than `bytes_max`, and keeps `count` older ones.
-pub fn rotate(path: &Path, bytes_max: u64, count: u32) {
+/// Renames a file that is longer than `bytes_max`, and keeps at most `rotated_files` renamed ones.
+pub fn rotate(path: &Path, bytes_max: u64, rotated_files: u32) {
     if !fs::metadata(path).is_ok_and(|metadata| metadata.len() > bytes_max) {
         return;
     }
-    for n in (1..count).rev() {
-        let _ = fs::rename(older(path, n), older(path, n + 1));
+    for n in (1..rotated_files).rev() {
+        let _ = fs::rename(rotated_path(path, n), rotated_path(path, n + 1));
     }
-    let _ = fs::rename(path, older(path, 1));
+    let _ = fs::rename(path, rotated_path(path, 1));
 }
 
 fn open(path: &Path) -> io::Result<File> {
@@ -86,30 +87,58 @@ fn open(path: &Path) -> io::Result<File> {
 mod tests {
     use super::*;
 
+    /// A log that is rotated above 10 bytes, and keeps two rotated files.
+    fn small_log(path: &Path) -> LogFile {
+        LogFile::new(path.to_owned(), 10, 2)
+    }
+
+    fn read(path: &Path) -> String {
+        fs::read_to_string(path).unwrap()
+    }
+
     #[test]
-    fn a_deleted_or_too_long_log_is_started_again() {
+    fn a_deleted_log_is_created_again_with_its_directory() {
         let temp = tempfile::tempdir().unwrap();
         let directory = temp.path().join("log");
         let path = directory.join("a/core.log");
-        let mut log = LogFile::new(path.clone(), 10, 2);
-        let read = |path: &Path| fs::read_to_string(path).unwrap();
+        let mut log = small_log(&path);
         log.append(b"1\n").unwrap();
         fs::remove_dir_all(&directory).unwrap();
         log.append(b"2\n").unwrap();
         assert_eq!(read(&path), "2\n");
-        for line in ["three\n", "four\n", "five\n", "sixsixsix\n", "7\n", "8\n"] {
+    }
+
+    #[test]
+    fn a_log_that_is_too_long_is_rotated_before_the_next_line() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("core.log");
+        let mut log = small_log(&path);
+        for line in ["2\n", "three\n", "four\n", "five\n", "sixsixsix\n", "7\n", "8\n"] {
             log.append(line.as_bytes()).unwrap();
         }
-        let now = [path.clone(), older(&path, 1), older(&path, 2)].map(|path| read(&path));
-        assert_eq!(now, ["7\n8\n", "five\nsixsixsix\n", "2\nthree\nfour\n"]);
-        // Another process writes to the same file, and rotates it first.
-        let mut other = LogFile::new(path.clone(), 10, 2);
+        assert_eq!(read(&path), "7\n8\n");
+        assert_eq!(read(&rotated_path(&path, 1)), "five\nsixsixsix\n");
+        assert_eq!(read(&rotated_path(&path, 2)), "2\nthree\nfour\n");
+    }
+
+    #[test]
+    fn a_rotation_by_another_writer_is_followed() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("core.log");
+        let (mut log, mut other) = (small_log(&path), small_log(&path));
+        log.append(b"1\n").unwrap();
         other.append(b"long enough\n").unwrap();
-        other.append(b"9\n").unwrap();
-        log.append(b"10\n").unwrap();
-        assert_eq!(read(&path), "9\n10\n");
+        other.append(b"2\n").unwrap();
+        log.append(b"3\n").unwrap();
+        assert_eq!(read(&path), "2\n3\n");
+    }
+
+    #[test]
+    fn a_partial_line_is_terminated() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("core.log");
         fs::write(&path, "cut").unwrap();
-        LogFile::new(path.clone(), 10, 2).append(b"11\n").unwrap();
-        assert_eq!(read(&path), "cut\n11\n");
+        small_log(&path).append(b"1\n").unwrap();
+        assert_eq!(read(&path), "cut\n1\n");
     }
 }

@@ -42,15 +42,17 @@ fn seek_before(reader: &mut BufReader<File>, since: u64) -> Option<()> {
     while high - low > SCAN_BYTES {
         let middle = low + (high - low) / 2;
         reader.seek(SeekFrom::Start(middle)).ok()?;
-        let rest = next_line(reader)?.len() as u64;
+        // `middle` is usually within a line, whose rest is skipped.
+        let skipped = next_line(reader)?.len() as u64;
         match next_number(reader) {
-            Some(number) if number <= since => low = middle + rest,
+            Some(number) if number <= since => low = middle + skipped,
             _ => high = middle,
         }
     }
-    reader.seek(SeekFrom::Start(low)).ok().map(|_| ())
+    reader.seek(SeekFrom::Start(low)).ok().map(drop)
 }
 
+/// Reads up to the next intact event, and returns its number.
 fn next_number(reader: &mut BufReader<File>) -> Option<u64> {
     #[derive(serde::Deserialize)]
     struct Numbered {
@@ -63,6 +65,7 @@ fn next_number(reader: &mut BufReader<File>) -> Option<u64> {
     }
 }
 
+/// The next line with its terminator. `None` at the end of the file, or after an error.
 fn next_line(reader: &mut BufReader<File>) -> Option<Vec<u8>> {
     let mut line = Vec::new();
     let read = reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line);
@@ -72,30 +75,30 @@ fn next_line(reader: &mut BufReader<File>) -> Option<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::io::Write;
+    use serde_json::json;
+    use std::io::{BufWriter, Write};
+    use std::ops::RangeInclusive;
+    use std::path::Path;
+
+    /// Writes events of varying length, and a partial line after every thousandth.
+    fn write_journal(path: &Path, numbers: RangeInclusive<u64>) {
+        let mut file = BufWriter::new(File::create(path).unwrap());
+        for number in numbers {
+            let text = "t".repeat((number % 7 * 100) as usize);
+            let event = json!({"number": number, "wall_ms": 1, "mono_ms": 2, "code": "dc", "text": text});
+            writeln!(file, "{event}").unwrap();
+            if number % 1000 == 0 {
+                file.write_all(b"{\"number\":99999999,\"wa\n").unwrap();
+            }
+        }
+    }
 
     #[test]
     fn any_event_is_found_in_long_files() {
         let temp = tempfile::tempdir().unwrap();
-        let directory = temp.path();
-        let files = [directory.join("none"), directory.join("old"), directory.join("new")];
-        let line = |number: u64| {
-            let text = "t".repeat((number % 7 * 100) as usize);
-            format!(
-                "{{\"number\":{number},\"wall_ms\":1,\"mono_ms\":2,\"code\":\"dc\",\"text\":\"{text}\"}}\n"
-            )
-        };
-        let write = |path: &PathBuf, numbers: std::ops::Range<u64>| {
-            let mut file = std::io::BufWriter::new(File::create(path).unwrap());
-            for number in numbers {
-                file.write_all(line(number).as_bytes()).unwrap();
-                if number % 1000 == 0 {
-                    file.write_all(b"{\"number\":99999999,\"wa\n").unwrap();
-                }
-            }
-        };
-        write(&files[1], 1..5001);
-        write(&files[2], 5001..8001);
+        let files = ["missing", "old", "new"].map(|name| temp.path().join(name));
+        write_journal(&files[1], 1..=5000);
+        write_journal(&files[2], 5001..=8000);
         let numbers = |since, until, count| -> Vec<u64> {
             read(&files, since, until, count).iter().map(|event| event.number).collect()
         };
@@ -104,6 +107,6 @@ mod tests {
             assert_eq!(numbers(since, 9000, 50), (since + 1..=end).collect::<Vec<_>>(), "{since}");
         }
         assert_eq!(numbers(4999, 5003, 50), [5000, 5001, 5002]);
-        assert_eq!(numbers(8000, 9000, 50), [0; 0]);
+        assert!(numbers(8000, 9000, 50).is_empty());
     }
 }

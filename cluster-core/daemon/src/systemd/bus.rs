@@ -10,17 +10,43 @@ use std::io::{IoSliceMut, Write};
 use std::mem::MaybeUninit;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
-use std::path::Path;
 use std::time::Duration;
 
+/// systemd's own object, which loads, starts and stops units.
+pub const MANAGER: Object = Object {
+    service: "org.freedesktop.systemd1",
+    path: "/org/freedesktop/systemd1",
+    interface: "org.freedesktop.systemd1.Manager",
+};
+/// The D-Bus daemon's own object.
+pub const DBUS_DAEMON: Object = Object {
+    service: "org.freedesktop.DBus",
+    path: "/org/freedesktop/DBus",
+    interface: "org.freedesktop.DBus",
+};
+/// The interface with the properties of all units.
+pub const UNIT_INTERFACE: &str = "org.freedesktop.systemd1.Unit";
+/// The interface with the further properties of services.
+pub const SERVICE_INTERFACE: &str = "org.freedesktop.systemd1.Service";
+
+const SYSTEMD_SOCKET: &str = "/run/systemd/private";
+const SYSTEM_BUS_SOCKET: &str = "/run/dbus/system_bus_socket";
+/// The limit of descriptors that one read accepts.
+const DESCRIPTORS_MAX: usize = 8;
 /// The limit of signals between a call and its reply.
 const SIGNALS_MAX: usize = 10_000;
 const AUTH_LINE_BYTES_MAX: usize = 1000;
 /// The timeout for a reply. It is long, because `Reload` reads all units again.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The object whose `Get` reads the properties of the unit at this path.
+pub fn unit_properties(path: &str) -> Object<'_> {
+    Object { service: MANAGER.service, path, interface: "org.freedesktop.DBus.Properties" }
+}
+
 pub struct Bus {
     stream: UnixStream,
+    /// The serial of the last call.
     serial: u32,
     descriptors: Vec<OwnedFd>,
 }
@@ -28,6 +54,7 @@ pub struct Bus {
 /// An error reply to a call.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Refused {
+    /// Such as `org.freedesktop.systemd1.NoSuchUnit`.
     pub name: String,
     pub text: String,
 }
@@ -47,30 +74,34 @@ impl AsFd for Bus {
 }
 
 impl Bus {
-    /// Connects and authenticates. `has_daemon` is true for a bus with a D-Bus daemon, which requires a `Hello` call
-    /// first.
-    pub fn connect(socket: &Path, has_daemon: bool) -> anyhow::Result<Bus> {
-        let stream = UnixStream::connect(socket).with_context(|| format!("{}", socket.display()))?;
+    /// Connects to systemd directly.
+    pub fn connect_to_systemd() -> anyhow::Result<Bus> {
+        Bus::connect(SYSTEMD_SOCKET)
+    }
+
+    /// Connects to the D-Bus daemon, through which logind is reached.
+    pub fn connect_to_system_bus() -> anyhow::Result<Bus> {
+        let mut bus = Bus::connect(SYSTEM_BUS_SOCKET)?;
+        // The daemon accepts no other call before this one.
+        bus.call(DBUS_DAEMON, "Hello", &[])??;
+        Ok(bus)
+    }
+
+    /// Connects and authenticates.
+    fn connect(socket: &str) -> anyhow::Result<Bus> {
+        let stream = UnixStream::connect(socket).with_context(|| socket.to_owned())?;
         stream.set_read_timeout(Some(REPLY_TIMEOUT))?;
         stream.set_write_timeout(Some(REPLY_TIMEOUT))?;
         let mut bus = Bus { stream, serial: 0, descriptors: Vec::new() };
         // EXTERNAL authentication takes the decimal uid, encoded in hex.
-        let user: String =
-            rustix::process::geteuid().as_raw().to_string().bytes().map(|b| format!("{b:02x}")).collect();
+        let uid = rustix::process::geteuid().as_raw().to_string();
+        let user: String = uid.bytes().map(|digit| format!("{digit:02x}")).collect();
         // The lines are sent together, because systemd would ignore a first call that arrived along with a separate
         // BEGIN.
         let greeting = format!("\0AUTH EXTERNAL {user}\r\nNEGOTIATE_UNIX_FD\r\nBEGIN\r\n");
         bus.stream.write_all(greeting.as_bytes())?;
         bus.expect_line("OK ")?;
         bus.expect_line("AGREE_UNIX_FD")?;
-        if has_daemon {
-            let object = Object {
-                service: "org.freedesktop.DBus",
-                path: "/org/freedesktop/DBus",
-                interface: "org.freedesktop.DBus",
-            };
-            bus.call(object, "Hello", &[])??;
-        }
         Ok(bus)
     }
 
@@ -99,7 +130,7 @@ impl Bus {
     ) -> anyhow::Result<Result<Message, Refused>> {
         self.send(object, member, args)?;
         for _ in 0..SIGNALS_MAX {
-            let message = self.next()?;
+            let message = self.read_message()?;
             if message.reply_serial == self.serial {
                 return Ok(match message.error.clone() {
                     Some(name) => Err(Refused { name, text: message.text().unwrap_or_default() }),
@@ -118,16 +149,16 @@ impl Bus {
     }
 
     /// Reads the next message of any kind.
-    pub fn next(&mut self) -> anyhow::Result<Message> {
+    pub fn read_message(&mut self) -> anyhow::Result<Message> {
         let mut bytes = vec![0; message::PREFIX_BYTES];
-        self.fill(&mut bytes)?;
+        self.receive_exact(&mut bytes)?;
         bytes.resize(message::length(&bytes)?, 0);
-        self.fill(&mut bytes[message::PREFIX_BYTES..])?;
+        self.receive_exact(&mut bytes[message::PREFIX_BYTES..])?;
         Message::decode(&bytes)
     }
 
-    /// Removes the read timeout, so that [`next`](Self::next) waits indefinitely.
-    pub fn wait_for_signals(&self) -> anyhow::Result<()> {
+    /// Removes the read timeout, so that [`read_message`](Self::read_message) waits indefinitely.
+    pub fn remove_read_timeout(&self) -> anyhow::Result<()> {
         Ok(self.stream.set_read_timeout(None)?)
     }
 
@@ -136,19 +167,20 @@ impl Bus {
         std::mem::take(&mut self.descriptors)
     }
 
-    fn fill(&mut self, buffer: &mut [u8]) -> anyhow::Result<()> {
-        let mut at = 0;
-        while at < buffer.len() {
-            match self.receive(&mut buffer[at..])? {
+    fn receive_exact(&mut self, buffer: &mut [u8]) -> anyhow::Result<()> {
+        let mut filled = 0;
+        while filled < buffer.len() {
+            match self.receive(&mut buffer[filled..])? {
                 0 => bail!("the bus closed the connection"),
-                n => at += n,
+                count => filled += count,
             }
         }
         Ok(())
     }
 
+    /// Reads once, and keeps the descriptors that come with the bytes.
     fn receive(&mut self, buffer: &mut [u8]) -> anyhow::Result<usize> {
-        let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(8))];
+        let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(DESCRIPTORS_MAX))];
         let mut control = RecvAncillaryBuffer::new(&mut space);
         let received = loop {
             let mut into = [IoSliceMut::new(buffer)];

@@ -10,7 +10,14 @@ pub const PREFIX_BYTES: usize = 16;
 /// systemd's replies have a few hundred bytes.
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 
+// Values in the fixed part of a header.
+const LITTLE_ENDIAN: u8 = b'l';
+const BIG_ENDIAN: u8 = b'B';
 const METHOD_CALL: u8 = 1;
+const NO_FLAGS: u8 = 0;
+const PROTOCOL_VERSION: u8 = 1;
+/// The header is padded to a multiple of this many bytes.
+const BODY_ALIGNMENT: usize = 8;
 
 /// Codes of the header fields.
 mod field {
@@ -34,10 +41,12 @@ pub struct Object<'a> {
     pub interface: &'a str,
 }
 
+/// A received reply or signal.
 #[derive(Debug, Default)]
 pub struct Message {
     /// The serial of the call that this replies to; 0 for a signal.
     pub reply_serial: u32,
+    /// The name of a signal.
     pub member: String,
     /// The object that a signal is about.
     pub path: String,
@@ -57,6 +66,7 @@ impl Type for Variant<'_> {
     const SIGNATURE: &'static Signature = &Signature::Variant;
 }
 
+/// Encodes a call of the method `member`.
 pub fn encode_call(serial: u32, object: Object, member: &str, args: &[&str]) -> anyhow::Result<Vec<u8>> {
     let context = Context::new_dbus(Endian::Little, 0);
     let mut body = Vec::new();
@@ -74,27 +84,30 @@ pub fn encode_call(serial: u32, object: Object, member: &str, args: &[&str]) -> 
         (field::SIGNATURE, Signature::Signature, &signature),
     ];
     let fields = fields.map(|(code, signature, value)| (code, Variant { signature, value }));
-    let header: Header<_> = (b'l', METHOD_CALL, 0, 1, body.len().try_into()?, serial, &fields[..]);
+    let body_bytes = u32::try_from(body.len())?;
+    let header: Header<_> =
+        (LITTLE_ENDIAN, METHOD_CALL, NO_FLAGS, PROTOCOL_VERSION, body_bytes, serial, &fields[..]);
     let mut bytes = zvariant::to_bytes(context, &header)?.to_vec();
-    bytes.resize(bytes.len().next_multiple_of(8), 0);
+    bytes.resize(bytes.len().next_multiple_of(BODY_ALIGNMENT), 0);
     bytes.extend(body);
     Ok(bytes)
 }
 
 /// Each message names its own byte order, which need not be that of the call.
 fn context(message: &[u8]) -> anyhow::Result<Context> {
-    match message.first() {
-        Some(b'l') => Ok(Context::new_dbus(Endian::Little, 0)),
-        Some(b'B') => Ok(Context::new_dbus(Endian::Big, 0)),
+    match message.first().copied() {
+        Some(LITTLE_ENDIAN) => Ok(Context::new_dbus(Endian::Little, 0)),
+        Some(BIG_ENDIAN) => Ok(Context::new_dbus(Endian::Big, 0)),
         _ => anyhow::bail!("not a D-Bus message"),
     }
 }
 
 /// The length of the message that begins with `prefix`.
 pub fn length(prefix: &[u8]) -> anyhow::Result<usize> {
+    // The array of the fields begins with its length in bytes.
     let ((.., body, _, fields), _): (Header<u32>, _) = Data::new(prefix, context(prefix)?).deserialize()?;
     ensure!(body.max(fields) as usize <= MESSAGE_BYTES_MAX, "a D-Bus message is too long");
-    Ok(PREFIX_BYTES + (fields as usize).next_multiple_of(8) + body as usize)
+    Ok(PREFIX_BYTES + (fields as usize).next_multiple_of(BODY_ALIGNMENT) + body as usize)
 }
 
 impl Message {
@@ -102,7 +115,8 @@ impl Message {
         let context = context(bytes)?;
         let header = Data::new(bytes, context);
         let ((.., fields), end): (Header<Vec<(u8, Value)>>, _) = header.deserialize()?;
-        let body = bytes.get(end.next_multiple_of(8)..).context("a D-Bus message is cut short")?;
+        let body =
+            bytes.get(end.next_multiple_of(BODY_ALIGNMENT)..).context("a D-Bus message is cut short")?;
         let body = Data::new(body, context);
         let mut message = Message::default();
         for field in fields {
@@ -120,6 +134,11 @@ impl Message {
             }
         }
         Ok(message)
+    }
+
+    /// Whether this is a reply to the call with this serial, and no error.
+    pub fn is_success_of(&self, serial: u32) -> bool {
+        self.reply_serial == serial && self.error.is_none()
     }
 
     /// The first value, looking inside variants and structures.
@@ -173,8 +192,16 @@ mod tests {
     /// A big-endian reply to call 1, with one variant.
     fn reply(value: Value) -> Vec<u8> {
         let body = zvariant::to_bytes(Context::new_dbus(Endian::Big, 0), &value).unwrap();
-        let fields = b"\0\0\0\x09\0\0\0\x0f\x05\x01u\0\0\0\0\x01\x08\x01g\0\x01v\0\0";
-        [&b"B\x02\0\x01"[..], &(body.len() as u32).to_be_bytes(), fields, &body].concat()
+        let parts: [&[u8]; 7] = [
+            b"B\x02\0\x01", // byte order, METHOD_RETURN, flags, version
+            &(body.len() as u32).to_be_bytes(),
+            b"\0\0\0\x09",            // serial
+            b"\0\0\0\x0f",            // length of the fields
+            b"\x05\x01u\0\0\0\0\x01", // REPLY_SERIAL: 1
+            b"\x08\x01g\0\x01v\0\0",  // SIGNATURE: "v", and padding
+            &body,
+        ];
+        parts.concat()
     }
 
     #[test]
@@ -204,7 +231,11 @@ mod tests {
         let bytes = reply(vec!["ab", "c"].into());
         // The last byte only terminates a string.
         for end in 0..bytes.len() - 1 {
-            assert_eq!(Message::decode(&bytes[..end]).ok().and_then(|m| m.texts()), None, "{end}");
+            assert_eq!(
+                Message::decode(&bytes[..end]).ok().and_then(|message| message.texts()),
+                None,
+                "{end}"
+            );
         }
     }
 }

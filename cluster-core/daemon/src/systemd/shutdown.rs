@@ -6,40 +6,35 @@
 //!
 //! Without logind, or if the delay runs out, systemd stops the core's unit in the normal order.
 
-use super::bus::Bus;
+use super::bus::{Bus, DBUS_DAEMON};
 use super::message::Object;
-use crate::log;
+use crate::{log, threads};
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-const SOCKET: &str = "/run/dbus/system_bus_socket";
 const LOGIND: Object = Object {
     service: "org.freedesktop.login1",
     path: "/org/freedesktop/login1",
     interface: "org.freedesktop.login1.Manager",
 };
-const BUS: Object = Object {
-    service: "org.freedesktop.DBus",
-    path: "/org/freedesktop/DBus",
-    interface: "org.freedesktop.DBus",
-};
 /// logind sorts the drop-ins of all directories by name, and the last value wins. Ours must follow those of
 /// other packages: unattended-upgrades sets 30 seconds.
 const DROP_IN: &str = "/run/systemd/logind.conf.d/zz-rhapsody.conf";
-/// The name that earlier versions used.
+/// The name of the drop-in in earlier versions.
 const OLD_NAME: &str = "50-rhapsody.conf";
 const ADMIN_DROP_INS: &str = "/etc/systemd/logind.conf.d";
 const SETTING: &str = "InhibitDelayMaxSec";
-const DELAY: &str = "10min";
+const DEFAULT_DELAY: &str = "10min";
 /// logind may start later than the core, or restart.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+const STACK_BYTES: usize = 512 << 10;
 
 /// Calls `on_shutdown` when a shutdown begins. The shutdown then waits for this process to exit.
 pub fn watch(on_shutdown: impl Fn() + Send + 'static) -> std::io::Result<()> {
-    let work = move || {
+    threads::spawn("shutdown", STACK_BYTES, move || {
         if let Err(error) = raise_inhibit_delay() {
             log::warning(format!(
                 "a shutdown of this machine will wait for us for a short time only: {error:#}"
@@ -56,10 +51,10 @@ pub fn watch(on_shutdown: impl Fn() + Send + 'static) -> std::io::Result<()> {
             }
             thread::sleep(RETRY_INTERVAL);
         }
-    };
-    thread::Builder::new().name("shutdown".to_owned()).stack_size(512 << 10).spawn(work).map(drop)
+    })
 }
 
+/// Writes the drop-in, and makes logind read it.
 fn raise_inhibit_delay() -> anyhow::Result<()> {
     let (path, content) = (Path::new(DROP_IN), drop_in(Path::new(ADMIN_DROP_INS)));
     if fs::read_to_string(path).is_ok_and(|text| text == content) {
@@ -68,10 +63,10 @@ fn raise_inhibit_delay() -> anyhow::Result<()> {
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     fs::write(path, content)?;
     let _ = fs::remove_file(path.with_file_name(OLD_NAME));
-    let logind = ["kill", "--signal=HUP", "systemd-logind.service"];
-    let out = Command::new("systemctl").args(logind).stdin(Stdio::null()).output()?;
-    // A logind that is not running yet reads the file when it starts.
-    anyhow::ensure!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr).trim());
+    let args = ["kill", "--signal=HUP", "systemd-logind.service"];
+    let output = Command::new("systemctl").args(args).stdin(Stdio::null()).output()?;
+    // The failure is only logged: a logind that is not running yet reads the file when it starts.
+    anyhow::ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
     Ok(())
 }
 
@@ -82,25 +77,30 @@ fn drop_in(admin_drop_ins: &Path) -> String {
     let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
     names.retain(|name| name.ends_with(".conf") && name.as_str() > OLD_NAME);
     names.sort_unstable();
-    let chosen = names.iter().rev().find_map(|name| {
-        let text = fs::read_to_string(admin_drop_ins.join(name)).ok()?;
-        let mut settings = text.lines().rev().filter_map(|line| line.split_once('='));
-        settings.find(|(key, _)| key.trim() == SETTING).map(|(_, value)| value.trim().to_owned())
-    });
-    format!("[Login]\n{SETTING}={}\n", chosen.as_deref().unwrap_or(DELAY))
+    let admin_delay = names.iter().rev().find_map(|name| delay_in(&admin_drop_ins.join(name)));
+    format!("[Login]\n{SETTING}={}\n", admin_delay.as_deref().unwrap_or(DEFAULT_DELAY))
 }
 
+/// The last value of [`SETTING`] in a file.
+fn delay_in(path: &Path) -> Option<String> {
+    let text = fs::read_to_string(path).ok()?;
+    let mut settings = text.lines().rev().filter_map(|line| line.split_once('='));
+    settings.find(|(key, _)| key.trim() == SETTING).map(|(_, value)| value.trim().to_owned())
+}
+
+/// Holds an inhibitor lock and waits for logind's announcements, until the connection fails.
 fn listen(on_shutdown: &impl Fn()) -> anyhow::Result<()> {
-    let mut bus = Bus::connect(Path::new(SOCKET), true)?;
+    let mut bus = Bus::connect_to_system_bus()?;
     let rule = format!("type='signal',interface='{}',member='PrepareForShutdown'", LOGIND.interface);
-    bus.call(BUS, "AddMatch", &[&rule])??;
+    bus.call(DBUS_DAEMON, "AddMatch", &[&rule])??;
     let reason = "leaves the cluster and hands its services over";
     bus.call(LOGIND, "Inhibit", &["shutdown", "rhapsody-core", reason, "delay"])??;
     // The inhibitor lock lasts as long as these descriptors are open.
     let _locks = bus.take_descriptors();
-    bus.wait_for_signals()?;
+    bus.remove_read_timeout()?;
     loop {
-        let message = bus.next()?;
+        let message = bus.read_message()?;
+        // The argument is false if a shutdown was cancelled.
         if message.member == "PrepareForShutdown" && message.number() == Some(1) {
             log::info("this machine is going to shut down");
             on_shutdown();

@@ -1,21 +1,24 @@
 //! Follows the `ActiveState` of units. No call waits for its reply, because that would drop the signals before it.
 
-use super::bus::Bus;
-use super::message::Object;
+use super::bus::{Bus, MANAGER, UNIT_INTERFACE, unit_properties};
+use super::message::Message;
 use super::state::is_active;
-use super::unit::{MANAGER, SOCKET};
 use std::collections::BTreeMap;
 use std::os::fd::{AsFd, BorrowedFd};
 
+/// The position of the unit's name among the arguments of `JobRemoved`.
+const JOB_REMOVED_UNIT: usize = 2;
+
 pub struct Subscription {
     bus: Bus,
+    /// The units by name.
     units: BTreeMap<String, Unit>,
 }
 
 struct Unit {
-    /// `None` until systemd has resolved the name, which may be an alias.
+    /// The path of its object. `None` until systemd has resolved the name, which may be an alias.
     path: Option<String>,
-    /// The serial of the latest call about this unit.
+    /// The serial of the latest request for its path or, once that is known, for its state.
     call: u32,
     /// The serial of the latest request for its job, which precedes the request for its state.
     job_call: Option<u32>,
@@ -24,13 +27,41 @@ struct Unit {
     phase: Phase,
 }
 
+impl Unit {
+    /// Notes a job that this message reveals. `job_removed_for` is the path of the unit whose job has just ended.
+    fn note_job(&mut self, message: &Message, job_removed_for: Option<&str>) {
+        // A quick stop is over before systemd reads the request for its job, so only `JobRemoved` shows it.
+        let has_finished_job = job_removed_for.is_some() && job_removed_for == self.path.as_deref();
+        let has_pending_job = self.job_call.is_some_and(|call| message.is_success_of(call))
+            && message.number().is_some_and(|job_id| job_id != 0);
+        self.has_job |= has_finished_job || has_pending_job;
+    }
+
+    /// Requests the unit's `Job`, and then its `ActiveState`.
+    fn request_state(&mut self, bus: &mut Bus) -> anyhow::Result<()> {
+        let Some(path) = &self.path else { return Ok(()) };
+        let job_call = bus.send(unit_properties(path), "Get", &[UNIT_INTERFACE, "Job"])?;
+        self.call = bus.send(unit_properties(path), "Get", &[UNIT_INTERFACE, "ActiveState"])?;
+        self.job_call = Some(job_call);
+        Ok(())
+    }
+
+    /// Handles the reply with the unit's `ActiveState`.
+    fn on_state(&mut self, reply: &Message) -> Option<Change> {
+        let has_job = std::mem::take(&mut self.has_job);
+        self.phase.advance(&reply.text().unwrap_or_default(), has_job)
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Change {
     /// The unit has failed without having been asked to stop.
     Failed,
+    /// The unit has become active.
     Started,
 }
 
+/// The last `ActiveState` of a unit, as far as it matters for a [`Change`].
 #[derive(Clone, Copy, PartialEq)]
 enum Phase {
     Active,
@@ -48,6 +79,7 @@ impl Phase {
             _ if has_job || *self == Phase::Down => (Phase::Down, None),
             "deactivating" => (Phase::Ending, None),
             "inactive" => (Phase::Down, None),
+            // It has failed, or systemd restarts it.
             _ => (Phase::Down, Some(Change::Failed)),
         };
         *self = next;
@@ -56,14 +88,15 @@ impl Phase {
 }
 
 impl Subscription {
-    pub fn open<'a>(mut units: impl Iterator<Item = &'a String>) -> anyhow::Result<Subscription> {
-        let mut bus = Bus::connect(SOCKET.as_ref(), false)?;
+    pub fn open<'a>(mut units: impl Iterator<Item = &'a str>) -> anyhow::Result<Subscription> {
+        let mut bus = Bus::connect_to_systemd()?;
         bus.call(MANAGER, "Subscribe", &[])??;
         let mut subscription = Subscription { bus, units: BTreeMap::new() };
         units.try_for_each(|unit| subscription.add(unit))?;
         Ok(subscription)
     }
 
+    /// Follows a unit, which counts as active until its state is known.
     pub fn add(&mut self, unit: &str) -> anyhow::Result<()> {
         if !self.units.contains_key(unit) {
             let call = self.bus.send(MANAGER, "LoadUnit", &[unit])?;
@@ -79,31 +112,23 @@ impl Subscription {
         self.units.remove(unit);
     }
 
-    /// Reads one message. Returns a unit that has changed.
+    /// Reads one message. Returns the name of a unit that has changed, and how.
     pub fn receive(&mut self) -> anyhow::Result<Option<(String, Change)>> {
-        let message = self.bus.next()?;
-        let changed = (message.member == "PropertiesChanged").then_some(&message.path);
-        // A quick stop is over before systemd reads the request for its job. The third argument of
-        // `JobRemoved` is the unit's name.
-        let finished = message.text_at(2).filter(|_| message.member == "JobRemoved").map(object_path);
+        let message = self.bus.read_message()?;
+        let changed_path = (message.member == "PropertiesChanged").then_some(&message.path);
+        let job_removed_for =
+            message.text_at(JOB_REMOVED_UNIT).filter(|_| message.member == "JobRemoved").map(object_path);
         for (name, unit) in &mut self.units {
-            unit.has_job |= finished.is_some() && finished == unit.path;
-            if unit.job_call == Some(message.reply_serial) && message.error.is_none() {
-                unit.has_job |= message.number().is_some_and(|job| job != 0);
-            }
-            let is_reply = unit.call == message.reply_serial && message.error.is_none();
-            if is_reply && unit.path.is_some() {
-                let state = message.text().unwrap_or_default();
-                let has_job = std::mem::take(&mut unit.has_job);
-                return Ok(unit.phase.advance(&state, has_job).map(|change| (name.clone(), change)));
-            }
-            if is_reply {
+            unit.note_job(&message, job_removed_for.as_deref());
+            if message.is_success_of(unit.call) {
+                if unit.path.is_some() {
+                    return Ok(unit.on_state(&message).map(|change| (name.clone(), change)));
+                }
+                // This is the reply to `LoadUnit`.
                 unit.path = message.text();
-            }
-            if let Some(path) = unit.path.as_ref().filter(|path| is_reply || changed == Some(path)) {
-                let object = Object { path, interface: "org.freedesktop.DBus.Properties", ..MANAGER };
-                let mut get = |name| self.bus.send(object, "Get", &["org.freedesktop.systemd1.Unit", name]);
-                (unit.job_call, unit.call) = (Some(get("Job")?), get("ActiveState")?);
+                unit.request_state(&mut self.bus)?;
+            } else if changed_path.is_some() && changed_path == unit.path.as_ref() {
+                unit.request_state(&mut self.bus)?;
             }
         }
         Ok(None)
@@ -136,6 +161,7 @@ mod tests {
 
     #[test]
     fn a_requested_or_clean_stop_is_no_failure() {
+        // Each row is a sequence of `ActiveState`s of an active unit. `+job` marks those that come with a job.
         for (states, expected) in [
             ("active deactivating failed failed", &[Change::Failed][..]),
             ("deactivating+job failed", &[]),

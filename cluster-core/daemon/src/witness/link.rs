@@ -1,8 +1,9 @@
 //! A node's connection to its witness. Name lookup, certificates and TLS can all block, so they have their own thread.
 
 use super::stream::Stream;
-use super::{Waker, certificates, heuristics, tls};
+use super::{certificates, heuristics, tls};
 use crate::log;
+use crate::threads::Waker;
 use anyhow::{Result, anyhow};
 use rhapsody_host::Paths;
 use rhapsody_witness::Settings;
@@ -16,13 +17,15 @@ use std::time::Duration;
 /// connection.
 const READ_PAUSE: Duration = Duration::from_millis(1);
 
+/// Passes an input to the witness's client in the event loop.
 type Deliver = Arc<dyn Fn(Input) + Send + Sync>;
 
 pub struct Link {
     paths: Paths,
     deliver: Deliver,
     /// The thread, which is started with the first connection.
-    worker: Option<(Sender<Output>, Waker)>,
+    worker: Option<WorkerHandle>,
+    /// The latest run of the heuristics.
     heuristics: Option<heuristics::Run>,
 }
 
@@ -39,55 +42,74 @@ impl Link {
     }
 
     fn dispatch(&mut self, output: Output) -> std::io::Result<()> {
-        let deliver = self.deliver.clone();
         if let Output::RunHeuristics { run, commands, timeout_ms } = output {
-            let done = move |passed| deliver(Input::Heuristics { run, passed });
-            self.heuristics.replace(heuristics::Run::start(commands, timeout_ms, done)?);
+            let deliver = self.deliver.clone();
+            let on_done = move |passed| deliver(Input::Heuristics { run, passed });
+            self.heuristics = Some(heuristics::Run::start(commands, timeout_ms, on_done)?);
             return Ok(());
         }
-        let (sender, waker) = match &mut self.worker {
+        let worker = match &mut self.worker {
             Some(worker) => worker,
-            slot => {
-                let ((sender, outputs), waker) = (channel(), Waker::new()?);
-                let (paths, woken) = (self.paths.clone(), waker.clone());
-                super::thread("witness").spawn(move || {
-                    Worker { paths, deliver, connection: 0, stream: None, resolved: None }
-                        .run(&outputs, &woken)
-                })?;
-                slot.insert((sender, waker))
-            }
+            slot => slot.insert(Worker::start(self.paths.clone(), self.deliver.clone())?),
         };
-        let _ = sender.send(output);
-        waker.wake();
+        let _ = worker.outputs.send(output);
+        worker.waker.wake();
         Ok(())
     }
 }
 
+struct WorkerHandle {
+    outputs: Sender<Output>,
+    waker: Waker,
+}
+
+/// The thread that owns the connection.
 struct Worker {
     paths: Paths,
     deliver: Deliver,
+    /// The client's number for the current connection.
     connection: u64,
     stream: Option<Stream>,
     /// The last lookup that succeeded. The name server may be on the other side of a split.
-    resolved: Option<(Settings, Vec<SocketAddr>)>,
+    last_lookup: Option<Lookup>,
+}
+
+struct Lookup {
+    settings: Settings,
+    addresses: Vec<SocketAddr>,
 }
 
 impl Worker {
+    fn start(paths: Paths, deliver: Deliver) -> std::io::Result<WorkerHandle> {
+        let (outputs, queued) = channel();
+        let waker = Waker::new()?;
+        let thread_waker = waker.clone();
+        // The worker is built on its thread, because a `Stream` cannot be sent to another.
+        super::thread("witness").spawn(move || {
+            let worker = Worker { paths, deliver, connection: 0, stream: None, last_lookup: None };
+            worker.run(&queued, &thread_waker)
+        })?;
+        Ok(WorkerHandle { outputs, waker })
+    }
+
     fn run(mut self, outputs: &Receiver<Output>, waker: &Waker) {
         loop {
             let mut poll_fds: Vec<_> =
                 self.stream.iter().map(Stream::poll_fd).chain([waker.poll_fd()]).collect();
             let _ = rustix::event::poll(&mut poll_fds, None);
             waker.reset();
-            let waiting: Vec<Output> = outputs.try_iter().collect();
-            // Attempts that the node has abandoned meanwhile are skipped.
-            let obsolete = waiting.iter().rposition(|output| *output == Output::Close).unwrap_or(0);
-            let done = waiting.into_iter().skip(obsolete).try_for_each(|output| self.carry_out(output));
-            if let Err(error) = done.and_then(|()| self.read()) {
+            if let Err(error) = self.carry_out_queued(outputs).and_then(|()| self.read()) {
                 self.stream = None;
                 (self.deliver)(Input::Closed { connection: self.connection, reason: format!("{error:#}") });
             }
         }
+    }
+
+    /// Skips everything before the last `Close`, which belongs to attempts that the node has abandoned.
+    fn carry_out_queued(&mut self, outputs: &Receiver<Output>) -> Result<()> {
+        let queued: Vec<Output> = outputs.try_iter().collect();
+        let last_close = queued.iter().rposition(|output| *output == Output::Close).unwrap_or(0);
+        queued.into_iter().skip(last_close).try_for_each(|output| self.carry_out(output))
     }
 
     fn carry_out(&mut self, output: Output) -> Result<()> {
@@ -103,36 +125,30 @@ impl Worker {
                 stream.start_tls(session, tls::SERVER_NAME.to_owned(), &[])?;
             }
             (Output::Close, _) => self.stream = None,
+            // The connection has failed before the node learned of it.
             _ => {}
         }
         Ok(())
     }
 
     fn read(&mut self) -> Result<()> {
-        if let Some(bytes) =
-            self.stream.as_mut().map(Stream::exchange).transpose()?.filter(|bytes| !bytes.is_empty())
-        {
+        let Some(stream) = &mut self.stream else { return Ok(()) };
+        let bytes = stream.exchange()?;
+        if !bytes.is_empty() {
             (self.deliver)(Input::Received { connection: self.connection, bytes });
             std::thread::sleep(READ_PAUSE);
         }
         Ok(())
     }
 
+    /// Tries each address of the witness in turn.
     fn connect(&mut self, settings: &Settings) -> Result<TcpStream> {
-        let mut addresses = match ((settings.host.as_str(), settings.port).to_socket_addrs(), &self.resolved)
-        {
-            (Ok(resolved_addresses), _) => resolved_addresses.collect(),
-            (Err(_), Some((earlier, resolved_addresses))) if earlier.is_same_witness(settings) => {
-                resolved_addresses.clone()
-            }
-            (Err(error), _) => return Err(error.into()),
-        };
-        self.resolved = Some((settings.clone(), addresses.clone()));
+        let mut addresses = self.resolve(settings)?;
         addresses
             .retain(|address| settings.ip_version.is_none_or(|version| address.is_ipv4() == (version == 4)));
         // One share of the time is left for the handshake.
         let timeout = Duration::from_millis(settings.connect_timeout_ms) / (addresses.len() as u32 + 1);
-        let mut failure = anyhow!("it has no address of the wanted IP version");
+        let mut failure = anyhow!("it has no address of the configured IP version");
         for address in addresses {
             match TcpStream::connect_timeout(&address, timeout) {
                 Ok(socket) => return Ok(socket),
@@ -140,5 +156,18 @@ impl Worker {
             }
         }
         Err(failure)
+    }
+
+    /// Looks the witness up, and falls back to the last result for the same witness.
+    fn resolve(&mut self, settings: &Settings) -> Result<Vec<SocketAddr>> {
+        let addresses: Vec<SocketAddr> = match (settings.host.as_str(), settings.port).to_socket_addrs() {
+            Ok(addresses) => addresses.collect(),
+            Err(error) => match &self.last_lookup {
+                Some(last) if last.settings.is_same_witness(settings) => last.addresses.clone(),
+                _ => return Err(error.into()),
+            },
+        };
+        self.last_lookup = Some(Lookup { settings: settings.clone(), addresses: addresses.clone() });
+        Ok(addresses)
     }
 }

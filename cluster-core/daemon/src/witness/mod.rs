@@ -6,15 +6,15 @@ mod heuristics;
 pub mod link;
 mod openssl;
 pub mod server;
+mod status;
 mod storage;
 mod stream;
 mod tls;
 
 use rhapsody_conf::witness::{Algorithm, Tls};
 use rhapsody_witness::{Heuristics, Settings, TieBreaker};
-use rustix::event::{EventfdFlags, PollFd, PollFlags, eventfd};
-use std::os::fd::OwnedFd;
-use std::sync::Arc;
+
+const STACK_BYTES: usize = 512 << 10;
 
 /// Converts the `quorum.device` section of corosync.conf into the settings of the witness's client.
 pub fn settings(witness: rhapsody_conf::Witness, token_ms: u64) -> Settings {
@@ -37,6 +37,7 @@ pub fn settings(witness: rhapsody_conf::Witness, token_ms: u64) -> Settings {
         tie_breaker: match witness.tie_breaker {
             rhapsody_conf::TieBreaker::Lowest => TieBreaker::Lowest,
             rhapsody_conf::TieBreaker::Highest => TieBreaker::Highest,
+            // The protocol has room for only one node.
             rhapsody_conf::TieBreaker::Nodes(ids) => {
                 ids.first().copied().map(TieBreaker::Node).unwrap_or_default()
             }
@@ -53,28 +54,6 @@ pub fn settings(witness: rhapsody_conf::Witness, token_ms: u64) -> Settings {
     }
 }
 
-/// Ends another thread's `poll`.
-#[derive(Clone)]
-struct Waker(Arc<OwnedFd>);
-
-impl Waker {
-    fn new() -> std::io::Result<Waker> {
-        Ok(Waker(Arc::new(eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?)))
-    }
-
-    fn wake(&self) {
-        let _ = rustix::io::write(&self.0, &1u64.to_ne_bytes());
-    }
-
-    fn reset(&self) {
-        let _ = rustix::io::read(&self.0, &mut [0; 8]);
-    }
-
-    fn poll_fd(&self) -> PollFd<'_> {
-        PollFd::new(&self.0, PollFlags::IN)
-    }
-}
-
 fn thread(name: &str) -> std::thread::Builder {
-    std::thread::Builder::new().name(name.to_owned()).stack_size(512 << 10)
+    crate::threads::builder(name, STACK_BYTES)
 }

@@ -14,8 +14,12 @@ use std::path::Path;
 use std::ptr::null_mut;
 use std::rc::Rc;
 
+/// A pointer to one of OpenSSL's opaque types.
 type Object = *mut c_void;
 
+const READ_CHUNK_BYTES: usize = 1024;
+
+// The values from OpenSSL's headers.
 const SSL_FILETYPE_PEM: c_int = 1;
 const SSL_VERIFY_PEER: c_int = 1;
 const SSL_VERIFY_FAIL_IF_NO_PEER_CERT: c_int = 2;
@@ -35,6 +39,7 @@ const CONTROLS: [(c_int, c_long); 3] = [
     (SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_2_VERSION),
 ];
 
+/// Declares `Functions`, with a pointer for each listed function, and `load`, which looks them up in the library.
 macro_rules! functions {
     ($($name:ident($($argument:ty),*) $(-> $result:ty)?;)*) => {
         #[allow(non_snake_case)]
@@ -82,6 +87,7 @@ functions! {
 }
 
 impl Functions {
+    /// Takes the oldest error from this thread's queue.
     fn error(&self) -> anyhow::Error {
         // SAFETY: the reason is null or a static string.
         unsafe {
@@ -92,12 +98,15 @@ impl Functions {
     }
 }
 
+/// Starts the server's end of sessions, for clients with a certificate from one authority.
 pub struct Acceptor {
     api: Rc<Functions>,
+    /// The `SSL_CTX`.
     context: Object,
 }
 
 impl Acceptor {
+    /// `identity` is the PEM file with the witness's certificate and key.
     pub fn new(ca: &Path, identity: &Path) -> Result<Acceptor> {
         let api =
             Rc::new(load().context("corosync-qdevice can be served only where libssl.so.3 is installed")?);
@@ -107,6 +116,7 @@ impl Acceptor {
         unsafe {
             let context = (api.SSL_CTX_new)((api.TLS_server_method)());
             ensure!(!context.is_null(), api.error());
+            // From here on, an early return frees the context.
             let acceptor = Acceptor { api: api.clone(), context };
             for (control, value) in CONTROLS {
                 (api.SSL_CTX_ctrl)(context, control, value, null_mut());
@@ -128,9 +138,11 @@ impl Acceptor {
         unsafe {
             let ssl = (api.SSL_new)(self.context);
             ensure!(!ssl.is_null(), api.error());
-            let [input, output] = [(); 2].map(|()| (api.BIO_new)((api.BIO_s_mem)()));
+            let input = (api.BIO_new)((api.BIO_s_mem)());
+            let output = (api.BIO_new)((api.BIO_s_mem)());
             (api.SSL_set_bio)(ssl, input, output);
             (api.SSL_set_accept_state)(ssl);
+            // It is built before the check, so that a failure frees `ssl`.
             let connection = Connection { api: api.clone(), ssl, input, output };
             ensure!(!input.is_null() && !output.is_null(), api.error());
             Ok(Box::new(connection))
@@ -145,17 +157,19 @@ impl Drop for Acceptor {
     }
 }
 
-/// The pointers are valid until it is dropped.
+/// An `SSL` that reads and writes memory buffers instead of a socket. The pointers are valid until it is dropped.
 struct Connection {
     api: Rc<Functions>,
     ssl: Object,
+    /// The `BIO` with the bytes from the peer.
     input: Object,
+    /// The `BIO` with the bytes for the peer.
     output: Object,
 }
 
 /// Appends what `read` gives until it returns no positive count, and returns that result.
 fn drain(out: &mut Vec<u8>, read: impl Fn(*mut u8, c_int) -> c_int) -> c_int {
-    let mut buffer = [0; 1024];
+    let mut buffer = [0; READ_CHUNK_BYTES];
     loop {
         match read(buffer.as_mut_ptr(), buffer.len() as c_int) {
             count @ 1.. => out.extend(&buffer[..count as usize]),
@@ -166,7 +180,9 @@ fn drain(out: &mut Vec<u8>, read: impl Fn(*mut u8, c_int) -> c_int) -> c_int {
 
 impl Session for Connection {
     fn decrypt(&mut self, bytes: &[u8]) -> Result<Vec<u8>> {
-        let (api, mut data, length) = (&self.api, Vec::new(), c_int::try_from(bytes.len())?);
+        let api = &self.api;
+        let length = c_int::try_from(bytes.len())?;
+        let mut data = Vec::new();
         // SAFETY: each buffer is passed with its length.
         unsafe {
             (api.ERR_clear_error)();
@@ -196,10 +212,12 @@ impl Session for Connection {
     fn peer_certificate(&self) -> Option<Vec<u8>> {
         // SAFETY: `ssl` keeps the certificate alive, and the first call gives the length that the second one writes.
         unsafe {
-            let certificate =
-                Some((self.api.SSL_get0_peer_certificate)(self.ssl)).filter(|pointer| !pointer.is_null())?;
-            let length =
-                usize::try_from((self.api.i2d_X509)(certificate, null_mut())).ok().filter(|n| *n > 0)?;
+            let certificate = (self.api.SSL_get0_peer_certificate)(self.ssl);
+            if certificate.is_null() {
+                return None;
+            }
+            let length = (self.api.i2d_X509)(certificate, null_mut());
+            let length = usize::try_from(length).ok().filter(|length| *length > 0)?;
             let mut der = vec![0; length];
             (self.api.i2d_X509)(certificate, &mut der.as_mut_ptr());
             Some(der)
@@ -209,7 +227,7 @@ impl Session for Connection {
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        // SAFETY: nothing else owns it; the buffers are freed with it.
+        // SAFETY: nothing else owns `ssl`; the buffers are freed with it.
         unsafe { (self.api.SSL_free)(self.ssl) }
     }
 }

@@ -2,103 +2,73 @@
 
 use super::storage::{self, Writer};
 use super::stream::Stream;
-use super::{Waker, openssl, tls};
+use super::{openssl, status, tls};
 use crate::clock::mono_ms;
+use crate::threads::Waker;
 use crate::{executor, log, sys, systemd};
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use rhapsody_host::{Paths, Process, files};
-use rhapsody_witness::server::{ConnectionId, Output, Server};
+use rhapsody_witness::server::{ClusterId, ConnectionId, Output, Server};
 use rustix::event::{PollFd, PollFlags};
-use std::collections::BTreeMap;
-use std::io::{Read, Write};
-use std::net::{Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener};
-use std::os::unix::net::{UnixListener, UnixStream};
+use rustix::fs::{FlockOperation, flock};
+use std::collections::{BTreeMap, VecDeque};
+use std::fs::File;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-const PORT: u16 = 5403;
-const STATUS_TIMEOUT: Option<Duration> = Some(Duration::from_secs(10));
+/// The port of corosync-qnetd.
+const DEFAULT_PORT: u16 = 5403;
 /// The log is rate-limited, because a rejected client retries several times a second.
 const LOG_LINES_PER_MINUTE: u32 = 300;
+const MS_PER_MINUTE: u64 = 60_000;
 
 /// `arguments` follow the word `witness`.
 pub fn main(paths: Paths, arguments: &[String]) -> Result<()> {
-    match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        [] => serve(paths, &[(Ipv6Addr::UNSPECIFIED, PORT).into(), (Ipv4Addr::UNSPECIFIED, PORT).into()]),
+    let usage_error = || anyhow!("unknown arguments {arguments:?} (see rhapsody-core --help)");
+    let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    match words.as_slice() {
+        [] => {
+            let addresses: [SocketAddr; 2] =
+                [(Ipv6Addr::UNSPECIFIED, DEFAULT_PORT).into(), (Ipv4Addr::UNSPECIFIED, DEFAULT_PORT).into()];
+            serve(paths, &addresses)
+        }
         ["--listen", address] => {
             serve(paths, &[address.parse().with_context(|| format!("{address:?} is not ADDRESS:PORT"))?])
         }
-        ["status", "--full", ref cluster @ ..] if cluster.len() < 2 => {
-            print_status(&paths, true, cluster.first().copied())
+        ["status", options @ ..] => {
+            status::print(&paths.witness_socket(), &status::Request::parse(options).ok_or_else(usage_error)?)
         }
-        ["status", ref cluster @ ..] if cluster.len() < 2 => {
-            print_status(&paths, false, cluster.first().copied())
-        }
-        _ => bail!("unknown arguments {arguments:?} (see rhapsody-core --help)"),
+        _ => Err(usage_error()),
     }
 }
 
-fn print_status(paths: &Paths, verbose: bool, cluster: Option<&str>) -> Result<()> {
-    let mut socket =
-        UnixStream::connect(paths.witness_socket()).context("the witness is not running on this host")?;
-    socket.set_read_timeout(STATUS_TIMEOUT)?;
-    serde_json::to_writer(&socket, &(verbose, cluster))?;
-    socket.shutdown(Shutdown::Write)?;
-    std::io::copy(&mut socket, &mut std::io::stdout()).map(drop).context("the witness does not answer")
-}
-
+/// The state machine, which the threads for the connections, the disk and the status share.
 #[derive(Clone)]
-struct Shared(Arc<Mutex<Server>>);
+struct SharedServer(Arc<Mutex<Server>>);
 
-impl Shared {
+impl SharedServer {
     fn lock(&self) -> MutexGuard<'_, Server> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn serve_status(&self, mut socket: &UnixStream, address: &str) -> Result<()> {
-        socket.set_read_timeout(STATUS_TIMEOUT)?;
-        socket.set_write_timeout(STATUS_TIMEOUT)?;
-        let (verbose, cluster): (bool, Option<String>) = serde_json::from_reader(socket.take(4096))?;
-        let text = self.lock().status(address, verbose, cluster.as_deref());
-        Ok(socket.write_all(text.as_bytes())?)
     }
 }
 
 /// Listens on the first of the `addresses` that works.
 fn serve(paths: Paths, addresses: &[SocketAddr]) -> Result<()> {
-    sys::lean_malloc();
+    sys::limit_malloc();
     log::open(&paths.log(), "witness");
     ensure!(paths.witness_ca().exists(), "the witness is not set up; run 'rhapsody qdevice setup model net'");
-    let lock = std::fs::File::open(paths.witness())?;
-    let is_alone = rustix::fs::flock(&lock, rustix::fs::FlockOperation::NonBlockingLockExclusive).is_ok();
-    ensure!(is_alone, "the witness is already running on this host");
+    let _lock = lock_directory(&paths)?;
     let rustls = tls::Acceptor::new(&paths.witness_ca(), &paths.witness_identity())?;
     let listener =
         TcpListener::bind(addresses).with_context(|| format!("cannot listen on {}", addresses[0]))?;
     listener.set_nonblocking(true)?;
     let directory = paths.witness().join("clusters");
-    let server = Shared(Arc::new(Mutex::new(Server::new(mono_ms(), storage::load(&directory)?))));
-
+    let server = SharedServer(Arc::new(Mutex::new(Server::new(mono_ms(), storage::load(&directory)?))));
     let waker = Waker::new()?;
-    let (shared, woken) = (server.clone(), waker.clone());
-    let on_stored = move |cluster: &_, number| {
-        shared.lock().stored(mono_ms(), cluster, number);
-        woken.wake();
-    };
-    let shared = server.clone();
-    let writer =
-        Writer::start(directory, on_stored, move |is_writable| shared.lock().set_disk_writable(is_writable))?;
-
-    let (socket, shared, address) =
-        (paths.witness_socket(), server.clone(), listener.local_addr()?.to_string());
-    socket.parent().map(files::private_folder).transpose()?;
-    files::remove(&socket)?;
-    let status =
-        UnixListener::bind(&socket).with_context(|| format!("cannot listen on {}", socket.display()))?;
-    log::info(format!("the witness listens on {address}"));
-    super::thread("status").spawn(move || {
-        status.incoming().flatten().for_each(|socket| drop(shared.serve_status(&socket, &address)))
-    })?;
+    let writer = start_writer(directory, &server, waker.clone())?;
+    start_status_thread(&paths, server.clone(), listener.local_addr()?.to_string())?;
     files::write_volatile(&paths.witness_pid(), format!("{}\n", Process::current()).as_bytes(), 0o600)?;
     systemd::ready();
 
@@ -109,9 +79,8 @@ fn serve(paths: Paths, addresses: &[SocketAddr]) -> Result<()> {
         openssl: None,
         writer,
         streams: BTreeMap::new(),
-        accepted: 0,
-        log_minute: 0,
-        log_lines: 0,
+        last_connection: 0,
+        log_limit: LogLimit::default(),
     };
     loop {
         let deadline = server.lock().deadline();
@@ -120,106 +89,153 @@ fn serve(paths: Paths, addresses: &[SocketAddr]) -> Result<()> {
     }
 }
 
+/// Keeps a second witness from starting for as long as the returned file is open.
+fn lock_directory(paths: &Paths) -> Result<File> {
+    let directory = File::open(paths.witness())?;
+    let is_locked = flock(&directory, FlockOperation::NonBlockingLockExclusive).is_ok();
+    ensure!(is_locked, "the witness is already running on this host");
+    Ok(directory)
+}
+
+/// Starts the disk's thread. A finished write may release votes, so it wakes the connections' thread.
+fn start_writer(directory: PathBuf, server: &SharedServer, waker: Waker) -> Result<Writer> {
+    let on_stored = {
+        let server = server.clone();
+        move |cluster: &ClusterId, number: u64| {
+            server.lock().stored(mono_ms(), cluster, number);
+            waker.wake();
+        }
+    };
+    let server = server.clone();
+    Writer::start(directory, on_stored, move |is_writable| server.lock().set_disk_writable(is_writable))
+}
+
+/// `address` is the one on which the witness listens for nodes.
+fn start_status_thread(paths: &Paths, server: SharedServer, address: String) -> Result<()> {
+    let listener = status::bind(&paths.witness_socket())?;
+    log::info(format!("the witness listens on {address}"));
+    let render = move |request: &status::Request| {
+        server.lock().status(&address, request.verbose, request.cluster.as_deref())
+    };
+    super::thread("status").spawn(move || status::serve(&listener, render))?;
+    Ok(())
+}
+
+/// The I/O around the state machine.
 struct Sockets {
     paths: Paths,
     listener: TcpListener,
     rustls: tls::Acceptor,
+    /// It is loaded when the first corosync-qdevice connects.
     openssl: Option<openssl::Acceptor>,
     writer: Writer,
     streams: BTreeMap<ConnectionId, Stream>,
-    accepted: ConnectionId,
-    /// The minute in which the last line was logged, and the number of lines in that minute.
-    log_minute: u64,
-    log_lines: u32,
+    last_connection: ConnectionId,
+    log_limit: LogLimit,
 }
 
 impl Sockets {
+    /// Waits for a socket, the waker or the deadline. Returns the connections that are ready.
     fn wait(&self, waker: &Waker, deadline: Option<u64>) -> Vec<ConnectionId> {
+        // The streams come first, so that their descriptors line up with their ids.
         let others = [waker.poll_fd(), PollFd::new(&self.listener, PollFlags::IN)];
         let mut poll_fds: Vec<_> = self.streams.values().map(Stream::poll_fd).chain(others).collect();
         let timeout =
             deadline.map(|at| executor::timespec(Duration::from_millis(at.saturating_sub(mono_ms()))));
         let _ = rustix::event::poll(&mut poll_fds, timeout.as_ref());
         waker.reset();
-        self.streams
-            .keys()
-            .zip(poll_fds)
-            .filter(|(_, wait)| !wait.revents().is_empty())
-            .map(|(id, _)| *id)
-            .collect()
+        let connections = self.streams.keys().zip(poll_fds);
+        connections.filter(|(_, poll_fd)| !poll_fd.revents().is_empty()).map(|(id, _)| *id).collect()
     }
 
+    /// Reads from the `ready` connections, accepts a new one, and runs the timers.
     fn step(&mut self, server: &mut Server, ready: Vec<ConnectionId>) {
-        // Silence is judged as of the poll: what has arrived since is still unread.
-        let polled = mono_ms();
+        // Timeouts are checked as of the poll, because data that has arrived since is still unread.
+        let polled_at = mono_ms();
         for id in ready {
             match self.streams.get_mut(&id).map(Stream::exchange) {
                 Some(Ok(bytes)) => server.receive(mono_ms(), id, &bytes),
                 Some(Err(error)) => server.close(mono_ms(), id, &format!("{error:#}")),
                 None => {}
             }
-            self.carry_out(server);
+            self.carry_out_all(server);
         }
-        if let Ok((socket, peer)) = self.listener.accept()
-            && let Ok(stream) = Stream::new(socket)
-        {
-            self.accepted += 1;
-            self.streams.insert(self.accepted, stream);
-            server.accept(
-                mono_ms(),
-                self.accepted,
-                SocketAddr::new(peer.ip().to_canonical(), peer.port()).to_string(),
-            );
-        }
-        server.tick(polled);
-        self.carry_out(server);
+        self.accept(server);
+        server.tick(polled_at);
+        self.carry_out_all(server);
     }
 
-    fn carry_out(&mut self, server: &mut Server) {
-        let mut outputs = std::collections::VecDeque::from(server.take_outputs());
+    fn accept(&mut self, server: &mut Server) {
+        let Ok((socket, peer)) = self.listener.accept() else { return };
+        let Ok(stream) = Stream::new(socket) else { return };
+        self.last_connection += 1;
+        self.streams.insert(self.last_connection, stream);
+        // An IPv4 client of an IPv6 socket is shown with its IPv4 address.
+        let peer = SocketAddr::new(peer.ip().to_canonical(), peer.port());
+        server.accept(mono_ms(), self.last_connection, peer.to_string());
+    }
+
+    fn carry_out_all(&mut self, server: &mut Server) {
+        let mut outputs = VecDeque::from(server.take_outputs());
         while let Some(output) = outputs.pop_front() {
-            if let Err((id, error)) = self.perform(output) {
+            if let Err((id, error)) = self.carry_out(output) {
                 server.close(mono_ms(), id, &format!("{error:#}"));
                 outputs.extend(server.take_outputs());
             }
         }
     }
 
-    fn perform(&mut self, output: Output) -> Result<(), (ConnectionId, anyhow::Error)> {
+    /// An error names the connection that has to be closed.
+    fn carry_out(&mut self, output: Output) -> Result<(), (ConnectionId, anyhow::Error)> {
         match output {
-            Output::Send(id, bytes) => self
-                .streams
-                .get_mut(&id)
-                .map_or(Ok(()), |stream| stream.send(&bytes))
-                .map_err(|error| (id, error))?,
+            Output::Send(connection, bytes) => {
+                if let Some(stream) = self.streams.get_mut(&connection) {
+                    stream.send(&bytes).map_err(|error| (connection, error))?;
+                }
+            }
             Output::StartTls { connection, cluster, received, own_client } => {
-                let session = self.session(own_client).map_err(|error| (connection, error))?;
+                let session = if own_client { self.rustls.accept() } else { self.accept_corosync_qdevice() };
+                let session = session.map_err(|error| (connection, error))?;
                 if let Some(stream) = self.streams.get_mut(&connection) {
                     stream.start_tls(session, cluster, &received).map_err(|error| (connection, error))?;
                 }
             }
-            Output::Close(id) => drop(self.streams.remove(&id)),
+            Output::Close(connection) => drop(self.streams.remove(&connection)),
             Output::Store { cluster, number, memory } => self.writer.store(cluster, number, memory),
-            Output::Log(text) => {
-                let minute = mono_ms() / 60_000;
-                self.log_lines = if self.log_minute == minute { self.log_lines + 1 } else { 1 };
-                self.log_minute = minute;
-                if self.log_lines <= LOG_LINES_PER_MINUTE {
-                    log::info(text);
-                }
-            }
+            Output::Log(text) => self.log_limit.log(&text),
         }
         Ok(())
     }
 
-    /// Starts a TLS session: with rustls for Rhapsody's own client, and with [`openssl`] for corosync-qdevice.
-    fn session(&mut self, own_client: bool) -> Result<Box<dyn tls::Session>> {
-        match &mut self.openssl {
-            _ if own_client => self.rustls.accept(),
-            Some(acceptor) => acceptor.accept(),
-            slot => slot
-                .insert(openssl::Acceptor::new(&self.paths.witness_ca(), &self.paths.witness_identity())?)
-                .accept(),
+    /// Starts a TLS session with [`openssl`], because rustls rejects this client.
+    fn accept_corosync_qdevice(&mut self) -> Result<Box<dyn tls::Session>> {
+        let acceptor = match &mut self.openssl {
+            Some(acceptor) => acceptor,
+            slot => {
+                slot.insert(openssl::Acceptor::new(&self.paths.witness_ca(), &self.paths.witness_identity())?)
+            }
+        };
+        acceptor.accept()
+    }
+}
+
+/// Drops the lines beyond [`LOG_LINES_PER_MINUTE`].
+#[derive(Default)]
+struct LogLimit {
+    /// The minute of the last line, on the monotonic clock.
+    minute: u64,
+    lines_in_minute: u32,
+}
+
+impl LogLimit {
+    fn log(&mut self, text: &str) {
+        let minute = mono_ms() / MS_PER_MINUTE;
+        if minute != self.minute {
+            *self = LogLimit { minute, lines_in_minute: 0 };
+        }
+        self.lines_in_minute += 1;
+        if self.lines_in_minute <= LOG_LINES_PER_MINUTE {
+            log::info(text);
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The witness's persistent state, in one file for each cluster. A thread writes them, so a slow disk delays no echo.
+//! The witness's persistent state, in one file for each cluster. A thread writes the files, so that a slow disk does
+//! not delay the replies to heartbeats.
 
 use crate::log;
 use anyhow::{Context, Result};
@@ -11,57 +12,77 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::Thread;
 use std::time::Duration;
 
+/// The interval for repeating a failed write, and for checking the disk.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// A file that is deleted to make room for a write to a full disk.
 const RESERVE_FILE: &str = "reserve";
 const RESERVE_BYTES: u64 = 64 << 10;
+/// A file name has at most this many characters of the cluster's name, and this many digits of its hash.
+const NAME_CHARS_MAX: usize = 40;
+const HASH_DIGITS: usize = 32;
 
 #[derive(Serialize, Deserialize)]
-struct File {
+struct ClusterFile {
     cluster: ClusterId,
     memory: Memory,
 }
 
-/// A damaged file is an error: without it, an outdated partition could get the vote.
+/// Reads the files of all clusters. A damaged one is an error: without it, an outdated partition could get the vote.
 pub fn load(directory: &Path) -> Result<Vec<(ClusterId, Memory)>> {
-    let listed = files::private_folder(directory).and_then(|()| directory.read_dir()?.collect());
-    let entries: Vec<std::fs::DirEntry> =
-        listed.with_context(|| format!("cannot open {}", directory.display()))?;
-    let read = |path: PathBuf| {
-        let parse = || anyhow::Ok(serde_json::from_slice::<File>(&std::fs::read(&path)?)?);
-        let context = || {
+    let paths = json_files(directory).with_context(|| format!("cannot open {}", directory.display()))?;
+    let mut clusters = Vec::new();
+    for path in paths {
+        let file = read(&path).with_context(|| {
             format!(
                 "cannot read {} (it can be deleted while all nodes of its cluster are up)",
                 path.display()
             )
-        };
-        parse().map(|file| (file.cluster, file.memory)).with_context(context)
-    };
-    entries
-        .iter()
-        .map(|entry| entry.path())
-        .filter(|path| path.extension() == Some("json".as_ref()))
-        .map(read)
-        .collect()
+        })?;
+        clusters.push((file.cluster, file.memory));
+    }
+    Ok(clusters)
 }
 
-fn write(directory: &Path, cluster: &ClusterId, memory: &Memory) -> Result<()> {
-    // Clients choose the name, so only its harmless characters and its hash are used.
-    let readable: String = cluster.name.chars().filter(char::is_ascii_alphanumeric).take(40).collect();
+/// Creates the directory if necessary, and lists its JSON files.
+fn json_files(directory: &Path) -> std::io::Result<Vec<PathBuf>> {
+    files::private_folder(directory)?;
+    let mut paths = Vec::new();
+    for entry in directory.read_dir()? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|extension| extension == "json") {
+            paths.push(path);
+        }
+    }
+    Ok(paths)
+}
+
+fn read(path: &Path) -> Result<ClusterFile> {
+    Ok(serde_json::from_slice(&std::fs::read(path)?)?)
+}
+
+/// Clients choose the cluster's name, so only its harmless characters and its hash are used.
+fn file_name(cluster: &ClusterId) -> String {
+    let readable: String =
+        cluster.name.chars().filter(char::is_ascii_alphanumeric).take(NAME_CHARS_MAX).collect();
     let hash = rhapsody_tls::fingerprint(cluster.name.as_bytes());
     let kind = if cluster.authenticated { "tls" } else { "plain" };
-    let path = directory.join(format!("{kind}-{readable}-{}.json", &hash[..32]));
-    let bytes = serde_json::to_vec(&File { cluster: cluster.clone(), memory: memory.clone() })?;
+    format!("{kind}-{readable}-{}.json", &hash[..HASH_DIGITS])
+}
+
+/// Writes durably. After a failure it tries once more, with the space of [`RESERVE_FILE`].
+fn write(directory: &Path, cluster: &ClusterId, memory: &Memory) -> Result<()> {
+    let path = directory.join(file_name(cluster));
+    let bytes = serde_json::to_vec(&ClusterFile { cluster: cluster.clone(), memory: memory.clone() })?;
     let attempt = || files::write_whole(&path, &bytes, 0o600);
     let written = attempt().or_else(|error| match std::fs::remove_file(directory.join(RESERVE_FILE)) {
         Ok(()) => attempt(),
         Err(_) => Err(error),
     });
-    reserve(directory);
+    allocate_reserve(directory);
     written.with_context(|| format!("cannot write {}", path.display()))
 }
 
-fn reserve(directory: &Path) {
+fn allocate_reserve(directory: &Path) {
     if let Ok(file) = std::fs::File::options().append(true).create(true).open(directory.join(RESERVE_FILE)) {
         let _ = rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), 0, RESERVE_BYTES);
     }
@@ -69,15 +90,23 @@ fn reserve(directory: &Path) {
 
 /// Uses `statvfs` instead of a test write, which would wear out the flash memory of a small host.
 fn is_writable(directory: &Path) -> bool {
-    rustix::fs::statvfs(directory).is_ok_and(|disk| {
-        !disk.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY)
-            && (disk.f_blocks == 0 || disk.f_bavail.saturating_mul(disk.f_frsize) >= RESERVE_BYTES)
-            && (disk.f_files == 0 || disk.f_favail > 0)
-    })
+    let Ok(disk) = rustix::fs::statvfs(directory) else { return false };
+    // A file system without a limit of blocks or inodes reports a total of 0.
+    let has_space = disk.f_blocks == 0 || disk.f_bavail.saturating_mul(disk.f_frsize) >= RESERVE_BYTES;
+    let has_inodes = disk.f_files == 0 || disk.f_favail > 0;
+    has_space && has_inodes && !disk.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY)
 }
 
-type Queue = BTreeMap<ClusterId, (u64, Memory)>;
+/// The newest state of a cluster that is not on the disk yet.
+struct PendingWrite {
+    /// The server's number for this write.
+    number: u64,
+    memory: Memory,
+}
 
+type Queue = BTreeMap<ClusterId, PendingWrite>;
+
+/// The handle of the thread that writes the files.
 pub struct Writer {
     queue: Arc<Mutex<Queue>>,
     thread: Thread,
@@ -92,28 +121,45 @@ impl Writer {
         on_checked: impl Fn(bool) + Send + 'static,
     ) -> Result<Writer> {
         let queue = Arc::<Mutex<Queue>>::default();
-        let (shared, mut pending) = (queue.clone(), Queue::new());
-        let thread = super::thread("disk").spawn(move || {
-            loop {
-                on_checked(pending.is_empty() && is_writable(&directory));
-                if pending.is_empty() {
-                    std::thread::park_timeout(RETRY_INTERVAL)
-                } else {
-                    std::thread::sleep(RETRY_INTERVAL)
-                }
-                pending.append(&mut shared.lock().unwrap_or_else(PoisonError::into_inner));
-                pending.retain(|cluster, (number, memory)| {
-                    let written = write(&directory, cluster, memory).map(|()| on_stored(cluster, *number));
-                    written.inspect_err(|error| log::error(format!("{error:#}"))).is_err()
-                });
-            }
-        })?;
-        Ok(Writer { queue, thread: thread.thread().clone() })
+        let thread_queue = queue.clone();
+        let handle = super::thread("disk")
+            .spawn(move || write_queued(&directory, &thread_queue, on_stored, on_checked))?;
+        Ok(Writer { queue, thread: handle.thread().clone() })
     }
 
+    /// Queues a write. It replaces one for the same cluster that has not begun.
     pub fn store(&self, cluster: ClusterId, number: u64, memory: Memory) {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner).insert(cluster, (number, memory));
+        let write = PendingWrite { number, memory };
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner).insert(cluster, write);
         self.thread.unpark();
+    }
+}
+
+fn write_queued(
+    directory: &Path,
+    queue: &Mutex<Queue>,
+    on_stored: impl Fn(&ClusterId, u64),
+    on_checked: impl Fn(bool),
+) {
+    // Between two rounds, this has the writes that have failed.
+    let mut unwritten = Queue::new();
+    loop {
+        on_checked(unwritten.is_empty() && is_writable(directory));
+        if unwritten.is_empty() {
+            std::thread::park_timeout(RETRY_INTERVAL);
+        } else {
+            // A new write does not shorten the pause after a failure.
+            std::thread::sleep(RETRY_INTERVAL);
+        }
+        unwritten.append(&mut queue.lock().unwrap_or_else(PoisonError::into_inner));
+        unwritten.retain(|cluster, pending| {
+            let result = write(directory, cluster, &pending.memory);
+            match &result {
+                Ok(()) => on_stored(cluster, pending.number),
+                Err(error) => log::error(format!("{error:#}")),
+            }
+            result.is_err()
+        });
     }
 }
 
@@ -122,33 +168,34 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_memory_of_c8ab2d3_is_read() {
+    fn the_file_of_an_earlier_version_is_read() {
         let fixture = "/../../tests/fixtures/c8ab2d3/var/lib/rhapsody-witness/clusters";
         let temp = tempfile::tempdir().unwrap();
         let directory = temp.path().join("clusters");
         let source = format!("{}{fixture}", env!("CARGO_MANIFEST_DIR"));
-        assert!(
-            std::process::Command::new("cp")
-                .arg("-r")
-                .arg(source)
-                .arg(&directory)
-                .status()
-                .unwrap()
-                .success()
-        );
+        let copied = std::process::Command::new("cp").arg("-r").arg(source).arg(&directory).status();
+        assert!(copied.unwrap().success());
         let [(cluster, memory)] = &load(&directory).unwrap()[..] else { panic!("one cluster") };
         assert_eq!(cluster, &ClusterId { name: "kept".to_owned(), authenticated: true });
         assert_eq!((&memory.holders, memory.views, memory.revision.version), (&[1].into(), 18, (0, 4)));
     }
 
     #[test]
-    fn any_name_is_stored_in_the_directory_and_damage_is_reported() {
+    fn a_cluster_name_cannot_lead_out_of_the_directory() {
         let temp = tempfile::tempdir().unwrap();
         let directory = temp.path().join("clusters");
         let cluster = ClusterId { name: "../a b".to_owned(), authenticated: true };
         let memory = Memory { views: 9, holders: [2].into(), ..Memory::default() };
         write(&directory, &cluster, &memory).unwrap();
         assert_eq!(load(&directory).unwrap(), [(cluster, memory)]);
+    }
+
+    #[test]
+    fn a_damaged_file_is_an_error() {
+        let temp = tempfile::tempdir().unwrap();
+        let directory = temp.path().join("clusters");
+        let cluster = ClusterId { name: "intact".to_owned(), authenticated: true };
+        write(&directory, &cluster, &Memory::default()).unwrap();
         std::fs::write(directory.join("torn.json"), "{").unwrap();
         assert!(load(&directory).unwrap_err().to_string().contains("torn.json"));
     }

@@ -9,9 +9,11 @@ use std::net::TcpStream;
 
 /// The limit of unsent data beyond the socket's own buffer.
 const UNSENT_BYTES_MAX: usize = 8 << 10;
+const READ_BYTES_MAX: usize = 4096;
 
 pub struct Stream {
     socket: TcpStream,
+    /// `None` while the connection is plain.
     session: Option<Box<dyn Session>>,
     /// The name that the peer's certificate must have, until that is checked.
     peer_name: Option<String>,
@@ -25,14 +27,14 @@ impl Stream {
         Ok(Stream { socket, session: None, peer_name: None, unsent: Vec::new() })
     }
 
+    /// The descriptor is ready when [`exchange`](Self::exchange) has something to do.
     pub fn poll_fd(&self) -> PollFd<'_> {
-        PollFd::new(
-            &self.socket,
-            if self.unsent.is_empty() { PollFlags::IN } else { PollFlags::IN | PollFlags::OUT },
-        )
+        let flags = if self.unsent.is_empty() { PollFlags::IN } else { PollFlags::IN | PollFlags::OUT };
+        PollFd::new(&self.socket, flags)
     }
 
-    /// `received` was read as plain data, but belongs to the handshake.
+    /// Switches to TLS. The peer's certificate must have the common name `peer_name`. `received` was read as plain
+    /// data, but belongs to the handshake.
     pub fn start_tls(
         &mut self,
         mut session: Box<dyn Session>,
@@ -40,7 +42,8 @@ impl Stream {
         received: &[u8],
     ) -> Result<()> {
         session.decrypt(received)?;
-        (self.session, self.peer_name) = (Some(session), Some(peer_name));
+        self.session = Some(session);
+        self.peer_name = Some(peer_name);
         self.flush()
     }
 
@@ -54,7 +57,7 @@ impl Stream {
 
     /// Reads and writes once, and returns the data that has arrived, if any.
     pub fn exchange(&mut self) -> Result<Vec<u8>> {
-        let mut buffer = [0; 4096];
+        let mut buffer = [0; READ_BYTES_MAX];
         let bytes = match self.socket.read(&mut buffer) {
             Ok(0) => bail!("the connection was closed"),
             Ok(count) => &buffer[..count],
@@ -67,6 +70,7 @@ impl Stream {
         data.and_then(|data| flushed.map(|()| data))
     }
 
+    /// Checks the peer's name before the first data is returned. The handshake is complete by then.
     fn decrypt(&mut self, bytes: &[u8]) -> Result<Vec<u8>> {
         let Some(session) = &mut self.session else { return Ok(bytes.to_vec()) };
         let data = session.decrypt(bytes)?;
@@ -77,6 +81,7 @@ impl Stream {
         Ok(data)
     }
 
+    /// Writes as much as the socket takes. Fails if too much is left.
     fn flush(&mut self) -> Result<()> {
         if let Some(session) = &mut self.session {
             session.take_output(&mut self.unsent);
@@ -102,23 +107,24 @@ mod tests {
     use std::path::Path;
 
     /// Writes the authority to `NAME`, and an identity for each subject to `NAME-SUBJECT`.
-    fn authority(directory: &Path, name: &str) {
-        let named = |name: &str| {
+    fn write_authority(directory: &Path, name: &str) {
+        let params_and_key = |name: &str| {
             let mut params = CertificateParams::default();
             params.distinguished_name.push(DnType::CommonName, name);
             (params, KeyPair::generate().unwrap())
         };
-        let (mut params, key) = named("QNet CA");
+        let (mut params, key) = params_and_key("QNet CA");
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         std::fs::write(directory.join(name), params.self_signed(&key).unwrap().pem()).unwrap();
         let issuer = Issuer::new(params, key);
         for subject in ["server", "site", "other"] {
-            let (params, key) = named(if subject == "server" { tls::SERVER_NAME } else { subject });
+            let (params, key) = params_and_key(if subject == "server" { tls::SERVER_NAME } else { subject });
             let identity = params.signed_by(&key, &issuer).unwrap().pem() + &key.serialize_pem();
             std::fs::write(directory.join(format!("{name}-{subject}")), identity).unwrap();
         }
     }
 
+    /// Sends `ping` over TLS and back. The server expects a certificate for the cluster `site`.
     fn echo(client: Box<dyn Session>, server: Box<dyn Session>) -> Result<Vec<u8>> {
         let listener = TcpListener::bind("127.0.0.1:0")?;
         let mut client_end = Stream::new(TcpStream::connect(listener.local_addr()?)?)?;
@@ -144,10 +150,10 @@ mod tests {
     fn both_ends_need_the_right_name_from_the_right_authority() {
         let temp = tempfile::tempdir().unwrap();
         let directory = temp.path();
-        authority(directory, "ours");
-        authority(directory, "foreign");
+        write_authority(directory, "ours");
+        write_authority(directory, "foreign");
         let ca = directory.join("ours");
-        for (client, server, works) in [
+        for (client, server, is_accepted) in [
             ("ours-site", "ours-server", true),
             ("ours-other", "ours-server", false),
             ("foreign-site", "ours-server", false),
@@ -163,7 +169,7 @@ mod tests {
                 let response = echo(tls::connect(&ca, &directory.join(client)).unwrap(), session.unwrap());
                 assert_eq!(
                     response.as_ref().is_ok_and(|data| data == b"ping"),
-                    works,
+                    is_accepted,
                     "{client} {server}: {response:?}"
                 );
             }

@@ -1,9 +1,11 @@
 //! Stops a unit. The stop is complete only when none of its processes and parts is left, which can be later than the
 //! end of systemd's job.
 
-use super::{POLL_MAX, RESOURCES_TARGET, Systemd, is_in_cgroup, to_failure};
+use super::client::{POLL_MAX, Systemd, to_failure};
+use super::{is_in_cgroup, is_service};
 use crate::agent::rc;
-use crate::systemd::state::{Outcome, State, is_running};
+use crate::systemd::bus::{SERVICE_INTERFACE, UNIT_INTERFACE};
+use crate::systemd::state::{Outcome, State};
 use std::process::{Command, Stdio};
 
 /// The properties that are read before the stop, because systemd forgets an inactive unit.
@@ -21,46 +23,31 @@ struct UnitBeforeStop {
 
 impl Systemd {
     pub(super) fn stop(&mut self, unit: &str) -> Result<Outcome, Outcome> {
-        let before = match self.before_stop(unit) {
-            Err((rc::INSTALLED, _)) => UnitBeforeStop::default(),
+        let before = match self.read_before_stop(unit) {
+            // A unit that does not exist counts as stopped.
+            Err(Outcome { code: rc::INSTALLED, .. }) => UnitBeforeStop::default(),
             before => before?,
         };
-        let mut state = self.stop_once(unit)?;
-        // A start in the meantime, such as by a socket or another unit, replaces the stop job.
-        while !matches!(state.active.as_str(), "inactive" | "failed") {
-            self.wait(POLL_MAX, &format!("{unit} was stopped and is {} ({})", state.active, state.sub))?;
-            state = self.stop_once(unit)?;
-        }
-        while let Some(reason) = self.surviving_process(unit, &state)? {
-            self.wait(POLL_MAX, &reason)?;
-        }
-        // With `KillMode=none`, systemd does not wait for the main process.
-        while is_in_cgroup(before.main_pid, unit) {
-            self.wait(
-                POLL_MAX,
-                &format!("{unit} was stopped, and its main process {} runs on", before.main_pid),
-            )?;
-        }
+        let state = self.stop_until_down(unit)?;
+        self.await_main_process(unit, &state, before.main_pid)?;
         for part in &before.parts {
             self.await_settled(part)?;
         }
         if before.depends_on_stop_command && state.active == "failed" && has_failed(&stop_commands(unit)?) {
-            return Ok((
-                rc::GENERIC,
-                format!("the ExecStop of {unit} has failed, see 'journalctl -u {unit}'"),
-            ));
+            let reason = format!("the ExecStop of {unit} has failed, see 'journalctl -u {unit}'");
+            return Ok(Outcome::generic_error(reason));
         }
-        self.remove_override(unit)?;
-        Ok((rc::OK, String::new()))
+        self.remove_drop_in_of_stopped(unit)?;
+        Ok(Outcome::without_reason(rc::OK))
     }
 
-    fn before_stop(&mut self, unit: &str) -> Result<UnitBeforeStop, Outcome> {
-        let mut parts = self.get(unit, "Unit", "ConsistsOf")?.texts().unwrap_or_default();
-        parts.retain(|part| part.ends_with(".service"));
-        if !unit.ends_with(".service") {
+    fn read_before_stop(&mut self, unit: &str) -> Result<UnitBeforeStop, Outcome> {
+        let mut parts = self.property(unit, UNIT_INTERFACE, "ConsistsOf")?.texts().unwrap_or_default();
+        parts.retain(|part| is_service(part));
+        if !is_service(unit) {
             return Ok(UnitBeforeStop { parts, ..UnitBeforeStop::default() });
         }
-        let main_pid = self.get(unit, "Service", "MainPID")?.number().unwrap_or(0);
+        let main_pid = self.property(unit, SERVICE_INTERFACE, "MainPID")?.number().unwrap_or(0);
         Ok(UnitBeforeStop {
             main_pid,
             depends_on_stop_command: main_pid == 0 && self.must_clean_up_itself(unit)?,
@@ -71,25 +58,49 @@ impl Systemd {
     /// For a service without a main process: whether systemd leaves all cleanup to the service's own stop command.
     fn must_clean_up_itself(&mut self, unit: &str) -> Result<bool, Outcome> {
         let state = self.state(unit)?;
-        let is_spared =
-            matches!(self.get(unit, "Service", "KillMode")?.text().as_deref(), Some("none" | "process"));
-        Ok(is_running(&state) && (state.sub == "exited" || is_spared))
+        let kill_mode = self.property(unit, SERVICE_INTERFACE, "KillMode")?.text();
+        let spares_children = matches!(kill_mode.as_deref(), Some("none" | "process"));
+        Ok(state.is_running() && (state.sub == "exited" || spares_children))
+    }
+
+    /// Repeats the stop, because a start in the meantime, such as by a socket or another unit, replaces the stop job.
+    fn stop_until_down(&mut self, unit: &str) -> Result<State, Outcome> {
+        loop {
+            let state = self.stop_once(unit)?;
+            if matches!(state.active.as_str(), "inactive" | "failed") {
+                return Ok(state);
+            }
+            self.wait(POLL_MAX, &format!("{unit} was stopped and is {} ({})", state.active, state.sub))?;
+        }
     }
 
     fn stop_once(&mut self, unit: &str) -> Result<State, Outcome> {
-        let shuts_down = self.state(RESOURCES_TARGET)?.job;
-        if shuts_down {
-            self.release(unit)?;
+        let is_shutting_down = self.is_shutting_down()?;
+        if is_shutting_down {
+            self.remove_shutdown_ordering(unit)?;
         }
         // Mounts and sockets are ordered before all services, so during a shutdown their stop would wait for the
         // core's.
-        let mode = if shuts_down && !unit.ends_with(".service") { "ignore-dependencies" } else { "replace" };
-        match self.manager("StopUnit", &[unit, mode])?.map_err(to_failure) {
-            Err((rc::INSTALLED, _)) => {
-                Ok(State { active: "inactive".into(), sub: String::new(), job: false })
+        let mode = if is_shutting_down && !is_service(unit) { "ignore-dependencies" } else { "replace" };
+        match self.call_manager("StopUnit", &[unit, mode])?.map_err(to_failure) {
+            Ok(_) => self.await_settled(unit),
+            Err(Outcome { code: rc::INSTALLED, .. }) => {
+                Ok(State { active: "inactive".into(), sub: String::new(), has_job: false })
             }
-            result => result.and_then(|_| self.await_settled(unit)),
+            Err(failure) => Err(failure),
         }
+    }
+
+    /// Waits for a main process that has outlived its unit.
+    fn await_main_process(&mut self, unit: &str, state: &State, main_pid: u32) -> Result<(), Outcome> {
+        while let Some(reason) = self.surviving_process(unit, state)? {
+            self.wait(POLL_MAX, &reason)?;
+        }
+        // With `KillMode=none`, systemd does not wait for the main process.
+        while is_in_cgroup(main_pid, unit) {
+            self.wait(POLL_MAX, &format!("{unit} was stopped, and its main process {main_pid} runs on"))?;
+        }
+        Ok(())
     }
 }
 
@@ -100,8 +111,8 @@ fn stop_commands(unit: &str) -> Result<String, Outcome> {
         .stdin(Stdio::null())
         .output();
     match output {
-        Ok(out) if out.status.success() => Ok(String::from_utf8_lossy(&out.stdout).into_owned()),
-        _ => Err((rc::GENERIC, format!("{unit} has failed at its stop, and systemctl does not tell how"))),
+        Ok(output) if output.status.success() => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+        _ => Err(Outcome::generic_error(format!("{unit} failed to stop, and systemctl shows no cause"))),
     }
 }
 

@@ -1,0 +1,87 @@
+//! The threads for slow work: writing the configuration, scheduling, and writing the journal. Each has its own
+//! thread, so that a hung disk delays neither membership nor the next transition.
+
+mod journal;
+mod persist;
+mod scheduler;
+
+use super::LoopEvent;
+use crate::agent::AgentLocations;
+use crate::store::cib::Store;
+use rhapsody_host::Paths;
+use rhapsody_node::config::CorosyncConf;
+use rhapsody_node::{Basis, CibSnapshot, Document, Runner};
+use rhapsody_protocol::Event;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::mpsc::{Sender, SyncSender, channel};
+use std::time::Duration;
+
+/// The name of the scheduler's thread, by which the panic hook recognizes it.
+pub const SCHEDULER_THREAD: &str = "scheduler";
+const STACK_BYTES: usize = 512 << 10;
+
+/// The queues of the threads. Results arrive as a [`LoopEvent`].
+pub struct Workers {
+    persist: Sender<persist::Job>,
+    scheduler: Sender<scheduler::Job>,
+    journal: SyncSender<Arc<Event>>,
+}
+
+impl Workers {
+    pub fn start(
+        paths: &Paths,
+        node_name: &str,
+        store: Store,
+        locations: &AgentLocations,
+        to_loop: &SyncSender<LoopEvent>,
+    ) -> std::io::Result<Workers> {
+        Ok(Workers {
+            persist: persist::start(paths.clone(), store, to_loop.clone())?,
+            scheduler: scheduler::start(paths, to_loop.clone())?,
+            journal: journal::start(paths, node_name, locations.surroundings.log_file.clone())?,
+        })
+    }
+
+    /// Writes a configuration durably. [`LoopEvent::Persisted`] follows.
+    pub fn persist(&self, seq: u64, document: Document) {
+        let _ = self.persist.send(persist::Job::Write { seq, document });
+    }
+
+    /// Saves a configuration that lost in a merge. [`LoopEvent::LoserSaved`] follows if that succeeds.
+    pub fn keep_loser(&self, origin: String, document: Document) {
+        let _ = self.persist.send(persist::Job::Loser { origin, document });
+    }
+
+    /// This shares the CIB's thread, because the next CIB file may record that this version was in force.
+    pub fn store_corosync_conf(&self, corosync: CorosyncConf) {
+        let _ = self.persist.send(persist::Job::CorosyncConf(corosync));
+    }
+
+    /// Blocks until the queued versions of corosync.conf are written, or until the timeout.
+    pub fn await_corosync_conf(&self, timeout: Duration) {
+        let (barrier, reached) = channel();
+        let _ = self.persist.send(persist::Job::Barrier(barrier));
+        let _ = reached.recv_timeout(timeout);
+    }
+
+    /// Writes a cache file, without sync and without reporting errors.
+    pub fn write_cache(&self, path: PathBuf, bytes: Vec<u8>) {
+        let _ = self.persist.send(persist::Job::Cache { path, bytes });
+    }
+
+    /// Computes a transition. [`LoopEvent::Scheduled`] follows.
+    pub fn schedule(&self, request: u64, snapshot: Box<CibSnapshot>, basis: Box<Basis>, now: i64) {
+        let _ = self.scheduler.send(scheduler::Job::Compute { request, snapshot, basis, now });
+    }
+
+    /// Drops a finished transition on the scheduler's thread, so that the loop does not spend the time.
+    pub fn free(&self, runner: Box<Runner>) {
+        let _ = self.scheduler.send(scheduler::Job::Free(runner));
+    }
+
+    /// Drops the event if the thread's queue is full.
+    pub fn write_to_journal(&self, event: Arc<Event>) {
+        let _ = self.journal.try_send(event);
+    }
+}

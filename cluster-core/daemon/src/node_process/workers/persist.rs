@@ -1,0 +1,113 @@
+//! The thread that writes the CIB, corosync.conf and caches.
+
+use super::STACK_BYTES;
+use crate::node_process::{LoopEvent, authkey, corosync_conf};
+use crate::store::cib::Store;
+use crate::{log, threads};
+use rhapsody_conf::Conf;
+use rhapsody_host::{Paths, files};
+use rhapsody_node::Document;
+use rhapsody_node::config::CorosyncConf;
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+use std::sync::mpsc::{Receiver, Sender, SyncSender, channel};
+
+pub(super) enum Job {
+    /// Writes a version of the configuration.
+    Write {
+        seq: u64,
+        document: Document,
+    },
+    /// Saves a configuration that lost in a merge.
+    Loser {
+        origin: String,
+        document: Document,
+    },
+    Cache {
+        path: PathBuf,
+        bytes: Vec<u8>,
+    },
+    CorosyncConf(CorosyncConf),
+    /// The sender is dropped when the thread has reached this job. An earlier `Write` may still be pending then.
+    Barrier(Sender<()>),
+}
+
+pub(super) fn start(
+    paths: Paths,
+    store: Store,
+    to_loop: SyncSender<LoopEvent>,
+) -> std::io::Result<Sender<Job>> {
+    let (queue, jobs) = channel();
+    let mut worker = Worker { paths, store, to_loop };
+    threads::spawn("persist", STACK_BYTES, move || {
+        let _ = worker.run(&jobs);
+    })?;
+    Ok(queue)
+}
+
+/// Its methods return [`ControlFlow::Break`] when the loop has ended.
+struct Worker {
+    paths: Paths,
+    store: Store,
+    to_loop: SyncSender<LoopEvent>,
+}
+
+impl Worker {
+    fn run(&mut self, jobs: &Receiver<Job>) -> ControlFlow<()> {
+        while let Ok(first) = jobs.recv() {
+            // Of the configurations that have queued up during the last write, only the newest is written.
+            let mut newest = None;
+            let mut seqs = Vec::new();
+            for job in std::iter::once(first).chain(jobs.try_iter()) {
+                match job {
+                    Job::Write { seq, document } => {
+                        seqs.push(seq);
+                        newest = Some(document);
+                    }
+                    Job::Loser { origin, document } => self.save_loser(&origin, &document)?,
+                    Job::Cache { path, bytes } => drop(files::write_volatile(&path, &bytes, 0o600)),
+                    Job::CorosyncConf(corosync) => self.store_corosync_conf(&corosync),
+                    Job::Barrier(barrier) => drop(barrier),
+                }
+            }
+            if let Some(document) = newest {
+                self.write_configuration(&document, &seqs)?;
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Reports the result for each of the `seqs`, whose configurations this one includes.
+    fn write_configuration(&mut self, document: &Document, seqs: &[u64]) -> ControlFlow<()> {
+        let result = self.store.write(document).map_err(|error| format!("{error:#}"));
+        if let Err(error) = &result {
+            log::error(format!("the configuration is not on disk: {error}"));
+        }
+        seqs.iter().try_for_each(|&seq| self.report(LoopEvent::Persisted { seq, result: result.clone() }))
+    }
+
+    fn save_loser(&mut self, origin: &str, document: &Document) -> ControlFlow<()> {
+        match self.store.keep_loser(origin, document) {
+            Ok(name) => {
+                log::warning(format!("configuration of {origin} lost in a merge; kept as {name}"));
+                self.report(LoopEvent::LoserSaved { name })
+            }
+            Err(error) => {
+                log::error(format!("cannot keep the configuration of {origin}: {error:#}"));
+                ControlFlow::Continue(())
+            }
+        }
+    }
+
+    /// Also reads the key that the file names, because the loop must not wait for the disk.
+    fn store_corosync_conf(&self, corosync: &CorosyncConf) {
+        let result = corosync_conf::store(&self.paths, corosync).map_err(|error| format!("{error:#}"));
+        let conf = Conf::parse(&corosync.text).map_err(anyhow::Error::new);
+        let key = conf.and_then(|conf| authkey::read(&self.paths, &conf));
+        let _ = self.report(LoopEvent::CorosyncConfStored { version: corosync.version, result, key });
+    }
+
+    fn report(&self, event: LoopEvent) -> ControlFlow<()> {
+        if self.to_loop.send(event).is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    }
+}

@@ -1,0 +1,78 @@
+//! The drop-in in /run that a unit has while the cluster manages it.
+//!
+//! It keeps systemd from restarting the unit. It also makes a shutdown stop the cluster first, which then moves the
+//! service away. During a shutdown that ordering would block the cluster's own stop of the unit, so the drop-in is
+//! removed first.
+
+use super::is_service;
+use crate::systemd::state::Outcome;
+use rhapsody_host::system::{DROP_IN, RUNTIME_UNITS};
+use std::fs;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// The name of the drop-in in earlier versions. A running unit may still have it.
+const OLD_DROP_IN: &str = "50-rhapsody.conf";
+/// This target is active from the first start of the core. It stops after the core, and has a job only during a
+/// shutdown.
+pub const RESOURCES_TARGET: &str = "rhapsody-resources.target";
+
+pub fn exists(unit: &str) -> bool {
+    directory(unit).join(DROP_IN).exists()
+}
+
+pub fn write(unit: &str) -> Result<(), Outcome> {
+    let directory = directory(unit);
+    fs::create_dir_all(&directory)
+        .and_then(|()| fs::write(directory.join(DROP_IN), text(unit)))
+        .map_err(|error| Outcome::generic_error(format!("cannot write {}: {error}", directory.display())))
+}
+
+/// Removes the drop-in. Returns whether there was one.
+pub fn remove(unit: &str) -> bool {
+    let directory = directory(unit);
+    let removed = [DROP_IN, OLD_DROP_IN].map(|name| fs::remove_file(directory.join(name)).is_ok());
+    // This fails if the directory has other drop-ins.
+    let _ = fs::remove_dir(directory);
+    removed.contains(&true)
+}
+
+/// Starts a `daemon-reload` without waiting for it, because the service has already started or stopped.
+pub fn reload_in_background() {
+    let _ = daemon_reload().spawn();
+}
+
+pub fn daemon_reload() -> Command {
+    let mut systemctl = Command::new("systemctl");
+    systemctl.arg("daemon-reload").process_group(0);
+    systemctl.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    systemctl
+}
+
+fn directory(unit: &str) -> PathBuf {
+    Path::new(RUNTIME_UNITS).join(format!("{unit}.d"))
+}
+
+fn text(unit: &str) -> String {
+    let mut text = format!(
+        "# Written by rhapsody-core while the cluster manages this unit.\n\
+         [Unit]\n\
+         Before={RESOURCES_TARGET}\n"
+    );
+    if is_service(unit) {
+        text += "\n[Service]\nRestart=no\nRestartForceExitStatus=\n";
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_service_gets_a_service_section() {
+        assert!(text("nginx.service").contains("[Service]"));
+        assert!(!text("srv-data.mount").contains("[Service]"));
+    }
+}
