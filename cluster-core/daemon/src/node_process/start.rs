@@ -100,7 +100,9 @@ impl Shell {
             let text = format!("stored configuration was damaged: set aside as {file_name}");
             shell.publish_warning(text, EventData::ConfigDamaged);
         }
-        shell.start_driver(stored, recovered.missed, greeting);
+        if let Some(code) = shell.start_driver(stored, recovered.missed, greeting) {
+            super::abort(code);
+        }
         systemd::ready();
         Ok(shell)
     }
@@ -177,8 +179,8 @@ impl Shell {
     }
 
     /// Starts the driver, and then gives it the results that the executor has kept. `missed` is the `admin_epoch` and
-    /// `epoch` of a configuration that the disk has lost.
-    fn start_driver(&mut self, stored: Start, missed: Option<(u64, u64)>, greeting: Greeting) {
+    /// `epoch` of a configuration that the disk has lost. Returns the exit code if the process is to end.
+    fn start_driver(&mut self, stored: Start, missed: Option<(u64, u64)>, greeting: Greeting) -> Option<i32> {
         let is_first_process = !greeting.remembered.contains_key(&format!("{OWN_KEYS}incarnation"));
         let mut start = Start {
             watchdog: self.feeder.as_ref().and_then(FeederLink::announcement),
@@ -200,9 +202,9 @@ impl Shell {
         if is_first_process {
             self.apply_start_state();
         }
-        self.carry_out_effects();
-        self.handle_earlier_results(greeting.operations);
+        let exit_code = self.carry_out_effects().or_else(|| self.handle_earlier_results(greeting.operations));
         self.resume_service_watches();
+        exit_code
     }
 
     /// Sets `standby` as `PCMK_node_start_state` asks, before the node joins. pcsd then stores it in the configuration,

@@ -9,13 +9,13 @@ const NICE_MIN: i32 = -20;
 
 /// Which side of a fork this is.
 pub enum Forked {
-    Parent { child: u32 },
+    Parent,
     Child,
 }
 
 /// Forks a process that has one thread. The child keeps `keep_open` and the standard descriptors only, so that it holds
 /// no lock, socket or pipe of its parent. It has a process group of its own, and must end with [`exit_now`].
-pub fn fork_single_threaded(keep_open: [RawFd; 2]) -> io::Result<Forked> {
+pub fn fork_single_threaded(keep_open: [RawFd; 3]) -> io::Result<Forked> {
     let threads = std::fs::read_dir("/proc/self/task")?.count();
     if threads != 1 {
         return Err(io::Error::other(format!("fork with {threads} threads")));
@@ -27,7 +27,7 @@ pub fn fork_single_threaded(keep_open: [RawFd; 2]) -> io::Result<Forked> {
         return Err(io::Error::last_os_error());
     }
     if child > 0 {
-        return Ok(Forked::Parent { child: child as u32 });
+        return Ok(Forked::Parent);
     }
     // SAFETY: closes descriptors whose owners (values of the parent's loop) the child never
     // touches again: it leaves by `exit_now`, without destructors.
@@ -42,10 +42,11 @@ pub fn fork_single_threaded(keep_open: [RawFd; 2]) -> io::Result<Forked> {
 ///
 /// # Safety
 /// No other descriptor may be used afterwards.
-unsafe fn close_all_except(mut keep_open: [RawFd; 2]) {
+unsafe fn close_all_except(mut keep_open: [RawFd; 3]) {
     keep_open.sort_unstable();
-    let [low, high] = keep_open;
-    let gaps = [(FIRST_ORDINARY_FD, low - 1), (low + 1, high - 1), (high + 1, RawFd::MAX)];
+    let [low, middle, high] = keep_open;
+    let gaps =
+        [(FIRST_ORDINARY_FD, low - 1), (low + 1, middle - 1), (middle + 1, high - 1), (high + 1, RawFd::MAX)];
     // SAFETY: by the contract of this function.
     if gaps.into_iter().all(|(first, last)| unsafe { close_between(first, last) }.is_ok()) {
         return;

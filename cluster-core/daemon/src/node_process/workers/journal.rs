@@ -10,14 +10,14 @@ use rhapsody_protocol::{Event, EventData};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The limit of events that wait for a slow disk. Further ones are missing from the file, but still reach subscribers.
 const WAITING_EVENTS_MAX: usize = 4096;
 /// At this size agents.log is rotated.
 const AGENTS_LOG_BYTES_MAX: u64 = 8 << 20;
 const AGENTS_LOG_ROTATED_FILES: u32 = 1;
-/// The size of agents.log is checked at least this often.
+/// The size of agents.log is checked this often.
 const ROTATION_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(super) fn start(
@@ -48,10 +48,14 @@ struct Worker {
 
 impl Worker {
     fn run(&mut self, events: &Receiver<Arc<Event>>) {
+        let mut rotate_at = Instant::now();
         loop {
-            // Agents open the file for each line, so it can be renamed at any time.
-            log_file::rotate(&self.agents_log, AGENTS_LOG_BYTES_MAX, AGENTS_LOG_ROTATED_FILES);
-            match events.recv_timeout(ROTATION_INTERVAL) {
+            if Instant::now() >= rotate_at {
+                // Agents open the file for each line, so it can be renamed at any time.
+                log_file::rotate(&self.agents_log, AGENTS_LOG_BYTES_MAX, AGENTS_LOG_ROTATED_FILES);
+                rotate_at = Instant::now() + ROTATION_INTERVAL;
+            }
+            match events.recv_timeout(rotate_at.saturating_duration_since(Instant::now())) {
                 Ok(event) => self.write(&event),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return,
