@@ -1,7 +1,7 @@
 //! Starts pcsd and other background programs in a node.
 
 use std::fs::{self, File};
-use std::io::Read;
+use std::io::{Read, Seek, SeekFrom};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -125,10 +125,24 @@ fn log_path(init: Process, name: &str) -> PathBuf {
 
 /// Returns the last lines of a short log as one line.
 fn tail(path: &Path) -> String {
-    let mut text = String::new();
-    if let Ok(file) = File::open(path) {
-        let _ = file.take(TAIL_READ_BYTES_MAX).read_to_string(&mut text);
+    let mut bytes = Vec::new();
+    if let Ok(mut file) = File::open(path) {
+        let start = file.metadata().map_or(0, |metadata| metadata.len().saturating_sub(TAIL_READ_BYTES_MAX));
+        let _ = file.seek(SeekFrom::Start(start)).and_then(|_| file.read_to_end(&mut bytes));
     }
+    let text = String::from_utf8_lossy(&bytes);
     let lines: Vec<&str> = text.lines().collect();
     lines[lines.len().saturating_sub(TAIL_LINES)..].join(" | ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_tail_of_a_long_log_has_its_last_line() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&log, "line\n".repeat(TAIL_READ_BYTES_MAX as usize) + "last\n").unwrap();
+        assert!(tail(log.path()).ends_with("line | last"));
+    }
 }
