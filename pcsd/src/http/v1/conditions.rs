@@ -11,7 +11,7 @@ use crate::commands::{Sink, versions};
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
-use rhapsody_api::messages;
+use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
 use std::hash::{DefaultHasher, Hasher};
 
@@ -25,9 +25,11 @@ enum Tags {
 #[derive(Debug, Clone, PartialEq)]
 struct Tag {
     is_weak: bool,
+    /// The text between the quotes.
     opaque: String,
 }
 
+/// The conditional headers of a request.
 #[derive(Clone)]
 pub struct Conditions {
     if_match: Option<Tags>,
@@ -44,6 +46,11 @@ pub fn etag(version: &str, status: Option<&[u8]>) -> Option<HeaderValue> {
     format!("\"{version}{}\"", suffix.unwrap_or_default()).try_into().ok()
 }
 
+pub fn with_etag(mut response: Response, etag: Option<HeaderValue>) -> Response {
+    response.headers_mut().extend(etag.map(|etag| (header::ETAG, etag)));
+    response
+}
+
 impl Tag {
     fn version(&self) -> &str {
         self.opaque.split('-').next().unwrap_or_default()
@@ -56,12 +63,8 @@ impl Tags {
         headers.get(&name)?;
         let mut tags = Vec::new();
         for line in headers.get_all(name) {
-            let (line, mut is_quoted) = (String::from_utf8_lossy(line.as_bytes()), false);
-            let items = line.split(|letter: char| {
-                is_quoted ^= letter == '"';
-                letter == ',' && !is_quoted
-            });
-            for item in items.map(str::trim).filter(|item| !item.is_empty()) {
+            let line = String::from_utf8_lossy(line.as_bytes());
+            for item in list_items(&line) {
                 if item == "*" {
                     return Some(Tags::Any);
                 }
@@ -75,12 +78,23 @@ impl Tags {
         Some(Tags::List(tags))
     }
 
+    /// Whether the header is `*`, or lists a tag that `is_current`.
     fn any(&self, is_current: impl Fn(&Tag) -> bool) -> bool {
         match self {
             Tags::Any => true,
             Tags::List(tags) => tags.iter().any(is_current),
         }
     }
+}
+
+/// Splits a line at the commas outside quotes, and skips empty items.
+fn list_items(line: &str) -> impl Iterator<Item = &str> {
+    let mut is_quoted = false;
+    let items = line.split(move |letter: char| {
+        is_quoted ^= letter == '"';
+        letter == ',' && !is_quoted
+    });
+    items.map(str::trim).filter(|item| !item.is_empty())
 }
 
 impl Conditions {
@@ -92,7 +106,7 @@ impl Conditions {
     }
 
     /// Replaces the successful response to a GET with 412 or 304, if a condition is false.
-    pub fn read(&self, mut response: Response) -> HandlerResult {
+    pub fn apply_to_read(&self, mut response: Response) -> HandlerResult {
         if !response.status().is_success() {
             return Ok(response);
         }
@@ -110,7 +124,7 @@ impl Conditions {
     }
 
     /// Checks a write to something that exists and has no ETag.
-    pub fn write_untagged(&self) -> Result<(), Problem> {
+    pub fn check_untagged_write(&self) -> Result<(), Problem> {
         match (&self.if_match, &self.if_none_match) {
             (Some(Tags::List(_)), _) => {
                 Err(Problem::refused(412, "If-Match names an ETag, and this has none"))
@@ -126,50 +140,62 @@ impl Conditions {
         Some(tags.iter().filter(|tag| !tag.is_weak).map(|tag| tag.version().to_owned()).collect())
     }
 
-    /// Checks the other conditions of a write now, and has `sink` check them again atomically with the change.
+    /// Checks `If-Match: *` and `If-None-Match` for a write now, and has `sink` check them again atomically with the
+    /// change. The versions in `If-Match` are left to [`Conditions::required_versions`].
     pub async fn guard(&self, call: &Call, route: &Route, sink: &Sink) -> Result<(), Problem> {
         if self.if_match != Some(Tags::Any) && self.if_none_match.is_none() {
             return Ok(());
         }
-        let is_read = |other: &&Route| other.method == Method::GET && other.path == route.path;
-        let read = table::ROUTES.iter().find(is_read).map(|read| read.action);
-        let is_object = matches!(read, Some(Action::Get(_) | Action::GetItem(_)));
+        let get_action = action_of_get(&route.path);
+        let is_object = matches!(get_action, Some(Action::Get(_) | Action::GetItem(_)));
         if !is_object && !matches!(self.if_none_match, Some(Tags::List(_))) {
-            // It exists if it can be read. That needs no CIB, and so works while the cluster is stopped.
-            return read.map_or(Ok(()), |_| Conditions { if_match: None, ..self.clone() }.write_untagged());
+            // Any other target exists if it has a GET route. That needs no CIB, and so works on a stopped cluster.
+            return match get_action {
+                Some(_) => Conditions { if_match: None, ..self.clone() }.check_untagged_write(),
+                None => Ok(()),
+            };
         }
         let (conditions, id) = (self.clone(), call.id.clone());
-        let check = move |cib: &Cib| {
-            let missing = match read {
-                Some(Action::Get(kind)) if kind.find(cib, &id).is_none() => Some(kind.not_found(&id)),
-                Some(Action::GetItem(kind)) if kind.find(cib, &id).is_none() => Some(kind.not_found(&id)),
-                _ => None,
-            };
-            let version = versions::of_cib(cib);
-            let is_excluded = conditions
-                .if_none_match
-                .as_ref()
-                .is_some_and(|tags| tags.any(|tag| tag.version() == version));
-            match missing {
-                Some(missing) if conditions.if_match == Some(Tags::Any) => Err(missing),
-                _ if missing.is_some() || !is_excluded => Ok(()),
-                _ if conditions.if_none_match == Some(Tags::Any) => {
-                    Err(messages::request_refused("If-None-Match is '*', and the object exists"))
-                }
-                _ => Err(messages::request_refused(format!(
-                    "If-None-Match names the current version, {version}"
-                ))),
-            }
-        };
+        let check = move |cib: &Cib| conditions.check_write(cib, missing_object(get_action, cib, &id));
         check(&view::get(&call.app, &call.user).await?.cib).map_err(|message| Problem::new(412, message))?;
         sink.versions().condition = Some(Box::new(check));
         Ok(())
     }
+
+    /// Checks a write to `cib`. `not_found` is the error to report if the target does not exist there.
+    fn check_write(&self, cib: &Cib, not_found: Option<Message>) -> Result<(), Message> {
+        if let Some(not_found) = not_found {
+            return if self.if_match == Some(Tags::Any) { Err(not_found) } else { Ok(()) };
+        }
+        let version = versions::of_cib(cib);
+        match &self.if_none_match {
+            Some(Tags::Any) => Err(messages::request_refused("If-None-Match is '*', and the object exists")),
+            Some(tags) if tags.any(|tag| tag.version() == version) => {
+                Err(messages::request_refused(format!("If-None-Match names the current version, {version}")))
+            }
+            _ => Ok(()),
+        }
+    }
 }
 
-/// The problem of a command, with status 412 if it failed because its [guard](Conditions::guard) refused the change.
-pub fn refine(problem: Problem, sink: &Sink) -> Problem {
-    sink.versions().unmet.take().map_or(problem, |message| Problem::new(412, message))
+/// The action of the GET route with this path, if there is one.
+fn action_of_get(path: &str) -> Option<Action> {
+    let route = table::ROUTES.iter().find(|route| route.method == Method::GET && route.path == path);
+    route.map(|route| route.action)
+}
+
+/// Returns the error of `get_action` if that reads an object which `cib` does not have.
+fn missing_object(get_action: Option<Action>, cib: &Cib, id: &str) -> Option<Message> {
+    match get_action? {
+        Action::Get(kind) if kind.find(cib, id).is_none() => Some(kind.not_found(id)),
+        Action::GetItem(kind) if kind.find(cib, id).is_none() => Some(kind.not_found(id)),
+        _ => None,
+    }
+}
+
+/// Takes the 412 problem out of `sink`, if the [guard](Conditions::guard) has refused the command's change.
+pub fn take_unmet(sink: &Sink) -> Option<Problem> {
+    sink.versions().unmet.take().map(|message| Problem::new(412, message))
 }
 
 #[cfg(test)]
@@ -183,19 +209,19 @@ mod tests {
 
     #[test]
     fn every_list_is_read_back_however_it_is_split_into_lines() {
-        let opaques = ["0.5", "a,b", "*", "", "W/", "0.7-ff"];
-        // Each bit pattern chooses the tags, their weakness and the separators.
-        for choice in 0..4096_usize {
-            let tag = |at: usize| Tag {
-                is_weak: choice >> at & 1 == 1,
-                opaque: opaques[(choice >> (3 + at)) % 6].into(),
-            };
-            let tags: Vec<Tag> = (0..3).map(tag).collect();
-            let write = |(at, tag): (usize, &Tag)| {
-                let separator = [",", " , ,\t", "\n", ", "][choice >> (6 + 2 * at) & 3];
-                format!("{}\"{}\"{separator}", if tag.is_weak { "W/" } else { "" }, tag.opaque)
-            };
-            let text: String = tags.iter().enumerate().map(write).collect();
+        const OPAQUES: [&str; 6] = ["0.5", "a,b", "*", "", "W/", "0.7-ff"];
+        const SEPARATORS: [&str; 4] = [",", " , ,\t", "\n", ", "];
+        // Bits 0 to 2 of `choice` make the three tags weak, bits 3 and up select their texts, and bits 6 to 11 select
+        // their separators.
+        for choice in 0..1_usize << 12 {
+            let (mut tags, mut text) = (Vec::new(), String::new());
+            for index in 0..3_usize {
+                let is_weak = (choice >> index) & 1 == 1;
+                let opaque = OPAQUES[(choice >> (3 + index)) % OPAQUES.len()];
+                let separator = SEPARATORS[(choice >> (6 + 2 * index)) % SEPARATORS.len()];
+                text += &format!("{}\"{opaque}\"{separator}", if is_weak { "W/" } else { "" });
+                tags.push(Tag { is_weak, opaque: opaque.to_owned() });
+            }
             let lines: Vec<&[u8]> = text.split('\n').map(str::as_bytes).collect();
             assert_eq!(parse(&lines), Some(Tags::List(tags)), "{text}");
         }
@@ -206,6 +232,11 @@ mod tests {
         for line in [&b""[..], b"\"", b"\xff", b"W/"] {
             assert!(!parse(&[line]).unwrap().any(|tag| tag.version() == "0.5"));
         }
-        assert_eq!((parse(&[]), parse(&[b" * "])), (None, Some(Tags::Any)));
+    }
+
+    #[test]
+    fn a_missing_header_is_no_condition_and_a_star_matches_any_tag() {
+        assert_eq!(parse(&[]), None);
+        assert_eq!(parse(&[b" * "]), Some(Tags::Any));
     }
 }

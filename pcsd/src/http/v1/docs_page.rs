@@ -10,7 +10,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use serde_json::Value;
 use std::sync::LazyLock;
 
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
 const STYLE: &str = "
 :root { color-scheme: light dark }
 body { font: 16px/1.5 system-ui, sans-serif; max-width: 64rem; margin: auto; padding: 1rem; overflow-wrap: anywhere }
@@ -25,27 +25,38 @@ ul { margin: .2rem 0 }
 ";
 
 pub async fn serve(call: Call) -> HandlerResult {
-    static PAGE: LazyLock<String> = LazyLock::new(|| page(&openapi::document()).into_string());
+    static PAGE: LazyLock<String> = LazyLock::new(|| render_page(&openapi::document()).into_string());
     let response = call.reply(200, crate::http::HTML, PAGE.as_str().into());
-    Ok(([(header::CONTENT_SECURITY_POLICY, POLICY)], response).into_response())
+    Ok(([(header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY)], response).into_response())
 }
 
 fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// Text in which backquotes mark code.
+/// Renders a description, in which backquotes mark code.
 fn prose(value: &Value) -> Markup {
-    html! { @for (index, part) in text(value).split('`').enumerate() { @if index % 2 == 1 { code { (part) } } @else { (part) } } }
-}
-
-fn page(document: &Value) -> Markup {
-    let mut by_tag: IndexMap<&str, Vec<Markup>> = IndexMap::new();
-    for (path, methods) in fields(&document["paths"]) {
-        for (method, details) in fields(methods) {
-            by_tag.entry(text(&details["tags"][0])).or_default().push(operation(method, path, details));
+    html! {
+        @for (index, span) in text(value).split('`').enumerate() {
+            @if index % 2 == 1 { code { (span) } } @else { (span) }
         }
     }
+}
+
+/// The rendered operations by their first tag, in the order of the document.
+fn operations_by_tag(document: &Value) -> IndexMap<&str, Vec<Markup>> {
+    let mut by_tag: IndexMap<&str, Vec<Markup>> = IndexMap::new();
+    for (path, methods) in fields(&document["paths"]) {
+        for (method, operation) in fields(methods) {
+            let rendered = render_operation(method, path, operation);
+            by_tag.entry(text(&operation["tags"][0])).or_default().push(rendered);
+        }
+    }
+    by_tag
+}
+
+fn render_page(document: &Value) -> Markup {
+    let by_tag = operations_by_tag(document);
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -70,14 +81,14 @@ fn page(document: &Value) -> Markup {
                 @for (name, schema) in fields(&document["components"]["schemas"]) {
                     h3 id=(name) { (name) }
                     div { (prose(&schema["description"])) }
-                    (shape(schema))
+                    (render_schema(schema))
                 }
             }
         }
     }
 }
 
-fn operation(method: &str, path: &str, operation: &Value) -> Markup {
+fn render_operation(method: &str, path: &str, operation: &Value) -> Markup {
     html! {
         details {
             summary { b { (method.to_uppercase()) } code { (path) } (prose(&operation["summary"])) }
@@ -86,43 +97,54 @@ fn operation(method: &str, path: &str, operation: &Value) -> Markup {
                 @for parameter in items(&operation["parameters"]) {
                     li {
                         code { (text(&parameter["name"])) } " (" (text(&parameter["in"])) "): "
-                        (shape(&parameter["schema"])) " " (prose(&parameter["description"]))
+                        (render_schema(&parameter["schema"])) " " (prose(&parameter["description"]))
                     }
                 }
             }
-            @for (title, message) in [("Body", &operation["requestBody"]), ("Response", &operation["responses"]["200"])] {
-                @for (media_type, content) in fields(&message["content"]) {
-                    h3 { (title) " (" (media_type) ")" }
-                    div { (shape(content.get("x-data-schema").unwrap_or(&content["schema"]))) }
-                }
-            }
+            (render_content("Body", &operation["requestBody"]))
+            (render_content("Response", &operation["responses"]["200"]))
+        }
+    }
+}
+
+/// Renders each media type of a request body or a response. For an event stream, it shows the schema of the events.
+fn render_content(title: &str, message: &Value) -> Markup {
+    html! {
+        @for (media_type, content) in fields(&message["content"]) {
+            h3 { (title) " (" (media_type) ")" }
+            div { (render_schema(content.get("x-data-schema").unwrap_or(&content["schema"]))) }
         }
     }
 }
 
 /// Renders a schema: its type, alternatives and fields.
-fn shape(schema: &Value) -> Markup {
-    let words = ["const", "enum", "type"]
+fn render_schema(schema: &Value) -> Markup {
+    let values_or_types = ["const", "enum", "type"]
         .iter()
         .find_map(|keyword| schema.get(keyword))
         .map(items)
         .unwrap_or_default();
-    let inner = ["items", "additionalProperties"]
+    // The schema of an array's items, or of a map's values.
+    let element = ["items", "additionalProperties"]
         .iter()
         .map(|keyword| &schema[keyword])
-        .find(|inner| inner.is_object());
+        .find(|element| element.is_object());
+    let required = items(&schema["required"]);
     html! {
         @if let Some(name) = referenced(schema) { a href={ "#" (name) } { (name) } " " }
-        @for (index, alternative) in alternatives(schema).iter().enumerate() { @if index > 0 { " or " } (shape(alternative)) }
-        i { (words.iter().map(text).collect::<Vec<_>>().join(" | ")) }
-        @if let Some(inner) = inner { " of " (shape(inner)) }
+        @for (index, alternative) in alternatives(schema).iter().enumerate() {
+            @if index > 0 { " or " }
+            (render_schema(alternative))
+        }
+        i { (values_or_types.iter().map(text).collect::<Vec<_>>().join(" | ")) }
+        @if let Some(element) = element { " of " (render_schema(element)) }
         @if schema["properties"].is_object() {
             ul {
                 @for (name, field) in fields(&schema["properties"]) {
                     li {
                         code { (name) }
-                        @if items(&schema["required"]).iter().any(|required| required == name) { " (required)" }
-                        ": " (shape(field)) " " (prose(&field["description"]))
+                        @if required.iter().any(|required| required == name) { " (required)" }
+                        ": " (render_schema(field)) " " (prose(&field["description"]))
                     }
                 }
             }

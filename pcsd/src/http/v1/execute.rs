@@ -1,4 +1,4 @@
-//! Runs any command of the tables with what the API adds to all of them: a precondition, a dry run, a wait, and
+//! Runs a declared command with what the API adds to all of them: a precondition, a dry run, a wait, and a report of
 //! whether something changed.
 
 use super::problem::Problem;
@@ -11,11 +11,12 @@ use crate::commands::{self, Ctx, Sink, preview};
 use crate::permissions::Access;
 use rhapsody_api::task::{Command, TaskFinish};
 use rhapsody_api::{Report, messages};
+use rhapsody_ops::Declaration;
 use rhapsody_rest::Effect;
 use rhapsody_rest::wait::Wait;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::sync::Arc;
 
 #[derive(Debug, Clone, Default)]
@@ -39,11 +40,17 @@ pub struct Outcome {
     pub reports: Vec<Report>,
 }
 
+/// Runs a command that takes no parameters, and returns its result.
+pub(super) async fn result_of(app: Arc<App>, user: User, name: &str) -> Result<Value, Problem> {
+    Ok(run(app, user, name, json!({}), Options::default(), Sink::default()).await?.result)
+}
+
+/// Runs the command called `name`, if the user may. Its reports go to `sink`.
 pub async fn run(
     app: Arc<App>,
     user: User,
     name: &str,
-    mut params: Value,
+    params: Value,
     options: Options,
     sink: Sink,
 ) -> Result<Outcome, Problem> {
@@ -52,55 +59,91 @@ pub async fn run(
         return Err(messages::not_authorized(&user.name, name).into());
     }
     if options.if_match.is_some() {
-        // Checked again, atomically, with the change. But a command may stop resources before that.
+        // The version is checked atomically with the change, but a command may stop resources before that.
         let view = view::get(&app, &user).await?;
         let mut versions = sink.versions();
         versions.required = options.if_match;
         versions.check(&view.cib)?;
     }
-    let failed = || Problem { changed: sink.versions().changed, ..Problem::of_reports(sink.list()) };
-    let outcome = |changed, preview, result| Outcome {
-        changed,
-        version: sink.versions().produced.clone(),
-        preview,
-        result,
-        reports: sink.list(),
-    };
+    let execution = Execution { app, user, name, command, sink };
     if options.dry_run {
-        let _permit = app.request_limits.acquire(&user, command).await;
-        let ctx = Ctx::new(app.clone(), user, Default::default(), sink.clone());
-        let (preview, result) = Box::pin(preview::run(&ctx, name, params)).await.map_err(|_| failed())?;
-        return Ok(outcome(!preview.diff.is_empty() || command.effect != Effect::Cib, Some(preview), result));
+        execution.dry_run(params).await
+    } else {
+        execution.run_and_wait(params, options.wait).await
     }
-
-    let mut wait = options.wait;
-    // An operation waits by itself, and also checks that its resources reached their state.
-    if rhapsody_ops::declaration(name).is_some()
-        && let Some(fields) = params.as_object_mut()
-    {
-        fields.extend(wait.take().map(|seconds| ("wait".to_owned(), seconds.into())));
-    }
-    let conf = || crate::corosync::text(&app.paths).ok();
-    let conf_before = (command.effect == Effect::Conf).then(conf);
-    *sink.expectation() = wait.map(|_| Expectation::nothing());
-    let result = call(&app, &user, name, params, &sink).await.ok_or_else(failed)?;
-    if let Some(seconds) = wait {
-        let expectation = sink.expectation().take().unwrap_or_else(Expectation::nothing);
-        let ctx = Ctx::new(app.clone(), user, Default::default(), sink.clone());
-        Box::pin(expectation.wait(&ctx, Wait::seconds(seconds))).await.map_err(|_| failed())?;
-    }
-    let changed = match command.effect {
-        Effect::Read => false,
-        Effect::Cib => sink.versions().changed,
-        Effect::Conf => conf_before != Some(conf()),
-        _ => true,
-    };
-    Ok(outcome(changed, None, result))
 }
 
-async fn call(app: &Arc<App>, user: &User, name: &str, params: Value, sink: &Sink) -> Option<Value> {
-    let command = Command { command_name: name.to_owned(), params, options: Default::default() };
-    let (finish, result) = Box::pin(commands::run(app.clone(), user.clone(), command, sink.clone())).await;
-    (finish == TaskFinish::Success)
-        .then(|| sink.serialized_result().and_then(|json| serde_json::from_str(&json).ok()).unwrap_or(result))
+/// One authorized call of a command.
+struct Execution<'a> {
+    app: Arc<App>,
+    user: User,
+    name: &'a str,
+    command: &'static Declaration,
+    sink: Sink,
+}
+
+impl Execution<'_> {
+    async fn dry_run(&self, params: Value) -> Result<Outcome, Problem> {
+        let _permit = self.app.request_limits.acquire(&self.user, self.command).await;
+        let ctx = self.context();
+        let (preview, result) =
+            Box::pin(preview::run(&ctx, self.name, params)).await.map_err(|_| self.problem())?;
+        // An empty diff rules out a change only for a command that changes nothing but the CIB.
+        let changed = !preview.diff.is_empty() || self.command.effect != Effect::Cib;
+        Ok(self.outcome(changed, Some(preview), result))
+    }
+
+    async fn run_and_wait(&self, mut params: Value, mut wait: Option<u64>) -> Result<Outcome, Problem> {
+        // An operation of `rhapsody_ops` waits by itself, and also checks that its resources reached their state.
+        if rhapsody_ops::declaration(self.name).is_some()
+            && let Some(fields) = params.as_object_mut()
+        {
+            fields.extend(wait.take().map(|seconds| ("wait".to_owned(), seconds.into())));
+        }
+        let read_conf = || crate::corosync::text(&self.app.paths).ok();
+        let conf_before = (self.command.effect == Effect::Conf).then(read_conf);
+        *self.sink.expectation() = wait.map(|_| Expectation::nothing());
+        let result = self.run_command(params).await.ok_or_else(|| self.problem())?;
+        if let Some(seconds) = wait {
+            let expectation = self.sink.expectation().take().unwrap_or_else(Expectation::nothing);
+            let ctx = self.context();
+            Box::pin(expectation.wait(&ctx, Wait::seconds(seconds))).await.map_err(|_| self.problem())?;
+        }
+        let changed = match self.command.effect {
+            Effect::Read => false,
+            Effect::Cib => self.sink.versions().changed,
+            Effect::Conf => conf_before != Some(read_conf()),
+            // Other effects cannot be compared.
+            _ => true,
+        };
+        Ok(self.outcome(changed, None, result))
+    }
+
+    /// Returns the command's result, or `None` if it failed.
+    async fn run_command(&self, params: Value) -> Option<Value> {
+        let command = Command { command_name: self.name.to_owned(), params, options: Default::default() };
+        let running =
+            Box::pin(commands::run(self.app.clone(), self.user.clone(), command, self.sink.clone()));
+        let (finish, result) = running.await;
+        if finish != TaskFinish::Success {
+            return None;
+        }
+        let serialized = self.sink.serialized_result();
+        Some(serialized.and_then(|json| serde_json::from_str(&json).ok()).unwrap_or(result))
+    }
+
+    fn context(&self) -> Ctx {
+        Ctx::new(self.app.clone(), self.user.clone(), Default::default(), self.sink.clone())
+    }
+
+    fn outcome(&self, changed: bool, preview: Option<Preview>, result: Value) -> Outcome {
+        let version = self.sink.versions().produced.clone();
+        Outcome { changed, version, preview, result, reports: self.sink.list() }
+    }
+
+    /// The problem that the reports so far describe.
+    fn problem(&self) -> Problem {
+        let changed = self.sink.versions().changed;
+        Problem { changed, ..Problem::from_reports(self.sink.list()) }
+    }
 }

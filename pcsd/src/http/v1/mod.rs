@@ -1,17 +1,20 @@
 //! The `/v1` API, with `/health`, `/metrics` and its own description.
 //!
 //! [`table`] has a row for each route. The router, the validation of requests and the OpenAPI document are all
-//! made from those rows, so they cannot disagree. Every change is a command of the tables, run by [`execute`].
+//! made from those rows, so they cannot disagree. Every change is a declared command, run by [`execute`].
 
-mod cluster_file;
+mod body;
+mod command;
 mod conditions;
 mod dispatch;
 mod docs_page;
 pub mod events;
 pub mod execute;
 mod health;
+mod lists;
 mod metrics;
 mod openapi;
+mod placement;
 pub mod problem;
 mod query;
 pub mod readiness;

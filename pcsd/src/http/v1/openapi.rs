@@ -2,7 +2,7 @@
 
 use super::dispatch::{Call, HandlerResult};
 use super::problem::{self, Problem};
-use super::route::{Action, Route};
+use super::route::{Action, Body, Route};
 use super::{events, schema, table, tasks::Task, view};
 use crate::http::JSON;
 use crate::permissions::Access;
@@ -22,15 +22,20 @@ pub async fn serve(call: Call) -> HandlerResult {
 
 /// The document with one line for each operation and schema, which keeps it short and its diffs local.
 fn text() -> String {
-    fn write(value: &Value, depth: usize) -> String {
-        if depth == 3 || !value.is_object() {
-            return value.to_string();
-        }
-        let indent = "  ".repeat(depth);
-        let line = |(name, value)| format!("{indent}  {}: {}", json!(name), write(value, depth + 1));
-        format!("{{\n{}\n{indent}}}", schema::fields(value).map(line).collect::<Vec<_>>().join(",\n"))
+    format_json(&document(), 0) + "\n"
+}
+
+fn format_json(value: &Value, depth: usize) -> String {
+    // The depth of `paths.PATH.METHOD` and of `components.schemas.NAME`.
+    const ONE_LINE_DEPTH: usize = 3;
+    if depth == ONE_LINE_DEPTH || !value.is_object() {
+        return value.to_string();
     }
-    write(&document(), 0) + "\n"
+    let indent = "  ".repeat(depth);
+    let lines: Vec<String> = schema::fields(value)
+        .map(|(name, field)| format!("{indent}  {}: {}", json!(name), format_json(field, depth + 1)))
+        .collect();
+    format!("{{\n{}\n{indent}}}", lines.join(",\n"))
 }
 
 pub fn document() -> Value {
@@ -43,7 +48,8 @@ pub fn document() -> Value {
         "Problem": response("An error", problem::CONTENT_TYPE, schema::for_type::<Problem>(generator)),
         "Task": response("The task, which `Location` names", JSON, schema::for_type::<Task>(generator)),
     });
-    let mut schemas = generator.take_definitions(true);
+    let apply_transforms = true;
+    let mut schemas = generator.take_definitions(apply_transforms);
     schemas.values_mut().for_each(|schema| *schema = portable(schema.take()));
     for (name, values) in string_maps() {
         schemas.insert(name.to_owned(), json!({"type": "object", "additionalProperties": values}));
@@ -68,41 +74,8 @@ fn response(description: &str, content_type: &str, schema: Value) -> Value {
 }
 
 fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
-    let text = |name: &str, location: &str| json!({"name": name, "in": location, "required": location == "path", "schema": {"type": "string"}});
-    let mut parameters = Vec::from_iter(route.path.contains("{id}").then(|| text("id", "path")));
-    parameters.extend(route.query.iter().map(|parameter| parameter.openapi(generator)));
-    let content_type = if let Action::Serve(_, content_type, _) = route.action { content_type } else { JSON };
-    let body = route.response_schema(generator);
-    let mut responses = json!({"200": response("Success", content_type, body.clone())});
-    match route.action {
-        Action::Run(_) => {
-            parameters.extend([text("If-Match", "header"), text("If-None-Match", "header")]);
-            if route.creates() {
-                responses["201"] = response("Created", JSON, body);
-            }
-            responses["202"] = json!({"$ref": "#/components/responses/Task"});
-        }
-        Action::Serve(_, events::CONTENT_TYPE, _) => {
-            parameters.push(text("Last-Event-ID", "header"));
-            responses["200"]["description"] = json!("Server-sent events; the data of each is a ClusterEvent");
-            responses["200"]["content"][content_type]["x-data-schema"] =
-                schema::for_type::<events::ClusterEvent>(generator);
-        }
-        Action::Serve(..) if route.is_health_check() => {
-            responses["503"] = response("Not healthy", JSON, body)
-        }
-        Action::Serve(..) => {}
-        Action::List(_) | Action::Get(_) | Action::ListItems(_) | Action::GetItem(_) | Action::View(..) => {
-            let header = |description| json!({"description": description, "schema": {"type": "string"}});
-            parameters.push(text("If-None-Match", "header"));
-            responses["200"]["headers"] = json!({
-                "ETag": header("The configuration's version, followed by a hash if the body has status"),
-                view::STALE: header("`no-quorum` if this node has no quorum, so that the body may be out of date"),
-            });
-            responses["304"] = json!({"description": "`If-None-Match` names the current ETag"});
-        }
-    }
-    responses["default"] = json!({"$ref": "#/components/responses/Problem"});
+    let parameters = parameters(route, generator);
+    let responses = responses(route, generator);
     let tag = route.path.strip_prefix("/v1/").and_then(|path| path.split('/').next()).unwrap_or("service");
     let mut operation =
         json!({"operationId": route.name, "summary": route.summary, "tags": [tag], "parameters": parameters});
@@ -113,16 +86,83 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
         Access::Public => operation["security"] = json!([]),
         Access::Token => {}
     }
-    if let Some(schema) = route.request_schema(generator) {
-        let required = route.method != Method::POST || !schema::items(&schema["required"]).is_empty();
-        operation["requestBody"] =
-            json!({"required": required, "content": {JSON: {"schema": portable(schema)}}});
-    }
-    if matches!(route.action, Action::Run(run) if matches!(run.body, super::route::Body::Configuration)) {
-        operation["requestBody"]["description"] = json!("Also a cluster file, as `application/toml`.");
+    if let Some(body) = request_body(route, generator) {
+        operation["requestBody"] = body;
     }
     operation["responses"] = responses;
     operation
+}
+
+fn parameters(route: &Route, generator: &mut SchemaGenerator) -> Vec<Value> {
+    let headers: &[&str] = match route.action {
+        Action::Run(_) => &["If-Match", "If-None-Match"],
+        Action::Serve { content_type: events::CONTENT_TYPE, .. } => &["Last-Event-ID"],
+        Action::Serve { .. } => &[],
+        Action::List(_) | Action::Get(_) | Action::ListItems(_) | Action::GetItem(_) | Action::View(..) => {
+            &["If-None-Match"]
+        }
+    };
+    let mut parameters = Vec::new();
+    if route.path.contains("{id}") {
+        parameters.push(string_parameter("id", "path"));
+    }
+    parameters.extend(route.query.iter().map(|parameter| parameter.openapi(generator)));
+    parameters.extend(headers.iter().map(|name| string_parameter(name, "header")));
+    parameters
+}
+
+fn string_parameter(name: &str, location: &str) -> Value {
+    json!({"name": name, "in": location, "required": location == "path", "schema": {"type": "string"}})
+}
+
+fn request_body(route: &Route, generator: &mut SchemaGenerator) -> Option<Value> {
+    let schema = route.request_schema(generator)?;
+    // An empty POST counts as `{}`.
+    let required = route.method != Method::POST || !schema::items(&schema["required"]).is_empty();
+    let mut body = json!({"required": required, "content": {JSON: {"schema": portable(schema)}}});
+    if matches!(route.action, Action::Run(run) if matches!(run.body, Body::Configuration)) {
+        body["description"] = json!("Also a cluster file, as `application/toml`.");
+    }
+    Some(body)
+}
+
+fn responses(route: &Route, generator: &mut SchemaGenerator) -> Value {
+    let content_type =
+        if let Action::Serve { content_type, .. } = route.action { content_type } else { JSON };
+    let body = route.response_schema(generator);
+    let mut responses = json!({"200": response("Success", content_type, body.clone())});
+    match route.action {
+        Action::Run(_) => {
+            if route.creates() {
+                responses["201"] = response("Created", JSON, body);
+            }
+            responses["202"] = json!({"$ref": "#/components/responses/Task"});
+        }
+        Action::Serve { content_type: events::CONTENT_TYPE, .. } => {
+            responses["200"]["description"] = json!("Server-sent events; the data of each is a ClusterEvent");
+            responses["200"]["content"][content_type]["x-data-schema"] =
+                schema::for_type::<events::ClusterEvent>(generator);
+        }
+        Action::Serve { .. } if route.is_health_check() => {
+            responses["503"] = response("Not healthy", JSON, body)
+        }
+        Action::Serve { .. } => {}
+        Action::List(_) | Action::Get(_) | Action::ListItems(_) | Action::GetItem(_) | Action::View(..) => {
+            responses["200"]["headers"] = view_headers();
+            responses["304"] = json!({"description": "`If-None-Match` names the current ETag"});
+        }
+    }
+    responses["default"] = json!({"$ref": "#/components/responses/Problem"});
+    responses
+}
+
+/// The headers of a response that is rendered from a view.
+fn view_headers() -> Value {
+    let header = |description: &str| json!({"description": description, "schema": {"type": "string"}});
+    json!({
+        "ETag": header("The configuration's version, followed by a hash if the body has status"),
+        view::STALE: header("`no-quorum` if this node has no quorum, so that the body may be out of date"),
+    })
 }
 
 /// Maps that get a name, with the schema of their values. Generators would otherwise make a class for each use.
@@ -130,12 +170,16 @@ fn string_maps() -> [(&'static str, Value); 2] {
     [("Attributes", json!({"type": "string"})), ("AttributesPatch", json!({"type": ["string", "null"]}))]
 }
 
+/// If a schema is one of the [`string_maps`], replaces it with a reference to that.
 fn name_string_map(keywords: &mut Map<String, Value>) {
     let values = keywords.get("additionalProperties");
-    let Some((name, _)) = string_maps().into_iter().find(|(_, known)| values == Some(known)) else { return };
+    let Some((name, _)) = string_maps().into_iter().find(|(_, map_values)| values == Some(map_values)) else {
+        return;
+    };
     let reference = json!(format!("{}{name}", schema::PREFIX));
     keywords.shift_remove("additionalProperties");
     match keywords.shift_remove("type") {
+        // The type of an optional map is `["object", "null"]`.
         Some(Value::Array(_)) => {
             keywords.insert("anyOf".to_owned(), json!([{"$ref": reference}, {"type": "null"}]))
         }
@@ -143,7 +187,8 @@ fn name_string_map(keywords: &mut Map<String, Value>) {
     };
 }
 
-/// Removes what client generators cannot use: the schema `true`, and defaults that are empty or of a named type.
+/// Removes what client generators cannot use. The schema `true` becomes `{}`. A default stays only if it is `true` or a
+/// string that is not empty, and its type is not a named one.
 fn portable(mut value: Value) -> Value {
     let mut transform = RecursiveTransform(|schema: &mut Schema| {
         if schema.as_bool() == Some(false) {
@@ -151,9 +196,9 @@ fn portable(mut value: Value) -> Value {
         }
         let keywords = schema.ensure_object();
         name_string_map(keywords);
-        let is_plain =
+        let is_usable =
             |default: &Value| default == true || default.as_str().is_some_and(|text| !text.is_empty());
-        if keywords.contains_key("$ref") || !keywords.get("default").is_some_and(is_plain) {
+        if keywords.contains_key("$ref") || !keywords.get("default").is_some_and(is_usable) {
             keywords.shift_remove("default");
         }
     });

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 pub const CONTENT_TYPE: &str = "application/problem+json";
 
 /// An error, as RFC 9457 defines it.
+// The boxes keep the struct small, because it is the error type of every handler.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Problem {
     #[serde(rename = "type")]
@@ -48,19 +49,22 @@ impl Problem {
         }
     }
 
+    /// A refusal of the request itself, as opposed to a failure of its command.
     pub fn refused(status: u16, reason: &str) -> Problem {
         Problem::new(status, messages::request_refused(reason))
     }
 
-    pub fn of_reports(reports: Vec<Report>) -> Problem {
+    /// The problem of a failed command. The first error among its reports determines the status.
+    pub fn from_reports(reports: Vec<Report>) -> Problem {
         let first = reports.iter().find(|report| report.is_error()).map(|report| report.message.clone());
         Problem { reports: reports.into(), ..first.unwrap_or_else(messages::internal_error).into() }
     }
 
-    pub fn of_fields(errors: Vec<FieldError>) -> Problem {
-        let all: Vec<String> =
+    /// The problem of a body that does not match its schema.
+    pub fn from_field_errors(errors: Vec<FieldError>) -> Problem {
+        let details: Vec<String> =
             errors.iter().map(|error| format!("body{} {}", error.pointer, error.detail)).collect();
-        Problem { errors: errors.into(), ..messages::api_invalid_parameters(&all.join("; ")).into() }
+        Problem { errors: errors.into(), ..messages::api_invalid_parameters(&details.join("; ")).into() }
     }
 }
 
@@ -118,7 +122,7 @@ mod tests {
             ("NODE_COMMUNICATION_ERROR_TIMED_OUT", 424),
             ("BOOTH_CONFIG_WRITE_ERROR", 500),
             ("NO_QUORUM", 503),
-            ("of a later version", 424),
+            ("CODE_OF_A_LATER_VERSION", 424),
         ] {
             assert_eq!(status(code), expected, "{code}");
         }

@@ -5,8 +5,10 @@ use super::problem::Problem;
 use schemars::SchemaGenerator;
 use serde_json::{Value, json};
 
+/// The longest wait that a request may ask for.
 const SECONDS_MAX: u64 = 3600;
 
+/// The declaration of a query parameter.
 #[derive(Clone, Copy)]
 pub struct Parameter {
     pub name: &'static str,
@@ -14,11 +16,14 @@ pub struct Parameter {
     description: &'static str,
 }
 
+/// The values that a parameter accepts.
 #[derive(Clone, Copy)]
 enum Values {
+    /// `true` or `false`.
     Flag,
     Seconds,
     OneOf(&'static [&'static str]),
+    /// Kinds of event, separated by commas. Only such a parameter may be repeated.
     EventKinds,
 }
 
@@ -29,10 +34,11 @@ const fn parameter(name: &'static str, values: Values, description: &'static str
 pub const DRY_RUN: Parameter = parameter("dry_run", Values::Flag, "Change nothing, and return a `preview`.");
 pub const FORCE: Parameter =
     parameter("force", Values::Flag, "Override the errors that have a `force_code`.");
-pub const ASYNC: Parameter = parameter("async", Values::Flag, "Answer at once, with a task.");
+pub const ASYNC: Parameter = parameter("async", Values::Flag, "Respond at once, with a task.");
 pub const WAIT: Parameter =
     parameter("wait", Values::Seconds, "Seconds to wait until the cluster has acted.");
-pub const AWAIT: Parameter = parameter("wait", Values::Seconds, "Seconds to wait for the end of the task.");
+pub const TASK_WAIT: Parameter =
+    parameter("wait", Values::Seconds, "Seconds to wait for the end of the task.");
 pub const KIND: Parameter = parameter("kind", Values::EventKinds, "Send only these kinds of event.");
 pub const ROLE: Parameter = parameter(
     "role",
@@ -42,15 +48,9 @@ pub const ROLE: Parameter = parameter(
 
 impl Parameter {
     fn check(&self, value: &str) -> Result<(), String> {
-        let one_of = |words: &[&str]| {
-            words
-                .contains(&value)
-                .then_some(())
-                .ok_or_else(|| format!("expected one of {}", words.join(", ")))
-        };
         match self.values {
-            Values::Flag => one_of(&["true", "false"]),
-            Values::OneOf(words) => one_of(words),
+            Values::Flag => check_one_of(value, &["true", "false"]),
+            Values::OneOf(words) => check_one_of(value, words),
             Values::Seconds if value.parse().is_ok_and(|seconds| (1..=SECONDS_MAX).contains(&seconds)) => {
                 Ok(())
             }
@@ -59,6 +59,7 @@ impl Parameter {
         }
     }
 
+    /// Describes the parameter for the OpenAPI document.
     pub fn openapi(&self, generator: &mut SchemaGenerator) -> Value {
         let schema = match self.values {
             Values::Flag => json!({"type": "boolean"}),
@@ -70,40 +71,50 @@ impl Parameter {
     }
 }
 
+fn check_one_of(value: &str, words: &[&str]) -> Result<(), String> {
+    if words.contains(&value) { Ok(()) } else { Err(format!("expected one of {}", words.join(", "))) }
+}
+
+/// The names and values of a valid query.
 pub struct Query(Vec<(String, String)>);
 
 impl Query {
     pub fn parse(text: &str, allowed: &[Parameter]) -> Result<Query, Problem> {
         let mut query = Query(Vec::new());
         for (name, value) in form_urlencoded::parse(text.as_bytes()).into_owned() {
-            let checked = match allowed.iter().find(|parameter| parameter.name == name) {
-                None => Err("this route has no such parameter".to_owned()),
-                Some(parameter)
-                    if query.text(&name).is_some() && !matches!(parameter.values, Values::EventKinds) =>
-                {
-                    Err("it is given twice".to_owned())
-                }
-                Some(parameter) => parameter.check(&value),
-            };
-            checked
+            query
+                .check_next(&name, &value, allowed)
                 .map_err(|reason| Problem::refused(400, &format!("query parameter '{name}': {reason}")))?;
             query.0.push((name, value));
         }
         Ok(query)
     }
 
+    /// Checks that a parameter may follow those parsed so far.
+    fn check_next(&self, name: &str, value: &str, allowed: &[Parameter]) -> Result<(), String> {
+        let Some(parameter) = allowed.iter().find(|parameter| parameter.name == name) else {
+            return Err("this route has no such parameter".to_owned());
+        };
+        if self.text(name).is_some() && !matches!(parameter.values, Values::EventKinds) {
+            return Err("it is given twice".to_owned());
+        }
+        parameter.check(value)
+    }
+
     pub fn text(&self, name: &str) -> Option<&str> {
         self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
     }
 
-    pub fn has(&self, flag: Parameter) -> bool {
+    pub fn is_set(&self, flag: Parameter) -> bool {
         self.text(flag.name) == Some("true")
     }
 
+    /// The seconds of [`WAIT`] or [`TASK_WAIT`], which have the same name.
     pub fn wait(&self) -> Option<u64> {
         self.text(WAIT.name)?.parse().ok()
     }
 
+    /// The kinds of event in all [`KIND`] parameters.
     pub fn kinds(&self) -> Vec<EventKind> {
         let lists = self.0.iter().filter(|(name, _)| name == KIND.name);
         lists.flat_map(|(_, list)| list.split(',')).filter_map(|kind| EventKind::parse(kind).ok()).collect()

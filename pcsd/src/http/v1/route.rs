@@ -19,6 +19,7 @@ use std::pin::Pin;
 
 pub type Handler = fn(Call) -> Pin<Box<dyn Future<Output = HandlerResult> + Send>>;
 
+/// One method on one path.
 pub struct Route {
     pub method: Method,
     pub path: String,
@@ -26,20 +27,28 @@ pub struct Route {
     pub name: String,
     pub summary: String,
     pub access: Access,
+    /// The query parameters that the route accepts.
     pub query: Vec<Parameter>,
     pub action: Action,
 }
 
+/// What a route does.
 #[derive(Clone, Copy)]
 pub enum Action {
+    /// Lists the objects of a kind.
     List(Kind),
+    /// Shows the object that the path's `{id}` names.
     Get(Kind),
+    /// Lists the alerts or the fencing levels.
     ListItems(ItemKind),
+    /// Shows one alert or fencing level.
     GetItem(ItemKind),
+    /// Responds with a function of the user's view, whose result has this schema.
     View(fn(&View) -> Result<Value, Problem>, SchemaFn),
+    /// Runs a command.
     Run(Run),
-    /// A handler with the content type and the schema of its response.
-    Serve(Handler, &'static str, SchemaFn),
+    /// Calls a handler of its own. The other fields describe its response.
+    Serve { handler: Handler, content_type: &'static str, schema: SchemaFn },
 }
 
 /// How a request becomes a command.
@@ -48,7 +57,7 @@ pub struct Run {
     pub command: &'static str,
     pub subject: Subject,
     /// The fields of the command that follow from the path's `{id}`.
-    pub bound: fn(&str) -> Value,
+    pub path_fields: fn(&str) -> Value,
     pub body: Body,
 }
 
@@ -62,12 +71,15 @@ pub enum Subject {
     AnyResource,
 }
 
+/// What the body of a request holds.
 #[derive(Clone, Copy)]
 pub enum Body {
     None,
-    /// The command's other fields.
+    /// The command's fields, apart from those that follow from the path.
     Fields,
+    /// The settings of an object.
     Spec(Kind),
+    /// The settings of an alert or a fencing level.
     ItemSpec(ItemKind),
     /// The command's field `configuration`.
     Configuration,
@@ -87,23 +99,15 @@ fn declaration(command: &str) -> &'static Declaration {
 }
 
 impl Route {
+    /// Builds a route. One that runs a command has that command's permission, and any other needs the permission to
+    /// read.
     pub fn new(method: Method, path: &str, name: &str, summary: &str, action: Action) -> Route {
-        let (mut access, mut query) = (Access::Needs(Permission::Read), Vec::new());
-        if let Action::Run(Run { command, body, .. }) = action {
-            access = commands::access(command).unwrap_or(Access::Needs(Permission::Superuser));
-            if declaration(command).preview {
-                query.extend([DRY_RUN, WAIT]);
+        let (access, query) = match action {
+            Action::Run(run) => {
+                (commands::access(run.command).unwrap_or(Access::Needs(Permission::Superuser)), run.query())
             }
-            let takes_flags = || {
-                (schemas(command).request)(&mut schema::generator())
-                    .pointer("/properties/force_flags")
-                    .is_some()
-            };
-            if !matches!(body, Body::Fields) && takes_flags() {
-                query.push(FORCE);
-            }
-            query.push(ASYNC);
-        }
+            _ => (Access::Needs(Permission::Read), Vec::new()),
+        };
         Route {
             method,
             path: path.to_owned(),
@@ -115,10 +119,12 @@ impl Route {
         }
     }
 
+    /// Opens the route to requests without a token.
     pub fn public(self) -> Route {
         Route { access: Access::Public, ..self }
     }
 
+    /// Adds a query parameter.
     pub fn with(mut self, parameter: Parameter) -> Route {
         self.query.push(parameter);
         self
@@ -127,41 +133,17 @@ impl Route {
     /// Returns the schema of the request body, or `None` if the route takes none.
     pub fn request_schema(&self, generator: &mut SchemaGenerator) -> Option<Value> {
         let Action::Run(run) = self.action else { return None };
-        Some(match run.body {
+        let spec: Value = match run.body {
             Body::None => return None,
-            Body::Spec(kind) if self.method == Method::PATCH => schema::merge_patch(
-                schema::resolve(&kind.schema(generator).into(), generator.definitions()).clone(),
-            ),
+            Body::Fields => return Some(run.fields_schema(generator)),
+            Body::Configuration => return Some(Configuration::json_schema(generator).into()),
             Body::Spec(kind) => kind.schema(generator).into(),
-            Body::ItemSpec(kind) if self.method == Method::PATCH => schema::merge_patch(
-                schema::resolve(&kind.schema(generator).into(), generator.definitions()).clone(),
-            ),
             Body::ItemSpec(kind) => kind.schema(generator).into(),
-            Body::Configuration => Configuration::json_schema(generator).into(),
-            Body::Fields => {
-                let (mut schema, bound) =
-                    (Value::from((schemas(run.command).request)(generator)), (run.bound)(""));
-                if let Some(Value::Object(fields)) = schema.get_mut("properties") {
-                    fields.retain(|name, _| bound.get(name).is_none());
-                }
-                if let Some(Value::Array(required)) = schema.get_mut("required") {
-                    required.retain(|name| name.as_str().and_then(|name| bound.get(name)).is_none());
-                }
-                // pcsd takes this field out before the operation sees its request.
-                if declaration(run.command).effect == Effect::Conf
-                    && rhapsody_rest::find(run.command).is_none()
-                {
-                    schema["properties"]["skip_offline"] = json!({"type": "boolean"});
-                }
-                // serde's alias is not in the derived schema.
-                if run.command == rhapsody_rest::RESOURCE_MOVE_AUTOCLEAN.name {
-                    schema["properties"]["promoted"] =
-                        json!({"type": "boolean", "description": "Only the promoted role."});
-                }
-                schema["additionalProperties"] = false.into();
-                schema
-            }
-        })
+        };
+        if self.method == Method::PATCH {
+            return Some(schema::merge_patch(schema::resolve(&spec, generator.definitions()).clone()));
+        }
+        Some(spec)
     }
 
     pub fn response_schema(&self, generator: &mut SchemaGenerator) -> Value {
@@ -170,19 +152,8 @@ impl Route {
             Action::Get(kind) => reads::object_schema(generator, kind),
             Action::ListItems(kind) => json!({"type": "array", "items": reads::item_schema(generator, kind)}),
             Action::GetItem(kind) => reads::item_schema(generator, kind),
-            Action::View(_, schema) | Action::Serve(_, _, schema) => schema(generator),
-            Action::Run(run) => {
-                let mut result = Value::from((schemas(run.command).result)(generator));
-                if result["type"] == "null" || matches!(run.body, Body::Spec(_) | Body::ItemSpec(_)) {
-                    return schema::for_type::<Outcome>(generator);
-                }
-                if declaration(run.command).preview {
-                    result = json!({"anyOf": [result, {"type": "null"}]});
-                }
-                let mut outcome = Value::from(Outcome::json_schema(generator));
-                outcome["properties"]["result"] = result;
-                outcome
-            }
+            Action::View(_, schema) | Action::Serve { schema, .. } => schema(generator),
+            Action::Run(run) => run.outcome_schema(generator),
         }
     }
 
@@ -191,8 +162,67 @@ impl Route {
         self.path.ends_with("/health")
     }
 
-    /// Whether a PUT or POST may answer 201.
+    /// Whether a PUT or POST may respond with 201.
     pub fn creates(&self) -> bool {
         matches!(self.action, Action::Run(run) if declaration(run.command).creates)
+    }
+}
+
+impl Run {
+    /// The query parameters that apply to the command.
+    fn query(self) -> Vec<Parameter> {
+        let mut query = Vec::new();
+        if declaration(self.command).preview {
+            query.extend([DRY_RUN, WAIT]);
+        }
+        // A body of fields can hold `force_flags` itself.
+        if !matches!(self.body, Body::Fields) && self.takes_force_flags() {
+            query.push(FORCE);
+        }
+        query.push(ASYNC);
+        query
+    }
+
+    fn takes_force_flags(self) -> bool {
+        let request = (schemas(self.command).request)(&mut schema::generator());
+        request.pointer("/properties/force_flags").is_some()
+    }
+
+    /// The schema of the command's request, without the fields that follow from the path.
+    fn fields_schema(self, generator: &mut SchemaGenerator) -> Value {
+        let mut schema = Value::from((schemas(self.command).request)(generator));
+        let from_path = (self.path_fields)("");
+        if let Some(Value::Object(fields)) = schema.get_mut("properties") {
+            fields.retain(|name, _| from_path.get(name).is_none());
+        }
+        if let Some(Value::Array(required)) = schema.get_mut("required") {
+            required.retain(|name| name.as_str().and_then(|name| from_path.get(name)).is_none());
+        }
+        // An operation on corosync.conf does not declare `skip_offline`, because pcsd takes it out of the request.
+        if declaration(self.command).effect == Effect::Conf && rhapsody_rest::find(self.command).is_none() {
+            schema["properties"]["skip_offline"] = json!({"type": "boolean"});
+        }
+        // `promoted` is a serde alias, which the derived schema lacks.
+        if self.command == rhapsody_rest::RESOURCE_MOVE_AUTOCLEAN.name {
+            schema["properties"]["promoted"] =
+                json!({"type": "boolean", "description": "Only the promoted role."});
+        }
+        schema["additionalProperties"] = false.into();
+        schema
+    }
+
+    /// The schema of [`Outcome`], with the type of the command's result where that is of use to a client.
+    fn outcome_schema(self, generator: &mut SchemaGenerator) -> Value {
+        let mut result = Value::from((schemas(self.command).result)(generator));
+        if result["type"] == "null" || matches!(self.body, Body::Spec(_) | Body::ItemSpec(_)) {
+            return schema::for_type::<Outcome>(generator);
+        }
+        // A dry run may have no result.
+        if declaration(self.command).preview {
+            result = json!({"anyOf": [result, {"type": "null"}]});
+        }
+        let mut outcome = Value::from(Outcome::json_schema(generator));
+        outcome["properties"]["result"] = result;
+        outcome
     }
 }

@@ -1,9 +1,10 @@
-//! JSON schemas as the OpenAPI document has them.
+//! Generates and inspects JSON schemas in the form that the OpenAPI document uses.
 
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
+/// The start of each `$ref`.
 pub const PREFIX: &str = "#/components/schemas/";
 
 pub type SchemaFn = fn(&mut SchemaGenerator) -> Value;
@@ -14,6 +15,7 @@ pub fn generator() -> SchemaGenerator {
         .into_generator()
 }
 
+/// The schema of a type, which for a named type is a reference.
 pub fn for_type<T: JsonSchema>(generator: &mut SchemaGenerator) -> Value {
     generator.subschema_for::<T>().into()
 }
@@ -29,10 +31,12 @@ pub fn referenced(schema: &Value) -> Option<&str> {
     schema["$ref"].as_str()?.strip_prefix(PREFIX)
 }
 
+/// Follows a reference. Any other schema is returned as it is.
 pub fn resolve<'a>(schema: &'a Value, definitions: &'a Map<String, Value>) -> &'a Value {
     referenced(schema).and_then(|name| definitions.get(name)).unwrap_or(schema)
 }
 
+/// The fields of an object. Any other value has none.
 pub fn fields(value: &Value) -> impl Iterator<Item = (&String, &Value)> {
     value.as_object().into_iter().flatten()
 }
@@ -53,20 +57,21 @@ pub fn alternatives(schema: &Value) -> &[Value] {
 
 /// The schema of a JSON merge patch: no field is required, and `null` removes one.
 pub fn merge_patch(mut schema: Value) -> Value {
-    let nullable = |field: &mut Value| {
-        *field = merge_patch(field.take());
-        if field["type"].is_string() {
-            field["type"] = json!([field["type"], "null"]);
-        }
-    };
     let Some(keywords) = schema.as_object_mut() else { return schema };
     keywords.retain(|keyword, _| !matches!(keyword.as_str(), "required" | "default"));
-    keywords
-        .get_mut("properties")
-        .and_then(Value::as_object_mut)
-        .into_iter()
-        .flat_map(Map::values_mut)
-        .for_each(nullable);
-    keywords.get_mut("additionalProperties").into_iter().for_each(nullable);
+    if let Some(Value::Object(properties)) = keywords.get_mut("properties") {
+        properties.values_mut().for_each(make_patch_field);
+    }
+    if let Some(values) = keywords.get_mut("additionalProperties") {
+        make_patch_field(values);
+    }
     schema
+}
+
+/// Turns the schema of a field into that of its patch, which also accepts `null`.
+fn make_patch_field(field: &mut Value) {
+    *field = merge_patch(field.take());
+    if field["type"].is_string() {
+        field["type"] = json!([field["type"], "null"]);
+    }
 }

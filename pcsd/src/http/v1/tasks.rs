@@ -1,6 +1,6 @@
 //! `?async=true` and `/v1/tasks`, on the store that `/api/v2` uses.
 //!
-//! A task stays in the pcsd that started it. Other nodes reach it through that node's `/api/v2`, which answers only for
+//! A task stays in the pcsd that started it. Other nodes reach it through that node's `/api/v2`, which serves only
 //! its own tasks, also in older releases.
 
 use super::conditions::Conditions;
@@ -50,6 +50,14 @@ enum TaskProgress {
     Cancelled,
 }
 
+/// The pcsd that has a task.
+enum Owner {
+    Local,
+    /// The pcsd on the node of this name.
+    Peer(String),
+}
+
+/// Runs `work` as a task, and responds with 202.
 pub fn start(
     call: &Call,
     command: &str,
@@ -95,54 +103,59 @@ pub async fn list(call: Call) -> HandlerResult {
     Ok(call.json(200, &results.map(|task| Task { outcome: None, ..task.into() }).collect::<Vec<_>>()))
 }
 
+/// Shows a task, after waiting for its end if the query has `wait`.
 pub async fn get(call: Call) -> HandlerResult {
     let deadline = Instant::now() + Duration::from_secs(call.query.wait().unwrap_or(0));
-    let (node, mut task) = find(&call).await?;
+    let (owner, mut task) = find(&call).await?;
     while task.task_finish_type == TaskFinish::Unfinished && Instant::now() < deadline {
-        match node {
-            Some(_) => tokio::time::sleep(POLL_INTERVAL).await,
-            None => {
-                _ = tokio::time::timeout_at(deadline.into(), call.app.tasks.ended(&call.user, &call.id)).await
+        match owner {
+            Owner::Peer(_) => tokio::time::sleep(POLL_INTERVAL).await,
+            Owner::Local => {
+                let ended = call.app.tasks.ended(&call.user, &call.id);
+                let _ = tokio::time::timeout_at(deadline.into(), ended).await;
             }
         }
-        task = read_again(&call, node.as_deref()).await?;
+        task = read(&call, &owner).await?;
     }
     Ok(call.json(200, &Task::from(task)))
 }
 
 pub async fn cancel(call: Call) -> HandlerResult {
-    let (node, _) = find(&call).await?;
-    Conditions::from_headers(&call.headers).write_untagged()?;
-    if let Some(node) = &node {
-        let form = Some(json!({"task_ident": call.id}).to_string());
-        let kill = PeerRequest {
-            form,
-            content_type: http::JSON,
-            ..PeerRequest::get("api/v2/task/kill", &call.user)
-        };
-        send_to(&call, node, kill).await.map_err(|error| peer_problem(&call, node, &error))?;
-    } else {
-        call.app.tasks.kill(&call.user, &call.id);
+    let (owner, _) = find(&call).await?;
+    Conditions::from_headers(&call.headers).check_untagged_write()?;
+    match &owner {
+        Owner::Peer(node) => {
+            kill_on_peer(&call, node).await.map_err(|error| peer_problem(&call, node, &error))?
+        }
+        Owner::Local => {
+            call.app.tasks.kill(&call.user, &call.id);
+        }
     }
-    Ok(call.json(200, &Task::from(read_again(&call, node.as_deref()).await?)))
+    Ok(call.json(200, &Task::from(read(&call, &owner).await?)))
 }
 
-/// The task, and its node if that is not this one.
-async fn find(call: &Call) -> Result<(Option<String>, TaskResult), Problem> {
+/// Finds the task that the path names, on this node or another.
+async fn find(call: &Call) -> Result<(Owner, TaskResult), Problem> {
     if let Some(task) = call.app.tasks.result(&call.user, &call.id) {
-        return Ok((None, task));
+        return Ok((Owner::Local, task));
     }
     // Only a UUID can be a task's id. Other text must not become a part of a URL.
     if !uuid::Uuid::try_parse(&call.id).is_ok_and(|id| id.to_string() == call.id) {
         return Err(not_found(call));
     }
-    let (mut responses, mut unreachable) = (FuturesUnordered::new(), Vec::new());
+    find_on_peers(call).await
+}
+
+/// Asks all other nodes at once, and returns as soon as one has the task.
+async fn find_on_peers(call: &Call) -> Result<(Owner, TaskResult), Problem> {
+    let mut responses = FuturesUnordered::new();
     for node in cluster_files::other_names(&call.app) {
-        responses.push(async move { (read_on(call, &node).await, node) });
+        responses.push(async move { (read_from_peer(call, &node).await, node) });
     }
+    let mut unreachable = Vec::new();
     while let Some((response, node)) = responses.next().await {
         match response {
-            Ok(task) => return Ok((Some(node), task)),
+            Ok(task) => return Ok((Owner::Peer(node), task)),
             Err(PeerError::UnexpectedStatus(404)) => {}
             Err(_) => unreachable.push(node),
         }
@@ -155,21 +168,29 @@ async fn find(call: &Call) -> Result<(Option<String>, TaskResult), Problem> {
     Err(problem)
 }
 
-async fn read_again(call: &Call, node: Option<&str>) -> Result<TaskResult, Problem> {
-    match node {
-        Some(node) => read_on(call, node).await.map_err(|error| peer_problem(call, node, &error)),
-        None => call.app.tasks.result(&call.user, &call.id).ok_or_else(|| not_found(call)),
+async fn read(call: &Call, owner: &Owner) -> Result<TaskResult, Problem> {
+    match owner {
+        Owner::Peer(node) => {
+            read_from_peer(call, node).await.map_err(|error| peer_problem(call, node, &error))
+        }
+        Owner::Local => call.app.tasks.result(&call.user, &call.id).ok_or_else(|| not_found(call)),
     }
 }
 
-async fn read_on(call: &Call, node: &str) -> Result<TaskResult, PeerError> {
-    let text = send_to(
-        call,
-        node,
-        PeerRequest::get(&format!("api/v2/task/result?task_ident={}", call.id), &call.user),
-    )
-    .await?;
+async fn read_from_peer(call: &Call, node: &str) -> Result<TaskResult, PeerError> {
+    let request = PeerRequest::get(&format!("api/v2/task/result?task_ident={}", call.id), &call.user);
+    let text = send_to(call, node, request).await?;
     serde_json::from_str(&text).map_err(|error| PeerError::Refused(format!("unrecognized response: {error}")))
+}
+
+async fn kill_on_peer(call: &Call, node: &str) -> Result<(), PeerError> {
+    // A request with a body is sent as a POST.
+    let request = PeerRequest {
+        form: Some(json!({"task_ident": call.id}).to_string()),
+        content_type: http::JSON,
+        ..PeerRequest::get("api/v2/task/kill", &call.user)
+    };
+    send_to(call, node, request).await.map(drop)
 }
 
 async fn send_to(call: &Call, node: &str, request: PeerRequest) -> Result<String, PeerError> {

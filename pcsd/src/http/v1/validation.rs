@@ -8,8 +8,10 @@ use super::problem::FieldError;
 use super::schema::{alternatives, fields, items, resolve};
 use serde_json::{Map, Value};
 
+/// The number of errors that are reported for one body.
 const ERRORS_MAX: usize = 20;
 
+/// Returns the errors in `value`. `definitions` holds the schemas that `schema` refers to.
 pub fn check(value: &Value, schema: &Value, definitions: &Map<String, Value>) -> Vec<FieldError> {
     Validator { definitions }.check(value, schema, "")
 }
@@ -18,93 +20,137 @@ struct Validator<'a> {
     definitions: &'a Map<String, Value>,
 }
 
+/// How badly a value fits one alternative of a schema. The fields are compared in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Distance {
+    /// The value itself is wrong, not only something in it.
+    is_mismatch: bool,
+    /// The field that selects the variant of an enum names another variant.
+    has_other_tag: bool,
+    error_count: usize,
+}
+
 fn error(pointer: &str, detail: String) -> Vec<FieldError> {
     vec![FieldError { pointer: pointer.to_owned(), detail }]
 }
 
 impl Validator<'_> {
+    /// Checks the value at the JSON pointer `pointer` of the body.
     fn check(&self, value: &Value, schema: &Value, pointer: &str) -> Vec<FieldError> {
         let schema = resolve(schema, self.definitions);
         if let Some(expected) = mismatch(value, schema) {
             return error(pointer, format!("must be {expected}"));
         }
-        // The alternative that was meant is the one whose type and tag fit, and then the one with the fewest errors.
-        let closest = alternatives(schema).iter().map(|alternative| {
-            let errors = self.check(value, alternative, pointer);
-            let has_other_tag = fields(&alternative["properties"])
-                .any(|(name, field)| field.get("const").is_some_and(|tag| *tag != value[name]));
-            ((errors.iter().any(|error| error.pointer == pointer), has_other_tag, errors.len()), errors)
-        });
-        if let Some((_, errors)) = closest.min_by_key(|(distance, _)| *distance) {
+        if let Some(errors) = self.check_alternatives(value, schema, pointer) {
             return errors;
         }
+        // A schema without a type accepts anything.
+        if schema["type"].is_null() {
+            return Vec::new();
+        }
         match value {
-            Value::Object(given) if schema["type"] != Value::Null => {
-                self.check_fields(given, schema, pointer)
-            }
-            Value::Array(given) if schema["type"] != Value::Null => {
-                let item = |(at, item)| {
-                    self.check(
-                        item,
-                        schema["prefixItems"].get::<usize>(at).unwrap_or(&schema["items"]),
-                        &format!("{pointer}/{at}"),
-                    )
-                };
-                given.iter().enumerate().flat_map(item).take(ERRORS_MAX).collect()
-            }
+            Value::Object(given) => self.check_fields(given, schema, pointer),
+            Value::Array(given) => self.check_items(given, schema, pointer),
             _ => Vec::new(),
         }
     }
 
-    fn check_fields(&self, given: &Map<String, Value>, schema: &Value, pointer: &str) -> Vec<FieldError> {
-        let below = |name: &str| format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"));
-        let others = schema.get("additionalProperties").filter(|others| **others != false);
-        let wrong = given.iter().flat_map(|(name, value)| match schema["properties"].get(name).or(others) {
-            Some(field) => self.check(value, field, &below(name)),
-            None => {
-                let known: Vec<&str> = fields(&schema["properties"]).map(|(name, _)| name.as_str()).collect();
-                error(&below(name), format!("is not among the fields [{}]", known.join(", ")))
-            }
+    /// Returns the errors against the alternative that fits best, which is probably the one that the client meant.
+    /// Returns `None` if the schema has no alternatives.
+    fn check_alternatives(&self, value: &Value, schema: &Value, pointer: &str) -> Option<Vec<FieldError>> {
+        let candidates = alternatives(schema).iter().map(|alternative| {
+            let errors = self.check(value, alternative, pointer);
+            let distance = Distance {
+                is_mismatch: errors.iter().any(|error| error.pointer == pointer),
+                has_other_tag: fields(&alternative["properties"])
+                    .any(|(name, field)| field.get("const").is_some_and(|tag| *tag != value[name])),
+                error_count: errors.len(),
+            };
+            (distance, errors)
         });
+        candidates.min_by_key(|(distance, _)| *distance).map(|(_, errors)| errors)
+    }
+
+    fn check_items(&self, given: &[Value], schema: &Value, pointer: &str) -> Vec<FieldError> {
+        let errors = given.iter().enumerate().flat_map(|(index, item)| {
+            // A tuple has a schema for each index.
+            let item_schema = schema["prefixItems"].get(index).unwrap_or(&schema["items"]);
+            self.check(item, item_schema, &format!("{pointer}/{index}"))
+        });
+        errors.take(ERRORS_MAX).collect()
+    }
+
+    fn check_fields(&self, given: &Map<String, Value>, schema: &Value, pointer: &str) -> Vec<FieldError> {
+        let wrong = given
+            .iter()
+            .flat_map(|(name, value)| self.check_field(name, value, schema, &field_pointer(pointer, name)));
         let missing = items(&schema["required"])
             .iter()
             .filter_map(Value::as_str)
-            .filter(|name| !given.contains_key(*name));
-        wrong
-            .chain(missing.flat_map(|name| error(&below(name), "is required".to_owned())))
-            .take(ERRORS_MAX)
-            .collect()
+            .filter(|name| !given.contains_key(*name))
+            .flat_map(|name| error(&field_pointer(pointer, name), "is required".to_owned()));
+        wrong.chain(missing).take(ERRORS_MAX).collect()
     }
+
+    /// Checks one field of an object that has `schema`. `pointer` is that of the field.
+    fn check_field(&self, name: &str, value: &Value, schema: &Value, pointer: &str) -> Vec<FieldError> {
+        let additional = schema.get("additionalProperties").filter(|additional| **additional != false);
+        match schema["properties"].get(name).or(additional) {
+            Some(field_schema) => self.check(value, field_schema, pointer),
+            None => {
+                let names: Vec<&str> = fields(&schema["properties"]).map(|(name, _)| name.as_str()).collect();
+                error(pointer, format!("is not among the fields [{}]", names.join(", ")))
+            }
+        }
+    }
+}
+
+/// Appends a field's name to a JSON pointer, with the escapes of RFC 6901.
+fn field_pointer(parent: &str, name: &str) -> String {
+    format!("{parent}/{}", name.replace('~', "~0").replace('/', "~1"))
 }
 
 /// Describes the expected value if this one does not fit the schema. Nested values are not checked.
 fn mismatch(value: &Value, schema: &Value) -> Option<String> {
-    let listed = |values: &[Value]| {
-        values.iter().map(|allowed| allowed.to_string().replace('"', "")).collect::<Vec<_>>().join(" or ")
-    };
-    let is_of_type = |name: &Value| match value {
+    let types = items(&schema["type"]);
+    if !types.is_empty() && !types.iter().any(|name| has_type(value, name)) {
+        return Some(format!("of type {}", join_choices(types)));
+    }
+    let allowed = items(schema.get("enum").unwrap_or(&schema["const"]));
+    if !allowed.is_empty() && !allowed.contains(value) {
+        return Some(join_choices(allowed));
+    }
+    exceeded_bound(value, schema)
+}
+
+fn has_type(value: &Value, name: &Value) -> bool {
+    match value {
         Value::Null => name == "null",
         Value::Bool(_) => name == "boolean",
         Value::Number(number) => name == "number" || (name == "integer" && !number.is_f64()),
         Value::String(_) => name == "string",
         Value::Array(_) => name == "array",
         Value::Object(_) => name == "object",
-    };
-    let (types, values) = (items(&schema["type"]), items(schema.get("enum").unwrap_or(&schema["const"])));
-    if !types.is_empty() && !types.iter().any(is_of_type) {
-        return Some(format!("of type {}", listed(types)));
     }
-    if !values.is_empty() && !values.contains(value) {
-        return Some(listed(values));
-    }
-    let (size, least, most, unit) = match value {
+}
+
+fn join_choices(choices: &[Value]) -> String {
+    choices.iter().map(|choice| choice.to_string().replace('"', "")).collect::<Vec<_>>().join(" or ")
+}
+
+/// Describes the bound that a number, or the length of an array, exceeds.
+fn exceeded_bound(value: &Value, schema: &Value) -> Option<String> {
+    let (size, min_keyword, max_keyword, unit) = match value {
         Value::Array(list) => (list.len() as f64, "minItems", "maxItems", " items"),
         _ => (value.as_f64()?, "minimum", "maximum", ""),
     };
-    let most = schema[most].as_f64().or((schema["format"] == "uint32").then_some(u32::MAX.into()));
-    let too_small =
-        schema[least].as_f64().filter(|least| size < *least).map(|least| format!("at least {least}{unit}"));
-    too_small.or_else(|| most.filter(|most| size > *most).map(|most| format!("at most {most}{unit}")))
+    if let Some(min) = schema[min_keyword].as_f64().filter(|min| size < *min) {
+        return Some(format!("at least {min}{unit}"));
+    }
+    // The schema of a `u32` has no maximum, only a format.
+    let format_max = (schema["format"] == "uint32").then_some(f64::from(u32::MAX));
+    let max = schema[max_keyword].as_f64().or(format_max)?;
+    (size > max).then(|| format!("at most {max}{unit}"))
 }
 
 #[cfg(test)]
@@ -112,7 +158,7 @@ mod tests {
     use super::super::{schema, table};
     use serde_json::{Value, json};
 
-    fn pointers(command: &str, body: &Value) -> Vec<String> {
+    fn error_pointers(command: &str, body: &Value) -> Vec<String> {
         let mut generator = schema::generator();
         let route = table::ROUTES.iter().find(|route| route.path == format!("/v1/commands/{command}"));
         let schema = route.expect(command).request_schema(&mut generator).unwrap();
@@ -121,17 +167,19 @@ mod tests {
 
     #[test]
     fn every_command_has_a_route_that_accepts_its_request_type() {
-        let own = rhapsody_rest::COMMANDS.iter().map(|row| row.signature);
-        let all = own.chain(rhapsody_ops::signatures()).chain(rhapsody_ops::conf::signatures());
-        for command in all.filter(|command| crate::commands::access(command.name).is_some()) {
+        let pcsd_commands = rhapsody_rest::COMMANDS.iter().map(|row| row.signature);
+        let signatures =
+            pcsd_commands.chain(rhapsody_ops::signatures()).chain(rhapsody_ops::conf::signatures());
+        for command in signatures.filter(|command| crate::commands::access(command.name).is_some()) {
             let mut body = (command.blank)();
+            // The unknown field must be the only error.
             body["no/such"] = json!(1);
-            assert_eq!(pointers(command.name, &body), ["/no~1such"], "{}", command.name);
+            assert_eq!(error_pointers(command.name, &body), ["/no~1such"], "{}", command.name);
         }
     }
 
     #[test]
-    fn nested_faults_are_located() {
+    fn each_error_has_the_pointer_of_its_field() {
         for (command, body, expected) in [
             (
                 "resource.create_in_group",
@@ -147,7 +195,7 @@ mod tests {
             ("rhapsody.quorum.expected_votes", json!({"votes": 1_u64 << 32}), "/votes"),
             ("rhapsody.core.request", json!({"request": {"do": "fence"}}), "/request/node /request/action"),
         ] {
-            assert_eq!(pointers(command, &body).join(" "), expected);
+            assert_eq!(error_pointers(command, &body).join(" "), expected);
         }
     }
 }

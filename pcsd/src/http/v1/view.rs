@@ -19,8 +19,9 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// Rules and link states change without a change of the CIB.
+/// A view expires after this long, because rules and link states change without a change of the CIB.
 const AGE_MAX: Duration = Duration::from_secs(1);
+/// The number of cached views. Users see different ones, depending on ACLs and on their right to see secrets.
 const VIEWS_MAX: usize = 4;
 /// The header on reads from a node without quorum.
 pub const STALE: &str = "Rhapsody-Stale";
@@ -38,18 +39,19 @@ pub struct View {
     /// ACLs hide a part of the CIB from this user.
     pub is_partial: bool,
     /// The secrets that this user must not see.
-    pub hidden: Arc<BTreeSet<String>>,
+    pub hidden_secrets: Arc<BTreeSet<String>>,
+    /// The state of the CIB that the view was computed from, if the engine has a key for it.
     key: Option<VersionKey>,
     computed_at: Instant,
     with_secrets: bool,
-    /// Set while ACLs are enabled, because each user then has another view.
+    /// Set while ACLs are enabled, because each user then has a different view.
     only_for: Option<User>,
     /// Response bodies by path.
     rendered: Mutex<HashMap<String, Rendered>>,
 }
 
 impl View {
-    /// Without quorum, other nodes may have changed the cluster without this node's knowledge.
+    /// Adds the [`STALE`] header if this node has no quorum, in which case other nodes may have changed the cluster.
     pub(super) fn mark_if_stale(&self, mut response: Response) -> Response {
         if !self.quorum.quorate
             && let Ok(name) = HeaderName::try_from(STALE)
@@ -59,7 +61,8 @@ impl View {
         response
     }
 
-    pub(super) fn rendered(
+    /// Returns the cached response for `path`, and calls `render` if there is none yet.
+    pub(super) fn render_once(
         &self,
         path: &str,
         render: impl FnOnce() -> Result<Rendered, Problem>,
@@ -70,8 +73,19 @@ impl View {
         }
         Ok(rendered.entry(path.to_owned()).or_insert(render()?).clone())
     }
+
+    /// Whether the view is recent enough for a request that began at `requested_at`, when the CIB had the state `key`.
+    fn is_current(&self, key: Option<VersionKey>, requested_at: Instant) -> bool {
+        self.computed_at >= requested_at
+            || (key.is_some() && self.key == key && self.computed_at + AGE_MAX > requested_at)
+    }
+
+    fn is_for(&self, user: &User, with_secrets: bool) -> bool {
+        self.with_secrets == with_secrets && self.only_for.as_ref().is_none_or(|only| only == user)
+    }
 }
 
+/// The most recent views.
 #[derive(Default)]
 pub struct Cache {
     /// Coalesces the requests for the version, because finding the engine reads files and asking it is a round trip.
@@ -86,22 +100,17 @@ pub async fn get(app: &Arc<App>, user: &User) -> Result<Arc<View>, Problem> {
     let (cache, requested_at) = (&app.v1.views, Instant::now());
     let with_secrets = acl_filter::knows_secrets(app, user);
     let key = cache.version.get(async { app.engine().version().await }).await?;
-    let is_current = |view: &View| {
-        view.computed_at >= requested_at
-            || (key.is_some() && view.key == key && view.computed_at + AGE_MAX > requested_at)
-    };
-    let is_for_user = |view: &View| {
-        view.with_secrets == with_secrets && view.only_for.as_ref().is_none_or(|only| only == user)
-    };
-    let find = || lock(&cache.views).iter().find(|view| is_current(view) && is_for_user(view)).cloned();
+    let is_usable = |view: &View| view.is_current(key, requested_at) && view.is_for(user, with_secrets);
+    let find = || lock(&cache.views).iter().find(|view| is_usable(view)).cloned();
     if let Some(view) = find() {
         return Ok(view);
     }
     let _computing = cache.computing.lock().await;
+    // Another request may have computed the view while this one waited.
     if let Some(view) = find() {
         return Ok(view);
     }
-    lock(&cache.views).retain(|view| is_current(view));
+    lock(&cache.views).retain(|view| view.is_current(key, requested_at));
     let view = Arc::new(Box::pin(compute(app.clone(), user.clone(), with_secrets)).await?);
     let mut views = lock(&cache.views);
     views.insert(0, view.clone());
@@ -115,8 +124,9 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
         tokio::try_join!(engine.snapshot(), engine.fence_history(), engine.quorum(), engine.members())?;
     let computing = tokio::task::spawn_blocking(move || {
         let whole = Cib::parse(&snapshot.cib).map_err(messages::cib_load_error)?;
-        let (elements, only_for) = (acl_filter::elements(&whole), acl::enabled(&whole).then(|| user.clone()));
-        let hidden = Arc::new(if with_secrets { BTreeSet::new() } else { secrets::hide(&mut whole.clone()) });
+        let element_count = acl_filter::elements(&whole);
+        let only_for = acl::enabled(&whole).then(|| user.clone());
+        let hidden_secrets = if with_secrets { BTreeSet::new() } else { secrets::hide(&mut whole.clone()) };
         let mut cib = acl_filter::for_user(&app, &user, whole)
             .ok_or_else(|| messages::not_authorized_to_see(&user.name))?;
         if !with_secrets {
@@ -125,24 +135,23 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
         }
         let mut status = Status { fencing, ..Status::new(&cib, rhapsody_host::unix_seconds() as i64) };
         status.warnings.extend(crate::commands::rolling::records::warnings(&cib));
-        let is_partial = acl_filter::elements(&cib) < elements;
+        let is_partial = acl_filter::elements(&cib) < element_count;
         if is_partial {
             status.seen_in_part();
         }
-        let (version, key, rendered) = (versions::of_cib(&cib), snapshot.key, Mutex::default());
         Ok(View {
+            version: versions::of_cib(&cib),
             cib,
             status,
             quorum,
             members,
-            version,
             is_partial,
-            hidden,
-            key,
+            hidden_secrets: Arc::new(hidden_secrets),
+            key: snapshot.key,
             computed_at,
             with_secrets,
             only_for,
-            rendered,
+            rendered: Mutex::default(),
         })
     });
     computing.await.map_err(|_| messages::internal_error())?

@@ -2,7 +2,7 @@
 
 use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
-use super::view;
+use super::view::{self, View};
 use rhapsody_api::messages;
 use rhapsody_cib::secrets;
 use rhapsody_ops::objects::Kind;
@@ -18,18 +18,23 @@ static SCHEDULING: Semaphore = Semaphore::const_new(1);
 pub async fn get(call: Call) -> HandlerResult {
     let permit = SCHEDULING.acquire().await;
     let view = view::get(&call.app, &call.user).await?;
-    let (shared, id) = (view.clone(), call.id.clone());
+    let (task_view, id) = (view.clone(), call.id.clone());
     let explained = tokio::task::spawn_blocking(move || {
-        // Held here, because the work goes on if the client disconnects.
+        // The task holds the permit, because it goes on if the client disconnects.
         let _permit = permit;
-        let reasons = explain(&shared.cib, rhapsody_host::unix_seconds() as i64, &id).ok()?;
-        let mut value = json!(explanations(&reasons, &shared.cib, None));
-        scrub(&mut value, &shared.hidden);
-        Some(value)
+        explain_resource(&task_view, &id)
     });
     let value = explained.await.map_err(|_| messages::internal_error())?;
     let value = value.ok_or_else(|| Problem::new(404, Kind::Resource.not_found(&call.id)))?;
     Ok(view.mark_if_stale(call.json(200, &value)))
+}
+
+/// Runs the scheduler. Returns `None` if there is no such resource.
+fn explain_resource(view: &View, id: &str) -> Option<Value> {
+    let reasons = explain(&view.cib, rhapsody_host::unix_seconds() as i64, id).ok()?;
+    let mut value = json!(explanations(&reasons, &view.cib, None));
+    scrub(&mut value, &view.hidden_secrets);
+    Some(value)
 }
 
 /// Removes secrets from all strings, because an agent may print one to stderr.

@@ -7,52 +7,80 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 pub fn describe(cib: &Cib) -> Value {
-    let text = |element, name| cib.attr(element, name).unwrap_or_default();
-    let setting = |pair| (text(pair, "name"), cib.property(text(pair, "name")));
-    let level = |level| {
-        let target =
-            ["target", "target-pattern", "target-attribute"].iter().find_map(|name| cib.attr(level, name));
-        (
-            target.unwrap_or_default(),
-            json!({"level": text(level, "index"), "devices": text(level, "devices")}),
-        )
-    };
-    let of_nodes = |kind| {
-        let of_node = |node| pairs(cib, node, kind).into_iter().map(move |pair| (text(node, "uname"), pair));
-        grouped(all(cib, cib.nodes(), "node").flat_map(of_node))
-    };
-    let constraints = cib.constraints().into_iter().flat_map(|section| cib.children(section));
-    let constraints = constraints.filter(|element| cib.name(*element).starts_with("rsc_"));
+    let groups: Value =
+        descendants_named(cib, cib.resources(), "group").map(|group| text(cib, group, "id")).collect();
+    let alerts: Value =
+        descendants_named(cib, cib.alerts(), "alert").map(|element| alert(cib, element)).collect();
     json!({
-        "groups": all(cib, cib.resources(), "group").map(|group| text(group, "id")).collect::<Value>(),
-        "constraints": grouped(constraints.map(|element| (cib.name(element), constraint(cib, element)))),
-        "cluster_settings": all(cib, cib.crm_config(), "nvpair").map(setting).collect::<Value>(),
+        "groups": groups,
+        "constraints": constraints_by_type(cib),
+        "cluster_settings": cluster_settings(cib),
         "acls": acls(cib),
-        "fence_levels": grouped(all(cib, cib.fencing_topology(), "fencing-level").map(level)),
-        "node_attr": of_nodes("instance_attributes"),
-        "nodes_utilization": of_nodes("utilization"),
-        "alerts": all(cib, cib.alerts(), "alert").map(|element| alert(cib, element)).collect::<Value>(),
+        "fence_levels": fence_levels_by_target(cib),
+        "node_attr": nvpairs_by_node(cib, "instance_attributes"),
+        "nodes_utilization": nvpairs_by_node(cib, "utilization"),
+        "alerts": alerts,
     })
 }
 
-/// The elements of that name at any depth.
-pub fn all<'a>(cib: &'a Cib, within: Option<Element>, name: &'a str) -> impl Iterator<Item = Element> + 'a {
-    within.into_iter().flat_map(|top| cib.descendants(top)).filter(move |element| cib.name(*element) == name)
+/// The elements called `name` at any depth of a section, which may be missing.
+pub fn descendants_named<'a>(
+    cib: &'a Cib,
+    section: Option<Element>,
+    name: &'a str,
+) -> impl Iterator<Item = Element> + 'a {
+    section.into_iter().flat_map(|top| cib.descendants(top)).filter(move |element| cib.name(*element) == name)
 }
 
-pub fn pairs(cib: &Cib, owner: Element, kind: &str) -> Vec<Value> {
-    let pairs = cib.children_named(owner, kind).flat_map(|set| cib.children_named(set, "nvpair"));
+/// The pairs in all of an element's sets called `set_name`, such as `meta_attributes`.
+pub fn nvpairs(cib: &Cib, owner: Element, set_name: &str) -> Vec<Value> {
+    let pairs = cib.children_named(owner, set_name).flat_map(|set| cib.children_named(set, "nvpair"));
     pairs.map(|pair| cib.attrs(pair).collect()).collect()
 }
 
-pub fn grouped<'a, T>(entries: impl Iterator<Item = (&'a str, T)>) -> BTreeMap<&'a str, Vec<T>> {
+pub fn group_by_key<'a, T>(entries: impl Iterator<Item = (&'a str, T)>) -> BTreeMap<&'a str, Vec<T>> {
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    entries.for_each(|(key, value)| groups.entry(key).or_default().push(value));
+    for (key, value) in entries {
+        groups.entry(key).or_default().push(value);
+    }
     groups
 }
 
-fn ids(cib: &Cib, parent: Element, name: &str) -> Value {
+/// The value of an attribute; empty if it is missing.
+fn text<'a>(cib: &'a Cib, element: Element, attribute: &str) -> &'a str {
+    cib.attr(element, attribute).unwrap_or_default()
+}
+
+fn child_ids(cib: &Cib, parent: Element, name: &str) -> Value {
     cib.children_named(parent, name).filter_map(|child| cib.attr(child, "id")).collect()
+}
+
+fn cluster_settings(cib: &Cib) -> Value {
+    let names = descendants_named(cib, cib.crm_config(), "nvpair").map(|pair| text(cib, pair, "name"));
+    names.map(|name| (name, cib.property(name))).collect()
+}
+
+fn fence_levels_by_target(cib: &Cib) -> BTreeMap<&str, Vec<Value>> {
+    group_by_key(descendants_named(cib, cib.fencing_topology(), "fencing-level").map(|level| {
+        let target =
+            ["target", "target-pattern", "target-attribute"].iter().find_map(|name| cib.attr(level, name));
+        let fields = json!({"level": text(cib, level, "index"), "devices": text(cib, level, "devices")});
+        (target.unwrap_or_default(), fields)
+    }))
+}
+
+fn nvpairs_by_node<'a>(cib: &'a Cib, set_name: &str) -> BTreeMap<&'a str, Vec<Value>> {
+    group_by_key(descendants_named(cib, cib.nodes(), "node").flat_map(|node| {
+        let name = text(cib, node, "uname");
+        nvpairs(cib, node, set_name).into_iter().map(move |pair| (name, pair))
+    }))
+}
+
+/// The constraints by the name of their element, such as `rsc_order`.
+fn constraints_by_type(cib: &Cib) -> BTreeMap<&str, Vec<Value>> {
+    let children = cib.constraints().into_iter().flat_map(|section| cib.children(section));
+    let constraints = children.filter(|element| cib.name(*element).starts_with("rsc_"));
+    group_by_key(constraints.map(|element| (cib.name(element), constraint(cib, element))))
 }
 
 fn constraint(cib: &Cib, element: Element) -> Value {
@@ -62,42 +90,58 @@ fn constraint(cib: &Cib, element: Element) -> Value {
         fields["rule_string"] = json!(dto::rule::read(cib, rule, &dto::nvset::unknown).as_string);
     }
     if cib.child(element, "resource_set").is_some() {
-        let set = |set| {
-            let mut fields: Value = cib.attrs(set).collect();
-            fields["resources"] = ids(cib, set, "resource_ref");
-            fields
-        };
-        fields["sets"] = cib.children_named(element, "resource_set").map(set).collect();
+        fields["sets"] =
+            cib.children_named(element, "resource_set").map(|set| resource_set(cib, set)).collect();
     }
     fields
 }
 
+fn resource_set(cib: &Cib, set: Element) -> Value {
+    let mut fields: Value = cib.attrs(set).collect();
+    fields["resources"] = child_ids(cib, set, "resource_ref");
+    fields
+}
+
 fn acls(cib: &Cib) -> Value {
-    let text = |element, name| cib.attr(element, name).unwrap_or_default();
-    let permission = |element| {
-        let (kind, scope) =
-            cib.attr(element, "xpath").map_or(("id", text(element, "reference")), |path| ("xpath", path));
-        format!("{} {kind} {scope} ({})", text(element, "kind"), text(element, "id"))
-    };
-    let role = |role| {
-        let permissions: Value = cib.children_named(role, "acl_permission").map(permission).collect();
-        (text(role, "id"), json!({"description": text(role, "description"), "permissions": permissions}))
-    };
-    let roles_of = |name| -> Value {
-        all(cib, cib.acls(), name).map(|account| (text(account, "id"), ids(cib, account, "role"))).collect()
-    };
+    let roles: Value = descendants_named(cib, cib.acls(), "acl_role")
+        .map(|role| (text(cib, role, "id"), acl_role(cib, role)))
+        .collect();
     json!({
-        "role": all(cib, cib.acls(), "acl_role").map(role).collect::<Value>(),
-        "group": roles_of("acl_group"), "user": roles_of("acl_target"), "target": roles_of("acl_target"),
+        "role": roles,
+        "group": roles_by_account(cib, "acl_group"),
+        "user": roles_by_account(cib, "acl_target"),
+        "target": roles_by_account(cib, "acl_target"),
     })
+}
+
+fn acl_role(cib: &Cib, role: Element) -> Value {
+    let permissions: Value =
+        cib.children_named(role, "acl_permission").map(|element| acl_permission(cib, element)).collect();
+    json!({"description": text(cib, role, "description"), "permissions": permissions})
+}
+
+/// A permission as one line, such as `read xpath /cib (read-all)`.
+fn acl_permission(cib: &Cib, element: Element) -> String {
+    let (scope_type, scope) = match cib.attr(element, "xpath") {
+        Some(xpath) => ("xpath", xpath),
+        None => ("id", text(cib, element, "reference")),
+    };
+    format!("{} {scope_type} {scope} ({})", text(cib, element, "kind"), text(cib, element, "id"))
+}
+
+/// The roles of each `acl_target` or `acl_group`.
+fn roles_by_account(cib: &Cib, element_name: &str) -> Value {
+    descendants_named(cib, cib.acls(), element_name)
+        .map(|account| (text(cib, account, "id"), child_ids(cib, account, "role")))
+        .collect()
 }
 
 /// Describes an alert or a recipient.
 fn alert(cib: &Cib, element: Element) -> Value {
     let mut fields = json!({
         "description": "",
-        "instance_attributes": pairs(cib, element, "instance_attributes"),
-        "meta_attributes": pairs(cib, element, "meta_attributes"),
+        "instance_attributes": nvpairs(cib, element, "instance_attributes"),
+        "meta_attributes": nvpairs(cib, element, "meta_attributes"),
     });
     merge(&mut fields, cib.attrs(element).collect());
     if cib.name(element) == "alert" {

@@ -9,10 +9,13 @@ use crate::app::App;
 use crate::commands::cib;
 use crate::http::{Call, Reply};
 use crate::{cluster_files, daemons, host_info};
+use resources::Operations;
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
 use rhapsody_status::{Node, Status};
+use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
+use std::sync::Arc;
 
 pub async fn status(call: Call) -> Reply {
     let form = call.form();
@@ -24,12 +27,12 @@ pub async fn status(call: Call) -> Reply {
     if form.get("brief").is_some() {
         return Reply::v0(&json!({"node": services(&call.app)}));
     }
-    describe(&call, form.get("operations") == Some("1"))
-        .await
-        .map(|(response, _)| Reply::v0(&response))
-        .into()
+    let operations =
+        if form.get("operations") == Some("1") { Operations::Included } else { Operations::Omitted };
+    describe(&call, operations).await.map(|(response, _)| Reply::v0(&response)).into()
 }
 
+/// The state of the daemons that pcs asks about. The engine stands for both Corosync and Pacemaker.
 fn services(app: &App) -> Value {
     let (running, enabled) = (app.engine().is_running(), app.engine().is_enabled());
     json!({
@@ -39,66 +42,72 @@ fn services(app: &App) -> Value {
 }
 
 /// Builds the response, and also returns the status that it is based on.
-async fn describe(call: &Call, with_operations: bool) -> Result<(Value, Status), Reply> {
+async fn describe(call: &Call, operations: Operations) -> Result<(Value, Status), Reply> {
     let app = &call.app;
-    let (mut node, running) = (services(app), app.engine().is_running());
+    let mut node = services(app);
+    let is_running = app.engine().is_running();
     let _permit = app.request_limits.acquire(&call.user, &rhapsody_rest::declared::STATUS).await;
     let cib = cib::current(&context(call)).await.unwrap_or_else(|_| Cib::empty());
     let built = tokio::task::spawn_blocking(move || {
         let status = Status::new(&cib, rhapsody_host::unix_seconds() as i64);
         let mut response = configuration::describe(&cib);
-        response["resource_list"] = resources::list(&cib, &status, with_operations);
+        response["resource_list"] = resources::list(&cib, &status, operations);
         (response, status)
     });
     let Ok((mut response, status)) = built.await else {
         return Err(Reply::refused(rhapsody_api::messages::internal_error().message));
     };
+    merge(&mut node, local_node_fields(app, &status, is_running).await);
+    merge(&mut response, cluster_fields(call, &status).await);
+    response["node"] = node;
+    Ok((response, status))
+}
 
-    let local = cluster_files::own_name(app);
-    let local = status.nodes.iter().find(|node| node.name == local);
-    let details = json!({
+/// The fields of `node`, apart from those of [`services`].
+async fn local_node_fields(app: &Arc<App>, status: &Status, is_running: bool) -> Value {
+    let local_name = cluster_files::own_name(app);
+    let local = status.nodes.iter().find(|node| node.name == local_name);
+    json!({
         "id": local.map(|node| &node.id),
         "name": null,
-        "status": local.map_or(if running { "unknown" } else { "offline" }, state),
+        "status": local.map_or(if is_running { "unknown" } else { "offline" }, node_state),
         "quorum": status.summary.quorate,
-        "uptime": uptime(rustix::time::clock_gettime(rustix::time::ClockId::Boottime).tv_sec),
+        "uptime": uptime_text(clock_gettime(ClockId::Boottime).tv_sec),
         "services": host_info::check_host(app, "").await["services"],
         "sbd_config": daemons::sbd::settings(&app.paths).ok().filter(|settings| !settings.is_empty()),
         "error_list": [], "warning_list": [],
-    });
-    merge(&mut node, details);
+    })
+}
 
+/// The cluster's name and id, and its nodes by state.
+async fn cluster_fields(call: &Call, status: &Status) -> Value {
+    let app = &call.app;
     let node_names = cluster_files::node_names(app);
     let members = app.engine().quorum().await.map(|quorum| quorum.members).unwrap_or_default();
     let (online, offline): (Vec<_>, Vec<_>) =
         node_names.iter().partition(|name| members.iter().any(|member| member.name == **name));
-    let nodes_in = |node_state: &str| -> Vec<&String> {
-        status
-            .nodes
-            .iter()
-            .filter(|node| !node.is_remote() && state(node) == node_state)
-            .map(|node| &node.name)
-            .collect()
-    };
     let conf = Conf::parse(&crate::corosync::text(&app.paths).ok().flatten().unwrap_or_default())
         .unwrap_or_default();
-    let cluster = json!({
+    json!({
         "cluster_name": cluster_files::cluster_name(app).unwrap_or_default(),
         "cluster_uuid": conf.get("totem", "cluster_uuid").unwrap_or_default(),
         "username": call.user.name,
         "pcsd_capabilities": host_info::CAPABILITIES,
         "known_nodes": node_names,
         "corosync_online": online, "corosync_offline": offline,
-        "pacemaker_online": nodes_in("online"),
-        "pacemaker_offline": nodes_in("offline"),
-        "pacemaker_standby": nodes_in("standby"),
-        "node": node,
-    });
-    merge(&mut response, cluster);
-    Ok((response, status))
+        "pacemaker_online": cluster_nodes_in(status, "online"),
+        "pacemaker_offline": cluster_nodes_in(status, "offline"),
+        "pacemaker_standby": cluster_nodes_in(status, "standby"),
+    })
 }
 
-fn state(node: &Node) -> &'static str {
+/// The names of the nodes in a [state](node_state), without remote and guest nodes.
+fn cluster_nodes_in<'a>(status: &'a Status, state: &str) -> Vec<&'a str> {
+    let nodes = status.nodes.iter().filter(|node| !node.is_remote() && node_state(node) == state);
+    nodes.map(|node| node.name.as_str()).collect()
+}
+
+fn node_state(node: &Node) -> &'static str {
     match (node.online, node.standby) {
         (false, _) => "offline",
         (true, true) => "standby",
@@ -106,16 +115,12 @@ fn state(node: &Node) -> &'static str {
     }
 }
 
-fn uptime(seconds: i64) -> String {
-    format!(
-        "{} days, {:02}:{:02}:{:02}",
-        seconds / 86_400,
-        seconds / 3600 % 24,
-        seconds / 60 % 60,
-        seconds % 60
-    )
+fn uptime_text(seconds: i64) -> String {
+    let (minutes, hours) = (seconds / 60, seconds / 3600);
+    format!("{} days, {:02}:{:02}:{:02}", hours / 24, hours % 24, minutes % 60, seconds % 60)
 }
 
+/// Adds the fields of one JSON object to another.
 fn merge(object: &mut Value, fields: Value) {
     if let (Value::Object(object), Value::Object(fields)) = (object, fields) {
         object.extend(fields);

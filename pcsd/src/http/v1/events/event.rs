@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// `gap` means that events may have been missed, and passes every filter.
+/// The category of an event. `gap` means that events may have been missed, and passes every filter.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum EventKind {
@@ -29,6 +29,7 @@ pub enum EventKind {
 }
 
 impl EventKind {
+    /// Parses the serialized name of a kind.
     pub fn parse(name: &str) -> Result<EventKind, String> {
         EventKind::deserialize(json!(name)).map_err(|error| error.to_string())
     }
@@ -104,7 +105,8 @@ impl From<Event> for ClusterEvent {
 }
 
 impl ClusterEvent {
-    pub(super) fn of_failover(failover: Failover, time_ms: u64) -> ClusterEvent {
+    /// The event for the start of a failover, or for its end if it has a duration.
+    pub(super) fn from_failover(failover: Failover, time_ms: u64) -> ClusterEvent {
         let (phase, text) = match failover.duration_ms {
             Some(ms) => ("end", format!("the failover ended after {ms} ms")),
             None => ("start", failover.reason()),
@@ -123,23 +125,31 @@ impl ClusterEvent {
         }
     }
 
+    /// The event that warns a listener that it may have missed others.
     pub(super) fn gap(time_ms: u64, reason: &str) -> ClusterEvent {
-        let (id, text) = (format!("{time_ms}-gap"), format!("events may have been missed: {reason}"));
-        ClusterEvent { id, kind: EventKind::Gap, code: "gap".to_owned(), time_ms, text, ..Default::default() }
+        ClusterEvent {
+            id: format!("{time_ms}-gap"),
+            kind: EventKind::Gap,
+            code: "gap".to_owned(),
+            time_ms,
+            text: format!("events may have been missed: {reason}"),
+            ..Default::default()
+        }
     }
 
+    /// Returns a copy in whose text and string fields the secrets are masked.
     pub(super) fn without_secrets(&self, hidden: &BTreeSet<String>) -> ClusterEvent {
         let mut event = self.clone();
-        let details = event.fields.as_object_mut().into_iter().flat_map(|fields| fields.values_mut());
-        let texts =
-            details.filter_map(|value| if let Value::String(text) = value { Some(text) } else { None });
-        for text in texts.chain([&mut event.text]) {
-            *text = secrets::scrub(std::mem::take(text), hidden);
+        for value in event.fields.as_object_mut().into_iter().flat_map(|fields| fields.values_mut()) {
+            if let Value::String(text) = value {
+                *text = secrets::scrub(std::mem::take(text), hidden);
+            }
         }
+        event.text = secrets::scrub(std::mem::take(&mut event.text), hidden);
         event
     }
 
-    /// Formats the event as a server-sent event. Compact JSON has no line breaks.
+    /// Formats the event as a server-sent event. Compact JSON has no line breaks, so one `data` line suffices.
     pub(super) fn frame(&self) -> String {
         let (kind, data) = (json!(self.kind), serde_json::to_string(self).unwrap_or_default());
         format!("id: {}\nevent: {}\ndata: {data}\n\n", self.id, kind.as_str().unwrap_or_default())

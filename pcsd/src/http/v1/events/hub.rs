@@ -13,15 +13,28 @@ use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 use tokio::sync::watch;
 
+/// The interval at which an idle hub ends overdue failovers, and at which it tries to subscribe again.
 const TICK: Duration = Duration::from_secs(1);
+/// The number of ended failovers that are retained.
 const FAILOVERS_MAX: usize = 100;
 
-/// The time and number of an event. Numbers alone do not order events across restarts.
-type Position = (u64, u64);
+/// The place of an event in the journal. The time comes first, because numbers do not order events across restarts.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Position {
+    wall_ms: u64,
+    number: u64,
+}
 
+impl From<&Event> for Position {
+    fn from(event: &Event) -> Position {
+        Position { wall_ms: event.wall_ms, number: event.number }
+    }
+}
+
+/// The recent events and failovers of the cluster.
 pub struct Hub {
     pub(super) log: Mutex<Log>,
-    /// Notifies of new events. True once the journal has been read.
+    /// Wakes the listeners for each new event. Its value is true once the journal has been read.
     pub(super) published: watch::Sender<bool>,
     failovers: Mutex<Failovers>,
     start: Once,
@@ -54,15 +67,17 @@ impl Hub {
         hub
     }
 
+    /// The recent failovers, the newest first, including one in progress.
     pub fn failovers(&self) -> Vec<Failover> {
         let failovers = lock(&self.failovers);
         failovers.tracker.current().into_iter().chain(&failovers.ended).cloned().collect()
     }
 
-    pub fn listeners(&self) -> usize {
-        lock(&self.log).listeners()
+    pub fn listener_count(&self) -> usize {
+        lock(&self.log).listener_count()
     }
 
+    /// Sends an event to the listeners.
     pub fn push(&self, event: ClusterEvent) {
         lock(&self.log).push(event);
         self.published.send_modify(|_| {});
@@ -80,17 +95,19 @@ impl Hub {
             }
         }
         failovers.ended.truncate(FAILOVERS_MAX);
-        changes.into_iter().map(|failover| ClusterEvent::of_failover(failover, time_ms)).collect()
+        changes.into_iter().map(|failover| ClusterEvent::from_failover(failover, time_ms)).collect()
     }
 
-    fn expire(&self, now_ms: u64) {
+    /// Ends the current failover if it is overdue.
+    fn expire_failover(&self, now_ms: u64) {
         let ended = self.track(now_ms, |tracker| Vec::from_iter(tracker.expire(now_ms)));
         ended.into_iter().for_each(|event| self.push(event));
     }
 
+    /// Sends an event of the engine to the listeners, followed by the starts and ends of failovers that it implies.
     fn publish(&self, mut event: Event) {
         crate::event_filter::mask_attribute(&mut event);
-        self.expire(event.wall_ms);
+        self.expire_failover(event.wall_ms);
         let failovers = self.track(event.wall_ms, |tracker| tracker.observe(&event));
         self.push(event.into());
         failovers.into_iter().for_each(|event| self.push(event));
@@ -101,13 +118,14 @@ impl Hub {
         let replayed = last;
         loop {
             match tokio::time::timeout(TICK, subscription.recv()).await {
-                Ok(Some(event)) if event.wall_ms <= replayed.0 && event.number <= replayed.1 => {}
+                // The subscription began before the journal was read, and so repeats the end of the journal.
+                Ok(Some(event)) if event.wall_ms <= replayed.wall_ms && event.number <= replayed.number => {}
                 Ok(Some(event)) => {
-                    last = (event.wall_ms, event.number);
+                    last = Position::from(&event);
                     self.publish(event);
                 }
                 Ok(None) => return last,
-                Err(_) => self.expire(now_ms()),
+                Err(_) => self.expire_failover(now_ms()),
             }
         }
     }
@@ -121,12 +139,13 @@ fn now_ms() -> u64 {
 async fn feed(app: Arc<App>) {
     let (hub, mut last) = (&app.v1.events, Position::default());
     loop {
-        // Subscribing first leaves no hole between the journal and the subscription.
+        // Subscribing first leaves no hole between the journal and the subscription. 0 selects only future events.
         let subscription = app.engine().subscribe(0).await;
+        // The first round reads the journal even while the cluster is stopped, because `Hub::get` waits for that.
         if subscription.is_ok() || !*hub.published.borrow() {
             let app = app.clone();
             last = tokio::task::spawn_blocking(move || replay_journal(&app, last)).await.unwrap_or(last);
-            hub.expire(now_ms());
+            hub.expire_failover(now_ms());
             hub.published.send_replace(true);
         }
         if let Ok(subscription) = subscription {
@@ -137,12 +156,14 @@ async fn feed(app: Arc<App>) {
     }
 }
 
+/// Publishes the journal's events that follow `after`, and returns the position of the last one.
 fn replay_journal(app: &App, after: Position) -> Position {
     let last = Cell::new(after);
     // The filter consumes the events, so that the journal is never in memory as a list.
-    app.engine().journal(&(after.0 / 1000..=u64::MAX), &|event| {
-        if (event.wall_ms, event.number) > after {
-            last.set((event.wall_ms, event.number));
+    app.engine().journal(&(after.wall_ms / 1000..=u64::MAX), &|event| {
+        let position = Position::from(event);
+        if position > after {
+            last.set(position);
             app.v1.events.publish(event.clone());
         }
         false

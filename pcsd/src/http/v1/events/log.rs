@@ -5,21 +5,27 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use tokio::sync::Notify;
 
+/// The number of events that are retained. A listener that falls further behind is disconnected.
 const EVENTS_MAX: usize = 4096;
+/// The number of events that one read returns, and that a full log drops at a time.
 const BATCH_MAX: usize = 64;
+/// The limit on open event streams.
 pub const LISTENERS_MAX: usize = 2048;
-const LISTENERS_OF_USER_MAX: usize = 1024;
+/// One user cannot take all streams.
+const LISTENERS_PER_USER_MAX: usize = 1024;
 
 #[derive(Default)]
 pub struct Log {
     events: VecDeque<Arc<ClusterEvent>>,
     /// The position of the oldest event, counted from the first that was ever pushed.
     first: usize,
+    /// The cursors by the id of their listener.
     cursors: HashMap<u64, Cursor>,
-    last_listener: u64,
+    last_listener_id: u64,
 }
 
 struct Cursor {
+    /// The position of the next event to read.
     position: usize,
     user: String,
     /// Closes the listener's connection.
@@ -27,6 +33,7 @@ struct Cursor {
 }
 
 impl Log {
+    /// Appends an event. A full log drops its oldest events, and disconnects the listeners that have not read them.
     pub fn push(&mut self, event: ClusterEvent) {
         if self.events.len() == EVENTS_MAX {
             self.events.drain(..BATCH_MAX);
@@ -37,8 +44,9 @@ impl Log {
         self.events.push_back(Arc::new(event));
     }
 
-    /// Returns the position after the event `id`; `0` selects all events. An id that is too old, or from another node,
-    /// is placed by its time, and comes with a gap event to send first.
+    /// Returns the position at which a listener with this `Last-Event-ID` resumes. No id selects only future events,
+    /// and `0` selects all. An id that is too old, or from another node, is placed by the time that it begins with, and
+    /// comes with a gap event to send first.
     pub fn position_after(&self, id: Option<&str>) -> (usize, Option<ClusterEvent>) {
         let Some(id) = id else { return (self.first + self.events.len(), None) };
         if id == "0" {
@@ -55,24 +63,24 @@ impl Log {
 
     /// Registers a listener and returns its id, or `None` if there are too many.
     pub fn register(&mut self, position: usize, user: &str, close: Arc<Notify>) -> Option<u64> {
-        let of_user = self.cursors.values().filter(|cursor| cursor.user == user).count();
-        if self.cursors.len() >= LISTENERS_MAX || of_user >= LISTENERS_OF_USER_MAX {
+        let user_count = self.cursors.values().filter(|cursor| cursor.user == user).count();
+        if self.cursors.len() >= LISTENERS_MAX || user_count >= LISTENERS_PER_USER_MAX {
             return None;
         }
-        self.last_listener += 1;
-        self.cursors.insert(self.last_listener, Cursor { position, user: user.to_owned(), close });
-        Some(self.last_listener)
+        self.last_listener_id += 1;
+        self.cursors.insert(self.last_listener_id, Cursor { position, user: user.to_owned(), close });
+        Some(self.last_listener_id)
     }
 
     pub fn unregister(&mut self, listener: u64) {
         self.cursors.remove(&listener);
     }
 
-    pub fn listeners(&self) -> usize {
+    pub fn listener_count(&self) -> usize {
         self.cursors.len()
     }
 
-    /// The listener's next events; `None` if it has been dropped.
+    /// Returns the listener's next events and advances its cursor; `None` if it has been disconnected.
     pub fn read(&mut self, listener: u64) -> Option<Vec<Arc<ClusterEvent>>> {
         let cursor = self.cursors.get_mut(&listener)?;
         let batch: Vec<_> =
@@ -108,11 +116,14 @@ mod tests {
     fn only_a_known_id_resumes_without_a_gap() {
         let mut log = Log::default();
         [10, 20, 30].into_iter().for_each(|time_ms| log.push(event(time_ms)));
-        let resumed =
-            [None, Some("20-1"), Some("20-7"), Some("junk"), Some("0")].map(|id| log.position_after(id));
-        assert_eq!(
-            resumed.map(|(at, gap)| (at, gap.is_some())),
-            [(3, false), (2, false), (1, true), (0, true), (0, false)]
-        );
+        let resume = |id| {
+            let (position, gap) = log.position_after(id);
+            (position, gap.is_some())
+        };
+        assert_eq!(resume(None), (3, false));
+        assert_eq!(resume(Some("0")), (0, false));
+        assert_eq!(resume(Some("20-1")), (2, false));
+        assert_eq!(resume(Some("20-7")), (1, true));
+        assert_eq!(resume(Some("junk")), (0, true));
     }
 }

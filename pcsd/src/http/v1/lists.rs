@@ -1,0 +1,29 @@
+//! `/v1/failovers` and `/v1/tokens`. Each handler serves both the list and a single entry.
+
+use super::dispatch::{Call, HandlerResult};
+use super::problem::Problem;
+use super::{events, execute, schema};
+use rhapsody_api::messages;
+use serde_json::{Value, json};
+
+pub async fn failovers(call: Call) -> HandlerResult {
+    let failovers = events::failovers(&call.app, &call.user).await?;
+    list_or_entry(&call, &json!(failovers), "failover", "id")
+}
+
+pub async fn tokens(call: Call) -> HandlerResult {
+    let tokens =
+        execute::result_of(call.app.clone(), call.user.clone(), rhapsody_rest::TOKEN_LIST.name).await?;
+    list_or_entry(&call, &tokens, "token", "name")
+}
+
+/// Responds with the list, or if the path has an `{id}`, with the entry that has this id in its `id_field`.
+fn list_or_entry(call: &Call, list: &Value, noun: &str, id_field: &str) -> HandlerResult {
+    if call.id.is_empty() {
+        return Ok(call.json(200, list));
+    }
+    match schema::items(list).iter().rfind(|entry| entry[id_field] == call.id) {
+        Some(entry) => Ok(call.json(200, entry)),
+        None => Err(Problem::new(404, messages::id_not_found_of_kind(noun, &call.id))),
+    }
+}
