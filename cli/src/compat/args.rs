@@ -80,6 +80,13 @@ impl Args {
         let uses = self.in_order.iter().filter(|(option, _)| *option == name);
         uses.filter_map(|(_, value)| value.clone()).collect()
     }
+
+    /// Splits each value of a repeated `NAME=VALUE` option. A value without `=` is ignored.
+    pub fn pairs(&self, option: &str) -> Vec<(String, String)> {
+        let values = self.values(option);
+        let pairs = values.iter().filter_map(|pair| pair.split_once('='));
+        pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    }
 }
 
 /// Lists the long options for a tool's help. pcs searches that text for the options that it needs.

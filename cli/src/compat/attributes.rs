@@ -89,6 +89,11 @@ fn unknown_node(name: &str) -> Problem {
     Problem::new(Exit::NoSuch, format!("Could not map name={name} to a UUID"))
 }
 
+/// Returns whether a lookup has failed because of the node, as opposed to a missing attribute.
+pub fn is_unknown_node(problem: &Problem) -> bool {
+    problem.text.starts_with("Could not map")
+}
+
 /// Returns the node's `<transient_attributes>`, and creates it and its `<node_state>` if they are missing.
 fn ensure_transient_attributes(cib: &mut Cib, node: &str) -> Result<Element, Problem> {
     let id = node_id(cib, node)?;

@@ -3,7 +3,7 @@
 use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::xml::{add, print_xml_result};
-use rhapsody_status::words;
+use rhapsody_status::words::EXITS;
 
 const OPTIONS: &[Opt] = &[
     (NO_LETTER, "output-as", Arg::Yes),
@@ -18,8 +18,8 @@ const OPTIONS: &[Opt] = &[
 ];
 
 const HELP: &str = "Usage: crm_error [-n] [-r | -X] -l | [--] CODE...
-Numbers of the system and of older functions; -r: of newer functions (negative), -X: exit codes.
--n tells their names too.";
+A CODE is a system or legacy error code; with -r a standard return code, with -X an exit code.
+-n also prints the names.";
 
 /// Each line has a number, a name and a description. System errors have no description, and use the system's text.
 const CODES: &str = include_str!("crm_error.txt");
@@ -30,29 +30,101 @@ const FIRST_LEGACY_CODE: i32 = 201;
 
 /// Pacemaker's three families of codes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum Family {
+    /// System errors and Pacemaker's older codes. Their sign is ignored.
     Legacy,
+    /// System errors and Pacemaker's negative return codes (`--rc`).
     ReturnCode,
+    /// The exit codes of programs (`--exit`).
     Exit,
 }
 
-/// A code's number, name and description.
-type Code = (i32, String, String);
+struct Code {
+    number: i32,
+    name: String,
+    description: String,
+}
 
-fn codes_of(kind: Kind) -> Vec<Code> {
-    if kind == Kind::Exit {
-        let owned = |(code, name, text): &(i32, &str, &str)| (*code, (*name).to_owned(), (*text).to_owned());
-        return words::EXITS.iter().map(owned).collect();
+impl Code {
+    fn new(number: i32, name: &str, description: &str) -> Code {
+        Code { number, name: name.to_owned(), description: description.to_owned() }
     }
-    let code = |line: &str| {
-        let mut parts = line.splitn(3, ' ');
-        let (code, name) = (parts.next()?.parse().ok()?, parts.next()?.to_owned());
-        Some((code, name, parts.next().map_or_else(|| errno_text(code), str::to_owned)))
-    };
 
-    let fits =
-        |(code, ..): &Code| if kind == Kind::ReturnCode { *code < FIRST_LEGACY_CODE } else { *code >= 0 };
-    CODES.lines().filter_map(code).filter(fits).collect()
+    /// Parses a line of [`CODES`].
+    fn parse(line: &str) -> Option<Code> {
+        let mut fields = line.splitn(3, ' ');
+        let number = fields.next()?.parse().ok()?;
+        let name = fields.next()?.to_owned();
+        let description = fields.next().map_or_else(|| errno_text(number), str::to_owned);
+        Some(Code { number, name, description })
+    }
+}
+
+pub fn run(words: &[String]) -> Outcome {
+    let args = Args::parse(OPTIONS, words)?;
+    if args.has("help") {
+        say!("{HELP}");
+        return Ok(Exit::Ok);
+    }
+    let family = if args.has("exit") {
+        Family::Exit
+    } else if args.has("rc") {
+        Family::ReturnCode
+    } else {
+        Family::Legacy
+    };
+    let table = all_codes(family);
+    let codes = if args.has("list") {
+        table
+    } else if args.rest.is_empty() {
+        return Err(Problem::usage(HELP));
+    } else {
+        args.rest.iter().map(|word| look_up(&table, family, word)).collect()
+    };
+    if args.value("output-as") == Some("xml") {
+        return print_xml(&codes, &args, words);
+    }
+    for Code { number, name, description } in codes {
+        match (args.has("list"), args.has("name")) {
+            (true, true) => say!("{number:5}: {name:<26}  {description}"),
+            (true, false) => say!("{number:5}: {description}"),
+            (false, true) => say!("{name} - {description}"),
+            (false, false) => say!("{description}"),
+        }
+    }
+    Ok(Exit::Ok)
+}
+
+fn print_xml(codes: &[Code], args: &Args, words: &[String]) -> Outcome {
+    print_xml_result("crm_error", words, |doc, root| {
+        for code in codes {
+            let element = add(doc, root, "result-code", &[("code", &code.number.to_string())]);
+            if args.has("name") {
+                doc.set_attr(element, "name", &code.name);
+            }
+            doc.set_attr(element, "description", &code.description);
+        }
+    })
+}
+
+fn all_codes(family: Family) -> Vec<Code> {
+    let errors = CODES.lines().filter_map(Code::parse);
+    match family {
+        Family::Legacy => errors.filter(|code| code.number >= 0).collect(),
+        Family::ReturnCode => errors.filter(|code| code.number < FIRST_LEGACY_CODE).collect(),
+        Family::Exit => EXITS.iter().map(|(number, name, text)| Code::new(*number, name, text)).collect(),
+    }
+}
+
+/// Describes the code that `word` names. An unknown code gets a generic name and description.
+fn look_up(table: &[Code], family: Family, word: &str) -> Code {
+    let number = word.parse::<i32>().unwrap_or(GENERIC_ERROR);
+    let key = if family == Family::Legacy { number.saturating_abs() } else { number };
+    match table.iter().find(|code| code.number == key) {
+        Some(code) => Code::new(number, &code.name, &code.description),
+        None if family == Family::Exit => Code::new(number, "CRM_EX_UNKNOWN", "Unknown exit status"),
+        None => Code::new(number, "Unknown", "Error"),
+    }
 }
 
 /// Returns the system's text for an errno value.
@@ -61,74 +133,18 @@ pub fn errno_text(code: i32) -> String {
     text.strip_suffix(&format!(" (os error {code})")).unwrap_or(&text).to_owned()
 }
 
-fn explain(table: &[Code], kind: Kind, word: &str) -> Code {
-    let number = word.parse::<i32>().unwrap_or(GENERIC_ERROR);
-    let sought = if kind == Kind::Legacy { number.saturating_abs() } else { number };
-    let entry = table.iter().find(|(code, ..)| *code == sought);
-    let (name, text) = match (entry, kind) {
-        (Some((_, name, text)), _) => (name.as_str(), text.as_str()),
-        (None, Kind::Exit) => ("CRM_EX_UNKNOWN", "Unknown exit status"),
-        (None, _) => ("Unknown", "Error"),
-    };
-    (number, name.to_owned(), text.to_owned())
-}
-
-pub fn run(given: &[String]) -> Outcome {
-    let args = Args::parse(OPTIONS, given)?;
-    if args.has("help") {
-        say!("{HELP}");
-        return Ok(Exit::Ok);
-    }
-    let kind = if args.has("exit") {
-        Kind::Exit
-    } else if args.has("rc") {
-        Kind::ReturnCode
-    } else {
-        Kind::Legacy
-    };
-    let table = codes_of(kind);
-    let (list, named) = (args.has("list"), args.has("name"));
-    if !list && args.rest.is_empty() {
-        return Err(Problem::usage(HELP));
-    }
-    let codes = match list {
-        true => table,
-        false => args.rest.iter().map(|word| explain(&table, kind, word)).collect(),
-    };
-    if args.value("output-as") == Some("xml") {
-        return print_xml_result("crm_error", given, |doc, root| {
-            for (code, name, text) in &codes {
-                let at = add(doc, root, "result-code", &[("code", &code.to_string())]);
-                if named {
-                    doc.set_attr(at, "name", name);
-                }
-                doc.set_attr(at, "description", text);
-            }
-        });
-    }
-    for (code, name, text) in codes {
-        match (list, named) {
-            (true, true) => say!("{code:5}: {name:<26}  {text}"),
-            (true, false) => say!("{code:5}: {text}"),
-            (false, true) => say!("{name} - {text}"),
-            (false, false) => say!("{text}"),
-        }
-    }
-    Ok(Exit::Ok)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn the_meaning_of_a_code_depends_on_its_kind() {
-        let text = |kind, word: &str| explain(&codes_of(kind), kind, word).2;
-        assert_eq!(text(Kind::Legacy, "2"), "No such file or directory");
-        assert_eq!(text(Kind::Legacy, "205"), "The CIB is newer than the change");
-        assert_eq!(text(Kind::ReturnCode, "-1013"), "The CIB is newer than the change");
-        assert_eq!(text(Kind::Exit, "2"), "Invalid parameter");
-        assert_eq!(text(Kind::Exit, "999"), "Unknown exit status");
-        assert_eq!(text(Kind::ReturnCode, "205"), "Error");
+    fn the_meaning_of_a_code_depends_on_its_family() {
+        let describe = |family, word: &str| look_up(&all_codes(family), family, word).description;
+        assert_eq!(describe(Family::Legacy, "2"), "No such file or directory");
+        assert_eq!(describe(Family::Legacy, "205"), "The CIB is newer than the change");
+        assert_eq!(describe(Family::ReturnCode, "-1013"), "The CIB is newer than the change");
+        assert_eq!(describe(Family::Exit, "2"), "Invalid parameter");
+        assert_eq!(describe(Family::Exit, "999"), "Unknown exit status");
+        assert_eq!(describe(Family::ReturnCode, "205"), "Error");
     }
 }

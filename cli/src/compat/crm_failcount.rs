@@ -5,10 +5,7 @@ use super::attributes::{self, Location};
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use rhapsody_api::core::Request;
-use rhapsody_cib::duration;
-
-/// The number that Pacemaker treats as INFINITY.
-const INFINITY: i64 = 1_000_000;
+use rhapsody_cib::{Cib, Score, duration};
 
 const OPTIONS: &[Opt] = &[
     ('G', "query", Arg::No),
@@ -16,10 +13,11 @@ const OPTIONS: &[Opt] = &[
     ('D', "delete", Arg::No),
     (NO_LETTER, "delete-attr", Arg::No),
     (NO_LETTER, "resource-id", Arg::Yes),
-    // Accepted without effect, as by Pacemaker.
+    // Only the value 0 is accepted, which means `--delete`.
+    ('v', "attr-value", Arg::Yes),
+    // These two are accepted without effect, as by Pacemaker.
     ('i', "attr-id", Arg::Yes),
     ('l', "lifetime", Arg::Yes),
-    ('v', "attr-value", Arg::Yes),
     ('r', "resource", Arg::Yes),
     ('n', "operation", Arg::Yes),
     ('I', "interval", Arg::Yes),
@@ -32,6 +30,15 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
+/// The failures that a command applies to.
+struct Selection<'a> {
+    resource: &'a str,
+    node: String,
+    /// `None` selects all operations.
+    operation: Option<&'a str>,
+    interval_ms: Option<u64>,
+}
+
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
@@ -41,56 +48,77 @@ pub fn run(words: &[String]) -> Outcome {
     let Some(resource) = args.value("resource").or(args.value("resource-id")) else {
         return Err(Problem::usage("resource name required"));
     };
-    let interval_ms = match args.value("interval") {
-        None => None,
-        Some(text) => Some(
-            duration::parse_ms(text)
-                .ok_or_else(|| Problem::usage(format!("'{text}' is not a valid interval")))?,
-        ),
-    };
-    let operation = args.value("operation");
+    let interval_ms = args.value("interval").map(parse_interval).transpose()?;
     let mut store = Store::open("crm_failcount")?;
     let node = match args.value("node").or(args.value("uname")) {
         Some(node) => node.to_owned(),
         None => store.local_node()?,
     };
-    if args.has("delete") || args.has("delete-attr") || args.value("attr-value") == Some("0") {
-        store.request(Request::Cleanup {
-            resource: Some(resource.to_owned()),
-            node: Some(node.clone()),
-            operation: operation.map(str::to_owned),
-            interval_ms,
-            strict: true,
-        })?;
-        if operation.is_none() {
-            // A manually set count has no operation in its name, so the cleanup does not remove it.
-            let name = format!("fail-count-{resource}");
-            store.request(Request::SetAttribute { node: Some(node), name, value: None, dampen_ms: None })?;
-        }
-        return Ok(Exit::Ok);
+    let selection = Selection { resource, node, operation: args.value("operation"), interval_ms };
+    if args.has_any(&["delete", "delete-attr"]) || args.value("attr-value") == Some("0") {
+        return selection.delete(&mut store);
     }
     if args.has("attr-value") {
         return Err(Problem::usage("a fail count can only be deleted (-D)"));
     }
-    let cib = store.cib()?;
-    attributes::node_id(&cib, &node)?;
-    let attribute = match operation {
-        Some(operation) => format!("fail-count-{resource}#{operation}_{}", interval_ms.unwrap_or(0)),
-        None => format!("fail-count-{resource}"),
-    };
-    let is_counted = |name: &str| {
-        name == attribute
-            || (operation.is_none()
-                && name.strip_prefix(&attribute).is_some_and(|rest| rest.starts_with(['#', ':'])))
-    };
-    let counts = attributes::find(&cib, &Location::Transient { node }, None, &is_counted);
-    let infinite = counts.iter().any(|entry| entry.value.contains("INFINITY"));
-    let count: i64 = counts.iter().filter_map(|entry| entry.value.parse::<i64>().ok()).sum();
-    let count = if infinite || count >= INFINITY { "INFINITY".to_owned() } else { count.to_string() };
-    if args.has("quiet") || args.has("Quiet") {
+    let count = selection.total(&store.cib()?)?;
+    if args.has_any(&["quiet", "Quiet"]) {
         say!("{count}");
     } else {
-        say!("scope=status  name={attribute} value={count}");
+        say!("scope=status  name={} value={count}", selection.attribute_name());
     }
     Ok(Exit::Ok)
+}
+
+fn parse_interval(text: &str) -> Result<u64, Problem> {
+    duration::parse_ms(text).ok_or_else(|| Problem::usage(format!("'{text}' is not a valid interval")))
+}
+
+impl Selection<'_> {
+    /// Returns the name of the node attribute. Without an operation, it is the prefix of all the resource's counts.
+    fn attribute_name(&self) -> String {
+        let resource = self.resource;
+        match self.operation {
+            Some(operation) => format!("fail-count-{resource}#{operation}_{}", self.interval_ms.unwrap_or(0)),
+            None => format!("fail-count-{resource}"),
+        }
+    }
+
+    fn delete(&self, store: &mut Store) -> Outcome {
+        store.request(Request::Cleanup {
+            resource: Some(self.resource.to_owned()),
+            node: Some(self.node.clone()),
+            operation: self.operation.map(str::to_owned),
+            interval_ms: self.interval_ms,
+            strict: true,
+        })?;
+        if self.operation.is_none() {
+            // A manually set count has no operation in its name, so the cleanup does not remove it.
+            store.request(Request::SetAttribute {
+                node: Some(self.node.clone()),
+                name: self.attribute_name(),
+                value: None,
+                dampen_ms: None,
+            })?;
+        }
+        Ok(Exit::Ok)
+    }
+
+    /// Returns the sum of the selected counts, as a number or `INFINITY`. Fails for an unknown node.
+    fn total(&self, cib: &Cib) -> Result<String, Problem> {
+        attributes::node_id(cib, &self.node)?;
+        let attribute_name = self.attribute_name();
+        let is_selected = |name: &str| match name.strip_prefix(&attribute_name) {
+            Some("") => true,
+            // `#` introduces an operation, and `:` the number of a clone instance.
+            Some(suffix) => self.operation.is_none() && suffix.starts_with(['#', ':']),
+            None => false,
+        };
+        let counts =
+            attributes::find(cib, &Location::Transient { node: self.node.clone() }, None, &is_selected);
+        let sum: i64 = counts.iter().filter_map(|count| count.value.parse::<i64>().ok()).sum();
+        let is_infinite = sum >= i64::from(Score::INFINITY.0)
+            || counts.iter().any(|count| count.value.contains("INFINITY"));
+        Ok(if is_infinite { "INFINITY".to_owned() } else { sum.to_string() })
+    }
 }

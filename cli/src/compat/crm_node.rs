@@ -22,42 +22,53 @@ const OPTIONS: &[Opt] = &[
     ('$', "version", Arg::No),
 ];
 
+const USAGE: &str = "Usage: crm_node -n | -i | -l | -p | -q | -N ID | -R NODE --force";
+
 pub fn run(words: &[String]) -> Outcome {
-    const USAGE: &str = "Usage: crm_node -n | -i | -l | -p | -q | -N ID | -R NODE --force";
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
         say!("{USAGE}");
         return Ok(Exit::Ok);
     }
     if let Some(node) = args.value("remove") {
-        if !args.has("force") {
-            let text = "Removing a node cannot be undone. Add --force to do it anyway.";
-            return Err(Problem::usage(text));
-        }
-        // `cluster node clear` refuses a node that is still in corosync.conf.
-        let exit_code = crate::run(["cluster", "node", "clear", node].map(str::to_owned).to_vec());
-        return if exit_code == 0 { Ok(Exit::Ok) } else { Err(Problem::new(Exit::Error, "")) };
-    }
-    // When an agent calls this, the name comes from its environment.
-    if args.has("name") {
-        say!("{}", Store::open("crm_node")?.local_node()?);
-        return Ok(Exit::Ok);
+        return remove(node, &args);
     }
     let mut store = Store::open("crm_node")?;
-    if args.has("quorum") {
-        return match store.request(Request::Quorum)? {
-            Response::Quorum(quorum) => {
-                say!("{}", u8::from(quorum.quorate));
-                Ok(Exit::Ok)
-            }
-            other => Err(unexpected(&other)),
-        };
+    if args.has("name") {
+        say!("{}", store.local_node()?);
+        Ok(Exit::Ok)
+    } else if args.has("quorum") {
+        print_quorum(&mut store)
+    } else if args.has_any(&["cluster-id", "list", "partition", "name-for-id"]) {
+        print_membership(&mut store, &args)
+    } else {
+        Err(Problem::usage(USAGE))
     }
-    if !["cluster-id", "list", "partition", "name-for-id"].iter().any(|name| args.has(name)) {
-        return Err(Problem::usage(USAGE));
+}
+
+fn remove(node: &str, args: &Args) -> Outcome {
+    if !args.has("force") {
+        return Err(Problem::usage("Removing a node cannot be undone. Add --force to do it anyway."));
     }
+    // `cluster node clear` refuses a node that is still in corosync.conf, and prints its own errors.
+    let exit_code = crate::run(["cluster", "node", "clear", node].map(str::to_owned).to_vec());
+    if exit_code == 0 { Ok(Exit::Ok) } else { Err(Problem::new(Exit::Error, "")) }
+}
+
+/// Prints 1 if this partition has quorum, and 0 otherwise.
+fn print_quorum(store: &mut Store) -> Outcome {
+    match store.request(Request::Quorum)? {
+        Response::Quorum(quorum) => {
+            say!("{}", u8::from(quorum.quorate));
+            Ok(Exit::Ok)
+        }
+        other => Err(unexpected(&other)),
+    }
+}
+
+fn print_membership(store: &mut Store, args: &Args) -> Outcome {
     let local = store.local_node()?;
-    let mut members = members(&mut store)?;
+    let mut members = members(store)?;
     members.sort_by_key(|member| member.id);
     // The options can be combined, because RabbitMQ's agent passes `-l -p`.
     if args.has("list") {
@@ -71,12 +82,16 @@ pub fn run(words: &[String]) -> Outcome {
         say!("{} ", names.join(" "));
     }
     if args.has("cluster-id") {
-        let local_member = members.iter().find(|member| member.name == local);
-        say!("{}", local_member.ok_or_else(|| Problem::new(Exit::NoHost, format!("no node '{local}'")))?.id);
+        let Some(member) = members.iter().find(|member| member.name == local) else {
+            return Err(Problem::new(Exit::NoHost, format!("no node '{local}'")));
+        };
+        say!("{}", member.id);
     }
     if let Some(id) = args.value("name-for-id") {
-        let named = members.iter().find(|member| member.id.to_string() == id);
-        say!("{}", named.ok_or_else(|| Problem::new(Exit::NoHost, format!("Node {id} is not known")))?.name);
+        let Some(member) = members.iter().find(|member| member.id.to_string() == id) else {
+            return Err(Problem::new(Exit::NoHost, format!("Node {id} is not known")));
+        };
+        say!("{}", member.name);
     }
     Ok(Exit::Ok)
 }

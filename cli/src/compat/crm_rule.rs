@@ -3,10 +3,9 @@
 use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
 use super::printer::Printer;
-use super::store::Store;
+use super::store::{Store, read_input};
 use rhapsody_cib::rules::{Effect, Unclear, effect};
 use rhapsody_cib::{Cib, RuleContext, time};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 const OPTIONS: &[Opt] = &[
     ('c', "check", Arg::No),
@@ -27,11 +26,12 @@ pub fn run(words: &[String]) -> Outcome {
         return Ok(Exit::Ok);
     }
     let mut printer = Printer::new("crm_rule", words, &args);
-    let exit = check(&args, &mut printer);
-    printer.finish(exit)
+    let outcome = check_rules(&args, &mut printer);
+    printer.finish(outcome)
 }
 
-fn check(args: &Args, printer: &mut Printer) -> Outcome {
+/// Prints the state of each rule, and returns the exit code of the last one.
+fn check_rules(args: &Args, printer: &mut Printer) -> Outcome {
     if !args.has("check") {
         return Err(Problem::usage("No mode operation given"));
     }
@@ -39,54 +39,77 @@ fn check(args: &Args, printer: &mut Printer) -> Outcome {
     if rules.is_empty() {
         return Err(Problem::usage("--check requires use of --rule="));
     }
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| d.as_secs() as i64);
-    let utc_offset_s = time::local_offset_s(now);
-    let now = match args.value("date") {
-        Some(text) => time::parse(text, now, utc_offset_s)
-            .ok_or_else(|| Problem::new(Exit::DataError, format!("Invalid date specified: '{text}'")))?,
-        None => now,
-    };
-    let cib = configuration(args.value("xml-text"))?;
-    let context = RuleContext { utc_offset_s, ..RuleContext::at(now) };
+    let context = rule_context(args.value("date"))?;
+    let cib = read_cib(args.value("xml-text"))?;
     let mut last_exit = Exit::Ok;
     for id in &rules {
-        let (exit, text) = verdict(&cib, id, &context);
-        let line = text.map_or_else(|_| String::new(), |text| format!("Rule {id} {text}"));
-        printer.element("rule-check", &line, |doc, element| {
-            doc.set_attr(element, "rule-id", id);
-            doc.set_attr(element, "rc", &(exit as u8).to_string());
-        });
-        if let Err(why) = text {
-            printer.error(format!("Could not determine whether rule {id} is in effect: {why}"));
-        }
-        last_exit = exit;
+        let verdict = evaluate(&cib, id, &context);
+        last_exit = print_verdict(printer, id, verdict);
     }
     Ok(last_exit)
 }
 
-fn configuration(given: Option<&str>) -> Result<Cib, Problem> {
-    let parse_error = |from: &str| Problem::new(Exit::DataError, format!("Couldn't parse input {from}"));
-    match given {
-        Some("-") => Cib::parse(&super::store::read_input("-")?).map_err(|_| parse_error("from STDIN")),
+/// Returns the context for the time of `--date`, or else for the current time.
+fn rule_context(date: Option<&str>) -> Result<RuleContext<'static>, Problem> {
+    let now = super::now();
+    let utc_offset_s = time::local_offset_s(now);
+    let at = match date {
+        Some(text) => time::parse(text, now, utc_offset_s)
+            .ok_or_else(|| Problem::new(Exit::DataError, format!("Invalid date specified: '{text}'")))?,
+        None => now,
+    };
+    Ok(RuleContext { utc_offset_s, ..RuleContext::at(at) })
+}
+
+/// Returns the CIB of `--xml-text`, or else that of the store.
+fn read_cib(xml_text: Option<&str>) -> Result<Cib, Problem> {
+    let parse_error = |source: &str| Problem::new(Exit::DataError, format!("Couldn't parse input {source}"));
+    match xml_text {
+        Some("-") => Cib::parse(&read_input("-")?).map_err(|_| parse_error("from STDIN")),
         Some(text) => Cib::parse(text).map_err(|_| parse_error("string")),
         None => Store::open("crm_rule")?.cib(),
     }
 }
 
-/// Returns the exit code for a rule, and either its state or the reason why that cannot be determined.
-fn verdict(cib: &Cib, id: &str, context: &RuleContext) -> (Exit, Result<&'static str, &'static str>) {
+/// The result for one rule: its exit code, and its state or the reason why that cannot be determined.
+enum Verdict {
+    State(Exit, &'static str),
+    Undetermined(Exit, &'static str),
+}
+
+fn evaluate(cib: &Cib, id: &str, context: &RuleContext) -> Verdict {
+    use Verdict::{State, Undetermined};
     let rule = cib.descendants(cib.root()).find(|e| cib.name(*e) == "rule" && cib.attr(*e, "id") == Some(id));
-    let Some(rule) = rule else { return (Exit::NoSuch, Err("Rule not found")) };
+    let Some(rule) = rule else { return Undetermined(Exit::NoSuch, "Rule not found") };
     match effect(cib, rule, context) {
-        Ok(Effect::InEffect) => (Exit::Ok, Ok("is still in effect")),
-        Ok(Effect::Satisfied) => (Exit::Ok, Ok("satisfies conditions")),
-        Ok(Effect::NotYet) => (Exit::NotYetInEffect, Ok("has not yet taken effect")),
-        Ok(Effect::Expired) => (Exit::Expired, Ok("is expired")),
-        Err(Unclear::NoDate) => (Exit::Unimplemented, Err("Rule does not have a date expression")),
-        Err(Unclear::SeveralDates) => (Exit::Unimplemented, Err("Rule has more than one date expression")),
-        Err(Unclear::NoYears) => {
-            (Exit::Unimplemented, Err("Rule must either not use date_spec, or use date_spec with years="))
+        Ok(Effect::InEffect) => State(Exit::Ok, "is still in effect"),
+        Ok(Effect::Satisfied) => State(Exit::Ok, "satisfies conditions"),
+        Ok(Effect::NotYet) => State(Exit::NotYetInEffect, "has not yet taken effect"),
+        Ok(Effect::Expired) => State(Exit::Expired, "is expired"),
+        Err(Unclear::NoDate) => Undetermined(Exit::Unimplemented, "Rule does not have a date expression"),
+        Err(Unclear::SeveralDates) => {
+            Undetermined(Exit::Unimplemented, "Rule has more than one date expression")
         }
-        Err(Unclear::Invalid) => (Exit::Config, Err("Error parsing rule")),
+        Err(Unclear::NoYears) => Undetermined(
+            Exit::Unimplemented,
+            "Rule must either not use date_spec, or use date_spec with years=",
+        ),
+        Err(Unclear::Invalid) => Undetermined(Exit::Config, "Error parsing rule"),
     }
+}
+
+/// Prints the result for one rule, and returns its exit code.
+fn print_verdict(printer: &mut Printer, id: &str, verdict: Verdict) -> Exit {
+    let (exit, line) = match verdict {
+        Verdict::State(exit, state) => (exit, format!("Rule {id} {state}")),
+        Verdict::Undetermined(exit, reason) => {
+            printer.error(format!("Could not determine whether rule {id} is in effect: {reason}"));
+            (exit, String::new())
+        }
+    };
+    printer.element("rule-check", &line, |doc, element| {
+        doc.set_attr(element, "rule-id", id);
+        doc.set_attr(element, "rc", &(exit as u8).to_string());
+    });
+    exit
 }

@@ -2,10 +2,12 @@
 
 use super::args::{Arg, Args, NO_LETTER, Opt};
 use super::exit::{Exit, Outcome, Problem};
-use super::store::{Store, read_input, replace};
-use super::xml::print_xml_result;
+use super::store::{Store, read_input, write_cib_file};
+use super::xml;
 use rhapsody_cib::{Cib, Element, boolean, duration, nvpair};
 use rhapsody_scheduler::Options;
+use std::collections::btree_map::{BTreeMap, Entry};
+use std::fmt::Display;
 use std::path::Path;
 
 const OPTIONS: &[Opt] = &[
@@ -37,106 +39,126 @@ pub fn run(words: &[String]) -> Outcome {
         say!("{HELP}");
         return Ok(Exit::Ok);
     }
-    let text = match (args.value("xml-file"), args.value("xml-text")) {
-        (Some(path), _) => read_input(path),
-        (None, Some(text)) => Ok(text.to_owned()),
-        _ if args.has("xml-pipe") => read_input("-"),
-        _ if args.has("live-check") => Store::open("crm_verify")?.text(),
-        _ => return Err(Problem::usage("No configuration specified: -L, -x FILE, -X XML or -p")),
-    };
-    let invalid = |text: String| {
-        Problem::new(Exit::Config, format!("Verification failed: Unable to parse CIB XML: {text}"))
-    };
-    let text = text.map_err(|problem| invalid(problem.text))?;
-    let cib = Cib::parse(&text).map_err(|error| invalid(error.to_string()))?;
+    let text = read_source(&args)?;
+    let cib = Cib::parse(&text).map_err(parse_error)?;
     if let Some(path) = args.value("save-xml") {
-        replace(Path::new(path), &text)?;
+        write_cib_file(Path::new(path), &text)?;
     }
-    let problems = findings(&cib);
-    if !args.has("quiet") && !super::xml::is_wanted(words) {
+    let findings = verify(&cib);
+    let is_xml = xml::is_requested(words);
+    if !args.has("quiet") && !is_xml {
         crate::commands::cluster::warn_of_misread(&cib);
     }
-    if problems.errors.is_empty() && problems.warnings.is_empty() {
-        return match super::xml::is_wanted(words) {
-            true => print_xml_result("crm_verify", words, |_, _| {}),
-            false => Ok(Exit::Ok),
-        };
+    if findings.errors.is_empty() && findings.warnings.is_empty() {
+        return xml::print_success("crm_verify", words);
     }
-    let (verbose, xml) = (args.has("verbose"), super::xml::is_wanted(words));
-    let mut lines = Vec::new();
-    if verbose || xml {
-        lines.extend(problems.errors.iter().map(|text| format!("error: {text}")));
-        lines.extend(problems.warnings.iter().map(|text| format!("warning: {text}")));
-    }
+    let mut lines = if args.has("verbose") || is_xml { findings.details() } else { Vec::new() };
     if !args.has("quiet") {
-        let result = if problems.errors.is_empty() { "may need attention" } else { "invalid" };
-        let hint = if verbose { "" } else { " (-V may provide more detail)" };
+        let result = if findings.errors.is_empty() { "may need attention" } else { "invalid" };
+        let hint = if args.has("verbose") { "" } else { " (-V may provide more detail)" };
         lines.push(format!("Configuration {result}{hint}"));
     }
-    if xml {
+    if is_xml {
         return Err(Problem::new(Exit::Config, lines.join("\n")));
     }
+    // The lines are printed here, because the text of a `Problem` gets the tool's name as a prefix.
     lines.iter().for_each(|line| eprintln!("{line}"));
     Err(Problem::new(Exit::Config, ""))
 }
 
-fn findings(cib: &Cib) -> Findings {
-    let mut problems = Findings::default();
-    if cib.schema().is_none() {
-        problems.errors.push("It does not say by which schema it is valid (validate-with)".to_owned());
+/// Returns the text of the CIB that the options select.
+fn read_source(args: &Args) -> Result<String, Problem> {
+    let text = if let Some(path) = args.value("xml-file") {
+        read_input(path)
+    } else if let Some(text) = args.value("xml-text") {
+        Ok(text.to_owned())
+    } else if args.has("xml-pipe") {
+        read_input("-")
+    } else if args.has("live-check") {
+        Store::open("crm_verify")?.text()
+    } else {
+        return Err(Problem::usage("No configuration specified: -L, -x FILE, -X XML or -p"));
+    };
+    text.map_err(|problem| parse_error(problem.text))
+}
+
+fn parse_error(reason: impl Display) -> Problem {
+    Problem::new(Exit::Config, format!("Verification failed: Unable to parse CIB XML: {reason}"))
+}
+
+fn verify(cib: &Cib) -> Findings {
+    let mut findings = Findings::default();
+    findings.check_schema(cib);
+    findings.check_with_scheduler(cib);
+    findings.check_resources(cib);
+    findings
+}
+
+impl Findings {
+    fn details(&self) -> Vec<String> {
+        let errors = self.errors.iter().map(|text| format!("error: {text}"));
+        errors.chain(self.warnings.iter().map(|text| format!("warning: {text}"))).collect()
     }
-    problems.errors.extend(cib.errors().iter().map(ToString::to_string));
-    let outcome =
-        rhapsody_scheduler::schedule(&cib.upgraded(), &Options { now: super::now(), ..Options::default() });
-    let (config, observed) = (&outcome.model.config, &outcome.model.observed);
-    for issue in &outcome.issues {
-        let list = if issue.is_error { &mut problems.errors } else { &mut problems.warnings };
-        list.push(issue.text.clone());
+
+    fn check_schema(&mut self, cib: &Cib) {
+        if cib.schema().is_none() {
+            self.errors.push("It does not say by which schema it is valid (validate-with)".to_owned());
+        }
+        self.errors.extend(cib.errors().iter().map(ToString::to_string));
     }
-    let can_fence = config.can_fence() && observed.quorate;
-    let unfenceable = config.node_indices().filter(|&node| observed[node].is_unclean() && !can_fence);
-    problems.warnings.extend(
-        unfenceable.map(|node| format!("Node {} is unclean but cannot be fenced", config[node].name)),
-    );
-    for e in cib.resources().into_iter().flat_map(|all| cib.descendants(all)) {
-        match cib.name(e) {
-            "primitive" => problems.errors.extend(duplicate_operations(cib, e)),
-            "clone" => problems.errors.extend(not_promotable(cib, e)),
-            "nvpair" if cib.attr(e, "value") == Some("#default") => problems.warnings.push(format!(
-                "'{}' is set to '#default', which will mean nothing in a later release",
-                cib.attr(e, "name").unwrap_or_default()
-            )),
-            _ => {}
+
+    /// Adds the issues that the scheduler reports, and the unclean nodes that it cannot fence.
+    fn check_with_scheduler(&mut self, cib: &Cib) {
+        let options = Options { now: super::now(), ..Options::default() };
+        let outcome = rhapsody_scheduler::schedule(&cib.upgraded(), &options);
+        for issue in &outcome.issues {
+            let list = if issue.is_error { &mut self.errors } else { &mut self.warnings };
+            list.push(issue.text.clone());
+        }
+        let (config, observed) = (&outcome.model.config, &outcome.model.observed);
+        if config.can_fence() && observed.quorate {
+            return;
+        }
+        for node in config.node_indices().filter(|&node| observed[node].is_unclean()) {
+            self.warnings.push(format!("Node {} is unclean but cannot be fenced", config[node].name));
         }
     }
-    problems
+
+    fn check_resources(&mut self, cib: &Cib) {
+        for element in cib.resources().into_iter().flat_map(|section| cib.descendants(section)) {
+            match cib.name(element) {
+                "primitive" => self.errors.extend(duplicate_operations(cib, element)),
+                "clone" => self.errors.extend(not_promotable(cib, element)),
+                "nvpair" if cib.attr(element, "value") == Some("#default") => self.warnings.push(format!(
+                    "'{}' is set to '#default', which a later release will not support",
+                    cib.attr(element, "name").unwrap_or_default()
+                )),
+                _ => {}
+            }
+        }
+    }
 }
 
 /// Reports recurring operations with the same name and interval, because only one of them would run.
 fn duplicate_operations(cib: &Cib, primitive: Element) -> Vec<String> {
-    let mut seen: Vec<(&str, u64, &str)> = Vec::new();
-    let mut problems = Vec::new();
-    let operations =
-        cib.children_named(primitive, "operations").flat_map(|all| cib.children_named(all, "op"));
-    for op in operations {
-        let text = |name| cib.attr(op, name).unwrap_or_default();
-        let interval = duration::parse_ms(text("interval")).unwrap_or(0);
-        if interval == 0 {
-            continue;
-        }
-        match seen
-            .iter()
-            .find(|(name, other_interval, _)| *name == text("name") && *other_interval == interval)
-        {
-            Some((.., first)) => problems.push(format!(
-                "Operation {} has the same name and interval as {first}; each combination may occur only \
+    let mut first_ids = BTreeMap::new();
+    let mut errors = Vec::new();
+    for op in cib.children_named(primitive, "operations").flat_map(|list| cib.children_named(list, "op")) {
+        let [id, name, interval] =
+            ["id", "name", "interval"].map(|name| cib.attr(op, name).unwrap_or_default());
+        let Some(interval_ms) = duration::parse_ms(interval).filter(|ms| *ms > 0) else { continue };
+        match first_ids.entry((name, interval_ms)) {
+            Entry::Vacant(entry) => {
+                entry.insert(id);
+            }
+            Entry::Occupied(first) => errors.push(format!(
+                "Operation {id} has the same name and interval as {}; each combination may occur only \
                  once in a resource",
-                text("id")
+                first.get()
             )),
-            None => seen.push((text("name"), interval, text("id"))),
         }
     }
-    problems
+    errors
 }
 
 /// Reports a promotable clone of a system service, which has no promote action.

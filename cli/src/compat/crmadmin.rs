@@ -5,9 +5,12 @@ use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
 use super::xml::{add, print_xml_result};
 use rhapsody_api::core::{CoreError, Request};
+use rhapsody_cib::Cib;
 use rhapsody_client::ClientError;
 use rhapsody_engine::session::Session;
 use rhapsody_status::{Node, NodeKind, Status};
+
+const TOOL: &str = "crmadmin";
 
 const OPTIONS: &[Opt] = &[
     (NO_LETTER, "output-as", Arg::Yes),
@@ -37,99 +40,121 @@ pub fn run(words: &[String]) -> Outcome {
         say!("{HELP}");
         return Ok(Exit::Ok);
     }
-    let is_xml = args.value("output-as") == Some("xml");
-    let quiet = args.has("quiet");
-    let commands = ["dc_lookup", "nodes", "status", "pacemakerd"];
-    let Some(command) = commands.into_iter().find(|name| args.has(name)) else {
+    if !args.has_any(&["dc_lookup", "nodes", "status", "pacemakerd"]) {
         return Err(Problem::usage(HELP));
-    };
-    let cib = Store::open("crmadmin")?.cib()?;
+    }
+    let cib = Store::open(TOOL)?.cib()?;
     let status = Status::new(&cib, super::now());
+    if args.has("dc_lookup") {
+        print_dc(&status, &args, words)
+    } else if args.has("nodes") {
+        print_nodes(&cib, &status, &args, words)
+    } else {
+        print_controller_state(&status, &args, words)
+    }
+}
+
+fn is_xml(args: &Args) -> bool {
+    args.value("output-as") == Some("xml")
+}
+
+fn dc_name(status: &Status) -> Result<&str, Problem> {
     let dc = status.summary.dc.as_ref().map(|dc| dc.name.as_str());
-    if command == "nodes" {
-        let kinds: Vec<&str> = args
-            .value("nodes")
-            .filter(|list| *list != "all")
-            .unwrap_or("cluster,guest,remote")
-            .split(',')
-            .collect();
-        // List only nodes that the configuration names, which excludes the implicit guest nodes of bundles.
-        let is_named = |node: &&Node| {
-            let names = |e| {
-                cib.name(e) == "nvpair"
-                    && cib.attr(e, "name") == Some("remote-node")
-                    && cib.attr(e, "value") == Some(&node.name)
-            };
-            node.kind != NodeKind::Guest || cib.descendants(cib.root()).any(names)
-        };
-        let of_kind = |(word, kind): (&'static str, NodeKind)| {
-            let nodes = status.nodes.iter().filter(is_named).filter(move |node| node.kind == kind);
-            nodes.map(move |node| (word, node.name.as_str(), node.id.as_str()))
-        };
-        let listed: Vec<_> =
-            KINDS.into_iter().filter(|(word, _)| kinds.contains(word)).flat_map(of_kind).collect();
-        if is_xml {
-            return print_xml_result("crmadmin", words, |doc, root| {
-                let nodes = add(doc, root, "nodes", &[]);
-                for (kind, name, id) in &listed {
-                    add(doc, nodes, "node", &[("type", kind), ("name", name), ("id", id)]);
-                }
-            });
-        }
-        if listed.is_empty() {
-            say!("No nodes configured");
-        }
-        for (kind, name, id) in listed {
-            if args.has("bash-export") {
-                say!("export {name}={id}");
-            } else if quiet {
-                say!("{name}");
-            } else {
-                say!("{kind} node: {name} ({id})");
-            }
-        }
-        return Ok(Exit::Ok);
-    }
-    let Some(dc) = dc else {
-        return Err(Problem::new(Exit::Disconnect, "the cluster has no DC at the moment"));
-    };
-    if command == "dc_lookup" {
-        if is_xml {
-            return print_xml_result("crmadmin", words, |doc, root| {
-                add(doc, root, "dc", &[("node_name", dc)]);
-            });
-        }
-        match quiet {
-            true => say!("{dc}"),
-            false => say!("Designated Controller is: {dc}"),
-        }
-        return Ok(Exit::Ok);
-    }
-    // The node is not contacted. Its state comes from the CIB, and an online node counts as healthy.
-    let node = args.value("status").unwrap_or(dc);
-    let Some(member) = status.nodes.iter().find(|member| member.name == node) else {
-        return Err(Problem::new(Exit::NoSuch, format!("there is no node '{node}' in this cluster")));
-    };
-    if !member.online {
-        return Err(Problem::new(Exit::Timeout, format!("'{node}' does not answer")));
-    }
-    let state = if node == dc { dc_state() } else { "S_NOT_DC" };
-    if is_xml {
-        return print_xml_result("crmadmin", words, |doc, root| {
-            let values = [("sys", "crmd"), ("state", state), ("node_name", node), ("result", "ok")];
-            add(doc, root, "crmd", &values);
+    dc.ok_or_else(|| Problem::new(Exit::Disconnect, "the cluster has no DC at the moment"))
+}
+
+fn print_dc(status: &Status, args: &Args, words: &[String]) -> Outcome {
+    let dc = dc_name(status)?;
+    if is_xml(args) {
+        return print_xml_result(TOOL, words, |doc, root| {
+            add(doc, root, "dc", &[("node_name", dc)]);
         });
     }
-    match quiet {
-        true => say!("{state}"),
-        false => say!("Controller on {node} in state {state}: ok"),
+    if args.has("quiet") {
+        say!("{dc}");
+    } else {
+        say!("Designated Controller is: {dc}");
+    }
+    Ok(Exit::Ok)
+}
+
+fn print_nodes(cib: &Cib, status: &Status, args: &Args, words: &[String]) -> Outcome {
+    let nodes = selected_nodes(cib, status, args.value("nodes").unwrap_or("all"));
+    if is_xml(args) {
+        return print_xml_result(TOOL, words, |doc, root| {
+            let list = add(doc, root, "nodes", &[]);
+            for (kind, node) in &nodes {
+                add(doc, list, "node", &[("type", kind), ("name", &node.name), ("id", &node.id)]);
+            }
+        });
+    }
+    if nodes.is_empty() {
+        say!("No nodes configured");
+    }
+    for (kind, Node { name, id, .. }) in nodes {
+        if args.has("bash-export") {
+            say!("export {name}={id}");
+        } else if args.has("quiet") {
+            say!("{name}");
+        } else {
+            say!("{kind} node: {name} ({id})");
+        }
+    }
+    Ok(Exit::Ok)
+}
+
+/// Returns the nodes of the comma-separated `kinds`, or of `all` kinds, each with the name of its kind.
+fn selected_nodes<'a>(cib: &Cib, status: &'a Status, kinds: &str) -> Vec<(&'static str, &'a Node)> {
+    let mut selected = Vec::new();
+    for (kind_name, kind) in KINDS {
+        if kinds == "all" || kinds.split(',').any(|name| name == kind_name) {
+            let nodes = status.nodes.iter().filter(|node| node.kind == kind && !is_bundle_node(cib, node));
+            selected.extend(nodes.map(|node| (kind_name, node)));
+        }
+    }
+    selected
+}
+
+/// Returns whether `node` is the implicit guest node of a bundle, which no `remote-node` attribute names.
+fn is_bundle_node(cib: &Cib, node: &Node) -> bool {
+    let names_node = |e| {
+        cib.name(e) == "nvpair"
+            && cib.attr(e, "name") == Some("remote-node")
+            && cib.attr(e, "value") == Some(node.name.as_str())
+    };
+    node.kind == NodeKind::Guest && !cib.descendants(cib.root()).any(names_node)
+}
+
+/// Prints the state of the node of `--status`, or else of the DC. The node is not contacted: its state comes from the
+/// CIB, and an online node counts as healthy.
+fn print_controller_state(status: &Status, args: &Args, words: &[String]) -> Outcome {
+    let dc = dc_name(status)?;
+    let name = args.value("status").unwrap_or(dc);
+    let Some(node) = status.nodes.iter().find(|node| node.name == name) else {
+        return Err(Problem::new(Exit::NoSuch, format!("there is no node '{name}' in this cluster")));
+    };
+    if !node.online {
+        return Err(Problem::new(Exit::Timeout, format!("'{name}' does not answer")));
+    }
+    let state = if name == dc { dc_state() } else { "S_NOT_DC" };
+    if is_xml(args) {
+        return print_xml_result(TOOL, words, |doc, root| {
+            let attributes = [("sys", "crmd"), ("state", state), ("node_name", name), ("result", "ok")];
+            add(doc, root, "crmd", &attributes);
+        });
+    }
+    if args.has("quiet") {
+        say!("{state}");
+    } else {
+        say!("Controller on {name} in state {state}: ok");
     }
     Ok(Exit::Ok)
 }
 
 /// Returns the DC's state. Scripts wait for `S_IDLE`, which is also the result if no core is running, as with a file.
 fn dc_state() -> &'static str {
-    match Session::connect("crmadmin").and_then(|mut core| core.request(Request::Wait { timeout_ms: 0 })) {
+    // A wait with a timeout of 0 expires if a transition is in progress.
+    match Session::connect(TOOL).and_then(|mut core| core.request(Request::Wait { timeout_ms: 0 })) {
         Err(ClientError::Core(CoreError::Timeout)) => "S_TRANSITION_ENGINE",
         _ => "S_IDLE",
     }

@@ -1,6 +1,7 @@
 //! Stubs under the names of Pacemaker's and Corosync's daemons, for programs that query their options or versions.
 //! `rhapsody-core` does the daemons' work.
 
+use super::PACEMAKER_VERSION;
 use super::exit::{Exit, Outcome, Problem};
 use super::option_lists::{metadata, options};
 use rhapsody_agents_catalog::{Described, Parameter};
@@ -29,6 +30,7 @@ const CONTROLLER_OPTIONS: &[&str] = &[
 /// The options of the CIB manager. Those in neither list belong to the scheduler.
 const CIB_MANAGER_OPTIONS: &[&str] = &["enable-acl", "cluster-ipc-limit"];
 
+/// Runs `NAME metadata`, which prints the daemon's options as OCF metadata.
 fn print_metadata(name: &str, words: &[String], about: &str, options: &[Parameter]) -> Outcome {
     if words != ["metadata"] {
         let text = format!("{name} only prints its options here (metadata); rhapsody-core does its work");
@@ -39,10 +41,10 @@ fn print_metadata(name: &str, words: &[String], about: &str, options: &[Paramete
 }
 
 /// Prints the version for `corosync -v` and `pacemakerd --version`, which users and programs check before they start.
-fn print_version(name: &str, words: &[String], version_options: &[&str], versions: &str) -> Outcome {
+fn print_version(name: &str, words: &[String], version_options: &[&str], version_text: &str) -> Outcome {
     match words {
         [word] if version_options.contains(&word.as_str()) => {
-            say!("{versions} (rhapsody {})", env!("CARGO_PKG_VERSION"));
+            say!("{version_text} (rhapsody {})", env!("CARGO_PKG_VERSION"));
             Ok(Exit::Ok)
         }
         _ => Err(Problem::usage(format!(
@@ -57,11 +59,16 @@ pub fn corosync(words: &[String]) -> Outcome {
 }
 
 pub fn pacemakerd(words: &[String]) -> Outcome {
-    print_version("pacemakerd", words, &["--version", "-$", "--features", "-F"], "Pacemaker 3.0.2")
+    let version_text = format!("Pacemaker {PACEMAKER_VERSION}");
+    print_version("pacemakerd", words, &["--version", "-$", "--features", "-F"], &version_text)
 }
 
-fn cluster_options(fits: impl Fn(&str) -> bool) -> Vec<Parameter> {
-    options(Described::ClusterProperties).into_iter().filter(|option| fits(&option.name)).collect()
+/// Returns the cluster properties whose names `belongs_to_daemon` accepts.
+fn cluster_options(belongs_to_daemon: impl Fn(&str) -> bool) -> Vec<Parameter> {
+    options(Described::ClusterProperties)
+        .into_iter()
+        .filter(|option| belongs_to_daemon(&option.name))
+        .collect()
 }
 
 pub fn based(words: &[String]) -> Outcome {

@@ -2,8 +2,9 @@
 
 use rhapsody_api::core::CoreError;
 use rhapsody_client::ClientError;
+use std::fmt::Display;
 
-/// The subset of Pacemaker's `crm_exit_t` that the tools return.
+/// The exit codes that the tools return. `crm_error --exit --list` describes all of Pacemaker's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Exit {
@@ -17,8 +18,10 @@ pub enum Exit {
     NotInstalled = 5,
     NotConfigured = 6,
     NotRunning = 7,
+    /// A resource agent has found its resource in the promoted role.
     Promoted = 8,
     Usage = 64,
+    /// The input, such as XML or a date, is malformed.
     DataError = 65,
     NoInput = 66,
     NoHost = 68,
@@ -26,15 +29,24 @@ pub enum Exit {
     Software = 70,
     CannotCreate = 73,
     Protocol = 76,
+    /// The CIB is invalid, or the change would make it invalid.
     Config = 78,
+    /// The cluster is not running on this node, or the connection was lost.
     Disconnect = 102,
+    /// The update is older than the CIB.
     Old = 103,
+    /// The requested object does not exist.
     NoSuch = 105,
+    /// The action needs quorum.
     Quorum = 106,
+    /// The action may not be safe, and needs `--force`.
     Unsafe = 107,
     Exists = 108,
+    /// Several objects match where one is expected.
     Multiple = 109,
+    /// crm_rule: the rule has expired.
     Expired = 110,
+    /// crm_rule: the rule takes effect in the future.
     NotYetInEffect = 111,
     Timeout = 124,
 }
@@ -44,7 +56,7 @@ impl Exit {
     pub const INVALID_PARAMETER: Exit = Exit::Unquorate;
 
     /// Converts an agent's OCF exit status.
-    pub fn of_agent(code: u8) -> Exit {
+    pub fn from_ocf_status(code: u8) -> Exit {
         match code {
             0 => Exit::Ok,
             2 => Exit::INVALID_PARAMETER,
@@ -69,6 +81,7 @@ pub struct Problem {
     pub unparsed: bool,
 }
 
+/// The result of a tool. `Ok` may hold a non-zero code that needs no message, as for two files that differ.
 pub type Outcome = Result<Exit, Problem>;
 
 impl Problem {
@@ -80,6 +93,7 @@ impl Problem {
         Self::new(Exit::Usage, text)
     }
 
+    /// A usage error from parsing the command line; see the field `unparsed`.
     pub fn unparsed(text: impl Into<String>) -> Self {
         Problem { unparsed: true, ..Self::usage(text) }
     }
@@ -87,6 +101,15 @@ impl Problem {
     /// Ends the tool before it has done anything; the caller prints the version.
     pub fn version_requested() -> Self {
         Self::new(Exit::Ok, "")
+    }
+
+    pub fn is_version_request(&self) -> bool {
+        self.exit == Exit::Ok
+    }
+
+    /// The error for a missing resource, node or agent, with `detail` as its first line.
+    pub fn no_such_object(detail: impl Display) -> Self {
+        Self::new(Exit::NoSuch, format!("{detail}\nError performing operation: No such object"))
     }
 
     /// The error for a missing attribute. Agents search the output for "No such device or address".
@@ -98,6 +121,20 @@ impl Problem {
         Self::new(Exit::Privilege, "Call failed: Permission denied")
     }
 
+    /// The error for a change that would make the CIB invalid.
+    pub fn invalid_update(error: impl Display) -> Self {
+        let text = format!("Call failed: Update does not conform to the configured schema\n{error}");
+        Self::new(Exit::Config, text)
+    }
+
+    pub fn needs_cluster() -> Self {
+        Self::new(Exit::Disconnect, "this needs a running cluster, not CIB_file")
+    }
+
+    pub fn cannot_write(path: impl Display, error: std::io::Error) -> Self {
+        Self::new(Exit::CannotCreate, format!("cannot write {path}: {error}"))
+    }
+
     pub fn unimplemented(what: &str) -> Self {
         Self::new(Exit::Usage, format!("{what} is not there yet"))
     }
@@ -105,30 +142,32 @@ impl Problem {
 
 impl From<ClientError> for Problem {
     fn from(error: ClientError) -> Self {
-        let exit = match &error {
-            ClientError::NotRunning { .. } | ClientError::Connect { .. } | ClientError::Io(_) => {
-                Exit::Disconnect
+        match exit_code_for(&error) {
+            Exit::Privilege => Problem::new(Exit::Privilege, format!("Call failed: {error}")),
+            Exit::Config => Problem::invalid_update(error),
+            // Agents search the output for "not connected".
+            Exit::Disconnect => {
+                Problem::new(Exit::Disconnect, format!("Transport endpoint is not connected: {error}"))
             }
-            ClientError::Timeout(_) => Exit::Timeout,
-            ClientError::Protocol(_) | ClientError::Version { .. } => Exit::Unavailable,
-            ClientError::Core(error) => match error {
-                CoreError::NoQuorum => Exit::Quorum,
-                CoreError::UnknownNode { .. } | CoreError::UnknownResource { .. } => Exit::NoSuch,
-                CoreError::Timeout => Exit::Timeout,
-                CoreError::NotReady { .. } | CoreError::Uncertain { .. } => Exit::Unavailable,
-                CoreError::NotDurable { .. } => Exit::CannotCreate,
-                CoreError::Invalid { .. } => Exit::Config,
-                CoreError::Denied { .. } => Exit::Privilege,
-                _ => Exit::Error,
-            },
-        };
-        // Agents look for "not connected" in what the tools print.
-        let text = match exit {
-            Exit::Privilege => format!("Call failed: {error}"),
-            Exit::Config => format!("Call failed: Update does not conform to the configured schema\n{error}"),
-            Exit::Disconnect => format!("Transport endpoint is not connected: {error}"),
-            _ => error.to_string(),
-        };
-        Problem::new(exit, text)
+            exit => Problem::new(exit, error.to_string()),
+        }
+    }
+}
+
+fn exit_code_for(error: &ClientError) -> Exit {
+    match error {
+        ClientError::NotRunning { .. } | ClientError::Connect { .. } | ClientError::Io(_) => Exit::Disconnect,
+        ClientError::Timeout(_) => Exit::Timeout,
+        ClientError::Protocol(_) | ClientError::Version { .. } => Exit::Unavailable,
+        ClientError::Core(error) => match error {
+            CoreError::NoQuorum => Exit::Quorum,
+            CoreError::UnknownNode { .. } | CoreError::UnknownResource { .. } => Exit::NoSuch,
+            CoreError::Timeout => Exit::Timeout,
+            CoreError::NotReady { .. } | CoreError::Uncertain { .. } => Exit::Unavailable,
+            CoreError::NotDurable { .. } => Exit::CannotCreate,
+            CoreError::Invalid { .. } => Exit::Config,
+            CoreError::Denied { .. } => Exit::Privilege,
+            _ => Exit::Error,
+        },
     }
 }

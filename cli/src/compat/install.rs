@@ -1,4 +1,5 @@
-//! `rhapsody tools --install DIR [--program PATH]`: creates a symbolic link to this program for each tool.
+//! `rhapsody tools --install DIR [--program PATH]`: creates a symbolic link to this program for each tool. Other
+//! modules ask here whether such links have replaced Pacemaker's tools.
 
 use super::Tool;
 use super::exit::{Exit, Outcome, Problem};
@@ -11,7 +12,8 @@ pub fn replaces_originals(paths: &Paths) -> bool {
     std::fs::read_link(paths.at("/usr/sbin/crm_mon")).is_ok_and(|target| target.ends_with("rhapsody"))
 }
 
-/// Returns whether our tools serve the original `pcs` or `crm`. That is a regular file, while ours would be a link.
+/// Returns whether the original `client` (`pcs` or `crm`) is installed and calls our tools. The original is a regular
+/// file, while ours would be a link.
 pub fn serves_original(paths: &Paths, client: &str) -> bool {
     replaces_originals(paths)
         && paths.at("/usr/sbin").join(client).symlink_metadata().is_ok_and(|file| file.is_file())
@@ -42,22 +44,37 @@ pub fn run(dir: &Path, program: Option<&Path>, tools: &[(&str, Tool)]) -> Outcom
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::compat::TOOLS;
+    use std::path::PathBuf;
+
+    fn link_target(dir: &Path, tool: &str) -> PathBuf {
+        std::fs::read_link(dir.join(tool)).unwrap()
+    }
 
     #[test]
-    fn links_are_created_and_repaired() {
+    fn a_repeated_installation_links_to_the_running_program() {
         let temp = tempfile::tempdir().unwrap();
         let dir = temp.path().join("tools");
         for _ in 0..2 {
-            run(&dir, None, super::super::TOOLS).unwrap();
+            run(&dir, None, TOOLS).unwrap();
         }
-        let target = std::fs::read_link(dir.join("crm_attribute")).unwrap();
-        assert_eq!(target, std::env::current_exe().unwrap());
-        std::fs::remove_file(dir.join("crm_node")).unwrap();
-        symlink("/nonexistent", dir.join("crm_node")).unwrap();
-        run(&dir, None, super::super::TOOLS).unwrap();
-        assert_eq!(std::fs::read_link(dir.join("crm_node")).unwrap(), target);
+        assert_eq!(link_target(&dir, "crm_attribute"), std::env::current_exe().unwrap());
+    }
+
+    #[test]
+    fn a_dangling_link_is_repaired() {
+        let temp = tempfile::tempdir().unwrap();
+        symlink("/nonexistent", temp.path().join("crm_node")).unwrap();
+        run(temp.path(), None, TOOLS).unwrap();
+        assert_eq!(link_target(temp.path(), "crm_node"), std::env::current_exe().unwrap());
+    }
+
+    #[test]
+    fn a_staged_installation_links_to_the_given_path() {
+        let temp = tempfile::tempdir().unwrap();
         let staged = Path::new("/usr/bin/rhapsody");
-        run(&dir, Some(staged), super::super::TOOLS).unwrap();
-        assert_eq!(std::fs::read_link(dir.join("crm_node")).unwrap(), staged);
+        run(temp.path(), None, TOOLS).unwrap();
+        run(temp.path(), Some(staged), TOOLS).unwrap();
+        assert_eq!(link_target(temp.path(), "crm_node"), staged);
     }
 }

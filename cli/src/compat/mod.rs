@@ -33,6 +33,7 @@ mod live_attributes;
 mod meatclient;
 mod option_lists;
 mod output_to;
+mod patchset;
 mod printer;
 mod stonith_admin;
 pub mod store;
@@ -45,8 +46,13 @@ use exit::{Exit, Outcome, Problem};
 use rhapsody_api::core::Request;
 use rhapsody_client::Client;
 use std::path::Path;
-use std::time::{SystemTime, UNIX_EPOCH};
 
+/// The Pacemaker release that the tools report as their version.
+const PACEMAKER_VERSION: &str = "3.0.2";
+/// The width of the list of tools in the usage message.
+const USAGE_WIDTH: usize = 78;
+
+/// A tool's entry point, which takes the arguments after the program's name.
 type Tool = fn(&[String]) -> Outcome;
 
 /// Each tool's name and entry point.
@@ -89,19 +95,23 @@ const TOOLS: &[(&str, Tool)] = &[
 
 /// Seconds since 1970.
 fn now() -> i64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs() as i64)
+    rhapsody_host::unix_seconds() as i64
 }
 
 /// Runs the tool that `program` or `tools NAME` selects. Returns `None` if the command line is not for a tool.
 pub fn run(program: &str, words: &[String]) -> Option<u8> {
     let name = Path::new(program).file_name().and_then(|name| name.to_str()).unwrap_or_default();
-    if let Some((name, tool)) = TOOLS.iter().find(|(known, _)| *known == name) {
-        return Some(call(name, *tool, words));
+    if let Some(tool) = find_tool(name) {
+        return Some(run_tool(name, tool, words));
     }
     match words {
         [first, rest @ ..] if first == "tools" => Some(run_tools_command(rest)),
         _ => None,
     }
+}
+
+fn find_tool(name: &str) -> Option<Tool> {
+    TOOLS.iter().find(|(tool_name, _)| *tool_name == name).map(|(_, tool)| *tool)
 }
 
 /// Runs `rhapsody tools NAME ARGS` or `rhapsody tools --install DIR [--program PATH]`.
@@ -113,62 +123,61 @@ fn run_tools_command(words: &[String]) -> u8 {
         [option, dir, second_option, program] if option == "--install" && second_option == "--program" => {
             finish("tools", &[], install::run(Path::new(dir), Some(Path::new(program)), TOOLS))
         }
-        [name, rest @ ..] if TOOLS.iter().any(|(known, _)| known == name) => {
-            TOOLS.iter().find(|(known, _)| known == name).map_or(1, |(name, tool)| call(name, *tool, rest))
-        }
-        _ => {
-            let names: Vec<&str> = TOOLS.iter().map(|(name, _)| *name).collect();
-            eprintln!(
-                "{}\nNames:\n{}",
-                crate::help::text::help(&["tools"]),
-                textwrap::indent(
-                    &textwrap::fill(
-                        &names.join(" "),
-                        textwrap::Options::new(78).word_splitter(textwrap::WordSplitter::NoHyphenation)
-                    ),
-                    "  "
-                )
-            );
-            Exit::Usage as u8
-        }
+        [name, rest @ ..] => find_tool(name).map_or_else(print_usage, |tool| run_tool(name, tool, rest)),
+        [] => print_usage(),
     }
 }
 
-/// Runs a tool, and handles the options that all of Pacemaker's tools share. pcs and agents use `--version` and
-/// `--help` to detect features.
-fn call(name: &str, tool: Tool, words: &[String]) -> u8 {
-    let is_pacemaker_tool = name.contains('_') || matches!(name, "cibadmin" | "crmadmin" | "iso8601");
-    // These two tools handle `--output-to` themselves, by replacing the whole file.
-    if is_pacemaker_tool
-        && !matches!(name, "crm_mon" | "crm_simulate")
-        && let Err(problem) = output_to::redirect(words)
-    {
-        return finish(name, words, Err(problem));
-    }
-    let outcome = match words {
-        [word] if is_pacemaker_tool && (word == "--version" || word == "-$") => version(),
-        [word] if is_pacemaker_tool && (word == "-h" || word.starts_with("--help-")) => {
-            tool(&["--help".to_owned()])
+/// Prints the help of `rhapsody tools` with the names of all tools, and returns the exit code.
+fn print_usage() -> u8 {
+    let names: Vec<&str> = TOOLS.iter().map(|(name, _)| *name).collect();
+    let layout = textwrap::Options::new(USAGE_WIDTH).word_splitter(textwrap::WordSplitter::NoHyphenation);
+    let names = textwrap::indent(&textwrap::fill(&names.join(" "), layout), "  ");
+    eprintln!("{}\nNames:\n{names}", crate::help::text::help(&["tools"]));
+    Exit::Usage as u8
+}
+
+/// Runs a tool, prints its error if it fails, and returns the exit code.
+fn run_tool(name: &str, tool: Tool, words: &[String]) -> u8 {
+    let mut outcome = run_with_common_options(name, tool, words);
+    if let Err(problem) = &mut outcome {
+        if problem.unparsed || problem.exit == Exit::Usage {
+            log_refusal(name, problem);
         }
-        // A problem with `Exit::Ok` is `Problem::version_requested`.
-        _ => tool(words).or_else(|problem| if problem.exit == Exit::Ok { version() } else { Err(problem) }),
-    };
-    if let Err(problem) = &outcome
-        && (problem.unparsed || problem.exit == Exit::Usage)
-    {
-        log_refusal(name, problem);
+        // Corosync's tools have no separate exit code for a daemon that is not running.
+        if name.starts_with("corosync-") && problem.exit == Exit::Disconnect {
+            problem.exit = Exit::Error;
+        }
     }
-    // Corosync's tools have one exit code for all errors.
-    let outcome = match name.starts_with("corosync-") {
-        true => outcome.map_err(|problem| {
-            if problem.exit == Exit::Disconnect { Problem { exit: Exit::Error, ..problem } } else { problem }
-        }),
-        false => outcome,
-    };
     finish(name, words, outcome)
 }
 
-/// Agents discard the stderr of most calls, so a command line that we refuse would fail unnoticed.
+/// Handles the options that all of Pacemaker's tools share. pcs and agents use `--version` and `--help` to detect
+/// features.
+fn run_with_common_options(name: &str, tool: Tool, words: &[String]) -> Outcome {
+    if is_pacemaker_tool(name) {
+        // These two tools handle `--output-to` themselves, by replacing the whole file.
+        if !matches!(name, "crm_mon" | "crm_simulate") {
+            output_to::redirect(words)?;
+        }
+        match words {
+            [word] if word == "--version" || word == "-$" => return print_version(),
+            [word] if word == "-h" || word.starts_with("--help-") => return tool(&["--help".to_owned()]),
+            _ => {}
+        }
+    }
+    match tool(words) {
+        Err(problem) if problem.is_version_request() => print_version(),
+        outcome => outcome,
+    }
+}
+
+/// Returns whether `name` is one of Pacemaker's command line tools. No other name in [`TOOLS`] has an underscore.
+fn is_pacemaker_tool(name: &str) -> bool {
+    name.contains('_') || matches!(name, "cibadmin" | "crmadmin" | "iso8601")
+}
+
+/// Records an agent's invalid command line in the cluster's log, because agents discard the stderr of most calls.
 fn log_refusal(tool: &str, problem: &Problem) {
     let Ok(resource) = std::env::var("OCF_RESOURCE_INSTANCE") else { return };
     // The arguments stay out of the log: they may hold secrets.
@@ -178,8 +187,8 @@ fn log_refusal(tool: &str, problem: &Problem) {
     }
 }
 
-fn version() -> Outcome {
-    say!("Pacemaker 3.0.2 (rhapsody {})", env!("CARGO_PKG_VERSION"));
+fn print_version() -> Outcome {
+    say!("Pacemaker {PACEMAKER_VERSION} (rhapsody {})", env!("CARGO_PKG_VERSION"));
     Ok(Exit::Ok)
 }
 
@@ -187,7 +196,7 @@ fn version() -> Outcome {
 fn finish(name: &str, words: &[String], outcome: Outcome) -> u8 {
     match outcome {
         Ok(exit) => exit as u8,
-        Err(problem) if xml::is_wanted(words) && !problem.unparsed => {
+        Err(problem) if xml::is_requested(words) && !problem.unparsed => {
             xml::print_problem(name, words, &problem);
             problem.exit as u8
         }

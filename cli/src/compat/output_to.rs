@@ -3,7 +3,7 @@
 use super::exit::{Exit, Problem};
 use std::fs::File;
 
-/// Makes the named file the standard output.
+/// Redirects stdout to the file of `--output-to`. Does nothing without that option, or if its value is `-`.
 pub fn redirect(words: &[String]) -> Result<(), Problem> {
     let separate = words.windows(2).find(|pair| pair[0] == "--output-to").map(|pair| pair[1].as_str());
     let path = separate.or_else(|| words.iter().find_map(|word| word.strip_prefix("--output-to=")));

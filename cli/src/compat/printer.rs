@@ -2,20 +2,22 @@
 
 use super::args::Args;
 use super::exit::Outcome;
+use super::xml::new_result;
 use rhapsody_cib::{Document, Element};
-use rhapsody_status::{finish_result, result_document};
+use rhapsody_status::finish_result;
 
+/// The output of a tool that prints several results, and may report errors between them.
 pub struct Printer {
     tool: &'static str,
     /// `None` for text, which is printed immediately.
     xml: Option<Document>,
+    /// The errors for the `status` element of the XML.
     errors: Vec<String>,
 }
 
 impl Printer {
     pub fn new(tool: &'static str, words: &[String], args: &Args) -> Printer {
-        let xml = (args.value("output-as") == Some("xml"))
-            .then(|| result_document(&[&[tool.to_owned()], words].concat().join(" ")));
+        let xml = (args.value("output-as") == Some("xml")).then(|| new_result(tool, words));
         Printer { tool, xml, errors: Vec::new() }
     }
 
@@ -31,7 +33,7 @@ impl Printer {
         }
     }
 
-    /// Outputs `line`, or in XML a new element that `fill` populates.
+    /// Outputs `line` unless it is empty, or in XML a new element that `fill` populates.
     pub fn element(&mut self, name: &str, line: &str, fill: impl FnOnce(&mut Document, Element)) {
         match &mut self.xml {
             Some(doc) => {

@@ -4,16 +4,14 @@ use rhapsody_api::core::Request;
 use rhapsody_cib::{Cib, Element};
 use std::collections::BTreeMap;
 
+type Attributes = BTreeMap<String, String>;
+
+/// The new value of each changed attribute of a ticket. `None` deletes the attribute.
+pub type Changes = BTreeMap<String, Option<String>>;
+
 /// Returns the `ticket_state` elements.
 pub fn states(cib: &Cib) -> Vec<Element> {
-    let section = cib.status().and_then(|status| cib.child(status, "tickets"));
-    section.into_iter().flat_map(|tickets| cib.children_named(tickets, "ticket_state")).collect()
-}
-
-fn attributes_by_ticket(cib: &Cib) -> BTreeMap<String, BTreeMap<String, String>> {
-    let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
-    let attributes = |e: Element| cib.attrs(e).filter(|(name, _)| *name != "id").map(owned).collect();
-    states(cib).into_iter().filter_map(|e| Some((cib.attr(e, "id")?.to_owned(), attributes(e)))).collect()
+    section(cib).into_iter().flat_map(|tickets| cib.children_named(tickets, "ticket_state")).collect()
 }
 
 /// Returns a request for each ticket that differs in `new`, and resets the tickets of `new` to those of `old`.
@@ -26,43 +24,68 @@ pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
         .collect();
     for (ticket, current) in &after {
         let previous = before.get(ticket);
-        let removed = previous
-            .into_iter()
-            .flat_map(|previous| previous.keys())
-            .filter(|name| !current.contains_key(*name));
-        let mut values: BTreeMap<String, Option<String>> = removed.map(|name| (name.clone(), None)).collect();
-        let is_new = |(name, value): &(&String, &String)| {
-            previous.and_then(|previous| previous.get(*name)) != Some(*value)
-        };
-        values.extend(current.iter().filter(is_new).map(|(name, value)| (name.clone(), Some(value.clone()))));
-        if previous.is_none() || !values.is_empty() {
-            requests.push(Request::SetTicket { ticket: ticket.clone(), values: Some(values) });
+        if previous != Some(current) {
+            let changes = changes(previous.unwrap_or(&Attributes::new()), current);
+            requests.push(Request::SetTicket { ticket: ticket.clone(), values: Some(changes) });
         }
     }
     if !requests.is_empty() {
-        let section = |cib: &Cib| cib.status().and_then(|status| cib.child(status, "tickets"));
-        let status = new.status_mut();
-        let position = section(new).map_or(usize::MAX, |e| new.position(e));
-        if let Some(tickets) = section(new) {
-            new.remove(tickets);
-        }
-        if let Some(tickets) = section(old) {
-            new.copy_from(status, position, old, tickets);
-        }
+        restore_section(old, new);
     }
     requests
+}
+
+fn section(cib: &Cib) -> Option<Element> {
+    cib.child(cib.status()?, "tickets")
+}
+
+fn attributes_by_ticket(cib: &Cib) -> BTreeMap<String, Attributes> {
+    let mut by_ticket = BTreeMap::new();
+    for state in states(cib) {
+        let Some(id) = cib.attr(state, "id") else { continue };
+        let attributes: Attributes = cib
+            .attrs(state)
+            .filter(|(name, _)| *name != "id")
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .collect();
+        by_ticket.insert(id.to_owned(), attributes);
+    }
+    by_ticket
+}
+
+fn changes(previous: &Attributes, current: &Attributes) -> Changes {
+    let removed =
+        previous.keys().filter(|name| !current.contains_key(*name)).map(|name| (name.clone(), None));
+    let set = current
+        .iter()
+        .filter(|(name, value)| previous.get(*name) != Some(*value))
+        .map(|(name, value)| (name.clone(), Some(value.clone())));
+    removed.chain(set).collect()
+}
+
+/// Replaces the `tickets` section of `new` with that of `old`.
+fn restore_section(old: &Cib, new: &mut Cib) {
+    let status = new.status_mut();
+    let position = section(new).map_or(usize::MAX, |tickets| new.position(tickets));
+    if let Some(tickets) = section(new) {
+        new.remove(tickets);
+    }
+    if let Some(tickets) = section(old) {
+        new.copy_from(status, position, old, tickets);
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn cib(tickets: &str) -> Cib {
+        let text = format!("<cib><configuration/><status><node_state id='1'/>{tickets}</status></cib>");
+        Cib::parse(&text).unwrap()
+    }
+
     #[test]
     fn changed_tickets_become_requests_and_leave_no_patch() {
-        let cib = |tickets: &str| {
-            let text = format!("<cib><configuration/><status><node_state id='1'/>{tickets}</status></cib>");
-            Cib::parse(&text).unwrap()
-        };
         let old =
             cib("<tickets><ticket_state id='T' granted='true' owner='x'/><ticket_state id='U'/></tickets>");
         let mut new = cib("<tickets><ticket_state id='T' granted='false'/><ticket_state id='V'/></tickets>");
@@ -71,7 +94,10 @@ mod tests {
         let requests = take_changes(&old, &mut new);
         assert_eq!(requests, [set("U", None), set("T", Some(values)), set("V", Some(BTreeMap::new()))]);
         assert_eq!(rhapsody_cib::patch::diff(&old, &new), None);
-        // The first ticket also creates the `tickets` section.
+    }
+
+    #[test]
+    fn the_first_ticket_leaves_no_empty_section_in_the_patch() {
         let (old, mut new) = (cib(""), cib("<tickets><ticket_state id='T'/></tickets>"));
         assert_eq!(take_changes(&old, &mut new).len(), 1);
         assert_eq!(rhapsody_cib::patch::diff(&old, &new), None);

@@ -8,45 +8,57 @@ use std::collections::BTreeMap;
 
 const SECTION: &str = "transient_attributes";
 
-fn values(cib: &Cib, state: Element) -> BTreeMap<&str, &str> {
-    node_state::attributes(cib, state).collect()
-}
+/// A node's transient attributes, by name.
+type Values<'a> = BTreeMap<&'a str, &'a str>;
 
 /// Returns a request for each attribute that differs in `new`, and resets the attributes of `new` to those of `old`.
 ///
 /// This applies only if `new` has the same version as `old`, because a copy from a file must not restore old values.
 pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
     let mut requests = Vec::new();
-    if new.version().num_updates != old.version().num_updates || new.version().base() != old.version().base()
-    {
+    let (old_version, new_version) = (old.version(), new.version());
+    if new_version.num_updates != old_version.num_updates || new_version.base() != old_version.base() {
         return requests;
     }
-    for (node, before) in node_state::all(old) {
-        let Some(after) = new.node_state(node) else { continue };
-        let (old_values, new_values) = (values(old, before), values(new, after));
-        let removed =
-            old_values.keys().filter(|name| !new_values.contains_key(*name)).map(|name| (*name, None));
-        let set = new_values.iter().filter(|(name, value)| old_values.get(*name) != Some(value));
+    for (node, old_state) in node_state::all(old) {
+        let Some(new_state) = new.node_state(node) else { continue };
+        let old_values: Values = node_state::attributes(old, old_state).collect();
+        let new_values: Values = node_state::attributes(new, new_state).collect();
+        if old_values != new_values {
+            requests.extend(requests_for_node(node, &old_values, &new_values));
+            restore_section(old, old_state, new, new_state);
+        }
+    }
+    requests
+}
+
+fn requests_for_node<'a>(node: &str, old: &Values<'a>, new: &Values<'a>) -> Vec<Request> {
+    let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| (*name, None));
+    let set = new
+        .iter()
+        .filter(|(name, value)| old.get(*name) != Some(*value))
+        .map(|(name, value)| (*name, Some(*value)));
+    removed
+        .chain(set)
         // Names that begin with `#` are internal to the engine.
-        let changes = removed
-            .chain(set.map(|(name, value)| (*name, Some(*value))))
-            .filter(|(name, _)| !name.starts_with('#'));
-        requests.extend(changes.map(|(name, value)| Request::SetAttribute {
+        .filter(|(name, _)| !name.starts_with('#'))
+        .map(|(name, value)| Request::SetAttribute {
             node: Some(node.to_owned()),
             name: name.to_owned(),
             value: value.map(str::to_owned),
             dampen_ms: None,
-        }));
-        if old_values != new_values {
-            for section in new.children_named(after, SECTION).collect::<Vec<_>>() {
-                new.remove(section);
-            }
-            if let Some(section) = old.child(before, SECTION) {
-                new.copy_from(after, old.position(section), old, section);
-            }
-        }
+        })
+        .collect()
+}
+
+/// Replaces the transient attributes of the `node_state` element `new_state` with those of `old_state`.
+fn restore_section(old: &Cib, old_state: Element, new: &mut Cib, new_state: Element) {
+    for section in new.children_named(new_state, SECTION).collect::<Vec<_>>() {
+        new.remove(section);
     }
-    requests
+    if let Some(section) = old.child(old_state, SECTION) {
+        new.copy_from(new_state, old.position(section), old, section);
+    }
 }
 
 #[cfg(test)]
@@ -58,8 +70,8 @@ mod tests {
         let cib = |pairs: &str| {
             let text = format!(
                 "<cib><configuration/><status><node_state id='1' uname='n1'><transient_attributes id='1'>\
-                 <instance_attributes id='s'>{pairs}</instance_attributes></transient_attributes><lrm id='1'/>\
-                 </node_state></status></cib>"
+                 <instance_attributes id='s'>{pairs}</instance_attributes></transient_attributes>\
+                 <lrm id='1'/></node_state></status></cib>"
             );
             Cib::parse(&text).unwrap()
         };

@@ -1,12 +1,12 @@
 //! `crm_master` and `crm_standby`: `crm_attribute` with a fixed attribute name.
 
 use super::args::{Arg, Args, NO_LETTER, Opt, VERSION};
-use super::crm_attribute::run;
 use super::exit::{Exit, Outcome, Problem};
 use super::store::Store;
+use super::{attributes, crm_attribute};
 
-/// Both tools take these. The names without a letter are those of Pacemaker 1.0, which agents still use.
-const COMMON: &[Opt] = &[
+/// The options of both tools. The names without a letter are those of Pacemaker 1.0, which agents still use.
+const COMMON_OPTIONS: &[Opt] = &[
     ('G', "query", Arg::No),
     (NO_LETTER, "get-value", Arg::No),
     ('v', "update", Arg::Yes),
@@ -35,7 +35,7 @@ fn forwarded_options(args: &Args, excluded: &[&str]) -> Vec<String> {
 
 /// Runs `crm_attribute` on the promotion score of the calling agent's resource.
 pub fn crm_master(words: &[String]) -> Outcome {
-    let args = Args::parse(&[COMMON, &[('r', "resource", Arg::Yes)]].concat(), words)?;
+    let args = Args::parse(&[COMMON_OPTIONS, &[('r', "resource", Arg::Yes)]].concat(), words)?;
     if args.has("help") {
         say!("Usage: crm_master [-N NODE] [-r RESOURCE] [-l reboot|forever] -G | -v VALUE | -D");
         return Ok(Exit::Ok);
@@ -47,14 +47,14 @@ pub fn crm_master(words: &[String]) -> Outcome {
             "crm_master must be called from an OCF resource agent, or with -r RESOURCE",
         ));
     }
-    // Unlike `crm_attribute --promotion`, it sets a permanent score unless the caller says otherwise.
+    // Unlike with `crm_attribute --promotion`, the score is permanent by default. A later `--lifetime` overrides that.
     let fixed = vec![format!("--promotion={resource}"), "--lifetime=forever".to_owned()];
-    run(&[fixed, forwarded_options(&args, &["resource"])].concat())
+    crm_attribute::run(&[fixed, forwarded_options(&args, &["resource"])].concat())
 }
 
 /// Runs `crm_attribute` on a node's `standby` attribute.
 pub fn crm_standby(words: &[String]) -> Outcome {
-    let args = Args::parse(COMMON, words)?;
+    let args = Args::parse(COMMON_OPTIONS, words)?;
     if args.has("help") {
         say!("Usage: crm_standby [-N NODE] [-l reboot|forever] -G | -v on|off | -D");
         return Ok(Exit::Ok);
@@ -63,31 +63,61 @@ pub fn crm_standby(words: &[String]) -> Outcome {
         Some(node) => node.to_owned(),
         None => Store::open("crm_standby")?.local_node()?,
     };
-    let run_with = |lifetime: &str, extra: &[&str]| {
-        let mut line =
-            vec!["--name=standby".to_owned(), format!("--node={node}"), format!("--lifetime={lifetime}")];
-        line.extend(forwarded_options(&args, &["node", "uname", "lifetime"]));
-        line.extend(extra.iter().map(|word| (*word).to_owned()));
-        run(&line)
-    };
+    let standby = Standby { args: &args, node: &node };
     let lifetime = args.value("lifetime");
-    if args.has("update") || args.has("attr-value") {
-        return run_with(lifetime.unwrap_or("forever"), &[]);
+    if args.has_any(&["update", "attr-value"]) {
+        standby.run(lifetime.unwrap_or("forever"))
+    } else if args.has_any(&["delete", "delete-attr"]) {
+        standby.delete(lifetime)
+    } else {
+        standby.query(lifetime)
     }
-    if args.has("delete") || args.has("delete-attr") {
-        return match lifetime {
-            Some(lifetime) => run_with(lifetime, &[]),
-            None => run_with("forever", &[]).and_then(|_| run_with("reboot", &[])),
-        };
-    }
-    if let Some(lifetime) = lifetime {
-        return run_with(lifetime, &["--default=off"]);
-    }
-    // Without a permanent value, query the transient one, unless the node itself is unknown.
-    match run_with("forever", &[]) {
-        Err(problem) if problem.exit == Exit::NoSuch && !problem.text.starts_with("Could not map") => {
-            run_with("reboot", &["--default=off"])
+}
+
+/// The `standby` attribute of one node, with the options to pass on to `crm_attribute`.
+struct Standby<'a> {
+    args: &'a Args,
+    node: &'a str,
+}
+
+impl Standby<'_> {
+    /// Without a lifetime, deletes both the permanent and the transient value.
+    fn delete(&self, lifetime: Option<&str>) -> Outcome {
+        match lifetime {
+            Some(lifetime) => self.run(lifetime),
+            None => self.run("forever").and_then(|_| self.run("reboot")),
         }
-        other => other,
+    }
+
+    /// Without a lifetime, prints the permanent value if there is one, and else the transient value.
+    fn query(&self, lifetime: Option<&str>) -> Outcome {
+        if let Some(lifetime) = lifetime {
+            return self.run_with_default(lifetime);
+        }
+        match self.run("forever") {
+            Err(problem) if problem.exit == Exit::NoSuch && !attributes::is_unknown_node(&problem) => {
+                self.run_with_default("reboot")
+            }
+            outcome => outcome,
+        }
+    }
+
+    fn run(&self, lifetime: &str) -> Outcome {
+        crm_attribute::run(&self.command_line(lifetime))
+    }
+
+    /// Like [`Standby::run`], but a missing attribute is printed as `off`.
+    fn run_with_default(&self, lifetime: &str) -> Outcome {
+        crm_attribute::run(&[self.command_line(lifetime), vec!["--default=off".to_owned()]].concat())
+    }
+
+    fn command_line(&self, lifetime: &str) -> Vec<String> {
+        let mut words = vec![
+            "--name=standby".to_owned(),
+            format!("--node={}", self.node),
+            format!("--lifetime={lifetime}"),
+        ];
+        words.extend(forwarded_options(self.args, &["node", "uname", "lifetime"]));
+        words
     }
 }

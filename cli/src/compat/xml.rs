@@ -5,7 +5,8 @@ use rhapsody_cib::{Document, Element};
 use rhapsody_host::Paths;
 use rhapsody_status::{XML_API, finish_result, result_document};
 
-pub fn is_wanted(words: &[String]) -> bool {
+/// Returns whether the command line has `--output-as=xml`. It works even if the rest cannot be parsed.
+pub fn is_requested(words: &[String]) -> bool {
     let value = words.windows(2).find(|pair| pair[0] == "--output-as").map(|pair| pair[1].as_str());
     value == Some("xml") || words.iter().any(|word| word == "--output-as=xml")
 }
@@ -14,14 +15,29 @@ pub fn is_wanted(words: &[String]) -> bool {
 /// the tools' output against those schemas.
 pub fn has_older_schemas() -> bool {
     let paths = Paths::from_env();
-    let schema = |name: &str| paths.at("/usr/share/pacemaker/api").join(name).exists();
+    let has_schema = |name: &str| paths.at("/usr/share/pacemaker/api").join(name).exists();
     super::install::replaces_originals(&paths)
-        && schema("api-result.rng")
-        && !schema(&format!("api-result-{XML_API}.rng"))
+        && has_schema("api-result.rng")
+        && !has_schema(&format!("api-result-{XML_API}.rng"))
 }
 
-fn request(tool: &str, words: &[String]) -> String {
-    [&[tool.to_owned()], words].concat().join(" ")
+/// Returns an empty `<pacemaker-result>`, which records the command line.
+pub fn new_result(tool: &str, words: &[String]) -> Document {
+    result_document(&[&[tool.to_owned()], words].concat().join(" "))
+}
+
+/// Ends a command that has no output: prints an empty result for XML, and nothing for text.
+pub fn print_success(tool: &str, words: &[String]) -> Outcome {
+    if is_requested(words) { print_xml_result(tool, words, |_, _| {}) } else { Ok(Exit::Ok) }
+}
+
+/// Prints `text`, or for XML a result with one `element` that contains the text.
+pub fn print_text(tool: &str, words: &[String], element: &str, text: &str) -> Outcome {
+    if is_requested(words) {
+        return print_xml_result(tool, words, |doc, root| add_text(doc, root, element, &[], text));
+    }
+    say!("{}", text.trim_end());
+    Ok(Exit::Ok)
 }
 
 /// Prints a successful result, with the elements that `fill` adds to its root.
@@ -36,16 +52,17 @@ pub fn print_xml_result_with(
     words: &[String],
     fill: impl FnOnce(&mut Document, Element),
 ) -> Outcome {
-    let mut doc = result_document(&request(tool, words));
+    let mut doc = new_result(tool, words);
     let root = doc.root();
     fill(&mut doc, root);
     say_part!("{}", finish_result(doc, exit as i32, &[]));
     Ok(exit)
 }
 
+/// Prints a failed result, with an `error` element for each line of the message.
 pub fn print_problem(tool: &str, words: &[String], problem: &Problem) {
     let errors: Vec<String> = problem.text.lines().map(str::to_owned).collect();
-    say_part!("{}", finish_result(result_document(&request(tool, words)), problem.exit as i32, &errors));
+    say_part!("{}", finish_result(new_result(tool, words), problem.exit as i32, &errors));
 }
 
 /// Appends an element with attributes.
@@ -55,4 +72,16 @@ pub fn add(doc: &mut Document, parent: Element, name: &str, attributes: &[(&str,
         doc.set_attr(element, name, value);
     }
     element
+}
+
+/// Appends an element with attributes and text content.
+pub fn add_text(doc: &mut Document, parent: Element, name: &str, attributes: &[(&str, &str)], text: &str) {
+    let element = add(doc, parent, name, attributes);
+    doc.set_text(element, text);
+}
+
+/// Appends the exit code and the error output of an agent that has failed.
+pub fn add_agent_stderr(doc: &mut Document, parent: Element, exit: Exit, stderr: &str) {
+    let command = add(doc, parent, "command", &[("code", &(exit as u8).to_string())]);
+    add_text(doc, command, "output", &[("source", "stderr")], stderr);
 }

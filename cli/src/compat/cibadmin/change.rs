@@ -2,8 +2,8 @@
 
 use super::{HELP, call_failed, edit, input_document, input_text};
 use crate::compat::args::Args;
-use crate::compat::crm_diff;
 use crate::compat::exit::{Exit, Problem};
+use crate::compat::patchset;
 use crate::compat::store::Store;
 use rhapsody_cib::{Cib, xpath};
 
@@ -44,7 +44,7 @@ fn bump_epoch(cib: &mut Cib) {
 }
 
 fn apply_patch(cib: &mut Cib, patch: &str) -> Result<(), Problem> {
-    crm_diff::apply_to(cib, patch)
+    patchset::apply(cib, patch)
         .map_err(|error| call_failed(Exit::Error, &format!("Application of update diff failed: {error}")))
 }
 

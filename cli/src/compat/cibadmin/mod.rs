@@ -117,7 +117,7 @@ pub fn run(words: &[String]) -> Outcome {
         return print_query_result(words, &query::run(&mut store, &args)?);
     }
     change::run(&mut store, &args)?;
-    if xml::is_wanted(words) { print_xml_result("cibadmin", words, |_, _| {}) } else { Ok(Exit::Ok) }
+    if xml::is_requested(words) { print_xml_result("cibadmin", words, |_, _| {}) } else { Ok(Exit::Ok) }
 }
 
 fn print_empty_cib() {
@@ -131,7 +131,7 @@ fn print_empty_cib() {
 fn print_digest(args: &Args, words: &[String]) -> Outcome {
     let doc = input_document(args)?;
     let sum = if args.has("md5-sum") { digest::cib_file_digest(&doc) } else { digest::cib_digest(&doc) };
-    if xml::is_wanted(words) {
+    if xml::is_requested(words) {
         return print_xml_result("cibadmin", words, |doc, root| {
             add(doc, root, "md5-sum", &[("digest", &sum)]);
         });
@@ -142,7 +142,7 @@ fn print_digest(args: &Args, words: &[String]) -> Outcome {
 
 /// Prints `text`. With `--output-as=xml` it is wrapped in `<output>`.
 fn print_query_result(words: &[String], text: &str) -> Outcome {
-    if xml::is_wanted(words) {
+    if xml::is_requested(words) {
         return print_xml_result("cibadmin", words, |doc, root| {
             let output = add(doc, root, "output", &[]);
             doc.set_text(output, text);

@@ -1,9 +1,10 @@
 //! Parses crm_mon's options.
 
+use super::sections::Selection;
 use crate::compat::args::{Arg, Args, NO_LETTER, Opt};
 use crate::compat::exit::{Exit, Problem};
 use rhapsody_cib::duration;
-use rhapsody_status::{Page, Section, Sections, Show};
+use rhapsody_status::{Page, Show};
 use std::time::Duration;
 
 const OPTIONS: &[Opt] = &[
@@ -52,67 +53,74 @@ const OPTIONS: &[Opt] = &[
 
 pub const HELP: &str = "Usage: crm_mon [OPTIONS]
 
-Shows the state of the cluster: once with -1, else again with each change ('?' lists the keys).
+Shows the state of the cluster: once with -1, otherwise after each change ('?' lists the keys).
 
-What is shown:
-    -I, --include=SECTIONS   -U, --exclude=SECTIONS     'list' tells their names
-        --node=NODE              --resource=RESOURCE    only these, or what a tag stands for
+Content:
+    -I, --include=SECTIONS   -U, --exclude=SECTIONS     'list' prints the section names
+        --node=NODE              --resource=RESOURCE    only this node or resource, or a tag
     -n, --group-by-node      -r, --inactive             -b, --brief
     -f, --failcounts         -o, --operations           -t, --timing-details
     -c, --tickets            -m, --fence-history[=0-3]  -L, --neg-locations[=PREFIX]
     -A, --show-node-attributes                          -D, --hide-headers
     -R, --show-detail            --show-description     -s, --simple-status
 
-How:
+Output:
     -1, --one-shot           -i, --interval=TIME        -N, --disable-ncurses
         --output-as=console|text|html|xml               --output-to=FILE
         --html-title=TITLE       --html-stylesheet=URL
-    -d, --daemonize          -p, --pid-file=FILE        go on in the background, into a file
-    -E, --external-agent=PROGRAM  -e, --external-recipient=TEXT   run for every result of an operation
-    -W, --watch-fencing      and for every fencing that has ended
-    -x, --xml-file=FILE      a CIB in a file instead of the running cluster";
+    -d, --daemonize          -p, --pid-file=FILE        run in the background
+    -E, --external-agent=PROGRAM  -e, --external-recipient=TEXT   run after each operation
+    -W, --watch-fencing      also run the external agent after each fence action
+    -x, --xml-file=FILE      read a CIB file instead of the running cluster";
+
+const DEFAULT_INTERVAL: Duration = Duration::from_secs(5);
+/// A shorter `--interval` is raised to this.
+const MIN_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
+pub enum Format {
     Text,
     Html,
     Xml,
     /// The older XML format of `--as-xml`.
-    OldXml,
+    LegacyXml,
 }
 
 /// The parsed command line.
 #[derive(Debug)]
 pub struct Config {
-    pub form: Form,
+    pub format: Format,
+    /// The sections, and their level of detail.
     pub show: Show,
+    /// The settings of the HTML page.
     pub page: Page,
+    /// The only node or tag to show.
     pub node: Option<String>,
+    /// The only resource or tag to show.
     pub resource: Option<String>,
     /// Only bans whose ids have this prefix are shown.
-    pub bans: String,
-    /// Whether `-D` hides the summary.
-    pub headless: bool,
+    pub ban_prefix: String,
+    pub hide_headers: bool,
     /// The file of `--output-to` or `--as-html`.
-    pub to: Option<String>,
-    /// The CIB file of `--xml-file`.
-    pub file: Option<String>,
-    /// Whether to print the single line of `--simple-status`.
-    pub simple: bool,
-    pub once: bool,
+    pub output_file: Option<String>,
+    /// The file of `--xml-file`.
+    pub cib_file: Option<String>,
+    pub simple_status: bool,
+    /// Whether to exit after showing the status once.
+    pub one_shot: bool,
     /// Whether to use colours and keys on a terminal.
-    pub fancy: bool,
+    pub interactive: bool,
     /// The interval at which the status is refreshed even without a change.
     pub interval: Duration,
-    pub daemon: bool,
+    pub daemonize: bool,
     pub pid_file: Option<String>,
-    /// The program of `--external-agent`.
-    pub agent: Option<String>,
-    pub recipient: Option<String>,
+    pub external_agent: Option<String>,
+    pub external_recipient: Option<String>,
     /// Whether the external agent is also called for fence actions.
     pub watch_fencing: bool,
 }
 
+/// What the command line requests.
 pub enum Action {
     Help,
     Status(Box<Config>),
@@ -123,35 +131,83 @@ pub fn parse(words: &[String]) -> Result<Action, Problem> {
     if args.has("help") {
         return Ok(Action::Help);
     }
-    let owned_value = |name: &str| args.value(name).map(str::to_owned);
-    let form = match args.value("output-as") {
-        _ if args.has("as-xml") => Form::OldXml,
-        _ if args.has("as-html") || args.has("web-cgi") || args.has("html-cgi") => Form::Html,
-        None | Some("text" | "console") => Form::Text,
-        Some("html") => Form::Html,
-        Some("xml") => Form::Xml,
+    let config = Config::from_args(&args)?;
+    if words.iter().any(|word| matches!(word.as_bytes(), [b'-', b'm', b'0'..=b'9'])) {
+        eprintln!("'-m0' is deprecated; write '-m 0'");
+    }
+    Ok(Action::Status(Box::new(config)))
+}
+
+impl Config {
+    fn from_args(args: &Args) -> Result<Config, Problem> {
+        let owned_value = |name: &str| args.value(name).map(str::to_owned);
+        let format = output_format(args)?;
+        let output_file = owned_value("as-html").or(owned_value("output-to")).filter(|path| path != "-");
+        let daemonize = args.has("daemonize");
+        if daemonize && output_file.is_none() && !args.has("external-agent") {
+            return Err(Problem::usage(
+                "--daemonize needs somewhere to report to: a file for --output-to (not '-'), or \
+                 --external-agent",
+            ));
+        }
+        let interval = args.value("interval").map_or(Ok(DEFAULT_INTERVAL), parse_interval)?;
+        let selection = Selection::from_args(args, format)?;
+        Ok(Config {
+            format,
+            show: Show { sections: selection.sections, ..level_of_detail(args) },
+            page: Page {
+                title: owned_value("html-title"),
+                stylesheet: owned_value("html-stylesheet"),
+                refresh_s: (daemonize || output_file.is_some()).then_some(interval.as_secs()),
+            },
+            node: owned_value("node"),
+            resource: owned_value("resource"),
+            ban_prefix: selection.ban_prefix,
+            hide_headers: args.has("hide-headers"),
+            output_file,
+            cib_file: owned_value("xml-file"),
+            simple_status: args.has("simple-status"),
+            // XML and HTML are written only once, except with `--daemonize`.
+            one_shot: args.has_any(&["one-shot", "xml-file"]) || (format != Format::Text && !daemonize),
+            interactive: !args.has("disable-ncurses") && args.value("output-as") != Some("text"),
+            interval: interval.max(MIN_INTERVAL),
+            daemonize,
+            pid_file: owned_value("pid-file"),
+            external_agent: owned_value("external-agent"),
+            external_recipient: owned_value("external-recipient"),
+            watch_fencing: args.has("watch-fencing"),
+        })
+    }
+}
+
+/// Returns the output format. The options that name one format take precedence over `--output-as`.
+fn output_format(args: &Args) -> Result<Format, Problem> {
+    if args.has("as-xml") {
+        return Ok(Format::LegacyXml);
+    }
+    if args.has_any(&["as-html", "web-cgi", "html-cgi"]) {
+        return Ok(Format::Html);
+    }
+    match args.value("output-as") {
+        None | Some("text" | "console") => Ok(Format::Text),
+        Some("html") => Ok(Format::Html),
+        Some("xml") => Ok(Format::Xml),
         Some(other) => {
             let text = format!("Error creating output format {other}: Unknown output format");
-            return Err(Problem::new(Exit::Error, text));
+            Err(Problem::new(Exit::Error, text))
         }
-    };
-    let to = owned_value("as-html").or(owned_value("output-to")).filter(|path| path != "-");
-    let (daemon, agent) = (args.has("daemonize"), owned_value("external-agent"));
-    if daemon && to.is_none() && agent.is_none() {
-        return Err(Problem::usage(
-            "--daemonize needs somewhere to report to: a file for --output-to (not '-'), or \
-             --external-agent",
-        ));
     }
-    let interval = match args.value("interval") {
-        None => Duration::from_secs(5),
-        Some(text) => duration::parse_ms(text).map(Duration::from_millis).ok_or_else(|| {
-            Problem::usage(format!("'{text}' is not a valid duration, use for example 10s"))
-        })?,
-    };
-    let (sections, bans) = sections(&args, form, words)?;
-    let show = Show {
-        sections,
+}
+
+fn parse_interval(text: &str) -> Result<Duration, Problem> {
+    duration::parse_ms(text)
+        .map(Duration::from_millis)
+        .ok_or_else(|| Problem::usage(format!("'{text}' is not a valid duration, use for example 10s")))
+}
+
+/// Returns the display settings other than the sections.
+fn level_of_detail(args: &Args) -> Show {
+    Show {
         inactive: args.has("inactive"),
         detail: args.has("show-detail"),
         description: args.has("show-description"),
@@ -160,116 +216,5 @@ pub fn parse(words: &[String]) -> Result<Action, Problem> {
         every_fencing: args.value("fence-history") == Some("3"),
         brief: args.has("brief"),
         ..Show::default()
-    };
-    let page = Page {
-        title: owned_value("html-title"),
-        stylesheet: owned_value("html-stylesheet"),
-        refresh_s: (daemon || to.is_some()).then_some(interval.as_secs()),
-    };
-    Ok(Action::Status(Box::new(Config {
-        form,
-        show,
-        page,
-        node: owned_value("node"),
-        resource: owned_value("resource"),
-        bans,
-        headless: args.has("hide-headers"),
-        to,
-        file: owned_value("xml-file"),
-        simple: args.has("simple-status"),
-        // XML and HTML are written only once, except with `--daemonize`.
-        once: args.has("one-shot") || args.has("xml-file") || (form != Form::Text && !daemon),
-        fancy: !args.has("disable-ncurses") && args.value("output-as") != Some("text"),
-        interval: interval.max(Duration::from_millis(100)),
-        daemon,
-        pid_file: owned_value("pid-file"),
-        agent,
-        recipient: owned_value("external-recipient"),
-        watch_fencing: args.has("watch-fencing"),
-    })))
-}
-
-/// Returns the sections to show, and the id prefix of the bans. Later options override earlier ones.
-fn sections(args: &Args, form: Form, words: &[String]) -> Result<(Sections, String), Problem> {
-    let all = match form {
-        // In text, `all` omits the options section, which would usually list only the defaults.
-        Form::Text => Sections::ALL.without(Sections::of(Section::Options)),
-        _ => Sections::ALL,
-    };
-    let default = if matches!(form, Form::Xml | Form::OldXml) { all } else { Sections::DEFAULT };
-    let (mut shown, mut bans) = (default, String::new());
-    for (name, value) in &args.in_order {
-        let value = value.as_deref().unwrap_or_default();
-        let added = match *name {
-            "include" | "exclude" => {
-                for word in value.split(',') {
-                    apply_section_word(&mut shown, &mut bans, (default, all), *name == "include", word)?;
-                }
-                continue;
-            }
-            "show-node-attributes" => Sections::of(Section::Attributes),
-            "failcounts" => Sections::of(Section::Failcounts),
-            "operations" | "timing-details" => Sections::of(Section::Operations),
-            "tickets" => Sections::of(Section::Tickets),
-            "neg-locations" => {
-                value.clone_into(&mut bans);
-                Sections::of(Section::Bans)
-            }
-            "hide-headers" => {
-                shown = shown.without(Sections::SUMMARY);
-                continue;
-            }
-            "quiet" => {
-                shown = shown.without(Sections::of(Section::Times));
-                continue;
-            }
-            "fence-history" => {
-                shown = shown.without(Sections::FENCING_ALL);
-                match value {
-                    "0" => Sections::NONE,
-                    "1" => Sections::FENCING,
-                    "" | "2" | "3" => Sections::FENCING_ALL,
-                    _ => return Err(Problem::usage("Fence history must be 0-3")),
-                }
-            }
-            _ => continue,
-        };
-        shown = shown.with(added);
     }
-    if words
-        .iter()
-        .any(|word| word.len() == 3 && word.starts_with("-m") && word.as_bytes()[2].is_ascii_digit())
-    {
-        eprintln!("'-m0' is deprecated; write '-m 0'");
-    }
-    Ok((shown, bans))
-}
-
-/// Applies one word of `--include` or `--exclude` to the shown sections and to the prefix of the bans.
-fn apply_section_word(
-    shown: &mut Sections,
-    bans: &mut String,
-    (default, all): (Sections, Sections),
-    include: bool,
-    word: &str,
-) -> Result<(), Problem> {
-    let names = || {
-        let option = if include { "--include" } else { "--exclude" };
-        Problem::usage(format!("{option} options: {}", Sections::NAMES))
-    };
-    match (word, include) {
-        ("", _) => {}
-        ("all", true) | ("none", false) => *shown = all,
-        ("none", true) | ("all", false) => *shown = Sections::NONE,
-        ("default" | "defaults", true) => *shown = shown.with(default),
-        _ => {
-            let (name, prefix) = word.split_once(':').unwrap_or((word, ""));
-            let sections = Sections::named(name).ok_or_else(names)?;
-            if name == "bans" {
-                prefix.clone_into(bans);
-            }
-            *shown = if include { shown.with(sections) } else { shown.without(sections) };
-        }
-    }
-    Ok(())
 }

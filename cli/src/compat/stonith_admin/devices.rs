@@ -10,28 +10,34 @@ use rhapsody_fencing::agents::Agent;
 use rhapsody_fencing::devices::{self, Check};
 use rhapsody_host::Paths;
 
+/// A configured fence device, with the timeout for each call of its agent.
 pub struct Device {
-    pub id: String,
     configured: devices::Device,
     timeout_ms: u64,
 }
 
 impl Device {
     /// Returns all fence devices that are not disabled.
-    pub fn all(cib: &Cib, timeout_ms: u64) -> Vec<Device> {
+    pub fn enabled(cib: &Cib, timeout_ms: u64) -> Vec<Device> {
         let host = rustix::system::uname();
-        let all = devices::devices(cib, &host.nodename().to_string_lossy(), now()).into_iter();
-        all.map(|configured| Device { id: configured.id.clone(), configured, timeout_ms }).collect()
+        let enabled = devices::devices(cib, &host.nodename().to_string_lossy(), now());
+        enabled.into_iter().map(|configured| Device { configured, timeout_ms }).collect()
     }
 
-    fn agent(&self) -> Agent {
+    pub fn id(&self) -> &str {
+        &self.configured.id
+    }
+
+    /// Reads the metadata of the device's agent. Metadata that cannot be read counts as empty.
+    fn read_metadata(&self) -> Agent {
         let metadata = Installed::system().metadata_text(&AgentName::stonith(&self.configured.agent));
         Agent::read(&metadata.unwrap_or_default())
     }
 
-    pub fn fences(&self, node: &str) -> bool {
+    /// Returns whether the device can fence `node`. Depending on `pcmk_host_check`, this queries the device.
+    pub fn can_fence(&self, node: &str) -> bool {
         let status_succeeds = || self.run_agent("status", Some(node)).is_ok();
-        match self.configured.check(node, &self.agent()) {
+        match self.configured.check(node, &self.read_metadata()) {
             Check::Yes => true,
             Check::No => false,
             Check::Status => status_succeeds(),
@@ -39,6 +45,7 @@ impl Device {
                 Ok(targets) => {
                     targets.iter().any(|target| target.eq_ignore_ascii_case(&self.configured.port(node)))
                 }
+                // `status` is the fallback, unless the configuration requires `list`.
                 Err(_) => !self.configured.must_list() && status_succeeds(),
             },
         }
@@ -57,12 +64,13 @@ impl Device {
     /// Runs an action of the fence agent, and returns its stdout or the reason why it failed.
     pub fn run_agent(&self, action: &str, node: Option<&str>) -> Result<String, String> {
         // The metadata is needed only to find the parameter that names the target.
-        let params = self.configured.call(action, node, &node.map(|_| self.agent()).unwrap_or_default());
+        let metadata = if node.is_some() { self.read_metadata() } else { Agent::default() };
+        let params = self.configured.call(action, node, &metadata);
         let agent = &AgentName::stonith(&self.configured.agent);
         let paths = Paths::from_env();
         let run = |permit: Option<&Permit>| {
             let query = Query {
-                device: &self.id,
+                device: self.id(),
                 agent,
                 action,
                 params: params.clone(),
@@ -71,9 +79,11 @@ impl Device {
             let started = |pid| permit.iter().for_each(|permit| permit.started(pid));
             Installed::system().query_fence_device_announced(&paths, query, started).map(|reply| reply.stdout)
         };
-        // If our core is not running, there are no permits, and the agent runs without one.
-        Permit::for_query(&paths, &self.id, self.timeout_ms, |permit| run(Some(permit)))
-            .unwrap_or_else(|| Ok(run(None)))?
+        match Permit::for_query(&paths, self.id(), self.timeout_ms, |permit| run(Some(permit))) {
+            Some(result) => result?,
+            // If our core is not running, there are no permits, and the agent runs without one.
+            None => run(None),
+        }
     }
 }
 
@@ -85,13 +95,17 @@ mod tests {
         let params = params.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         let configured =
             devices::Device { id: "f".into(), agent: "fence_none".into(), params, unfences: false };
-        Device { id: "f".into(), configured, timeout_ms: 1000 }
+        Device { configured, timeout_ms: 1000 }
     }
 
     #[test]
     fn host_lists_and_maps_determine_the_targets() {
-        let both = device(&[("pcmk_host_list", "n1,N2"), ("pcmk_host_map", "n3:1,2;n4=n5")]);
-        assert_eq!(["n2", "n3", "n4", "n5"].map(|node| both.fences(node)), [true, true, true, false]);
-        assert!(!device(&[("pcmk_host_check", "dynamic-list")]).fences("n1"), "it does not answer");
+        let device = device(&[("pcmk_host_list", "n1,N2"), ("pcmk_host_map", "n3:1,2;n4=n5")]);
+        assert_eq!(["n2", "n3", "n4", "n5"].map(|node| device.can_fence(node)), [true, true, true, false]);
+    }
+
+    #[test]
+    fn a_device_whose_dynamic_list_fails_cannot_fence() {
+        assert!(!device(&[("pcmk_host_check", "dynamic-list")]).can_fence("n1"));
     }
 }

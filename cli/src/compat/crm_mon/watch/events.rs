@@ -24,47 +24,62 @@ pub enum Event {
     Quit,
 }
 
-/// Starts a thread for signals, and on request for cluster events and for keys. The threads end with the process.
-pub fn listen(cluster: bool, keys: bool) -> Result<Receiver<Event>, Problem> {
+/// The optional sources of events. Signals are always a source.
+pub struct Sources {
+    pub cluster: bool,
+    pub keys: bool,
+}
+
+/// Starts a thread for each source of events. The threads end with the process.
+pub fn listen(sources: Sources) -> Result<Receiver<Event>, Problem> {
     let (sender, receiver) = mpsc::channel();
-    let mut signals = Signals::new([SIGINT, SIGTERM, SIGHUP, SIGWINCH, SIGCONT])
+    let signals = Signals::new([SIGINT, SIGTERM, SIGHUP, SIGWINCH, SIGCONT])
         .map_err(|error| Problem::new(Exit::Error, format!("cannot wait for signals: {error}")))?;
-    let from_signals = sender.clone();
-    thread::spawn(move || {
-        for signal in signals.forever() {
-            let event = if matches!(signal, SIGWINCH | SIGCONT) { Event::Resized } else { Event::Quit };
-            if from_signals.send(event).is_err() {
-                return;
-            }
-        }
-    });
-    if keys {
-        let from_keys = sender.clone();
-        thread::spawn(move || {
-            let pressed = std::io::stdin().lock().bytes().map_while(Result::ok);
-            let pressed = pressed.take_while(|key| *key != b'q');
-            pressed.map(|key| from_keys.send(Event::Key(key))).take_while(Result::is_ok).for_each(drop);
-            // The user pressed `q`, or the terminal was closed.
-            let _ = from_keys.send(Event::Quit);
-        });
+    let signal_sender = sender.clone();
+    thread::spawn(move || forward_signals(signals, &signal_sender));
+    if sources.keys {
+        let key_sender = sender.clone();
+        thread::spawn(move || forward_keys(&key_sender));
     }
-    if cluster {
-        thread::spawn(move || {
-            loop {
-                // The error is ignored, because the main loop notices a lost connection when it reads the status.
-                let _ = follow(&sender);
-                if sender.send(Event::Changed).is_err() {
-                    return;
-                }
-                thread::sleep(RECONNECT_INTERVAL);
-            }
-        });
+    if sources.cluster {
+        thread::spawn(move || forward_cluster_changes(&sender));
     }
     Ok(receiver)
 }
 
+fn forward_signals(mut signals: Signals, sender: &Sender<Event>) {
+    for signal in signals.forever() {
+        let event = if matches!(signal, SIGWINCH | SIGCONT) { Event::Resized } else { Event::Quit };
+        if sender.send(event).is_err() {
+            return;
+        }
+    }
+}
+
+/// Sends each key, and then `Quit` when the user presses `q` or the terminal is closed.
+fn forward_keys(sender: &Sender<Event>) {
+    for key in std::io::stdin().lock().bytes().map_while(Result::ok) {
+        if key == b'q' || sender.send(Event::Key(key)).is_err() {
+            break;
+        }
+    }
+    let _ = sender.send(Event::Quit);
+}
+
+/// Follows the cluster, and reconnects whenever the connection is lost.
+fn forward_cluster_changes(sender: &Sender<Event>) {
+    loop {
+        // The error is ignored, because the main loop notices a lost connection when it reads the status.
+        let _ = follow_connection(sender);
+        if sender.send(Event::Changed).is_err() {
+            return;
+        }
+        thread::sleep(RECONNECT_INTERVAL);
+    }
+}
+
 /// Sends `Changed` for each cluster event until the connection is lost.
-fn follow(sender: &Sender<Event>) -> Result<(), ClientError> {
+fn follow_connection(sender: &Sender<Event>) -> Result<(), ClientError> {
     let mut events = Session::connect("crm_mon")?.events(0)?;
     // The first `Changed` is sent at once, because no event covers the time before this connection.
     while sender.send(Event::Changed).is_ok() {

@@ -1,6 +1,5 @@
 //! The interactive keys of crm_mon. Each letter toggles the option that has the same letter.
 
-use crate::compat::crm_mon::options::Config;
 use rhapsody_status::{Section, Sections, Show};
 use std::fmt::Write;
 
@@ -21,8 +20,7 @@ const KEYS: &[(u8, &str)] = &[
 ];
 
 /// Applies a key, and returns whether it is one of `KEYS`. Other keys only redraw the screen.
-pub fn press(config: &mut Config, key: u8) -> bool {
-    let show = &mut config.show;
+pub fn press(show: &mut Show, key: u8) -> bool {
     match key {
         b'c' => toggle(show, Sections::of(Section::Tickets)),
         b'f' => toggle(show, Sections::of(Section::Failcounts)),
@@ -33,6 +31,7 @@ pub fn press(config: &mut Config, key: u8) -> bool {
         b'r' => show.inactive = !show.inactive,
         b'R' => show.detail = !show.detail,
         b'b' => show.brief = !show.brief,
+        // Timing details are part of the operations section, so each of these keys affects the other.
         b'o' => {
             if show.sections.has(Section::Operations) {
                 show.timing = false;
@@ -73,29 +72,32 @@ fn cycle_fence_history(show: &mut Show) {
 }
 
 /// Returns the list of keys, with a star before each option that is on.
-pub fn help(config: &Config) -> String {
-    let show = &config.show;
-    let has = |section| show.sections.has(section);
+pub fn help(show: &Show) -> String {
     let mut text = "Display option change mode\n\n".to_owned();
     for (key, description) in KEYS {
-        let is_on = match key {
-            b'c' => has(Section::Tickets),
-            b'f' => has(Section::Failcounts),
-            b'n' => show.by_node,
-            b'o' => has(Section::Operations),
-            b'r' => show.inactive,
-            b't' => show.timing,
-            b'A' => has(Section::Attributes),
-            b'L' => has(Section::Bans),
-            b'D' => !show.sections.any(Sections::SUMMARY),
-            b'R' => show.detail,
-            b'b' => show.brief,
-            b'm' => show.sections.any(Sections::FENCING_ALL),
-            _ => false,
-        };
-        let _ = writeln!(text, "{} {}: \t{description}", if is_on { '*' } else { ' ' }, char::from(*key));
+        let mark = if is_on(show, *key) { '*' } else { ' ' };
+        let _ = writeln!(text, "{mark} {}: \t{description}", char::from(*key));
     }
     text + "\nPress a letter to show or hide its section, any other key to go back\n"
+}
+
+/// Returns whether the option that `key` toggles is on.
+fn is_on(show: &Show, key: u8) -> bool {
+    match key {
+        b'c' => show.sections.has(Section::Tickets),
+        b'f' => show.sections.has(Section::Failcounts),
+        b'n' => show.by_node,
+        b'o' => show.sections.has(Section::Operations),
+        b'r' => show.inactive,
+        b't' => show.timing,
+        b'A' => show.sections.has(Section::Attributes),
+        b'L' => show.sections.has(Section::Bans),
+        b'D' => !show.sections.any(Sections::SUMMARY),
+        b'R' => show.detail,
+        b'b' => show.brief,
+        b'm' => show.sections.any(Sections::FENCING_ALL),
+        _ => false,
+    }
 }
 
 #[cfg(test)]
@@ -103,16 +105,27 @@ mod tests {
     use super::*;
     use crate::compat::crm_mon::options::{Action, parse};
 
+    fn default_display() -> Show {
+        let Ok(Action::Status(config)) = parse(&[]) else { panic!("no options should mean the status") };
+        config.show
+    }
+
     #[test]
     fn pressing_a_key_twice_restores_the_display() {
-        let Ok(Action::Status(mut config)) = parse(&[]) else { panic!("it asks for the status") };
-        let before = (help(&config), config.show.sections);
-        for (key, _) in KEYS.iter().filter(|(key, _)| !b"mt".contains(key)) {
-            assert!(press(&mut config, *key));
-            assert_ne!(help(&config), before.0, "{}", char::from(*key));
-            assert!(press(&mut config, *key));
-            assert_eq!((help(&config), config.show.sections), before, "{}", char::from(*key));
+        let mut show = default_display();
+        let (initial_help, initial_sections) = (help(&show), show.sections);
+        // `m` has three states, and `t` leaves the operations section on.
+        for (key, description) in KEYS.iter().filter(|(key, _)| !b"mt".contains(key)) {
+            assert!(press(&mut show, *key));
+            assert_ne!(help(&show), initial_help, "{description}");
+            assert!(press(&mut show, *key));
+            assert_eq!(help(&show), initial_help, "{description}");
+            assert_eq!(show.sections, initial_sections, "{description}");
         }
-        assert!(!press(&mut config, b' '));
+    }
+
+    #[test]
+    fn other_keys_are_not_options() {
+        assert!(!press(&mut default_display(), b' '));
     }
 }

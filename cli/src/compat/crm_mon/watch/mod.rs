@@ -7,13 +7,10 @@ mod keys;
 mod operations;
 mod screen;
 
-pub use daemonize::daemonize;
-
-use super::options::{Config, Form};
-use super::{read, render, status, write};
+use super::options::{Config, Format};
+use super::{Snapshot, render, write_output};
 use crate::compat::exit::{Exit, Outcome, Problem};
-use events::Event;
-use rhapsody_api::core::FenceEvent;
+use events::{Event, Sources};
 use rhapsody_cib::Cib;
 use screen::Screen;
 use std::io::IsTerminal;
@@ -32,55 +29,73 @@ const RECONNECTING_NOTICE: &str = "Connection to the cluster-daemons terminated\
 
 /// The destination of the status.
 enum Destination {
+    /// The interactive full-screen display.
     Screen(Screen),
     /// Prints each status after the previous one, for a pipe or a simple terminal.
     Lines,
+    /// Replaces the file of `--output-to`.
     File,
     /// Prints nothing, and only calls the external agent.
     AgentOnly,
 }
 
+impl Destination {
+    fn open(config: &Config) -> Result<Destination, Problem> {
+        let is_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
+        Ok(if config.output_file.is_some() {
+            Destination::File
+        } else if config.external_agent.is_some() {
+            Destination::AgentOnly
+        } else if config.interactive && config.format == Format::Text && is_terminal {
+            Destination::Screen(Screen::open()?)
+        } else {
+            Destination::Lines
+        })
+    }
+
+    fn is_screen(&self) -> bool {
+        matches!(self, Destination::Screen(_))
+    }
+}
+
+/// The state of the loop.
 struct Watch<'a> {
+    /// The command line, which the XML output repeats.
     words: &'a [String],
     config: Config,
     destination: Destination,
     /// The previous CIB, for finding the operations that have ended since.
     last_cib: Option<Cib>,
-    last_text: String,
-    last_fencing: Vec<FenceEvent>,
+    /// The inputs of `rendered`.
+    last_snapshot: Snapshot,
     /// The last rendered status. It is retained while the cluster is unreachable.
-    shown: String,
+    rendered: String,
     is_disconnected: bool,
     /// Whether the list of keys is on the screen.
     shows_keys: bool,
 }
 
-pub fn run(config: Config, words: &[String]) -> Outcome {
-    let at_terminal = std::io::stdin().is_terminal() && std::io::stdout().is_terminal();
-    let destination = if config.to.is_some() {
-        Destination::File
-    } else if config.agent.is_some() {
-        Destination::AgentOnly
-    } else if config.fancy && config.form == Form::Text && at_terminal {
-        Destination::Screen(Screen::open()?)
-    } else {
-        Destination::Lines
-    };
+pub fn run(mut config: Config, words: &[String]) -> Outcome {
+    if config.daemonize {
+        if !daemonize::is_background_process() {
+            return daemonize::start_background_process(words);
+        }
+        daemonize::detach(config.pid_file.as_deref())?;
+    }
+    let destination = Destination::open(&config)?;
     let is_live = std::env::var_os("CIB_file").is_none_or(|file| file.is_empty());
-    let receiver = events::listen(is_live, matches!(destination, Destination::Screen(_)))?;
+    let receiver = events::listen(Sources { cluster: is_live, keys: destination.is_screen() })?;
+    config.show.colours = destination.is_screen() && crate::colour::is_enabled();
     let mut watch = Watch {
         words,
         config,
         destination,
         last_cib: None,
-        last_text: String::new(),
-        last_fencing: Vec::new(),
-        shown: String::new(),
+        last_snapshot: Snapshot::default(),
+        rendered: String::new(),
         is_disconnected: false,
         shows_keys: false,
     };
-    watch.config.show.colours =
-        matches!(watch.destination, Destination::Screen(_)) && crate::colour::is_enabled();
     watch.run_loop(&receiver)
 }
 
@@ -89,28 +104,31 @@ impl Watch<'_> {
     fn run_loop(&mut self, receiver: &Receiver<Event>) -> Outcome {
         self.refresh()?;
         loop {
-            match receiver.recv_timeout(self.config.interval) {
-                Ok(Event::Quit | Event::Key(CTRL_C)) | Err(RecvTimeoutError::Disconnected) => {
-                    return Ok(Exit::Ok);
-                }
-                Ok(Event::Key(key)) => self.handle_key(key)?,
-                Ok(Event::Resized) => self.draw()?,
-                Ok(Event::Changed) => {
-                    std::thread::sleep(BURST_DELAY);
-                    let mut deferred = Vec::new();
-                    deferred.extend(receiver.try_iter().filter(|event| !matches!(event, Event::Changed)));
+            let events = match receiver.recv_timeout(self.config.interval) {
+                Ok(Event::Changed) => self.refresh_after_burst(receiver)?,
+                Ok(event) => vec![event],
+                Err(RecvTimeoutError::Timeout) => {
                     self.refresh()?;
-                    for event in deferred {
-                        match event {
-                            Event::Quit | Event::Key(CTRL_C) => return Ok(Exit::Ok),
-                            Event::Key(key) => self.handle_key(key)?,
-                            Event::Resized | Event::Changed => self.draw()?,
-                        }
-                    }
+                    continue;
                 }
-                Err(RecvTimeoutError::Timeout) => self.refresh()?,
+                Err(RecvTimeoutError::Disconnected) => return Ok(Exit::Ok),
+            };
+            for event in events {
+                match event {
+                    Event::Quit | Event::Key(CTRL_C) => return Ok(Exit::Ok),
+                    Event::Key(key) => self.handle_key(key)?,
+                    Event::Resized | Event::Changed => self.draw()?,
+                }
             }
         }
+    }
+
+    /// Refreshes once for a burst of changes, and returns the other events that have arrived meanwhile.
+    fn refresh_after_burst(&mut self, receiver: &Receiver<Event>) -> Result<Vec<Event>, Problem> {
+        std::thread::sleep(BURST_DELAY);
+        let other_events = receiver.try_iter().filter(|event| !matches!(event, Event::Changed)).collect();
+        self.refresh()?;
+        Ok(other_events)
     }
 
     fn handle_key(&mut self, key: u8) -> Result<(), Problem> {
@@ -118,69 +136,61 @@ impl Watch<'_> {
             screen.suspend()?;
             return self.draw();
         }
-        let is_option_key = keys::press(&mut self.config, key);
+        let is_option_key = keys::press(&mut self.config.show, key);
         self.shows_keys = key == b'?' || (self.shows_keys && is_option_key);
-        self.last_text.clear();
+        // The last status was rendered with other options.
+        self.last_snapshot.cib_text.clear();
         self.refresh()
     }
 
-    /// Reads the status, and shows it if it has changed.
+    /// Reads the status, and shows it if it has changed. A screen is always redrawn, because it shows the current time.
     fn refresh(&mut self) -> Result<(), Problem> {
-        match read(&self.config) {
-            Ok((text, fencing)) => {
-                let was_disconnected = std::mem::replace(&mut self.is_disconnected, false);
-                // A screen is redrawn even without a change, because it shows the current time.
-                if text == self.last_text
-                    && fencing == self.last_fencing
-                    && !was_disconnected
-                    && !matches!(self.destination, Destination::Screen(_))
-                {
-                    return Ok(());
-                }
-                self.notify_agent(&text, &fencing);
-                self.last_fencing.clone_from(&fencing);
-                let status = status(&text, fencing, &self.config)?;
-                self.shown = render(&status, &self.config, self.words);
-                self.last_text = text;
-                self.draw()
-            }
-            Err(_) if self.is_disconnected && !matches!(self.destination, Destination::Screen(_)) => Ok(()),
-            Err(_) => {
-                self.is_disconnected = true;
-                self.draw()
-            }
+        let was_disconnected = self.is_disconnected;
+        let snapshot = Snapshot::from_store(&self.config).ok();
+        self.is_disconnected = snapshot.is_none();
+        let has_changed = self.is_disconnected != was_disconnected
+            || snapshot.as_ref().is_some_and(|snapshot| *snapshot != self.last_snapshot);
+        if !has_changed && !self.destination.is_screen() {
+            return Ok(());
         }
+        if let Some(snapshot) = snapshot {
+            self.notify_agent(&snapshot);
+            self.rendered = render(&snapshot.status(&self.config)?, &self.config, self.words);
+            self.last_snapshot = snapshot;
+        }
+        self.draw()
     }
 
-    fn notify_agent(&mut self, text: &str, fencing: &[FenceEvent]) {
-        let Some(agent) = &self.config.agent else { return };
-        let Ok(cib) = Cib::parse(text) else { return };
+    /// Runs the external agent for each operation that has ended since the previous snapshot.
+    fn notify_agent(&mut self, snapshot: &Snapshot) {
+        let Some(agent) = &self.config.external_agent else { return };
+        let Ok(cib) = Cib::parse(&snapshot.cib_text) else { return };
         if let Some(last_cib) = &self.last_cib {
-            let recipient = self.config.recipient.as_deref().unwrap_or_default();
-            let mut ended = operations::ended(last_cib, &cib);
+            let mut ended = operations::ended_operations(last_cib, &cib);
             if self.config.watch_fencing {
-                ended.extend(operations::fenced(&self.last_fencing, fencing));
+                let last_history = &self.last_snapshot.fence_history;
+                ended.extend(operations::ended_fence_actions(last_history, &snapshot.fence_history));
             }
-            ended.iter().for_each(|operation| operation.notify(agent, recipient));
+            for operation in ended {
+                operation.notify(agent, self.config.external_recipient.as_deref().unwrap_or_default());
+            }
         }
         self.last_cib = Some(cib);
     }
 
     fn draw(&mut self) -> Result<(), Problem> {
-        let notice = match self.last_text.is_empty() {
-            true => WAITING_NOTICE,
-            false => RECONNECTING_NOTICE,
-        };
+        let notice =
+            if self.last_snapshot.cib_text.is_empty() { WAITING_NOTICE } else { RECONNECTING_NOTICE };
         match &mut self.destination {
-            Destination::Screen(screen) if self.shows_keys => screen.draw(&keys::help(&self.config)),
+            Destination::Screen(screen) if self.shows_keys => screen.draw(&keys::help(&self.config.show)),
             // The last known status stays below the message.
             Destination::Screen(screen) if self.is_disconnected => {
-                screen.draw(&format!("{notice}\n\n{}", self.shown))
+                screen.draw(&format!("{notice}\n\n{}", self.rendered))
             }
-            Destination::Screen(screen) => screen.draw(&self.shown),
+            Destination::Screen(screen) => screen.draw(&self.rendered),
             Destination::Lines if self.is_disconnected => say!("{notice}\n"),
-            Destination::Lines => say!("{}", self.shown),
-            Destination::File if !self.is_disconnected => write(&self.config, &self.shown)?,
+            Destination::Lines => say!("{}", self.rendered),
+            Destination::File if !self.is_disconnected => write_output(&self.config, &self.rendered)?,
             Destination::File | Destination::AgentOnly => {}
         }
         Ok(())

@@ -11,6 +11,12 @@ const HOME: MoveTo = MoveTo(0, 0);
 const CLEAR_LINE: Clear = Clear(ClearType::UntilNewLine);
 const CLEAR_BELOW: Clear = Clear(ClearType::FromCursorDown);
 
+const TAB_WIDTH: usize = 8;
+/// The size to assume for a terminal that does not report its own.
+const DEFAULT_ROWS: usize = 24;
+const DEFAULT_COLUMNS: usize = 80;
+
+/// The terminal, while it is in raw mode and shows the alternate screen.
 pub struct Screen(());
 
 impl Screen {
@@ -20,9 +26,9 @@ impl Screen {
 
     /// Draws as much of `text` as fits on the screen.
     pub fn draw(&mut self, text: &str) {
-        // Some terminals do not report their size.
         let size = terminal::window_size().ok().filter(|size| size.rows > 0 && size.columns > 0);
-        let (rows, columns) = size.map_or((24, 80), |size| (size.rows.into(), size.columns.into()));
+        let (rows, columns) =
+            size.map_or((DEFAULT_ROWS, DEFAULT_COLUMNS), |size| (size.rows.into(), size.columns.into()));
         write_to_terminal(&frame(text, rows, columns));
     }
 
@@ -62,46 +68,59 @@ fn write_to_terminal(text: &str) {
 /// flicker.
 fn frame(text: &str, rows: usize, columns: usize) -> String {
     let mut drawn = HOME.to_string();
-    let lines: Vec<(String, usize)> = text.lines().map(expand_tabs).collect();
-    let height = |(_, width): &(String, usize)| width.div_ceil(columns.max(1)).max(1);
+    let lines: Vec<Line> = text.lines().map(Line::new).collect();
     let mut free_rows = rows;
-    for (i, line) in lines.iter().enumerate() {
-        let needed_rows: usize = lines[i..].iter().map(height).sum();
-        if needed_rows > free_rows && height(line) >= free_rows {
-            let _ = write!(drawn, "... {} more lines{CLEAR_LINE}", lines.len() - i);
-            return format!("{drawn}{CLEAR_BELOW}");
+    for (index, line) in lines.iter().enumerate() {
+        let remaining = &lines[index..];
+        let needed_rows: usize = remaining.iter().map(|line| line.height(columns)).sum();
+        // If the rest does not fit, the last free row is reserved for a notice.
+        if needed_rows > free_rows && line.height(columns) >= free_rows {
+            let _ = write!(drawn, "... {} more lines{CLEAR_LINE}", remaining.len());
+            break;
         }
-        free_rows -= height(line);
-        let _ = write!(
-            drawn,
-            "{}{CLEAR_LINE}{}",
-            line.0,
-            if free_rows > 0 && i + 1 < lines.len() { "\r\n" } else { "" }
-        );
+        free_rows -= line.height(columns);
+        // A line break after the bottom row would scroll the screen.
+        let line_break = if free_rows > 0 && remaining.len() > 1 { "\r\n" } else { "" };
+        let _ = write!(drawn, "{}{CLEAR_LINE}{line_break}", line.text);
     }
     format!("{drawn}{CLEAR_BELOW}")
 }
 
-/// Returns the line with tabs expanded to spaces, and its width without colour codes. A tab only moves the cursor, so
-/// it would leave the previous frame visible.
-fn expand_tabs(line: &str) -> (String, usize) {
-    let (mut text, mut width, mut in_colour) = (String::new(), 0, false);
-    for c in line.chars() {
-        if c == '\t' {
-            let blanks = 8 - width % 8;
-            text.extend(std::iter::repeat_n(' ', blanks));
-            width += blanks;
-            continue;
+/// A line that is ready to be drawn.
+struct Line {
+    text: String,
+    /// The number of columns, which excludes colour codes.
+    width: usize,
+}
+
+impl Line {
+    /// Expands tabs to spaces. A tab only moves the cursor, so it would leave the previous frame visible.
+    fn new(source: &str) -> Line {
+        let (mut text, mut width) = (String::new(), 0);
+        let mut in_colour_code = false;
+        for c in source.chars() {
+            if c == '\t' {
+                let blanks = TAB_WIDTH - width % TAB_WIDTH;
+                text.extend(std::iter::repeat_n(' ', blanks));
+                width += blanks;
+                continue;
+            }
+            text.push(c);
+            // A colour code runs from the escape character to the next `m`.
+            match c {
+                '\x1b' => in_colour_code = true,
+                'm' if in_colour_code => in_colour_code = false,
+                _ if in_colour_code => {}
+                _ => width += 1,
+            }
         }
-        text.push(c);
-        match c {
-            '\x1b' => in_colour = true,
-            'm' if in_colour => in_colour = false,
-            _ if in_colour => {}
-            _ => width += 1,
-        }
+        Line { text, width }
     }
-    (text, width)
+
+    /// Returns the number of rows that the line takes when the terminal wraps it.
+    fn height(&self, columns: usize) -> usize {
+        self.width.div_ceil(columns.max(1)).max(1)
+    }
 }
 
 #[cfg(test)]
@@ -118,7 +137,8 @@ mod tests {
 
     #[test]
     fn tabs_are_expanded_to_spaces() {
-        assert_eq!(expand_tabs("\x1b[32m* a\tb\x1b[0m"), ("\x1b[32m* a     b\x1b[0m".to_owned(), 9));
+        let coloured = Line::new("\x1b[32m* a\tb\x1b[0m");
+        assert_eq!((coloured.text.as_str(), coloured.width), ("\x1b[32m* a     b\x1b[0m", 9));
         assert_eq!(lines("12345678\tb", 3, 80), ["12345678        b"]);
     }
 
