@@ -1,4 +1,7 @@
-//! The state of one command: its options, its target and its buffered output.
+//! The state of one command: its options, its target and its buffered output. This file runs operations on the target;
+//! [`output`] has the methods that print.
+
+mod output;
 
 use crate::failure::Failure;
 use crate::options::Options;
@@ -9,11 +12,10 @@ use rhapsody_api::report::Level;
 use rhapsody_ops::Call;
 use rhapsody_ops::work::ForceFlags;
 use rhapsody_rest::wait::Wait;
-use rhapsody_text::printable;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use std::io::Write;
+use std::collections::BTreeSet;
 
 /// The codes with which pcsd reports that it has withheld parts of a configuration.
 const INCOMPLETE_CIB_CODES: &[&str] = &["CIB_SEEN_IN_PART", "SECRETS_ARE_HIDDEN"];
@@ -26,36 +28,31 @@ pub fn with_wait(mut params: Value, wait: Wait) -> Value {
     params
 }
 
-fn make_printable(value: &mut Value) {
-    match value {
-        Value::String(text) => *text = printable::line(text).into_owned(),
-        Value::Array(values) => values.iter_mut().for_each(make_printable),
-        Value::Object(fields) => fields.values_mut().for_each(make_printable),
-        _ => {}
-    }
-}
-
+/// The argument of every command.
 pub struct Context {
     pub options: Options,
+    /// `None` until the command first needs its target.
     pub(crate) target: Option<Target>,
     /// The live cluster that a held copy of the CIB was read from and will be pushed to; see [`crate::hold`].
     pub(crate) origin: Option<LiveTarget>,
     /// Values that are masked in all later output.
-    pub(crate) secrets: std::collections::BTreeSet<String>,
+    pub(crate) secrets: BTreeSet<String>,
+    /// The text for stdout, which [`Context::flush`] writes.
     out: String,
 }
 
 impl Context {
     pub fn new(options: Options) -> Self {
-        Context { options, target: None, origin: None, secrets: Default::default(), out: String::new() }
+        Context { options, target: None, origin: None, secrets: BTreeSet::new(), out: String::new() }
     }
 
     /// Returns the command's target, which is chosen on the first call.
     pub fn target(&mut self) -> Result<&mut Target, Failure> {
-        if self.target.is_none() {
-            self.target = Some(Target::choose(&self.options)?);
-        }
-        self.target.as_mut().ok_or_else(|| Failure::message("no target"))
+        let target = match self.target.take() {
+            Some(target) => target,
+            None => Target::choose(&self.options)?,
+        };
+        Ok(self.target.insert(target))
     }
 
     /// Returns the CIB of a file target, or `None` for a live cluster.
@@ -73,7 +70,7 @@ impl Context {
         request: &R,
     ) -> Result<T, Failure> {
         let response = self.run_raw(call, request)?;
-        call.answer(self.handle_response(response)?).map_err(Failure::Message)
+        self.decode_response(call, response)
     }
 
     /// Like [`Context::run`], for a copy that the user may save and push back. Reports about withheld parts become
@@ -89,7 +86,7 @@ impl Context {
                 report.severity.level = Level::Warning;
             }
         }
-        call.answer(self.handle_response(response)?).map_err(Failure::Message)
+        self.decode_response(call, response)
     }
 
     /// Like [`Context::run`], but always through pcsd, even with `-f`. It is for data that belongs to a node.
@@ -99,7 +96,7 @@ impl Context {
         request: &R,
     ) -> Result<T, Failure> {
         let response = LiveTarget::new(&self.options)?.run_raw(call, request)?;
-        call.answer(self.handle_response(response)?).map_err(Failure::Message)
+        self.decode_response(call, response)
     }
 
     /// Runs an operation that changes the configuration, and passes `--wait` on to it.
@@ -109,7 +106,7 @@ impl Context {
         request: &R,
     ) -> Result<T, Failure> {
         let response = self.change_raw(call, request)?;
-        call.answer(self.handle_response(response)?).map_err(Failure::Message)
+        self.decode_response(call, response)
     }
 
     /// Like [`Context::change`], but leaves the reports to the caller.
@@ -136,6 +133,15 @@ impl Context {
         if response.succeeded { Ok(response.result) } else { Err(Failure::Reported) }
     }
 
+    /// Like [`Context::handle_response`], but converts the result to the operation's type.
+    fn decode_response<R, T: DeserializeOwned>(
+        &self,
+        call: Call<R, T>,
+        response: Response,
+    ) -> Result<T, Failure> {
+        call.answer(self.handle_response(response)?).map_err(Failure::Message)
+    }
+
     /// Runs an operation by name. It is not generic, so that it is compiled once instead of once for each command.
     pub(crate) fn send(&mut self, name: &str, params: Value) -> Result<Response, Failure> {
         if let Some(response) = self.forward_to_cluster(name, &params) {
@@ -147,13 +153,13 @@ impl Context {
     /// Runs an operation that needs only this machine's agents and no cluster. With `--host` it runs on that host.
     pub fn run_local<R: Serialize, T: DeserializeOwned>(
         &mut self,
-        operation: Call<R, T>,
+        call: Call<R, T>,
         request: &R,
     ) -> Result<T, Failure> {
         if self.target.is_none() && !self.options.has("--host") && !self.options.has("-f") {
             self.target = Some(Target::without_cib());
         }
-        self.run(operation, request)
+        self.run(call, request)
     }
 
     /// Converts `--force`, `--skip-offline` and `--no-stop` to the flags that pcs's API uses.
@@ -171,76 +177,6 @@ impl Context {
         flags.into()
     }
 
-    pub(crate) fn without_secrets(&self, text: String) -> String {
-        rhapsody_cib::secrets::scrub(text, &self.secrets)
-    }
-
-    /// Adds a line to stdout.
-    pub fn line(&mut self, text: impl AsRef<str>) {
-        let text = self.without_secrets(text.as_ref().to_owned());
-        self.out.push_str(&printable::for_stdout(&text));
-        self.out.push('\n');
-    }
-
-    /// Prepares configuration for the output format. For text, control characters in values are escaped, so that each
-    /// value stays on its line. The other formats quote values themselves.
-    pub fn for_display<T: Serialize + DeserializeOwned>(&self, config: T) -> T {
-        let is_text = self.options.value("--output-format").is_none_or(|format| format == "text");
-        let has_controls = |json: String| json.contains(|c| c == '\\' || printable::is_unprintable(c));
-        if !is_text || !serde_json::to_string(&config).is_ok_and(has_controls) {
-            return config;
-        }
-        let mut value = serde_json::to_value(&config).unwrap_or_default();
-        make_printable(&mut value);
-        serde_json::from_value(value).unwrap_or(config)
-    }
-
-    /// [`Context::run`], then [`Context::for_display`].
-    pub fn run_for_display<R: Serialize, T: Serialize + DeserializeOwned>(
-        &mut self,
-        call: Call<R, T>,
-        request: &R,
-    ) -> Result<T, Failure> {
-        self.run(call, request).map(|config| self.for_display(config))
-    }
-
-    /// Runs `print` and returns its lines instead of adding them to stdout.
-    pub fn captured(
-        &mut self,
-        print: impl FnOnce(&mut Context) -> crate::Done,
-    ) -> Result<Vec<String>, Failure> {
-        let before = std::mem::take(&mut self.out);
-        let result = print(self);
-        let printed = std::mem::replace(&mut self.out, before);
-        result.map(|()| printed.lines().map(str::to_owned).collect())
-    }
-
-    /// Adds the commands to stdout. An empty list adds no line.
-    pub fn commands(&mut self, commands: &[Vec<String>]) {
-        if !commands.is_empty() {
-            self.line(crate::output::cmd::join_commands(commands));
-        }
-    }
-
-    /// Takes the buffered output.
-    #[cfg(test)]
-    pub fn take_out(&mut self) -> String {
-        std::mem::take(&mut self.out)
-    }
-
-    /// Writes the buffered output. A closed pipe is not an error.
-    pub fn flush(&mut self) -> Result<(), Failure> {
-        let mut stdout = std::io::stdout();
-        let written = stdout.write_all(self.out.as_bytes()).and_then(|()| stdout.flush());
-        self.out.clear();
-        match written {
-            Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
-                Err(Failure::Message(format!("unable to write the answer: {error}")))
-            }
-            _ => Ok(()),
-        }
-    }
-
     /// Returns the value of `--wait` in seconds. 0 means no limit.
     pub fn wait_seconds(&self) -> Result<Option<u64>, Failure> {
         self.options.wait_seconds().map_err(Failure::Message)
@@ -249,17 +185,5 @@ impl Context {
     /// Returns `--wait` in the form that pcsd accepts.
     pub fn wait(&self) -> Result<Wait, Failure> {
         Ok(self.wait_seconds()?.map_or(Wait::No, Wait::seconds))
-    }
-
-    /// Returns the value of `--output-format`, which must be in `allowed`. The default is `text`.
-    pub fn format(&self, allowed: &[&'static str]) -> Result<&'static str, Failure> {
-        let Some(requested) = self.options.value("--output-format") else { return Ok("text") };
-        allowed.iter().copied().find(|known| *known == requested).ok_or_else(|| {
-            let known: Vec<String> = allowed.iter().map(|format| format!("'{format}'")).collect();
-            Failure::Message(format!(
-                "Unknown value '{requested}' for '--output-format' option. Supported values are: {}",
-                known.join(", ")
-            ))
-        })
     }
 }

@@ -1,13 +1,14 @@
 //! The candidates for an argument or for the value of an option.
 
-use super::candidates::Candidate;
-use super::synopsis::{self, ACTIONS, ROLES};
-use super::{TIMEOUT, cib, names, parameters};
+use super::candidates::{Candidate, assigned_to, plain};
+use super::line::Line;
+use super::objects::{self, LazyCib};
+use super::synopsis::{self, ACTIONS, ORDER_ACTIONS, ROLES, SCORES};
+use super::{TIMEOUT, parameters};
 use crate::help::{self, Topic};
 use crate::live::Live;
-use rhapsody_cib::Cib;
+use rhapsody_cib::time::format_local;
 use rhapsody_rest::{self as rest, Nothing};
-use std::cell::OnceCell;
 
 /// Each kind of existing object, with the placeholders and options that take the name of such an object.
 const KINDS: &[(&str, &[&str])] = &[
@@ -30,6 +31,7 @@ const KINDS: &[(&str, &[&str])] = &[
     ("acl_role", &["<role id>"]),
     ("acl_permission", &["<permission id>"]),
 ];
+/// The placeholders and options that take a file name.
 const FILES: &[&str] = &[
     "<file>",
     "<certificate file>",
@@ -44,106 +46,102 @@ const FILES: &[&str] = &[
 
 /// The position in the command line that is being completed.
 pub struct Position<'a> {
-    /// The words before it, without options.
-    words: &'a [&'a str],
-    /// The words after the name of the command.
-    arguments: &'a [&'a str],
-    topic: &'a Topic,
-    file: Option<&'a str>,
-    cib: OnceCell<Option<Cib>>,
-    /// Whether the shell should also offer file names.
+    line: &'a Line<'a>,
+    /// The help of the typed command.
+    topic: Topic,
+    cib: LazyCib<'a>,
+    /// Whether the shell should also offer file names. Looking up candidates sets this.
     pub wants_files: bool,
 }
 
-/// Turns each value into `name=value`.
-pub fn prefixed(name: &str, values: Vec<Candidate>) -> Vec<Candidate> {
-    values.into_iter().map(|(value, about)| (format!("{name}={value}"), about)).collect()
-}
-
-/// Splits `a|b|c` into candidates.
-pub fn listed(words: &str) -> Vec<Candidate> {
-    words.split('|').filter(|word| !word.is_empty()).map(|word| (word.to_owned(), String::new())).collect()
-}
-
 impl<'a> Position<'a> {
-    /// The first `used` words name the command.
-    pub fn new(words: &'a [&'a str], used: usize, topic: &'a Topic, file: Option<&'a str>) -> Self {
-        Position { words, arguments: &words[used..], topic, file, cib: OnceCell::new(), wants_files: false }
+    pub fn new(line: &'a Line<'a>) -> Self {
+        Position { line, topic: line.topic(), cib: LazyCib::new(line.file), wants_files: false }
     }
 
-    pub fn option_candidates(&mut self, option: &str) -> Vec<Candidate> {
-        let about = self
-            .topic
-            .options
-            .iter()
-            .find(|(term, _)| help::name_of(term) == option)
-            .map_or("", |(_, text)| text);
-        let mentioned =
-            |words| listed(words).into_iter().filter(|(word, _)| about.contains(word.as_str())).collect();
-        match option {
-            "--output-format" => mentioned("text|json|cmd"),
-            "--engine" => mentioned("embedded|pacemaker"),
-            _ => self.values(option),
-        }
+    /// Returns the candidates for the value of `option`.
+    pub fn option_values(&mut self, option: &str) -> Vec<Candidate> {
+        let choices: &[&str] = match option {
+            "--output-format" => &["text", "json", "cmd"],
+            "--engine" => &["embedded", "pacemaker"],
+            _ => return self.values(option),
+        };
+        // A command may support only some of the choices, which its help for the option then mentions.
+        let term = self.topic.options.iter().find(|(term, _)| help::name_of(term) == option);
+        let help_text = term.map_or("", |(_, text)| text);
+        plain(choices.iter().copied().filter(|choice| help_text.contains(choice)))
     }
 
-    pub fn argument_candidates(&mut self, current: &str) -> Vec<Candidate> {
-        let expected = synopsis::expected(self.topic.synopsis, self.arguments);
+    /// Returns the candidates for the next argument. `current` is the text typed so far.
+    pub fn arguments(&mut self, current: &str) -> Vec<Candidate> {
+        let expected = synopsis::expected(self.topic.synopsis, self.line.arguments());
         expected.into_iter().flat_map(|word| self.word_candidates(word, current)).collect()
     }
 
-    /// Returns the candidates for one word of the synopsis. `current` is the text typed so far.
+    /// Returns the candidates for one word of the synopsis.
     fn word_candidates(&mut self, word: &str, current: &str) -> Vec<Candidate> {
-        let cib = || self.cib.get_or_init(|| cib(self.file)).as_ref();
-        if let Some(candidates) = parameters::candidates(word, self.words, self.arguments, current, &cib) {
+        if let Some(candidates) = parameters::from_metadata(word, self.line, current, &self.cib) {
             return candidates;
         }
-        match word.split_once('=') {
-            _ if synopsis::is_list(word) => {
-                let about =
-                    self.topic.arguments.iter().find(|(term, _)| *term == word).map_or("", |(_, text)| text);
-                parameters::described(about, current)
-            }
-            Some((name, _)) if name.starts_with('<') => self.values(name.trim_end_matches('[')),
-            Some((name, value)) if current.split_once('=').is_some_and(|(typed, _)| typed == name) => {
-                prefixed(name, if value.starts_with('<') { self.values(value) } else { listed(value) })
-            }
-            Some((name, _)) => vec![(format!("{name}="), String::new())],
-            None if word.starts_with('<') => self.values(word),
-            None => listed(word),
+        if synopsis::is_list(word) {
+            let term = self.topic.arguments.iter().find(|(term, _)| *term == word);
+            return parameters::from_help_text(term.map_or("", |(_, text)| text), current);
+        }
+        let Some((name, value)) = word.split_once('=') else { return self.placeholder_or_keywords(word) };
+        if name.starts_with('<') {
+            // In a word such as `<node>[=<score>]`, only the name is completed.
+            self.values(name.trim_end_matches('['))
+        } else if current.split_once('=').is_some_and(|(typed_name, _)| typed_name == name) {
+            assigned_to(name, self.placeholder_or_keywords(value))
+        } else {
+            vec![Candidate::new(format!("{name}="), "")]
         }
     }
 
+    /// Returns the candidates for `<placeholder>` or for `a|b|c`.
+    fn placeholder_or_keywords(&mut self, word: &str) -> Vec<Candidate> {
+        if word.starts_with('<') { self.values(word) } else { plain(word.split('|')) }
+    }
+
+    /// Returns the values of a placeholder or an option. If it takes a file name, sets `wants_files`.
     fn values(&mut self, placeholder: &str) -> Vec<Candidate> {
         self.wants_files |= FILES.contains(&placeholder);
+        let words = &self.line.words;
         match placeholder {
-            "<action>" if self.words.first() == Some(&"constraint") => listed("start|stop|promote|demote"),
-            "<action>" => listed(ACTIONS),
-            "<role>" => listed(ROLES.trim_end_matches("|Stopped")),
-            "<score>" => listed("INFINITY|-INFINITY"),
+            "<action>" if words.first() == Some(&"constraint") => plain(ORDER_ACTIONS.iter().copied()),
+            "<action>" => plain(ACTIONS.iter().copied()),
+            "<role>" => plain(ROLES.iter().copied().filter(|role| *role != "Stopped")),
+            "<score>" => plain(SCORES.iter().copied()),
             "<checkpoint>" => {
-                [checkpoints(), listed(if self.words.contains(&"diff") { "live" } else { "" })].concat()
+                let mut candidates = checkpoints().unwrap_or_default();
+                if words.contains(&"diff") {
+                    candidates.push(Candidate::new("live", ""));
+                }
+                candidates
             }
-            "<code>" => rhapsody_api::code::ALL.iter().flat_map(|(code, _)| listed(code)).collect(),
-            _ => {
-                let Some((kind, _)) = KINDS.iter().find(|(_, all)| all.contains(&placeholder)) else {
-                    return Vec::new();
-                };
-                let names = self.cib.get_or_init(|| cib(self.file)).iter().flat_map(|cib| names(cib, kind));
-                names.map(|name| (name, kind.trim_end_matches('s').to_owned())).collect()
-            }
+            "<code>" => plain(rhapsody_api::code::ALL.iter().map(|(code, _)| *code)),
+            _ => self.object_names(placeholder),
         }
+    }
+
+    /// Returns the existing objects that `placeholder` can name, with their kind as the description.
+    fn object_names(&self, placeholder: &str) -> Vec<Candidate> {
+        let Some((kind, _)) = KINDS.iter().find(|(_, placeholders)| placeholders.contains(&placeholder))
+        else {
+            return Vec::new();
+        };
+        let singular = kind.trim_end_matches('s');
+        let names = self.cib.get().map(|cib| objects::names(cib, kind)).unwrap_or_default();
+        names.into_iter().map(|name| Candidate::new(name, singular)).collect()
     }
 }
 
-fn checkpoints() -> Vec<Candidate> {
-    let response =
-        Live::local().ok().and_then(|live| live.run_for(rest::CONFIG_CHECKPOINTS, &Nothing {}, TIMEOUT).ok());
-    let listing = response.and_then(|response| rest::CONFIG_CHECKPOINTS.answer(response.result).ok());
-    let entries = listing.into_iter().flat_map(|listing| listing.checkpoints);
-    entries
-        .map(|checkpoint| {
-            (checkpoint.number.to_string(), rhapsody_cib::time::format_local(checkpoint.written as i64))
-        })
-        .collect()
+/// Returns the number of each configuration checkpoint, with its date. Returns `None` if pcsd cannot provide them.
+fn checkpoints() -> Option<Vec<Candidate>> {
+    let response = Live::local().ok()?.run_for(rest::CONFIG_CHECKPOINTS, &Nothing {}, TIMEOUT).ok()?;
+    let listing = rest::CONFIG_CHECKPOINTS.answer(response.result).ok()?;
+    let candidates = listing.checkpoints.into_iter().map(|checkpoint| {
+        Candidate::new(checkpoint.number.to_string(), format_local(checkpoint.written as i64))
+    });
+    Some(candidates.collect())
 }

@@ -1,47 +1,47 @@
 //! Candidates that come from metadata: agents, their parameters, meta attributes and cluster properties.
 
-use super::arguments::{listed, prefixed};
-use super::candidates::Candidate;
-use super::synopsis::ROLES;
+use super::candidates::{Candidate, assigned_to, plain};
+use super::line::Line;
+use super::objects::LazyCib;
+use super::synopsis::{ORDER_ACTIONS, ROLES, SCORES};
 use rhapsody_agents_catalog::{AgentName, Agents, Described, Metadata, Parameter};
 use rhapsody_cib::Cib;
 use rhapsody_options::{CLONE_META, COROSYNC, OPERATION, PRIMITIVE_META, Setting, Support};
 
+const BOOLEANS: &[&str] = &["true", "false"];
+
 /// The values of the options of constraints, which have no metadata.
-const VALUES: &[(&str, &str)] = &[
-    ("kind", "Mandatory|Optional|Serialize"),
-    ("symmetrical", "true|false"),
-    ("sequential", "true|false"),
-    ("require-all", "true|false"),
-    ("action", "start|stop|promote|demote"),
+const CONSTRAINT_VALUES: &[(&str, &[&str])] = &[
+    ("kind", &["Mandatory", "Optional", "Serialize"]),
+    ("symmetrical", BOOLEANS),
+    ("sequential", BOOLEANS),
+    ("require-all", BOOLEANS),
+    ("action", ORDER_ACTIONS),
     ("role", ROLES),
-    ("score", "INFINITY|-INFINITY"),
-    ("resource-discovery", "always|never|exclusive"),
+    ("score", SCORES),
+    ("resource-discovery", &["always", "never", "exclusive"]),
 ];
 
-/// Returns `None` if the synopsis word `expected` has no metadata. `typed` is the part of `words` after the command's
-/// name.
-pub fn candidates<'a>(
-    expected: &str,
-    words: &[&str],
-    typed: &[&str],
-    current: &str,
-    cib: &dyn Fn() -> Option<&'a Cib>,
-) -> Option<Vec<Candidate>> {
+/// Returns the candidates for the synopsis word `expected`, or `None` if it has no metadata. `current` is the text
+/// typed so far.
+pub fn from_metadata(expected: &str, line: &Line, current: &str, cib: &LazyCib) -> Option<Vec<Candidate>> {
     let agents = crate::target_file::agents();
     let agents = agents.as_ref();
-    Some(match (expected, words) {
-        ("<agent>" | "<fence agent>", _) => {
-            let stonith = expected == "<fence agent>";
-            let installed = agents.installed().into_iter().filter(|name| name.is_stonith() == stonith);
-            installed
-                .map(|name| (if stonith { name.kind } else { name.to_string() }, "agent".to_owned()))
-                .collect()
+    let typed = line.arguments();
+    Some(match (expected, line.words.as_slice()) {
+        ("<agent>", _) => {
+            let names = agents.installed().into_iter().filter(|name| !name.is_stonith());
+            names.map(|name| Candidate::new(name.to_string(), "agent")).collect()
         }
+        ("<fence agent>", _) => {
+            let names = agents.installed().into_iter().filter(AgentName::is_stonith);
+            names.map(|name| Candidate::new(name.kind, "agent")).collect()
+        }
+        // The metadata below is that of resources, and does not apply to the settings of alerts.
         (_, ["alert", ..]) => return None,
         ("<parameters>", [_, "create", _, agent, ..]) => agent_parameters(agents, agent, typed, current)?,
         ("<parameters>", [_, "update", id, ..]) => {
-            agent_parameters(agents, &agent_of(id, cib()?)?, typed, current)?
+            agent_parameters(agents, &configured_agent(cib.get()?, id)?, typed, current)?
         }
         ("<meta>", _) | ("<name>=<value>", ["resource", "defaults", ..]) => settings(PRIMITIVE_META, current),
         ("<clone meta>", _) => settings(CLONE_META, current),
@@ -52,49 +52,67 @@ pub fn candidates<'a>(
             assignments(&agents.described(Described::ClusterProperties), typed, current)
         }
         ("<property>", _) => {
-            let properties = agents.described(Described::ClusterProperties);
-            properties.parameters.iter().map(|property| (property.name.clone(), about(property))).collect()
+            let properties = &agents.described(Described::ClusterProperties).parameters;
+            properties.iter().map(|property| Candidate::new(&property.name, description(property))).collect()
         }
-        ("<option path>", _) => {
-            let honoured =
-                COROSYNC.iter().filter(|row| row.support == Support::Honoured && !row.name.contains('*'));
-            honoured.map(|row| (row.name.to_owned(), row.meaning.to_owned())).collect()
-        }
+        ("<option path>", _) => corosync_options(),
         _ => return None,
     })
 }
 
+/// Returns the candidates for a list of `name=value` pairs whose names are known only from its help text.
+pub fn from_help_text(help_text: &str, current: &str) -> Vec<Candidate> {
+    let names = option_names(help_text);
+    let Some((typed_name, _)) = current.split_once('=') else {
+        return names.iter().map(|name| Candidate::new(format!("{name}="), "")).collect();
+    };
+    match CONSTRAINT_VALUES.iter().find(|(name, _)| *name == typed_name) {
+        Some((_, values)) if names.iter().any(|name| name == typed_name) => {
+            assigned_to(typed_name, plain(values.iter().copied()))
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns `kind` and `id` for a help text such as `As name=value: kind (Mandatory or Optional), id.`
+fn option_names(help_text: &str) -> Vec<String> {
+    let Some((_, list)) = help_text.split_once("name=value: ") else { return Vec::new() };
+    let without_parentheses: String =
+        list.split('(').map(|part| part.split_once(')').map_or(part, |(_, after)| after)).collect();
+    let first_sentence = without_parentheses.split(['.', ';']).next().unwrap_or_default();
+    let items = first_sentence.replace(" and ", ",").replace(" or ", ",");
+    // An item with a space is prose, not a name.
+    items
+        .split(',')
+        .map(str::trim)
+        .filter(|item| !item.is_empty() && !item.contains(' '))
+        .map(str::to_owned)
+        .collect()
+}
+
+/// Returns `name=` for each setting. After the equals sign, returns the setting's possible values.
 fn settings(table: &[Setting], current: &str) -> Vec<Candidate> {
     let Some((name, _)) = current.split_once('=') else {
-        return table.iter().map(|row| (format!("{}=", row.name), row.meaning.to_owned())).collect();
+        return table.iter().map(|row| Candidate::new(format!("{}=", row.name), row.meaning)).collect();
     };
     let values = match table.iter().find(|row| row.name == name).map_or("", |row| row.kind) {
-        "boolean" => "true|false".to_owned(),
-        "score" => "INFINITY|-INFINITY".to_owned(),
-        kind => kind.strip_prefix("select:").unwrap_or_default().replace(',', "|"),
+        "boolean" => plain(BOOLEANS.iter().copied()),
+        "score" => plain(SCORES.iter().copied()),
+        kind => plain(kind.strip_prefix("select:").unwrap_or_default().split(',')),
     };
-    prefixed(name, listed(&values))
+    assigned_to(name, values)
 }
 
-/// Takes the option names from the first sentence of a help text, such as
-/// `As name=value: kind (Mandatory or Optional), id.`
-pub fn described(about: &str, current: &str) -> Vec<Candidate> {
-    let list = about.split_once("name=value: ").map_or("", |(_, list)| list);
-    let outside: String =
-        list.split('(').map(|part| part.split_once(')').map_or(part, |(_, after)| after)).collect();
-    let sentence =
-        outside.split(['.', ';']).next().unwrap_or_default().replace(" and ", ",").replace(" or ", ",");
-    let mut names = sentence.split(',').map(str::trim).filter(|name| !name.is_empty() && !name.contains(' '));
-    let Some((name, _)) = current.split_once('=') else {
-        return names.map(|name| (format!("{name}="), String::new())).collect();
-    };
-    let values = VALUES.iter().find(|(known, _)| *known == name).filter(|_| names.any(|known| known == name));
-    prefixed(name, listed(values.map_or("", |(_, values)| values)))
+/// Returns the paths of the options of corosync.conf that have an effect, except for patterns.
+fn corosync_options() -> Vec<Candidate> {
+    let rows = COROSYNC.iter().filter(|row| row.support == Support::Honoured && !row.name.contains('*'));
+    rows.map(|row| Candidate::new(row.name, row.meaning)).collect()
 }
 
-fn agent_of(id: &str, cib: &Cib) -> Option<String> {
-    let mut all = cib.descendants(cib.resources()?);
-    let primitive = all.find(|e| cib.name(*e) == "primitive" && cib.attr(*e, "id") == Some(id))?;
+/// Returns the full name of the agent of the primitive `id`.
+fn configured_agent(cib: &Cib, id: &str) -> Option<String> {
+    let mut elements = cib.descendants(cib.resources()?);
+    let primitive = elements.find(|e| cib.name(*e) == "primitive" && cib.attr(*e, "id") == Some(id))?;
     let name = AgentName::new(
         cib.attr(primitive, "class")?,
         cib.attr(primitive, "provider"),
@@ -122,22 +140,24 @@ fn agent_parameters(
 /// values.
 fn assignments(metadata: &Metadata, typed: &[&str], current: &str) -> Vec<Candidate> {
     if let Some((name, _)) = current.split_once('=') {
-        let values = match metadata.parameter(name) {
+        let values: Vec<&str> = match metadata.parameter(name) {
             Some(Parameter { enum_values: Some(values), .. }) => values.iter().map(String::as_str).collect(),
-            Some(parameter) if parameter.kind == "boolean" => vec!["true", "false"],
+            Some(parameter) if parameter.kind == "boolean" => BOOLEANS.to_vec(),
             _ => Vec::new(),
         };
-        return values.into_iter().map(|value| (format!("{name}={value}"), String::new())).collect();
+        return values.into_iter().map(|value| Candidate::new(format!("{name}={value}"), "")).collect();
     }
-    let is_set =
-        |name: &str| typed.iter().any(|word| word.split_once('=').is_some_and(|(set, _)| set == name));
-    let unset = metadata
+    let typed_names: Vec<&str> =
+        typed.iter().filter_map(|word| word.split_once('=')).map(|(name, _)| name).collect();
+    metadata
         .parameters
         .iter()
-        .filter(|candidate| !candidate.deprecated && !candidate.generated && !is_set(&candidate.name));
-    unset.map(|parameter| (format!("{}=", parameter.name), about(parameter))).collect()
+        .filter(|parameter| !parameter.deprecated && !parameter.generated)
+        .filter(|parameter| !typed_names.contains(&parameter.name.as_str()))
+        .map(|parameter| Candidate::new(format!("{}=", parameter.name), description(parameter)))
+        .collect()
 }
 
-fn about(parameter: &Parameter) -> String {
-    parameter.shortdesc.clone().unwrap_or_default()
+fn description(parameter: &Parameter) -> &str {
+    parameter.shortdesc.as_deref().unwrap_or_default()
 }

@@ -1,45 +1,70 @@
 //! The tables of commands and options at the end of the bash script. Other programs read them to find out
 //! what this version offers, so their form must not change.
 
-use crate::commands::{self, NOUNS};
+use crate::commands::{self, NOUNS, Noun, Verb};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-pub fn bash() -> String {
-    // An associative array takes no empty key, so the top level is `-`.
-    let first = crate::help::first_words().into_iter().map(|(word, _)| word).collect();
-    let mut next: BTreeMap<String, BTreeSet<&str>> = BTreeMap::from([("-".to_owned(), first)]);
-    let mut options: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
-    for (noun, verb) in NOUNS.iter().flat_map(|noun| noun.verbs.iter().map(move |verb| (noun, verb))) {
-        for words in verb.spellings() {
-            let mut key = noun.name.to_owned();
-            for word in words {
-                next.entry(key.clone()).or_default().insert(word);
-                key = format!("{key} {word}");
-                // A prefix of a command also gets an entry, with the options of the command that the prefix alone would
-                // run.
-                let found = commands::find(&key.split(' ').map(str::to_owned).collect::<Vec<_>>());
-                options.insert(key.clone(), found.iter().flat_map(|verb| verb.options).copied().collect());
-            }
-            options.insert(key, verb.options.iter().copied().collect());
-        }
-    }
-    let mut text = String::from(
-        "\n# For other programs: the words and the options that can follow each command.\n\
-         # shellcheck disable=SC2034\n\
-         declare -gA _rhapsody_next _rhapsody_options\n",
-    );
-    for (name, table) in [("next", next), ("options", options)] {
-        for (key, words) in table.into_iter().filter(|(_, words)| !words.is_empty()) {
-            let _ = writeln!(text, "_rhapsody_{name}['{key}']='{}'", Vec::from_iter(words).join(" "));
-        }
-    }
-    text
+/// The key of the top level. An associative array takes no empty key.
+const TOP_LEVEL: &str = "-";
+
+const HEADER: &str = "
+# For other programs: the words and the options that can follow each command.
+# shellcheck disable=SC2034
+declare -gA _rhapsody_next _rhapsody_options
+";
+
+/// Maps each command, and each prefix of a command, to a set of words.
+type Table = BTreeMap<String, BTreeSet<&'static str>>;
+
+#[derive(Default)]
+struct Tables {
+    next_words: Table,
+    options: Table,
 }
 
-#[test]
-fn the_tables_list_commands_and_their_options() {
-    let text = bash();
-    assert!(text.contains("\n_rhapsody_next['host']='auth deauth'\n"), "{text}");
-    assert!(text.contains("\n_rhapsody_options['host auth']='--force --token -p -u'\n"), "{text}");
+impl Tables {
+    /// Adds one spelling of a verb.
+    fn add(&mut self, noun: &Noun, verb: &Verb, spelling: Vec<&'static str>) {
+        let mut prefix = vec![noun.name.to_owned()];
+        for word in spelling {
+            self.next_words.entry(prefix.join(" ")).or_default().insert(word);
+            prefix.push(word.to_owned());
+            // A prefix gets the options of the command that the prefix alone would run.
+            let options = commands::find(&prefix).into_iter().flat_map(|verb| verb.options);
+            self.options.insert(prefix.join(" "), options.copied().collect());
+        }
+        self.options.insert(prefix.join(" "), verb.options.iter().copied().collect());
+    }
+}
+
+/// Returns the bash code that defines the tables.
+pub fn bash() -> String {
+    let mut tables = Tables::default();
+    let first_words = crate::help::first_words().into_iter().map(|(word, _)| word);
+    tables.next_words.insert(TOP_LEVEL.to_owned(), first_words.collect());
+    for noun in NOUNS {
+        for verb in noun.verbs {
+            verb.spellings().for_each(|spelling| tables.add(noun, verb, spelling));
+        }
+    }
+    let mut code = HEADER.to_owned();
+    for (name, table) in [("next", tables.next_words), ("options", tables.options)] {
+        for (key, words) in table.into_iter().filter(|(_, words)| !words.is_empty()) {
+            let _ = writeln!(code, "_rhapsody_{name}['{key}']='{}'", Vec::from_iter(words).join(" "));
+        }
+    }
+    code
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_tables_list_commands_and_their_options() {
+        let code = bash();
+        assert!(code.contains("\n_rhapsody_next['host']='auth deauth'\n"), "{code}");
+        assert!(code.contains("\n_rhapsody_options['host auth']='--force --token -p -u'\n"), "{code}");
+    }
 }

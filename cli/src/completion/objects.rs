@@ -1,0 +1,100 @@
+//! Reads the CIB for completion, and lists the names of its objects.
+
+use super::TIMEOUT;
+use crate::live::Live;
+use rhapsody_api::core::{Request, Response};
+use rhapsody_cib::{Cib, Element};
+use rhapsody_engine::session::Session;
+use rhapsody_rest as rest;
+use rhapsody_rest::state::CibOf;
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
+/// The CIB of the file given with `-f`, or else of the live cluster. It is read on first use.
+pub struct LazyCib<'a> {
+    file: Option<&'a str>,
+    cib: OnceCell<Option<Cib>>,
+}
+
+impl<'a> LazyCib<'a> {
+    pub fn new(file: Option<&'a str>) -> Self {
+        LazyCib { file, cib: OnceCell::new() }
+    }
+
+    /// Returns `None` if the CIB cannot be read.
+    pub fn get(&self) -> Option<&Cib> {
+        self.cib.get_or_init(|| read_cib(self.file)).as_ref()
+    }
+}
+
+fn read_cib(file: Option<&str>) -> Option<Cib> {
+    let text = match file {
+        Some(path) => rhapsody_host::text_file::read(path.as_ref()).ok()?,
+        None => read_live_cib()?,
+    };
+    Cib::parse(&text).ok()
+}
+
+/// Reads the live CIB. The engine's socket is faster than pcsd, but only root may use it.
+fn read_live_cib() -> Option<String> {
+    if crate::live::is_root()
+        && let Ok(mut core) = Session::connect("rhapsody completion")
+    {
+        core.set_timeout(TIMEOUT).ok()?;
+        if let Ok(Response::Snapshot { cib }) = core.request(Request::Snapshot) {
+            return Some(cib);
+        }
+    }
+    let response = Live::local().ok()?.run_for(rest::CLUSTER_CIB, &CibOf::default(), TIMEOUT).ok()?;
+    rest::CLUSTER_CIB.answer(response.result).ok()
+}
+
+/// Returns the names of all objects of a kind: one of the plural names below, or an element name of the CIB.
+pub fn names(cib: &Cib, kind: &str) -> BTreeSet<String> {
+    let elements: Vec<Element> = match kind {
+        "nodes" => cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node")).collect(),
+        "tags" | "constraints" => {
+            let sections = cib.descendants(cib.root()).filter(|e| cib.name(*e) == kind);
+            sections.flat_map(|section| cib.children(section)).collect()
+        }
+        "groups" => select(cib, cib.resources(), |e| cib.name(e) == "group"),
+        "stonith" => select(cib, cib.resources(), |e| is_fence_device(cib, e)),
+        "resources" => select(cib, cib.resources(), |e| is_resource(cib, e) && !is_fence_device(cib, e)),
+        element_name => select(cib, cib.configuration(), |e| cib.name(e) == element_name),
+    };
+    let name_attribute = if kind == "nodes" { "uname" } else { "id" };
+    elements.into_iter().filter_map(|e| cib.attr(e, name_attribute)).map(str::to_owned).collect()
+}
+
+/// Returns the matching elements at any depth of `section`.
+fn select(cib: &Cib, section: Option<Element>, is_match: impl Fn(Element) -> bool) -> Vec<Element> {
+    section.into_iter().flat_map(|section| cib.descendants(section)).filter(|e| is_match(*e)).collect()
+}
+
+fn is_resource(cib: &Cib, element: Element) -> bool {
+    matches!(cib.name(element), "primitive" | "group" | "clone" | "master" | "bundle")
+}
+
+fn is_fence_device(cib: &Cib, element: Element) -> bool {
+    cib.name(element) == "primitive" && cib.attr(element, "class") == Some("stonith")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_filtered_by_kind() {
+        let cib = Cib::parse(
+            "<cib><configuration><nodes><node id='1' uname='n1'/></nodes><resources>
+             <primitive id='fence' class='stonith'/><primitive id='vip' class='ocf'/>
+             <group id='g'><primitive id='a' class='ocf'/></group></resources></configuration></cib>",
+        )
+        .unwrap();
+        let names_of = |kind| Vec::from_iter(names(&cib, kind)).join(" ");
+        assert_eq!(names_of("nodes"), "n1");
+        assert_eq!(names_of("resources"), "a g vip");
+        assert_eq!(names_of("stonith"), "fence");
+        assert_eq!(names_of("groups"), "g");
+    }
+}
