@@ -276,7 +276,7 @@ handlers! {
     CLUSTER_REBOOT_OBSTACLE => rolling::reboot::machine::report_obstacle;
     CLUSTER_REHEARSAL_PLAN => rolling::rehearsal::list;
     CLUSTER_REHEARSE => rolling::rehearsal::run;
-    CLUSTER_FINGERPRINTS => rolling::rehearsal::proofs::fingerprints;
+    CLUSTER_FINGERPRINTS => rolling::rehearsal::fingerprints::local;
     NODE_WAIT => wait::command;
 
     CLUSTER_REPORT => report::run;

@@ -3,7 +3,7 @@
 use super::follow::{Outcome, Pace, Progress, follow};
 use super::records::{self, DRAIN, Drain, Instances, Reason, STANDBY_REASON};
 use super::view::{Instance, View};
-use super::{background, comma_list, own_name, returning, standby, timeout};
+use super::{background_ctx, comma_list, own_name, returning, standby, timeout, update_cib};
 use crate::commands::preview::Scenario;
 use crate::commands::readiness::{main_causes, planned};
 use crate::commands::resource::simulate;
@@ -45,7 +45,7 @@ impl Request {
         };
         Ok(Request {
             node,
-            reason: standby::reason(ctx, params.reason, None)?,
+            reason: standby::validate_reason(ctx, params.reason, None)?,
             force: params.force_flags.force(),
         })
     }
@@ -122,7 +122,7 @@ pub(super) async fn run(
             }
             // If two drains begin together, only one can change this version of the configuration.
             let record = prepare_record(ctx, &view, request).await?;
-            if view.change(ctx, |cib| begin(cib, node, &record)).await? {
+            if view.update_if_unchanged(ctx, |cib| begin(cib, node, &record)).await? {
                 return complete(ctx, node, pace).await;
             }
         }
@@ -170,7 +170,7 @@ pub(super) fn check(view: &View, site: &Site, node: &str, force: bool) -> Result
         reason: Reason::default(),
         // A standby that this drain has not set is not rolled back.
         complete: is_in_standby,
-        down: view.down().into_iter().chain(prediction.acknowledged.into_keys()).collect(),
+        down: view.down_services().into_iter().chain(prediction.acknowledged.into_keys()).collect(),
         clones,
     })
 }
@@ -243,7 +243,7 @@ pub(super) fn progress(view: &View, node: &str) -> Progress {
     let (Some(record), Some(state)) = (active_drain(&view.cib, node), view.node(node)) else {
         return Progress::Failed("its standby was ended meanwhile".to_owned());
     };
-    let down = &view.down() - &record.down;
+    let down = &view.down_services() - &record.down;
     if !view.cluster.observed.quorate {
         Progress::Waiting("this partition has no quorum".to_owned())
     } else if !state.active.is_empty() {
@@ -252,10 +252,9 @@ pub(super) fn progress(view: &View, node: &str) -> Progress {
     } else if down.is_empty() || record.complete {
         Progress::Reached(Duration::ZERO)
     } else {
-        let failures = view.failures().into_iter().filter(|(id, ..)| down.contains(id));
-        let causes: String = failures
-            .map(|(id, failed_on, _)| format!("; {}", view.describe_failure(&id, &failed_on)))
-            .collect();
+        let failures = view.failures().into_iter().filter(|failure| down.contains(&failure.id));
+        let causes: String =
+            failures.map(|failure| format!("; {}", view.describe_failure(&failure))).collect();
         Progress::Stuck(format!("{} did not start elsewhere{causes}", comma_list(down)))
     }
 }
@@ -271,7 +270,8 @@ pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
             if edit_if_under_way(ctx, node, |_, cib| records::set(cib, node, "standby", "")).await? {
                 // Only the failure of the drain is reported. If the return fails too, the status shows the node as
                 // returning.
-                let _ = returning::complete(&background(&ctx.app), node, Pace::within(UNDO_TIMEOUT)).await;
+                let _ =
+                    returning::complete(&background_ctx(&ctx.app), node, Pace::within(UNDO_TIMEOUT)).await;
                 format!("{reason}; the drain was undone")
             } else {
                 reason
@@ -292,5 +292,5 @@ async fn edit_if_under_way(ctx: &Ctx, node: &str, edit: impl Fn(&mut Drain, &mut
         records::write(cib, node, DRAIN, &record);
         Ok(true)
     };
-    View::update(ctx, edit_cib).await
+    update_cib(ctx, edit_cib).await
 }

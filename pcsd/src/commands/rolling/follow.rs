@@ -2,13 +2,15 @@
 
 use super::view::View;
 use crate::commands::{Ctx, Done};
-use std::mem::discriminant;
+use std::mem::{Discriminant, discriminant};
 use std::time::Duration;
 use tokio::time::Instant;
 
 /// How long a stuck state must last. An idle cluster may still be waiting for an attribute that an agent has just set.
-pub const GRACE: Duration = Duration::from_secs(3);
+const GRACE: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
+/// How one view of the cluster compares with the awaited state.
 #[derive(Debug, PartialEq)]
 pub enum Progress {
     /// The state is not reached yet. The text says what is missing.
@@ -21,10 +23,21 @@ pub enum Progress {
     Failed(String),
 }
 
+/// How a wait has ended. The texts are reasons for the user.
 pub enum Outcome {
     Reached,
     Failed(String),
     TimedOut(String),
+}
+
+impl Outcome {
+    /// Returns the reason, if the state was not reached.
+    pub fn into_failure(self) -> Option<String> {
+        match self {
+            Outcome::Reached => None,
+            Outcome::Failed(reason) | Outcome::TimedOut(reason) => Some(reason),
+        }
+    }
 }
 
 /// The deadline and the polling interval of a wait.
@@ -38,40 +51,52 @@ pub struct Pace {
 
 impl Pace {
     pub fn within(timeout: Duration) -> Pace {
-        Pace { deadline: Instant::now() + timeout, poll: Duration::from_millis(200), delay: Duration::ZERO }
+        Pace { deadline: Instant::now() + timeout, poll: POLL_INTERVAL, delay: Duration::ZERO }
     }
+}
+
+/// The first time that a kind of progress was seen on an idle cluster.
+#[derive(Clone, Copy)]
+struct Sighting {
+    kind: Discriminant<Progress>,
+    at: Instant,
 }
 
 /// Evaluates each new view of the cluster until its [`Progress`] is final or the deadline has passed.
 pub async fn follow(ctx: &Ctx, pace: Pace, mut evaluate: impl FnMut(&View) -> Progress) -> Done<Outcome> {
-    // The kind of progress that was first seen on an idle cluster, and when.
-    let mut held = None;
+    let mut first_seen: Option<Sighting> = None;
     loop {
-        let began = Instant::now();
+        let read_began = Instant::now();
         let view = View::read(ctx).await?;
-        // A large CIB is read less often.
-        let next = Instant::now() + pace.poll.max(began.elapsed());
+        // Pause at least as long as the read took, so that a large CIB is read less often.
+        let next_poll = Instant::now() + pace.poll.max(read_began.elapsed());
+
         let progress = evaluate(&view);
-        held = held.filter(|(kind, _)| *kind == discriminant(&progress));
+        let kind = discriminant(&progress);
+        first_seen = first_seen.filter(|sighting| sighting.kind == kind);
         let (hold, missing) = match &progress {
             Progress::Failed(reason) => return Ok(Outcome::Failed(reason.clone())),
             Progress::Waiting(missing) => (None, missing.as_str()),
             Progress::Reached(hold) => (Some(*hold + pace.delay), "the cluster is not idle"),
             Progress::Stuck(reason) => (Some(GRACE + pace.delay), reason.as_str()),
         };
+
+        // The cluster must be idle when the hold begins and when it ends. In between, it is not checked.
         if let Some(hold) = hold
-            && held.is_none_or(|(_, since): (_, Instant)| since.elapsed() >= hold)
+            && first_seen.is_none_or(|sighting| sighting.at.elapsed() >= hold)
             && view.is_idle(ctx, pace.poll).await
-            && held.get_or_insert((discriminant(&progress), Instant::now())).1.elapsed() >= hold
         {
-            return Ok(match progress {
-                Progress::Stuck(reason) => Outcome::Failed(reason),
-                _ => Outcome::Reached,
-            });
+            let sighting = first_seen.get_or_insert(Sighting { kind, at: Instant::now() });
+            if sighting.at.elapsed() >= hold {
+                return Ok(match progress {
+                    Progress::Stuck(reason) => Outcome::Failed(reason),
+                    _ => Outcome::Reached,
+                });
+            }
         }
         if Instant::now() >= pace.deadline {
             return Ok(Outcome::TimedOut(format!("the time is up, and {missing}")));
         }
-        tokio::time::sleep_until(next).await;
+        tokio::time::sleep_until(next_poll).await;
     }
 }

@@ -17,34 +17,56 @@ mod tests;
 mod view;
 pub mod watch;
 
-use super::{Ctx, Sink};
+use super::commit::{apply, attempts};
+use super::{Ctx, Done, Sink, Stop, cib};
 use crate::app::App;
 use crate::auth::User;
 use rhapsody_api::Report;
+use rhapsody_cib::Cib;
 use rhapsody_rest::rolling::TIMEOUT_S;
 use std::sync::Arc;
 use std::time::Duration;
 
+/// A longer timeout in a request is reduced to this.
+const TIMEOUT_MAX_S: u64 = 24 * 60 * 60;
+/// The start of the id of the finding that a replica lags. The resource and the node follow.
+const REPLICA_BEHIND: &str = "replica-behind@";
+
+/// The current time in seconds since 1970, as the records store it.
 fn now() -> i64 {
     rhapsody_host::unix_seconds() as i64
 }
 
 /// Converts the timeout of a request, in which 0 selects the default.
 fn timeout(seconds: u64) -> Duration {
-    Duration::from_secs(if seconds == 0 { TIMEOUT_S } else { seconds.min(86_400) })
+    Duration::from_secs(if seconds == 0 { TIMEOUT_S } else { seconds.min(TIMEOUT_MAX_S) })
 }
 
+/// The name of this node, from the engine if that is running.
 async fn own_name(app: &App) -> String {
     app.engine().local_node().await.unwrap_or_else(|_| crate::cluster_files::own_name(app))
 }
 
 /// A superuser context for work that no client waits for.
-fn background(app: &Arc<App>) -> Ctx {
+fn background_ctx(app: &Arc<App>) -> Ctx {
     Ctx::new(app.clone(), User::superuser(), Default::default(), Sink::default())
 }
 
+/// Edits the latest CIB, and retries if another change came first.
+async fn update_cib<T>(ctx: &Ctx, edit: impl Fn(&mut Cib) -> Done<T>) -> Done<T> {
+    for attempt in attempts() {
+        let old = cib::whole(ctx).await?;
+        let mut new = old.clone();
+        let result = edit(&mut new)?;
+        if apply(ctx, &old, new, attempt).await? {
+            return Ok(result);
+        }
+    }
+    Err(Stop)
+}
+
 /// The errors that were reported, as one line.
-fn errors(ctx: &Ctx) -> String {
+fn error_summary(ctx: &Ctx) -> String {
     let errors = ctx.reports.list().into_iter().filter(Report::is_error);
     errors.map(|report| report.message.message).collect::<Vec<_>>().join("; ")
 }

@@ -1,6 +1,6 @@
 //! Standby and maintenance of nodes, with a recorded reason and an optional end time.
 
-use super::records::{self, REASONS, Reason};
+use super::records::{self, Mode, Reason};
 use super::{now, own_name};
 use crate::commands::commit::{apply, attempts};
 use crate::commands::live::operate;
@@ -12,45 +12,52 @@ use rhapsody_rest::rolling::NodesOut;
 use serde_json::json;
 
 const REASON_CHARS_MAX: usize = 200;
-const YEAR_S: i64 = 366 * 86_400;
+/// An end time may be at most this far in the future.
+const YEAR_S: i64 = 366 * 24 * 60 * 60;
 
+/// `node standby`.
 pub async fn standby(ctx: &Ctx, request: NodesOut) -> Done {
-    let operations = [table::NODE_STANDBY_UNSTANDBY_LIST.name, table::NODE_STANDBY_UNSTANDBY_ALL.name];
-    take_out(ctx, request, REASONS[0], operations).await
+    let operation = if request.all {
+        table::NODE_STANDBY_UNSTANDBY_ALL.name
+    } else {
+        table::NODE_STANDBY_UNSTANDBY_LIST.name
+    };
+    take_out_of_service(ctx, request, Mode::STANDBY, operation).await
 }
 
+/// `node maintenance`.
 pub async fn maintenance(ctx: &Ctx, request: NodesOut) -> Done {
-    let operations =
-        [table::NODE_MAINTENANCE_UNMAINTENANCE_LIST.name, table::NODE_MAINTENANCE_UNMAINTENANCE_ALL.name];
-    take_out(ctx, request, REASONS[1], operations).await
+    let operation = if request.all {
+        table::NODE_MAINTENANCE_UNMAINTENANCE_ALL.name
+    } else {
+        table::NODE_MAINTENANCE_UNMAINTENANCE_LIST.name
+    };
+    take_out_of_service(ctx, request, Mode::MAINTENANCE, operation).await
 }
 
-/// Sets `attribute` on the selected nodes with one of the two operations, and records the reason in the same change.
-async fn take_out(
-    ctx: &Ctx,
-    request: NodesOut,
-    (attribute, reason_attribute): (&str, &str),
-    [for_list, for_all]: [&str; 2],
-) -> Done {
-    let reason = reason(ctx, request.reason, request.until.as_deref())?;
-    let nodes = match (request.all, request.nodes.is_empty()) {
-        (true, false) => return Err(ctx.stop(messages::command_invalid_payload_nodes_and_all())),
-        (false, true) => vec![own_name(&ctx.app).await],
-        _ => request.nodes,
-    };
-    let (operation, params) = match request.all {
-        true => (for_all, json!({attribute: true})),
-        false => (for_list, json!({attribute: true, "node_names": nodes})),
-    };
+/// Turns the mode on with `operation`, and records the reason in the same change.
+async fn take_out_of_service(ctx: &Ctx, request: NodesOut, mode: Mode, operation: &str) -> Done {
+    let Mode { attribute, reason_attribute } = mode;
+    let reason = validate_reason(ctx, request.reason, request.until.as_deref())?;
+    if request.all && !request.nodes.is_empty() {
+        return Err(ctx.stop(messages::command_invalid_payload_nodes_and_all()));
+    }
+    let mut nodes = request.nodes;
+    if !request.all && nodes.is_empty() {
+        nodes.push(own_name(&ctx.app).await);
+    }
+    // Each operation's parameter has the name of the attribute that it sets.
+    let params =
+        if request.all { json!({attribute: true}) } else { json!({attribute: true, "node_names": nodes}) };
     for attempt in attempts() {
         let old = cib::current(ctx).await?;
         let (mut new, outcome) = operate(ctx, operation, params.clone(), old.clone()).await?;
         if !outcome.done {
-            outcome.reports.into_iter().for_each(|report| ctx.report(report));
+            ctx.report_all(outcome.reports);
             return Err(Stop);
         }
-        let listed: Vec<String> = records::nodes(&new).map(|(node, _)| node.to_owned()).collect();
-        for node in listed.iter().filter(|node| request.all || nodes.contains(node)) {
+        let configured: Vec<String> = records::nodes(&new).map(|(node, _)| node.to_owned()).collect();
+        for node in configured.iter().filter(|node| request.all || nodes.contains(node)) {
             records::write(&mut new, node, reason_attribute, &reason);
         }
         if apply(ctx, &old, new, attempt).await? {
@@ -61,26 +68,28 @@ async fn take_out(
 }
 
 /// Validates the reason and the end time of a request.
-pub(super) fn reason(ctx: &Ctx, reason: Option<String>, until: Option<&str>) -> Done<Reason> {
+pub(super) fn validate_reason(ctx: &Ctx, reason: Option<String>, until: Option<&str>) -> Done<Reason> {
     let refuse = |text: String| ctx.stop(messages::request_refused(text));
     let reason = reason.filter(|text| !text.trim().is_empty());
-    let is_plain = |text: &String| {
-        text.chars().count() <= REASON_CHARS_MAX
-            && !text.contains(|c: char| c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}'))
-    };
-    if !reason.iter().all(is_plain) {
+    if !reason.as_deref().is_none_or(is_short_line) {
         return Err(refuse(format!("the reason must be one line of at most {REASON_CHARS_MAX} characters")));
     }
     let since = now();
-    let until = until.map(|text| end(text, since)).transpose().map_err(refuse)?;
+    let until = until.map(|text| parse_end(text, since)).transpose().map_err(refuse)?;
     Ok(Reason { by: ctx.user.name.clone(), since, reason, until })
 }
 
+fn is_short_line(text: &str) -> bool {
+    // XML cannot contain U+FFFE and U+FFFF.
+    let is_forbidden = |c: char| c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}');
+    text.chars().count() <= REASON_CHARS_MAX && !text.contains(is_forbidden)
+}
+
 /// Parses an end time, given as a duration from `now` or as a local time.
-pub(super) fn end(text: &str, now: i64) -> Result<i64, String> {
-    let after = duration::parse_exact_ms(text).map(|ms| now.saturating_add((ms / 1000) as i64));
+pub(super) fn parse_end(text: &str, now: i64) -> Result<i64, String> {
+    let relative = duration::parse_exact_ms(text).map(|ms| now.saturating_add((ms / 1000) as i64));
     let shown = text.escape_debug();
-    match after.or_else(|| time::parse_local(text)) {
+    match relative.or_else(|| time::parse_local(text)) {
         Some(end) if end <= now => Err(format!("the end '{shown}' is not in the future")),
         Some(end) if end - now > YEAR_S => Err(format!("the end '{shown}' is more than a year away")),
         Some(end) => Ok(end),
@@ -90,27 +99,26 @@ pub(super) fn end(text: &str, now: i64) -> Result<i64, String> {
     }
 }
 
-/// The next time at which [`expire`] has something to do.
-pub(super) fn due(cib: &Cib) -> Option<i64> {
-    let of_kind = |(attribute, name)| {
-        let due = move |(node, reason): (String, Reason)| match records::is_on(cib, &node, attribute) {
-            true => reason.until,
-            false => Some(0),
-        };
-        records::all(cib, name).into_iter().filter_map(due)
-    };
-    REASONS.into_iter().flat_map(of_kind).min()
+/// The next time at which [`expire`] has something to do. It is 0 if a reason has outlived its mode.
+pub(super) fn next_expiry(cib: &Cib) -> Option<i64> {
+    let mut times = Vec::new();
+    for mode in Mode::ALL {
+        for (node, reason) in records::read_all::<Reason>(cib, mode.reason_attribute) {
+            times.extend(if records::is_on(cib, &node, mode.attribute) { reason.until } else { Some(0) });
+        }
+    }
+    times.into_iter().min()
 }
 
 /// Ends each standby or maintenance whose time is up, and removes the reasons of those that another tool has ended.
 pub(super) fn expire(cib: &mut Cib, now: i64) {
-    for (attribute, name) in REASONS {
-        for (node, reason) in records::all::<Reason>(cib, name) {
+    for Mode { attribute, reason_attribute } in Mode::ALL {
+        for (node, reason) in records::read_all::<Reason>(cib, reason_attribute) {
             let is_on = records::is_on(cib, &node, attribute);
             if is_on && reason.until.is_none_or(|until| until > now) {
                 continue;
             }
-            records::set(cib, &node, name, "");
+            records::set(cib, &node, reason_attribute, "");
             if is_on {
                 records::set(cib, &node, attribute, "");
             }

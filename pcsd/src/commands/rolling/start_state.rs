@@ -3,47 +3,50 @@
 //! The core joins with a transient `standby`, so that no resource starts before the configuration can be changed.
 //! This turns it into the permanent attribute that Pacemaker sets.
 
-use super::records::{self, REASONS, Reason};
-use super::view::View;
-use super::{background, errors, now};
+use super::records::{self, Reason, STANDBY_REASON};
+use super::{background_ctx, error_summary, now, update_cib};
 use crate::app::App;
 use crate::commands::{Ctx, Done, cib, cluster};
+use rhapsody_cib::Cib;
 use rhapsody_engine::AttributeUpdate;
 use std::sync::Arc;
 
 /// The transient attribute that the core sets together with `standby`, to the same value.
 pub const ATTRIBUTE: &str = "#start-state";
 
+/// Makes this node's start state permanent, if one is pending. After a failure, the next call tries again.
 pub async fn apply(app: &Arc<App>) {
     // A concurrent caller could set `standby` again after the administrator has changed it.
     static ONE_AT_A_TIME: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
     if app.engine().capabilities().external_daemons {
         return;
     }
-    let _alone = ONE_AT_A_TIME.lock().await;
+    let _guard = ONE_AT_A_TIME.lock().await;
     let node = crate::cluster_files::own_name(app);
     let values = app.engine().attribute(ATTRIBUTE.to_owned(), Some(node.clone())).await.unwrap_or_default();
     let Some(value) = values.into_iter().find_map(|attribute| attribute.value) else { return };
-    let ctx = background(app);
+    let ctx = background_ctx(app);
     if make_permanent(&ctx, &node, &value).await.is_err() {
-        tracing::debug!("PCMK_node_start_state is not stored yet: {}", errors(&ctx));
+        tracing::debug!("PCMK_node_start_state is not stored yet: {}", error_summary(&ctx));
     }
 }
 
+/// Stores `value` as the permanent `standby`, and then removes the two transient attributes. Does nothing until there is
+/// quorum and the node is in the configuration.
 async fn make_permanent(ctx: &Ctx, node: &str, value: &str) -> Done {
-    let present = cib::whole(ctx).await?;
-    if !present.have_quorum() || records::nodes(&present).all(|(name, _)| name != node) {
+    let current = cib::whole(ctx).await?;
+    if !current.have_quorum() || records::nodes(&current).all(|(name, _)| name != node) {
         return Ok(());
     }
-    let edit = |cib: &mut rhapsody_cib::Cib| {
+    let edit = |cib: &mut Cib| {
         if value == "on" && !records::is_on(cib, node, "standby") {
             let reason = Reason { by: "PCMK_node_start_state".to_owned(), since: now(), ..Reason::default() };
-            records::write(cib, node, REASONS[0].1, &reason);
+            records::write(cib, node, STANDBY_REASON, &reason);
         }
         records::set(cib, node, "standby", value);
         Ok(())
     };
-    View::update(ctx, edit).await?;
+    update_cib(ctx, edit).await?;
     for name in ["standby", ATTRIBUTE] {
         let update = AttributeUpdate { node: None, name: name.to_owned(), value: None, dampen_ms: None };
         ctx.app.engine().set_attribute(update).await.map_err(|error| cluster::refused(ctx, &error))?;

@@ -1,23 +1,29 @@
 //! Tests of the decisions in planned work, on simulated clusters of three nodes.
 
 use super::follow::Progress;
-use super::reboot::{History, order};
-use super::records::{self, DRAIN, Drain, REASONS, Reason};
+use super::reboot::{Supervisor, order};
+use super::records::{self, DRAIN, Drain, Reason, STANDBY_REASON};
 use super::rehearsal::plan;
+use super::rehearsal::proofs::refuted_attributes;
 use super::view::View;
 use super::{drain, now, returning, standby};
 use rhapsody_cib::Cib;
 use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Site, outlook, proofs};
-use rhapsody_rest::rolling::{RebootStep, RollingReboot};
+use rhapsody_rest::rolling::{RebootStep, RehearsedMove, RollingReboot};
 use std::time::Duration;
 
 const WEB: &str = "<primitive id='web' class='ocf' provider='heartbeat' type='Dummy'/>";
+/// A promotable clone. Its longest monitor interval is 7 s.
 const DB: &str = "<clone id='db-clone'><meta_attributes id='dm'><nvpair id='dp' name='promotable' value='true'/>\
     </meta_attributes><primitive id='db' class='ocf' provider='pacemaker' type='Stateful'><operations>\
     <op id='du' name='monitor' interval='7s'/><op id='dq' name='monitor' interval='5s' role='Promoted'/>\
     </operations></primitive></clone>";
 const WEB_WITH_DB: &str =
     "<rsc_colocation id='c' rsc='web' with-rsc='db-clone' with-rsc-role='Promoted' score='INFINITY'/>";
+
+/// The two values of `force`.
+const FORCED: bool = true;
+const UNFORCED: bool = false;
 
 fn site() -> Site {
     Site::new(now(), None)
@@ -31,8 +37,9 @@ fn location(resource: &str, node: &str, score: &str) -> String {
 fn cluster(resources: &str, constraints: &str) -> View {
     let mut cib = Cib::parse(&format!(
         "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' num_updates='0'><configuration><crm_config>\
-         <cluster_property_set id='o'><nvpair id='f' name='stonith-enabled' value='false'/></cluster_property_set>\
-         </crm_config><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>\
+         <cluster_property_set id='options'><nvpair id='f' name='stonith-enabled' value='false'/>\
+         </cluster_property_set></crm_config>\
+         <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>\
          <resources>{resources}</resources><constraints>{constraints}</constraints><rsc_defaults>\
          <meta_attributes id='d'><nvpair id='s' name='resource-stickiness' value='10'/></meta_attributes>\
          </rsc_defaults></configuration><status/></cib>"
@@ -44,17 +51,19 @@ fn cluster(resources: &str, constraints: &str) -> View {
     View::new(outlook(&cib, &site()).cib)
 }
 
+/// The cluster right after an edit, before it has reacted.
 fn edited(view: &View, edit: impl FnOnce(&mut Cib)) -> View {
     let mut cib = view.cib.clone();
     edit(&mut cib);
     View::new(cib)
 }
 
+/// The cluster after it has reacted to an edit.
 fn settled(view: &View, edit: impl FnOnce(&mut Cib)) -> View {
     View::new(outlook(&edited(view, edit).cib, &site()).cib)
 }
 
-fn with(view: &View, node: &str, name: &str, value: &str) -> View {
+fn with_attribute(view: &View, node: &str, name: &str, value: &str) -> View {
     settled(view, |cib| records::set(cib, node, name, value))
 }
 
@@ -78,71 +87,94 @@ fn refusal(view: &View, node: &str, force: bool) -> String {
     drain::check(view, &site(), node, force).unwrap_err().reason
 }
 
-#[test]
-fn a_drain_is_refused_if_a_service_or_the_quorum_would_be_lost() {
-    let pinned = cluster(WEB, &(location("web", "n2", "-INFINITY") + &location("web", "n3", "-INFINITY")));
-    assert!(refusal(&pinned, "n1", false).starts_with("web would stay down"));
-    assert!(drain::check(&pinned, &site(), "n2", false).is_ok());
-    assert!(matches!(drain::progress(&drained(&pinned, "n1", true), "n1"), Progress::Stuck(_)));
-
-    let accepted = edited(&pinned, |cib| {
-        let set = rhapsody_cib::ids::find(cib, "o").unwrap();
-        rhapsody_cib::nvpair::set(cib, set, &rhapsody_readiness::acknowledged::property("web"), "local disk");
-    });
-    assert_eq!(drain::progress(&drained(&accepted, "n1", false), "n1"), Progress::Reached(Duration::ZERO));
-
-    let healthy = cluster(WEB, "");
-    assert!(refusal(&offline(&healthy, "n3"), "n1", true).contains("no quorum"));
-    assert!(refusal(&with(&healthy, "n1", "maintenance", "on"), "n1", true).contains("in maintenance"));
+/// A cluster in which `web` may run only on n1.
+fn web_pinned_to_n1() -> View {
+    cluster(WEB, &(location("web", "n2", "-INFINITY") + &location("web", "n3", "-INFINITY")))
 }
 
 #[test]
-fn a_standby_or_maintenance_is_not_taken_for_a_drain() {
-    let in_standby = with(&cluster(WEB, ""), "n3", "standby", "on");
-    assert!(refusal(&in_standby, "n3", false).contains("in standby already"));
-    assert!(drain::check(&in_standby, &site(), "n3", true).is_ok());
-    let in_maintenance = with(&cluster(WEB, ""), "n3", "maintenance", "on");
+fn a_drain_is_refused_if_a_service_would_be_lost() {
+    let pinned = web_pinned_to_n1();
+    assert!(refusal(&pinned, "n1", UNFORCED).starts_with("web would stay down"));
+    assert!(drain::check(&pinned, &site(), "n2", UNFORCED).is_ok());
+    assert!(matches!(drain::progress(&drained(&pinned, "n1", FORCED), "n1"), Progress::Stuck(_)));
+}
+
+#[test]
+fn a_drain_may_stop_a_service_whose_loss_is_acknowledged() {
+    let accepted = edited(&web_pinned_to_n1(), |cib| {
+        let set = rhapsody_cib::ids::find(cib, "options").unwrap();
+        rhapsody_cib::nvpair::set(cib, set, &rhapsody_readiness::acknowledged::property("web"), "local disk");
+    });
+    assert_eq!(drain::progress(&drained(&accepted, "n1", UNFORCED), "n1"), Progress::Reached(Duration::ZERO));
+}
+
+#[test]
+fn even_a_forced_drain_is_refused_if_it_loses_quorum_or_the_node_is_in_maintenance() {
+    let healthy = cluster(WEB, "");
+    assert!(refusal(&offline(&healthy, "n3"), "n1", FORCED).contains("no quorum"));
+    let in_maintenance = with_attribute(&healthy, "n1", "maintenance", "on");
+    assert!(refusal(&in_maintenance, "n1", FORCED).contains("in maintenance"));
+}
+
+#[test]
+fn a_node_in_standby_is_drained_only_with_force() {
+    let in_standby = with_attribute(&cluster(WEB, ""), "n3", "standby", "on");
+    assert!(refusal(&in_standby, "n3", UNFORCED).contains("in standby already"));
+    assert!(drain::check(&in_standby, &site(), "n3", FORCED).is_ok());
+}
+
+#[test]
+fn the_return_of_a_node_in_maintenance_fails() {
+    let in_maintenance = with_attribute(&cluster(WEB, ""), "n3", "maintenance", "on");
     assert!(matches!(returning::progress(&in_maintenance, "n3"), Progress::Failed(_)));
 }
 
 #[test]
 fn a_failed_start_refutes_the_proof_on_that_node() {
-    let proved = with(&cluster(WEB, ""), "n2", "rhapsody-proved-web", &proofs::value(1, "same"));
-    assert!(super::rehearsal::proofs::refuted(&proved, "n2").is_empty());
-    let failed = with(&proved, "n2", "fail-count-web#start_0", "INFINITY");
-    assert_eq!(super::rehearsal::proofs::refuted(&failed, "n2"), ["rhapsody-proved-web"]);
+    let proved = with_attribute(&cluster(WEB, ""), "n2", "rhapsody-proved-web", &proofs::value(1, "same"));
+    assert!(refuted_attributes(&proved, "n2").is_empty());
+    let failed = with_attribute(&proved, "n2", "fail-count-web#start_0", "INFINITY");
+    assert_eq!(refuted_attributes(&failed, "n2"), ["rhapsody-proved-web"]);
 }
 
 #[test]
 fn a_node_is_out_from_its_drain_until_its_return() {
-    let view = drained(&cluster(WEB, ""), "n1", false);
-    assert_eq!(view.other_node_out("n2", true).unwrap(), "n1 is being drained");
-    assert_eq!(view.other_node_out("n1", false), None);
+    let view = drained(&cluster(WEB, ""), "n1", UNFORCED);
+    assert_eq!(view.other_node_out("n2", FORCED).unwrap(), "n1 is being drained");
+    assert_eq!(view.other_node_out("n1", UNFORCED), None);
     // Any tool may end the standby.
-    assert_eq!(with(&view, "n1", "standby", "off").other_node_out("n2", true).unwrap(), "n1 is returning");
+    assert_eq!(
+        with_attribute(&view, "n1", "standby", "off").other_node_out("n2", FORCED).unwrap(),
+        "n1 is returning"
+    );
+}
 
-    let plain = with(&cluster(WEB, ""), "n3", "standby", "on");
-    assert_eq!(plain.other_node_out("n1", false).unwrap(), "n3 is in standby");
-    assert_eq!(plain.other_node_out("n1", true), None);
+#[test]
+fn another_node_in_standby_blocks_a_drain_unless_it_is_forced() {
+    let plain = with_attribute(&cluster(WEB, ""), "n3", "standby", "on");
+    assert_eq!(plain.other_node_out("n1", UNFORCED).unwrap(), "n3 is in standby");
+    assert_eq!(plain.other_node_out("n1", FORCED), None);
 }
 
 #[test]
 fn a_return_waits_for_the_instance_and_then_for_a_fresh_score() {
-    let in_standby = with(&drained(&cluster(DB, ""), "n1", false), "n1", "master-db", "-1000");
+    let in_standby = with_attribute(&drained(&cluster(DB, ""), "n1", UNFORCED), "n1", "master-db", "-1000");
     let lifted = edited(&in_standby, |cib| returning::end_standby(cib, "n1"));
     assert_eq!(returning::progress(&lifted, "n1"), Progress::Waiting("db does not run on it".to_owned()));
     for score in ["-1000", "1"] {
-        let progress = returning::progress(&with(&lifted, "n1", "master-db", score), "n1");
+        let progress = returning::progress(&with_attribute(&lifted, "n1", "master-db", score), "n1");
         assert_eq!(progress, Progress::Waiting("the replica of db has not caught up".to_owned()));
     }
-    let caught_up = with(&lifted, "n1", "master-db", "980");
+    let caught_up = with_attribute(&lifted, "n1", "master-db", "980");
+    // The score must hold for the longest monitor interval and one second more.
     assert_eq!(returning::progress(&caught_up, "n1"), Progress::Reached(Duration::from_secs(8)));
 }
 
 #[test]
 fn a_replica_that_had_no_score_needs_none_to_return() {
-    let asynchronous = with(&cluster(DB, ""), "n3", "master-db", "-INFINITY");
-    let back = with(&drained(&asynchronous, "n3", false), "n3", "standby", "");
+    let asynchronous = with_attribute(&cluster(DB, ""), "n3", "master-db", "-INFINITY");
+    let back = with_attribute(&drained(&asynchronous, "n3", UNFORCED), "n3", "standby", "");
     assert!(matches!(returning::progress(&back, "n3"), Progress::Reached(_)));
 }
 
@@ -150,7 +182,7 @@ fn a_replica_that_had_no_score_needs_none_to_return() {
 fn the_node_with_the_services_reboots_last() {
     let steps = |view: &View, last| {
         let nodes = ["n1", "n2", "n3"].map(str::to_owned).into();
-        let plan = order::plan(view, &site(), nodes, last, false).unwrap();
+        let plan = order::plan(view, &site(), nodes, last, UNFORCED).unwrap();
         plan.iter().map(|step| format!("{}: {}", step.node, step.moves.join(", "))).collect::<Vec<_>>()
     };
     let database = cluster(&format!("{DB}{WEB}"), WEB_WITH_DB);
@@ -163,47 +195,70 @@ fn the_node_with_the_services_reboots_last() {
     assert_eq!(steps(&prefers_n1, None)[2], "n1: web moves to n2, then web moves to n1");
 }
 
-#[test]
-fn other_nodes_stop_a_reboot_whose_node_is_lost_or_late_or_whose_state_was_restored() {
-    let (view, mut run) = (offline(&cluster(WEB, ""), "n2"), RollingReboot::default());
-    (run.nodes, run.timeout_s, run.epoch) = (vec!["n2".to_owned()], 60, 8);
-    let mut failure = |step, seen_epoch, now| {
-        run.step = step;
-        History::without_reboot(seen_epoch).failure(&run, &view, "n1", now).unwrap_or_default()
-    };
-    assert_eq!(failure(RebootStep::Drain, 7, 0), "n2 has left the cluster");
-    assert_eq!(failure(RebootStep::Reboot, 7, 60), "");
-    assert_eq!(failure(RebootStep::Reboot, 7, 600), "n2 was not back within 60 s");
-    assert_eq!(failure(RebootStep::Command, 7, 600), "");
-    assert!(failure(RebootStep::Reboot, 20, 0).contains("restored"));
-}
+/// The epoch at which the rolling reboot of [`reason_to_stop`] was stored.
+const REBOOT_EPOCH: u64 = 8;
 
-fn rehearsal(view: &View, site: &Site) -> Vec<String> {
-    let line = |planned: rhapsody_rest::rolling::RehearsedMove| {
-        format!(
-            "{} {} {:?} {}",
-            planned.resource,
-            planned.to,
-            planned.with,
-            planned.reason.unwrap_or_default()
-        )
-    };
-    plan::all(view, site, &[]).into_iter().map(line).collect()
+/// Why n1 would stop a rolling reboot with a timeout of 60 s, whose current node n2 is offline.
+fn reason_to_stop(step: RebootStep, seen_epoch: u64, elapsed_s: i64) -> Option<String> {
+    let mut run = RollingReboot::default();
+    run.nodes = vec!["n2".to_owned()];
+    run.step = step;
+    run.timeout_s = 60;
+    run.epoch = REBOOT_EPOCH;
+    let view = offline(&cluster(WEB, ""), "n2");
+    Supervisor::without_reboot(seen_epoch).reason_to_stop(&run, &view, "n1", elapsed_s)
 }
 
 #[test]
-fn a_rehearsal_moves_colocated_resources_once_and_promotes_no_replica_without_a_score() {
+fn other_nodes_stop_a_reboot_whose_node_is_lost_or_late() {
+    let reason_after = |step, elapsed_s| reason_to_stop(step, REBOOT_EPOCH - 1, elapsed_s);
+    assert_eq!(reason_after(RebootStep::Drain, 0).unwrap(), "n2 has left the cluster");
+    assert_eq!(reason_after(RebootStep::Reboot, 60), None);
+    assert_eq!(reason_after(RebootStep::Reboot, 600).unwrap(), "n2 was not back within 60 s");
+    assert_eq!(reason_after(RebootStep::Command, 600), None);
+}
+
+#[test]
+fn a_reboot_from_a_restored_configuration_is_stopped() {
+    let later_epoch = REBOOT_EPOCH + 12;
+    assert!(reason_to_stop(RebootStep::Reboot, later_epoch, 0).unwrap().contains("restored"));
+}
+
+/// One line for each planned move, such as `db-clone to n2, with web, skipped: REASON`.
+fn planned_moves(view: &View, site: &Site) -> Vec<String> {
+    let describe = |planned: RehearsedMove| {
+        let others: String = planned.with.iter().map(|id| format!(", with {id}")).collect();
+        let reason = planned.reason.map(|reason| format!(", skipped: {reason}")).unwrap_or_default();
+        format!("{} to {}{others}{reason}", planned.resource, planned.to)
+    };
+    plan::all_moves(view, site, &[]).into_iter().map(describe).collect()
+}
+
+#[test]
+fn a_rehearsal_moves_colocated_resources_once() {
     let view = cluster(&format!("{DB}{WEB}"), WEB_WITH_DB);
-    assert_eq!(rehearsal(&view, &site()), ["db-clone n2 [\"web\"] ", "db-clone n3 [\"web\"] "]);
-    for lagging in rehearsal(&with(&view, "n3", "master-db", "-1"), &site()).iter().skip(1) {
-        assert!(lagging.contains("n3") && !lagging.ends_with(' '), "{lagging}");
+    assert_eq!(planned_moves(&view, &site()), ["db-clone to n2, with web", "db-clone to n3, with web"]);
+}
+
+#[test]
+fn a_rehearsal_promotes_no_replica_without_a_score() {
+    let view = with_attribute(&cluster(&format!("{DB}{WEB}"), WEB_WITH_DB), "n3", "master-db", "-1");
+    // The first move is the one to n2.
+    for planned in planned_moves(&view, &site()).iter().skip(1) {
+        assert!(planned.contains("n3") && planned.contains("skipped: "), "{planned}");
     }
+}
+
+#[test]
+fn a_rehearsal_promotes_no_lagging_replica_even_if_the_lag_is_acknowledged() {
+    let view = cluster(&format!("{DB}{WEB}"), WEB_WITH_DB);
     let mut finding = rhapsody_readiness::warning("replica-behind@db@n2", "it lags", "");
     finding.acknowledged = Some("known".to_owned());
     let planned = plan::single_move(&view, &site(), &[finding], "db-clone", "n2").unwrap();
     assert_eq!(planned.report.reason.as_deref(), Some("it lags"));
 }
 
+/// A site whose probes have found this problem with `web` on n2.
 fn probed(view: &View, problem: ResourceProblem) -> Site {
     let mut evidence =
         Evidence { definitions: rhapsody_readiness::definitions(&view.cib), ..Evidence::default() };
@@ -217,15 +272,18 @@ fn probed(view: &View, problem: ResourceProblem) -> Site {
 #[test]
 fn a_rehearsal_leaves_out_a_banned_node_and_skips_a_start_that_would_fail() {
     let view = cluster(WEB, &location("web", "n3", "-INFINITY"));
-    assert_eq!(rehearsal(&view, &site()), ["web n2 [] "]);
+    assert_eq!(planned_moves(&view, &site()), ["web to n2"]);
     let missing = ResourceProblem::Missing { text: "no program".to_owned(), fix: String::new() };
-    assert_eq!(rehearsal(&view, &probed(&view, missing)), ["web n2 [] web fails to start on n2: no program"]);
+    assert_eq!(
+        planned_moves(&view, &probed(&view, missing)),
+        ["web to n2, skipped: web fails to start on n2: no program"]
+    );
 }
 
 #[test]
-fn a_proof_replaces_the_unknown_while_its_fingerprint_holds() {
+fn a_proof_replaces_an_inconclusive_probe_while_its_fingerprint_holds() {
     let view = cluster(WEB, &location("web", "n3", "-INFINITY"));
-    let view = with(&view, "n2", "rhapsody-proved-web", &proofs::value(1_800_000_000, "same"));
+    let view = with_attribute(&view, "n2", "rhapsody-proved-web", &proofs::value(1_800_000_000, "same"));
     let report = |fingerprint: &str| {
         let mut site = probed(&view, ResourceProblem::Unknown { text: "it hangs".to_owned() });
         site.evidence.as_mut().unwrap().definitions.insert(proofs::key("web", "n2"), fingerprint.to_owned());
@@ -236,41 +294,61 @@ fn a_proof_replaces_the_unknown_while_its_fingerprint_holds() {
     assert!(!other.contains("proved on") && other.contains("it hangs"), "{other}");
 }
 
-#[test]
-fn a_reason_ends_with_its_time_or_with_its_standby() {
+/// A CIB in which n1 and n2 have the reason of a standby until the time 100. That of n2 was ended by another tool.
+fn cib_with_standby_reasons() -> Cib {
     let reason =
         Reason { by: "ann".to_owned(), since: 10, reason: Some("new disks".to_owned()), until: Some(100) };
     let mut cib = cluster(WEB, "").cib;
     for (node, standby) in [("n1", "on"), ("n2", "off")] {
         records::set(&mut cib, node, "standby", standby);
-        records::write(&mut cib, node, REASONS[0].1, &reason);
+        records::write(&mut cib, node, STANDBY_REASON, &reason);
     }
-    let [shown] = &records::warnings(&cib)[..] else { panic!("one node is in standby") };
-    assert!(
-        shown.text.starts_with("n1 is in standby (by ann since 19") && shown.text.ends_with(": new disks)")
-    );
-    assert_eq!(standby::due(&cib), Some(0));
-    standby::expire(&mut cib, 99);
-    assert_eq!((standby::due(&cib), records::is_on(&cib, "n1", "standby")), (Some(100), true));
-
-    let mut drained = cib.clone();
-    drain::begin(&mut drained, "n1", &Drain::default());
-    [&mut cib, &mut drained].into_iter().for_each(|cib| standby::expire(cib, 100));
-    assert_eq!([&cib, &drained].map(|cib| records::is_on(cib, "n1", "standby")), [false, true]);
+    cib
 }
 
 #[test]
-fn no_text_in_an_end_or_a_record_causes_a_panic() {
-    assert_eq!(standby::end("2h", 1000), Ok(8200));
-    let view = cluster(WEB, "");
+fn the_status_shows_a_reason_only_during_its_standby() {
+    let warnings = records::warnings(&cib_with_standby_reasons());
+    let [warning] = &warnings[..] else { panic!("one node is in standby") };
+    assert!(warning.text.starts_with("n1 is in standby (by ann since 19"));
+    assert!(warning.text.ends_with(": new disks)"));
+}
+
+#[test]
+fn a_reason_ends_with_its_time_or_with_its_standby() {
+    let mut cib = cib_with_standby_reasons();
+    assert_eq!(standby::next_expiry(&cib), Some(0));
+    standby::expire(&mut cib, 99);
+    assert_eq!(standby::next_expiry(&cib), Some(100));
+    assert!(records::is_on(&cib, "n1", "standby"));
+    standby::expire(&mut cib, 100);
+    assert!(!records::is_on(&cib, "n1", "standby"));
+}
+
+#[test]
+fn the_end_of_an_earlier_standby_does_not_end_a_drain() {
+    let mut cib = cib_with_standby_reasons();
+    drain::begin(&mut cib, "n1", &Drain::default());
+    standby::expire(&mut cib, 100);
+    assert!(records::is_on(&cib, "n1", "standby"));
+}
+
+#[test]
+fn any_end_time_is_refused_or_in_the_future() {
+    assert_eq!(standby::parse_end("2h", 1000), Ok(8200));
     let pieces = ["", "2", "h", "-", "1.5", " ", ":", "P", "2030-01-31", "99999999999999999999", "é", "\n"];
     for text in pieces.iter().flat_map(|a| pieces.map(|b| pieces.map(|c| format!("{a}{b}{c}")))).flatten() {
-        assert!(standby::end(&text, 1000).map_or(true, |end| end > 1000), "{text:?}");
+        assert!(standby::parse_end(&text, 1000).map_or(true, |end| end > 1000), "{text:?}");
     }
+}
+
+#[test]
+fn a_malformed_record_causes_no_panic() {
+    let view = cluster(WEB, "");
     let extreme =
         format!(r#"{{"since":{0},"until":{0},"done":{1},"nodes":["n1"],"new":1}}"#, i64::MIN, u64::MAX);
     for value in ["", "{", "[]", "null", "{}", &extreme] {
-        for name in [DRAIN, records::REBOOT, records::REHEARSAL, REASONS[0].1] {
+        for name in [DRAIN, records::REBOOT, records::REHEARSAL, STANDBY_REASON] {
             let recorded = edited(&view, |cib| records::set(cib, "n1", name, value));
             assert!(records::warnings(&recorded.cib).len() <= 1);
         }

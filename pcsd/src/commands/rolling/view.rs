@@ -1,9 +1,9 @@
 //! A snapshot of the cluster, with the queries that planned work needs.
 
 use super::{now, records};
-use crate::commands::commit::{Attempt, apply, attempts};
+use crate::commands::commit::{Attempt, apply};
 use crate::commands::resource::simulate;
-use crate::commands::{Ctx, Done, Stop, cib};
+use crate::commands::{Ctx, Done, cib};
 use rhapsody_api::messages;
 use rhapsody_cib::{Cib, Role, Score};
 use rhapsody_scheduler::config::{Operation, Origin, ResourceIdx, Task};
@@ -15,6 +15,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+/// As the `except` of a query, this excepts no node.
+pub const NO_NODE: &str = "";
+/// The time that a monitor is allowed, beyond its interval, to set a promotion score.
+const MONITOR_MARGIN_MS: u64 = 1000;
+
 /// A CIB, and the scheduler's reading of it.
 pub struct View {
     pub cib: Cib,
@@ -25,7 +30,8 @@ pub struct View {
 
 /// The node on which a primitive or group runs, or on which a clone is promoted.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Place {
+pub struct Placement {
+    /// The id of a top-level resource.
     pub resource: String,
     pub node: String,
     pub promoted: bool,
@@ -34,11 +40,27 @@ pub struct Place {
 /// A primitive, or an instance of it, that runs.
 pub struct Instance<'a> {
     pub primitive: ResourceIdx,
+    /// The primitive's id, without an instance number.
     pub id: &'a str,
     pub node: &'a str,
     pub promoted: bool,
     /// Its promotion score, or 0.
     pub score: i32,
+}
+
+/// A service that has a fail count on a node.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub struct Failure {
+    /// The primitive's id, without an instance number.
+    pub id: String,
+    pub node: String,
+    /// The time of the last failure in seconds since 1970, or 0 if it is unknown.
+    pub time: i64,
+}
+
+/// The name of the node attribute that holds a primitive's promotion score.
+pub fn promotion_score_attribute(id: &str) -> String {
+    format!("master-{id}")
 }
 
 impl View {
@@ -65,26 +87,13 @@ impl View {
     }
 
     /// Applies an edit of this view's CIB. Returns false if the configuration has changed since.
-    pub async fn change(&self, ctx: &Ctx, edit: impl FnOnce(&mut Cib)) -> Done<bool> {
+    pub async fn update_if_unchanged(&self, ctx: &Ctx, edit: impl FnOnce(&mut Cib)) -> Done<bool> {
         let mut new = self.cib.clone();
         edit(&mut new);
         let applied = apply(ctx, &self.cib, new, Attempt { may_retry: true, force: false }).await;
         // Release the retry lock. The caller may wait long before its next attempt, and must not block other commands.
         *ctx.retry_lock.lock().await = None;
         applied
-    }
-
-    /// Edits the latest CIB, and retries if another change came first.
-    pub async fn update<T>(ctx: &Ctx, edit: impl Fn(&mut Cib) -> Done<T>) -> Done<T> {
-        for attempt in attempts() {
-            let old = cib::whole(ctx).await?;
-            let mut new = old.clone();
-            let result = edit(&mut new)?;
-            if apply(ctx, &old, new, attempt).await? {
-                return Ok(result);
-            }
-        }
-        Err(Stop)
     }
 
     pub fn node(&self, name: &str) -> Option<&NodeState> {
@@ -97,21 +106,25 @@ impl View {
         nodes.filter(|node| !node.is_remote() && !node.is_removed).map(|node| node.name.as_str())
     }
 
+    /// Fails unless `name` is one of the [`members`](View::members).
     pub fn require_member(&self, ctx: &Ctx, name: &str) -> Done {
-        match self.node(name) {
-            _ if self.members().any(|member| member == name) => Ok(()),
-            Some(_) => Err(ctx.stop(messages::request_refused(format!("'{name}' is not a cluster node")))),
-            None => Err(ctx.stop(messages::node_not_found(name))),
+        if self.members().any(|member| member == name) {
+            Ok(())
+        } else if self.node(name).is_some() {
+            Err(ctx.stop(messages::request_refused(format!("'{name}' is not a cluster node"))))
+        } else {
+            Err(ctx.stop(messages::node_not_found(name)))
         }
     }
 
+    /// Whether the node is online, and is not joining, shutting down or unclean.
     pub fn is_online(&self, name: &str) -> bool {
         self.node(name)
             .is_some_and(|state| state.online && !state.pending && !state.shutdown && !state.is_unclean())
     }
 
     /// Returns a text such as `n2 is offline` if a node other than `except` is offline.
-    pub fn offline(&self, except: &str) -> Option<String> {
+    pub fn other_node_offline(&self, except: &str) -> Option<String> {
         self.members()
             .find(|name| *name != except && !self.is_online(name))
             .map(|name| format!("{name} is offline"))
@@ -119,23 +132,32 @@ impl View {
 
     /// Describes a rehearsal, or the drain of a node other than `except`. `--force` overrides neither.
     pub fn work_in_progress(&self, except: &str) -> Option<String> {
-        let mut drains = records::all::<records::Drain>(&self.cib, records::DRAIN).into_iter();
-        let drain = drains.find(|(node, _)| node != except);
-        let drain = drain.map(|(node, drain)| format!("{node} is {}", drain.state(&self.cib, &node)));
-        drain.or_else(|| records::rehearsal(&self.cib).map(|_| "a rehearsal is under way".to_owned()))
+        let drains = records::read_all::<records::Drain>(&self.cib, records::DRAIN);
+        if let Some((node, drain)) = drains.iter().find(|(node, _)| node != except) {
+            return Some(format!("{node} is {}", drain.state(&self.cib, node)));
+        }
+        records::rehearsal(&self.cib).map(|_| "a rehearsal is under way".to_owned())
     }
 
-    /// Returns the reason, if other work or another node's absence forbids a drain of `except` at present.
+    /// Returns the reason, if other work or another node's absence forbids a drain of `except` at present. `force`
+    /// overrides the absence.
     pub fn other_node_out(&self, except: &str, force: bool) -> Option<String> {
-        let set_aside = |name: &str| match self.node(name)? {
-            state if state.maintenance => Some(format!("{name} is in maintenance")),
-            state if state.standby => Some(format!("{name} is in standby")),
-            _ => None,
-        };
-        let out = || {
-            self.offline(except).or_else(|| self.members().filter(|name| *name != except).find_map(set_aside))
-        };
-        self.work_in_progress(except).or_else(|| (!force).then(out).flatten())
+        let work = self.work_in_progress(except);
+        if work.is_some() || force {
+            return work;
+        }
+        let mut others = self.members().filter(|name| *name != except);
+        self.other_node_offline(except).or_else(|| others.find_map(|name| self.maintenance_or_standby(name)))
+    }
+
+    /// Returns a text such as `n2 is in standby` if the node is in one of these two modes.
+    fn maintenance_or_standby(&self, name: &str) -> Option<String> {
+        let state = self.node(name)?;
+        if state.maintenance {
+            Some(format!("{name} is in maintenance"))
+        } else {
+            state.standby.then(|| format!("{name} is in standby"))
+        }
     }
 
     /// The configured primitives and their instances, without fence devices.
@@ -157,23 +179,27 @@ impl View {
         self.services().filter(is_ready).flat_map(move |primitive| {
             let nodes =
                 observed[primitive].active.iter().filter(move |&&node_index| observed[node_index].online);
-            nodes.map(move |&node_index| {
-                let score = [&config[primitive].id, &config[primitive].name]
-                    .into_iter()
-                    .find_map(|id| Score::parse(observed[node_index].attr(&format!("master-{id}"))?));
-                Instance {
-                    primitive,
-                    id: &config[primitive].name,
-                    node: &config[node_index].name,
-                    promoted: observed[primitive].role == Role::Promoted,
-                    score: score.map_or(0, |score| score.0),
-                }
+            nodes.map(move |&node_index| Instance {
+                primitive,
+                id: &config[primitive].name,
+                node: &config[node_index].name,
+                promoted: observed[primitive].role == Role::Promoted,
+                score: self.promotion_score(primitive, &observed[node_index]),
             })
         })
     }
 
+    /// The promotion score on a node, or 0. An attribute with the instance number precedes one without.
+    fn promotion_score(&self, primitive: ResourceIdx, node: &NodeState) -> i32 {
+        let resource = &self.cluster.config[primitive];
+        [&resource.id, &resource.name]
+            .into_iter()
+            .find_map(|id| Score::parse(node.attr(&promotion_score_attribute(id))?))
+            .map_or(0, |score| score.0)
+    }
+
     /// The enabled services that run nowhere, or are promoted nowhere.
-    pub fn down(&self) -> BTreeSet<String> {
+    pub fn down_services(&self) -> BTreeSet<String> {
         let config = &self.cluster.config;
         let serving = self
             .instances()
@@ -185,41 +211,43 @@ impl View {
     }
 
     /// The id of the outermost resource that contains this one.
-    pub fn top(&self, primitive: ResourceIdx) -> &str {
+    pub fn top_level_id(&self, primitive: ResourceIdx) -> &str {
         &self.cluster.config[self.cluster.config.outermost(primitive)].name
     }
 
     /// Where each top-level resource runs or is promoted. Bundles and unpromoted clone instances are left out.
-    pub fn places(&self) -> BTreeSet<Place> {
+    pub fn placements(&self) -> BTreeSet<Placement> {
         let config = &self.cluster.config;
         let is_placed = |instance: &Instance| {
             config.bundle_of(instance.primitive).is_none()
                 && (instance.promoted || config.clone_of(instance.primitive).is_none())
         };
-        let place = |instance: Instance| Place {
-            resource: self.top(instance.primitive).to_owned(),
+        let placement_of = |instance: Instance| Placement {
+            resource: self.top_level_id(instance.primitive).to_owned(),
             node: instance.node.to_owned(),
             promoted: instance.promoted,
         };
-        self.instances().filter(is_placed).map(place).collect()
+        self.instances().filter(is_placed).map(placement_of).collect()
     }
 
     /// The running instances of a top-level resource on a node, in any role.
-    pub fn instances_at<'a>(&'a self, place: &'a Place) -> impl Iterator<Item = Instance<'a>> {
+    pub fn instances_at<'a>(&'a self, placement: &'a Placement) -> impl Iterator<Item = Instance<'a>> {
         self.instances().filter(move |instance| {
-            instance.node == place.node && self.top(instance.primitive) == place.resource
+            instance.node == placement.node && self.top_level_id(instance.primitive) == placement.resource
         })
     }
 
+    /// The enabled recurring monitors of a primitive.
     fn monitors(&self, primitive: ResourceIdx) -> impl Iterator<Item = &Operation> {
         let operations = self.cluster.config[primitive].operations.iter();
         operations.filter(|op| op.enabled && op.name == "monitor" && op.interval_ms > 0)
     }
 
     /// The time within which an agent replaces a promotion score from before the instance's start.
-    pub fn score_time(&self, primitive: ResourceIdx) -> Duration {
+    pub fn score_refresh_time(&self, primitive: ResourceIdx) -> Duration {
         let longest = self.monitors(primitive).map(|op| op.interval_ms).max();
-        longest.map_or(Duration::ZERO, |ms| Duration::from_millis(ms.min(u32::MAX.into()) + 1000))
+        longest
+            .map_or(Duration::ZERO, |ms| Duration::from_millis(ms.min(u32::MAX.into()) + MONITOR_MARGIN_MS))
     }
 
     /// Whether the recurring monitor for the instance's role has succeeded. True if it has no such monitor.
@@ -229,47 +257,54 @@ impl View {
         let records = histories
             .filter(|history| config[history.node].name == instance.node)
             .flat_map(|history| observed.records(history));
-        let done: Vec<u64> = records
+        let succeeded_intervals: Vec<u64> = records
             .filter(|record| record.result == Verdict::Done)
             .map(|record| record.interval_ms.into())
             .collect();
-        let fits = |op: &&Operation| {
+        let is_for_role = |op: &&Operation| {
             (op.role == Some(Role::Promoted)) == instance.promoted && op.role != Some(Role::Stopped)
         };
         let mut intervals =
-            self.monitors(instance.primitive).filter(fits).map(|op| op.interval_ms).peekable();
-        intervals.peek().is_none() || intervals.any(|interval| done.contains(&interval))
+            self.monitors(instance.primitive).filter(is_for_role).map(|op| op.interval_ms).peekable();
+        intervals.peek().is_none() || intervals.any(|interval| succeeded_intervals.contains(&interval))
     }
 
-    /// The services that have a fail count, each with its node and the time of the last failure.
-    pub fn failures(&self) -> BTreeSet<(String, String, i64)> {
+    /// The services that have a fail count, on each node.
+    pub fn failures(&self) -> BTreeSet<Failure> {
         let Cluster { config, observed, .. } = &self.cluster;
-        let of_primitive = |primitive: ResourceIdx| {
-            observed[primitive].fail_counts.iter().filter(|count| count.effective > 0).map(move |count| {
-                (
-                    config[primitive].name.to_string(),
-                    config[count.node].name.to_string(),
-                    count.last_failure.unwrap_or(0),
-                )
-            })
-        };
-        self.services().flat_map(of_primitive).collect()
+        let mut failures = BTreeSet::new();
+        for primitive in self.services() {
+            let counts = observed[primitive].fail_counts.iter().filter(|count| count.effective > 0);
+            failures.extend(counts.map(|count| Failure {
+                id: config[primitive].name.to_string(),
+                node: config[count.node].name.to_string(),
+                time: count.last_failure.unwrap_or(0),
+            }));
+        }
+        failures
     }
 
     /// Describes a failure, with the operation and the agent's reason if the history has them.
-    pub fn describe_failure(&self, id: &str, node: &str) -> String {
+    pub fn describe_failure(&self, failure: &Failure) -> String {
+        let (id, node) = (failure.id.as_str(), failure.node.as_str());
         let status = Status::new(&self.cib, now());
-        let failure = status.failures.iter().find(|failure| {
-            let key = failure.op_key.as_deref().unwrap_or(&failure.id);
-            let instance = key.rsplit_once(&format!("_{}_", failure.task)).map(|(instance, _)| instance);
-            failure.node == node && instance.and_then(|name| name.split(':').next()) == Some(id)
+        let action = status.failures.iter().find(|action| {
+            let key = action.op_key.as_deref().unwrap_or(&action.id);
+            action.node == node && primitive_in_key(key, &format!("_{}_", action.task)) == Some(id)
         });
-        let Some(failure) = failure else { return format!("{id} failed on {node}") };
-        let result = match failure.exit_reason.as_str() {
-            "" if failure.status_code == 0 => failure.rc_text,
-            "" => failure.status,
+        let Some(action) = action else { return format!("{id} failed on {node}") };
+        let result = match action.exit_reason.as_str() {
+            // An execution status of 0 means that the agent has finished, so its exit code is meaningful.
+            "" if action.status_code == 0 => action.rc_text,
+            "" => action.status,
             reason => reason,
         };
-        format!("the {} of {id} failed on {node} ({result})", failure.task)
+        format!("the {} of {id} failed on {node} ({result})", action.task)
     }
+}
+
+/// Extracts `db` from an operation key such as `db:1_start_0`, in which `task_part` is `_start_`.
+fn primitive_in_key<'a>(key: &'a str, task_part: &str) -> Option<&'a str> {
+    let (instance, _interval) = key.rsplit_once(task_part)?;
+    instance.split(':').next()
 }

@@ -3,12 +3,14 @@
 pub mod machine;
 pub(super) mod order;
 mod steps;
+mod supervisor;
 
-pub(super) use steps::{History, take_step};
+pub(super) use steps::take_step;
+pub(super) use supervisor::Supervisor;
 
-use super::records::{self, DRAIN, REBOOT};
-use super::view::View;
-use super::{now, own_name, returning, timeout};
+use super::records::{self, DRAIN, Drain, REBOOT};
+use super::view::{NO_NODE, View};
+use super::{now, own_name, returning, timeout, update_cib};
 use crate::auth::User;
 use crate::commands::readiness::planned;
 use crate::commands::resource::simulate;
@@ -20,100 +22,47 @@ use rhapsody_rest::rolling::{CommandEnded, NodeReboot, RebootRequest, RebootStep
 use rhapsody_rest::{CLUSTER_REBOOT_OBSTACLE, Nothing};
 use std::time::Duration;
 
+/// The reason that the drains of a rolling reboot record. It distinguishes them from an administrator's drains.
+const DRAIN_REASON: &str = "rolling reboot";
+/// The timeout for a node's response to whether it can reboot.
 const NODE_TIMEOUT: Duration = Duration::from_secs(20);
+/// The error of the user's command is cut to this length, because it is stored in the CIB.
 const ERROR_CHARS_MAX: usize = 500;
 
-fn refuse(ctx: &Ctx, reason: impl std::fmt::Display) -> Stop {
-    ctx.stop(messages::rolling_reboot_refused(reason))
-}
-
+/// Plans a rolling reboot and, unless it is a dry run, starts it. Returns the plan.
 pub async fn start(ctx: &Ctx, request: RebootRequest) -> Done<Vec<NodeReboot>> {
     planned::authorize(ctx).await?;
-    let (view, force) = (View::read(ctx).await?, request.force_flags.force());
+    let view = View::read(ctx).await?;
     require_no_reboot(ctx, &view.cib)?;
-    request.nodes.iter().try_for_each(|node| view.require_member(ctx, node))?;
-    let is_wanted = |node: &&str| request.nodes.is_empty() || request.nodes.iter().any(|name| name == node);
-    let nodes: Vec<String> = view.members().filter(is_wanted).map(str::to_owned).collect();
-    if view.members().count() < 2 {
-        return Err(refuse(ctx, "a rolling reboot needs at least two nodes"));
-    }
-    // Refuse a node that is already out, because its return would end a standby that an administrator has set.
-    let is_out = |node: &&String| !view.is_online(node) || view.node(node).is_some_and(|state| state.standby);
-    let out = nodes.iter().find(is_out).map(|node| format!("{node} is out"));
-    if let Some(reason) = view.other_node_out("", force).or(out) {
-        return Err(refuse(
-            ctx,
-            format!("{reason}; return it first, or name the other nodes and use --force"),
-        ));
-    }
+    let force = request.force_flags.force();
+    let nodes = select_nodes(ctx, &view, &request.nodes, force)?;
     require_nodes_can_reboot(ctx, &nodes).await?;
-    let (site, last) = (planned::site(ctx).await, request.last);
+
+    let site = planned::site(ctx).await;
+    let last = request.last;
     let plan = simulate(ctx, move || Ok(order::plan(&view, &site, nodes, last.as_deref(), force))).await?;
-    let plan = plan.map_err(|(node, refusal)| refusal.report(ctx, &node))?;
+    let plan = plan.map_err(|refused| refused.refusal.report(ctx, &refused.node))?;
     if request.dry_run {
         return Ok(plan);
     }
+
     let mut run = RollingReboot::default();
-    (run.by, run.since, run.force) = (ctx.user.name.clone(), now(), force);
+    run.by = ctx.user.name.clone();
+    run.since = now();
+    run.force = force;
     run.nodes = plan.iter().map(|step| step.node.clone()).collect();
-    (run.runs_command, run.timeout_s) = (request.runs_command, timeout(request.wait_timeout).as_secs());
-    View::update(ctx, |cib| require_no_reboot(ctx, cib).map(|()| store(cib, run.clone()))).await?;
+    run.runs_command = request.runs_command;
+    run.timeout_s = timeout(request.wait_timeout).as_secs();
+    update_cib(ctx, |cib| require_no_reboot(ctx, cib).map(|()| store(cib, run.clone()))).await?;
     Ok(plan)
 }
 
-fn require_no_reboot(ctx: &Ctx, cib: &Cib) -> Done {
-    let Some(run) = records::reboot(cib).filter(|run| run.node().is_some()) else { return Ok(()) };
-    Err(refuse(
-        ctx,
-        format!("another rolling reboot is not finished ({}); resume or cancel it", run.progress()),
-    ))
-}
-
-async fn require_nodes_can_reboot(ctx: &Ctx, nodes: &[String]) -> Done {
-    let here = own_name(&ctx.app).await;
-    let (local, others): (Vec<String>, Vec<String>) = nodes.iter().cloned().partition(|node| *node == here);
-    let (call, user) = (CLUSTER_REBOOT_OBSTACLE, User::superuser());
-    let of_peers = peers::call_all(&ctx.app, &others, call, &Nothing {}, &user, NODE_TIMEOUT).await;
-    let local = local.into_iter().map(|node| (node, Ok(machine::obstacle(&ctx.app))));
-    for (node, response) in local.chain(of_peers) {
-        let no_response =
-            |error| Some(format!("its rhapsody-pcsd is stopped or older than this one ({error})"));
-        if let Some(reason) = response.unwrap_or_else(no_response) {
-            return Err(refuse(ctx, format!("{node} cannot reboot itself: {reason}")));
-        }
-    }
-    Ok(())
-}
-
-/// Replaces the state, which is stored on the first node of the rolling reboot.
-fn store(cib: &mut Cib, mut run: RollingReboot) {
-    (run.step_since, run.epoch) = (now(), cib.version().epoch + 1);
-    let nodes: Vec<String> = records::nodes(cib).map(|(node, _)| node.to_owned()).collect();
-    let holder = run.nodes.iter().find(|node| nodes.contains(node));
-    nodes.iter().filter(|node| Some(*node) != holder).for_each(|node| records::set(cib, node, REBOOT, ""));
-    holder.into_iter().for_each(|node| records::write(cib, node, REBOOT, &run));
-}
-
+/// Returns the last rolling reboot, even if it has ended.
 pub async fn status(ctx: &Ctx, _: Nothing) -> Done<Option<RollingReboot>> {
     Ok(records::reboot(&cib::current(ctx).await?))
 }
 
-/// Edits the unfinished rolling reboot. The closure also receives its current node.
-async fn edit<T>(ctx: &Ctx, edit: impl Fn(&mut RollingReboot, &str, &mut Cib) -> Done<T>) -> Done<T> {
-    planned::authorize(ctx).await?;
-    let edit = |cib: &mut Cib| {
-        let old = records::reboot(cib).unwrap_or_default();
-        let node = old.node().ok_or_else(|| refuse(ctx, "no rolling reboot is under way"))?;
-        let mut run = old.clone();
-        let result = edit(&mut run, node, cib)?;
-        if run != old {
-            store(cib, run);
-        }
-        Ok(result)
-    };
-    View::update(ctx, edit).await
-}
-
+/// Continues a rolling reboot that has stopped.
 pub async fn resume(ctx: &Ctx, _: Nothing) -> Done {
     let resume = |run: &mut RollingReboot, node: &str, cib: &mut Cib| {
         if run.stopped.take().is_some() {
@@ -125,40 +74,33 @@ pub async fn resume(ctx: &Ctx, _: Nothing) -> Done {
         }
         Ok(())
     };
-    edit(ctx, resume).await
+    edit_unfinished(ctx, resume).await
 }
 
+/// Ends the rolling reboot early.
 pub async fn cancel(ctx: &Ctx, _: Nothing) -> Done {
     let cancel = |run: &mut RollingReboot, node: &str, cib: &mut Cib| {
         // Leave the node drained during its command, which may still run or may have left the node half patched.
-        let stays = std::mem::replace(&mut run.step, RebootStep::Cancelled) == RebootStep::Command;
-        if !stays {
-            release(cib, node);
+        let stays_drained = run.step == RebootStep::Command;
+        if !stays_drained {
+            end_standby_of_reboot(cib, node);
         }
+        run.step = RebootStep::Cancelled;
         run.stopped = None;
-        Ok(stays.then(|| node.to_owned()))
+        Ok(stays_drained.then(|| node.to_owned()))
     };
-    if let Some(node) = edit(ctx, cancel).await? {
-        ctx.warning(messages::node_stays_drained(&node));
+    if let Some(drained_node) = edit_unfinished(ctx, cancel).await? {
+        ctx.warning(messages::node_stays_drained(&drained_node));
     }
     Ok(())
 }
 
-/// Ends the standby of a node, if a rolling reboot has drained it.
-fn release(cib: &mut Cib, node: &str) {
-    let record = records::read::<records::Drain>(cib, node, DRAIN);
-    if record.is_some_and(|record| record.reason.reason.as_deref() == Some(steps::REASON)) {
-        returning::end_standby(cib, node);
-    }
-}
-
+/// Lets the drained node reboot after the user's command, or stops the rolling reboot if that command has failed.
 pub async fn command_ended(ctx: &Ctx, request: CommandEnded) -> Done {
-    let ended = |run: &mut RollingReboot, node: &str, _: &mut Cib| {
+    let record_result = |run: &mut RollingReboot, node: &str, _: &mut Cib| {
         if run.step != RebootStep::Command || run.stopped.is_some() || node != request.node {
-            return Err(refuse(
-                ctx,
-                format!("the rolling reboot waits for no such command: {}", run.progress()),
-            ));
+            let reason = format!("the rolling reboot waits for no such command: {}", run.progress());
+            return Err(refuse(ctx, reason));
         }
         match &request.error {
             Some(error) => run.stopped = Some(error.escape_debug().take(ERROR_CHARS_MAX).collect()),
@@ -166,5 +108,113 @@ pub async fn command_ended(ctx: &Ctx, request: CommandEnded) -> Done {
         }
         Ok(())
     };
-    edit(ctx, ended).await
+    edit_unfinished(ctx, record_result).await
+}
+
+fn refuse(ctx: &Ctx, reason: impl std::fmt::Display) -> Stop {
+    ctx.stop(messages::rolling_reboot_refused(reason))
+}
+
+fn require_no_reboot(ctx: &Ctx, cib: &Cib) -> Done {
+    let Some(run) = records::unfinished_reboot(cib) else { return Ok(()) };
+    let reason = format!("another rolling reboot is not finished ({}); resume or cancel it", run.progress());
+    Err(refuse(ctx, reason))
+}
+
+/// Returns the requested nodes, or all cluster nodes if none is requested. Fails if a node is out of service.
+fn select_nodes(ctx: &Ctx, view: &View, requested: &[String], force: bool) -> Done<Vec<String>> {
+    requested.iter().try_for_each(|node| view.require_member(ctx, node))?;
+    if view.members().count() < 2 {
+        return Err(refuse(ctx, "a rolling reboot needs at least two nodes"));
+    }
+    let is_selected = |node: &&str| requested.is_empty() || requested.iter().any(|name| name == node);
+    let nodes: Vec<String> = view.members().filter(is_selected).map(str::to_owned).collect();
+
+    // Even with `force`, no selected node may be out: its return would end a standby that an administrator has set.
+    let is_out = |node: &&String| !view.is_online(node) || view.node(node).is_some_and(|state| state.standby);
+    let selected_node_out = nodes.iter().find(is_out).map(|node| format!("{node} is out"));
+    if let Some(reason) = view.other_node_out(NO_NODE, force).or(selected_node_out) {
+        let reason = format!("{reason}; return it first, or name the other nodes and use --force");
+        return Err(refuse(ctx, reason));
+    }
+    Ok(nodes)
+}
+
+async fn require_nodes_can_reboot(ctx: &Ctx, nodes: &[String]) -> Done {
+    let here = own_name(&ctx.app).await;
+    let (local, others): (Vec<String>, Vec<String>) = nodes.iter().cloned().partition(|node| *node == here);
+    let user = User::superuser();
+    let peer_responses =
+        peers::call_all(&ctx.app, &others, CLUSTER_REBOOT_OBSTACLE, &Nothing {}, &user, NODE_TIMEOUT).await;
+    let local_response = local.into_iter().map(|node| (node, Ok(machine::obstacle(&ctx.app))));
+    for (node, response) in local_response.chain(peer_responses) {
+        let obstacle = match response {
+            Ok(None) => continue,
+            Ok(Some(obstacle)) => obstacle,
+            Err(error) => format!("its rhapsody-pcsd is stopped or older than this one ({error})"),
+        };
+        return Err(refuse(ctx, format!("{node} cannot reboot itself: {obstacle}")));
+    }
+    Ok(())
+}
+
+/// Edits the unfinished rolling reboot for a user. The closure also receives its current node.
+async fn edit_unfinished<T>(
+    ctx: &Ctx,
+    edit: impl Fn(&mut RollingReboot, &str, &mut Cib) -> Done<T>,
+) -> Done<T> {
+    planned::authorize(ctx).await?;
+    let edit_cib = |cib: &mut Cib| {
+        let old = records::reboot(cib).unwrap_or_default();
+        let node = old.node().ok_or_else(|| refuse(ctx, "no rolling reboot is under way"))?;
+        let mut run = old.clone();
+        let result = edit(&mut run, node, cib)?;
+        if run != old {
+            store(cib, run);
+        }
+        Ok(result)
+    };
+    update_cib(ctx, edit_cib).await
+}
+
+/// Edits the rolling reboot unless it differs from `old`, for example after a cancellation. Returns the new state.
+async fn edit_if_unchanged(
+    ctx: &Ctx,
+    old: &RollingReboot,
+    edit: impl Fn(&mut RollingReboot, &mut Cib),
+) -> Done<Option<RollingReboot>> {
+    let edit_cib = |cib: &mut Cib| {
+        let Some(mut run) = records::reboot(cib).filter(|run| run == old) else { return Ok(None) };
+        edit(&mut run, cib);
+        store(cib, run);
+        Ok(records::reboot(cib))
+    };
+    let new = update_cib(ctx, edit_cib).await?;
+    if let Some(run) = &new {
+        tracing::info!("rolling reboot: {}", run.progress());
+    }
+    Ok(new)
+}
+
+/// Writes the state to the first node of the rolling reboot that still exists, and removes it from all others.
+fn store(cib: &mut Cib, mut run: RollingReboot) {
+    run.step_since = now();
+    // This change raises the epoch by one.
+    run.epoch = cib.version().epoch + 1;
+    let configured: Vec<String> = records::nodes(cib).map(|(node, _)| node.to_owned()).collect();
+    let holder = run.nodes.iter().find(|node| configured.contains(node));
+    for node in configured.iter().filter(|node| Some(*node) != holder) {
+        records::set(cib, node, REBOOT, "");
+    }
+    if let Some(holder) = holder {
+        records::write(cib, holder, REBOOT, &run);
+    }
+}
+
+/// Ends the standby of a node, if a rolling reboot has drained it.
+fn end_standby_of_reboot(cib: &mut Cib, node: &str) {
+    let record = records::read::<Drain>(cib, node, DRAIN);
+    if record.is_some_and(|record| record.reason.reason.as_deref() == Some(DRAIN_REASON)) {
+        returning::end_standby(cib, node);
+    }
 }

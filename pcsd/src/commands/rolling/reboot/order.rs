@@ -1,52 +1,76 @@
 //! The order of a rolling reboot. A service that moves to a node that has yet to reboot must move again, so the next
 //! node is the one whose drain causes the fewest such moves.
 
-use super::super::drain::{self, Refusal};
-use super::super::records;
-use super::super::view::{Place, View};
+use crate::commands::rolling::drain::{self, Refusal};
+use crate::commands::rolling::records;
+use crate::commands::rolling::view::{Placement, View, promotion_score_attribute};
 use rhapsody_cib::{Cib, nvpair};
 use rhapsody_readiness::{Site, outlook};
 use rhapsody_rest::rolling::NodeReboot;
 
-/// Orders the nodes and predicts the moves of each. The error names the node that could not be drained.
+/// A node that could not be drained at its point in the order.
+#[derive(Debug)]
+pub struct RefusedDrain {
+    pub node: String,
+    pub refusal: Refusal,
+}
+
+/// A node that could reboot next.
+struct Candidate {
+    node: String,
+    /// The predicted cluster after the node's drain.
+    drained: View,
+    /// The number of services that the drain moves to nodes that have yet to reboot.
+    repeated_moves: usize,
+}
+
+/// Orders the nodes and predicts the moves of each. The node `last` comes last.
 pub fn plan(
     view: &View,
     site: &Site,
     mut remaining: Vec<String>,
     last: Option<&str>,
     force: bool,
-) -> Result<Vec<NodeReboot>, (String, Refusal)> {
-    let (mut view, mut plan) = (settled(&view.cib, site), Vec::new());
-    loop {
-        let places = view.places();
-        let mut candidates: Vec<&String> =
-            remaining.iter().filter(|node| remaining.len() == 1 || Some(node.as_str()) != last).collect();
-        candidates.sort_by_key(|node| places.iter().filter(|place| place.node == **node).count());
-        let mut best: Option<(usize, String, View)> = None;
-        for node in candidates {
-            let drained = with_standby(view.cib.clone(), site, node, "on");
-            let cost =
-                drained.places().difference(&places).filter(|place| remaining.contains(&place.node)).count();
-            if best.as_ref().is_none_or(|(lowest, ..)| cost < *lowest) {
-                best = Some((cost, node.clone(), drained));
-            }
-            if cost == 0 {
-                break;
-            }
+) -> Result<Vec<NodeReboot>, RefusedDrain> {
+    let mut view = settled(&view.cib, site);
+    let mut steps = Vec::new();
+    while let Some(Candidate { node, drained, .. }) = best_candidate(&view, site, &remaining, last) {
+        if let Err(refusal) = drain::check(&view, site, &node, force) {
+            return Err(RefusedDrain { node, refusal });
         }
-        let Some((_, node, drained)) = best else { return Ok(plan) };
-        drain::check(&view, site, &node, force).map_err(|refusal| (node.clone(), refusal))?;
-        let returned = with_standby(with_new_scores(&view, &drained, &node), site, &node, "");
-        let mut step = NodeReboot::default();
-        step.moves.extend(drained.places().difference(&places).map(describe));
-        step.moves.extend(
-            returned.places().difference(&drained.places()).map(|place| format!("then {}", describe(place))),
-        );
+        let returned = with_standby(with_swapped_scores(&view, &drained, &node), site, &node, "");
         remaining.retain(|other| *other != node);
+
+        let mut step = NodeReboot::default();
         step.node = node;
-        plan.push(step);
+        step.moves = describe_moves(&view, &drained);
+        step.moves.extend(describe_moves(&drained, &returned).iter().map(|text| format!("then {text}")));
+        steps.push(step);
         view = returned;
     }
+    Ok(steps)
+}
+
+/// Finds the node with the fewest repeated moves. Among equals, it is the one with the fewest services.
+fn best_candidate(view: &View, site: &Site, remaining: &[String], last: Option<&str>) -> Option<Candidate> {
+    let placements = view.placements();
+    let mut nodes: Vec<&String> =
+        remaining.iter().filter(|node| remaining.len() == 1 || Some(node.as_str()) != last).collect();
+    nodes.sort_by_key(|node| placements.iter().filter(|placement| placement.node == **node).count());
+
+    let mut best: Option<Candidate> = None;
+    for node in nodes {
+        let drained = with_standby(view.cib.clone(), site, node, "on");
+        let arrivals = &drained.placements() - &placements;
+        let repeated_moves = arrivals.iter().filter(|arrival| remaining.contains(&arrival.node)).count();
+        if best.as_ref().is_none_or(|best| repeated_moves < best.repeated_moves) {
+            best = Some(Candidate { node: node.clone(), drained, repeated_moves });
+        }
+        if repeated_moves == 0 {
+            break;
+        }
+    }
+    best
 }
 
 /// Predicts the state after the cluster has carried out all pending actions.
@@ -54,31 +78,36 @@ fn settled(cib: &Cib, site: &Site) -> View {
     View::new(outlook(cib, site).cib)
 }
 
+/// Predicts the state after the node's `standby` is set to `value`. An empty value removes it.
 fn with_standby(mut cib: Cib, site: &Site, node: &str, value: &str) -> View {
     records::set(&mut cib, node, "standby", value);
     settled(&cib, site)
 }
 
 /// Swaps the promotion scores of the old and the new primary, as agents do after a switchover.
-fn with_new_scores(before: &View, drained: &View, node: &str) -> Cib {
+fn with_swapped_scores(before: &View, drained: &View, node: &str) -> Cib {
     let mut cib = drained.cib.clone();
     for old in before.instances().filter(|instance| instance.promoted && instance.node == node) {
-        let Some(new) = drained.instances().find(|instance| instance.promoted && instance.id == old.id)
-        else {
-            continue;
-        };
-        for (node, score) in [(old.node, new.score), (new.node, old.score)] {
-            let Some(state) = cib.node_state(node) else { continue };
-            let owner = cib
-                .child(state, "transient_attributes")
-                .unwrap_or_else(|| cib.append(state, "transient_attributes"));
-            let block = nvpair::block_mut(&mut cib, owner, "instance_attributes");
-            nvpair::set(&mut cib, block, &format!("master-{}", old.id), &score.to_string());
+        if let Some(new) = drained.instances().find(|instance| instance.promoted && instance.id == old.id) {
+            set_promotion_score(&mut cib, old.node, old.id, new.score);
+            set_promotion_score(&mut cib, new.node, old.id, old.score);
         }
     }
     cib
 }
 
-fn describe(Place { resource, node, promoted }: &Place) -> String {
-    format!("{resource} {} {node}", if *promoted { "is promoted on" } else { "moves to" })
+fn set_promotion_score(cib: &mut Cib, node: &str, id: &str, score: i32) {
+    let Some(state) = cib.node_state(node) else { return };
+    let attributes =
+        cib.child(state, "transient_attributes").unwrap_or_else(|| cib.append(state, "transient_attributes"));
+    let block = nvpair::block_mut(cib, attributes, "instance_attributes");
+    nvpair::set(cib, block, &promotion_score_attribute(id), &score.to_string());
+}
+
+/// One sentence for each placement that is new in `after`.
+fn describe_moves(before: &View, after: &View) -> Vec<String> {
+    let describe = |Placement { resource, node, promoted }: Placement| {
+        format!("{resource} {} {node}", if promoted { "is promoted on" } else { "moves to" })
+    };
+    (&after.placements() - &before.placements()).into_iter().map(describe).collect()
 }

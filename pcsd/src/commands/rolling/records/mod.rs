@@ -1,22 +1,43 @@
-//! The records of planned work, which are permanent node attributes with JSON values, and their lines in the status.
+//! The records of planned work, which are permanent node attributes with JSON values.
 //!
 //! A record never duplicates the attributes `standby` and `maintenance`, because any tool may change those.
 
-use super::view::Place;
+mod status;
+
+pub use status::warnings;
+
+use super::view::Placement;
 use rhapsody_cib::time::format_local;
 use rhapsody_cib::{Cib, Element, boolean, nvpair};
-use rhapsody_rest::rolling::{RebootStep, RollingReboot};
-use rhapsody_status::Warning;
+use rhapsody_rest::rolling::RollingReboot;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The attribute with a node's [`Drain`].
 pub const DRAIN: &str = "rhapsody-drain";
+/// The attribute with the cluster's [`RollingReboot`].
 pub const REBOOT: &str = "rhapsody-reboot";
+/// The attribute with the cluster's [`Rehearsal`].
 pub const REHEARSAL: &str = "rhapsody-rehearsal";
+/// The attribute with the [`Reason`] of a node's standby.
 pub const STANDBY_REASON: &str = "rhapsody-standby";
-/// Each attribute that takes a node out of service, with the attribute that holds its [`Reason`].
-pub const REASONS: [(&str, &str); 2] = [("standby", STANDBY_REASON), ("maintenance", "rhapsody-maintenance")];
+/// The attribute with the [`Reason`] of a node's maintenance.
+pub const MAINTENANCE_REASON: &str = "rhapsody-maintenance";
+
+/// A mode that takes a node out of service.
+#[derive(Clone, Copy)]
+pub struct Mode {
+    /// The node attribute that turns the mode on.
+    pub attribute: &'static str,
+    pub reason_attribute: &'static str,
+}
+
+impl Mode {
+    pub const STANDBY: Mode = Mode { attribute: "standby", reason_attribute: STANDBY_REASON };
+    pub const MAINTENANCE: Mode = Mode { attribute: "maintenance", reason_attribute: MAINTENANCE_REASON };
+    pub const ALL: [Mode; 2] = [Mode::STANDBY, Mode::MAINTENANCE];
+}
 
 /// The user, time and reason of planned work. Times are in seconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -48,9 +69,11 @@ pub struct Drain {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Instances {
+    /// The instances that ran, in any role.
     pub running: usize,
     /// The instances that were promoted, or had a promotion score of at least `score`.
     pub promotable: usize,
+    /// The promotion score from which a replica counts as caught up.
     pub score: i32,
 }
 
@@ -62,33 +85,37 @@ pub struct Rehearsal {
     #[serde(flatten)]
     pub reason: Reason,
     pub resource: String,
+    /// The spare node that the resource moves to.
     pub node: String,
     /// The placement to restore.
-    pub homes: BTreeSet<Place>,
+    pub homes: BTreeSet<Placement>,
+    /// The ids of the location constraints that the rehearsal has added.
     pub constraints: Vec<String>,
 }
 
+/// The name and the element of each node in the configuration.
 pub fn nodes(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
-    let all = cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node"));
-    all.filter_map(|node| Some((cib.attr(node, "uname")?, node)))
+    let elements = cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node"));
+    elements.filter_map(|node| Some((cib.attr(node, "uname")?, node)))
 }
 
-fn element(cib: &Cib, node: &str) -> Option<Element> {
+fn node_element(cib: &Cib, node: &str) -> Option<Element> {
     nodes(cib).find(|(name, _)| *name == node).map(|(_, element)| element)
 }
 
 /// Returns a permanent node attribute.
 pub fn get<'a>(cib: &'a Cib, node: &str, name: &str) -> Option<&'a str> {
-    nvpair::value(cib, element(cib, node)?, "instance_attributes", name)
+    nvpair::value(cib, node_element(cib, node)?, "instance_attributes", name)
 }
 
+/// Whether a permanent node attribute is true.
 pub fn is_on(cib: &Cib, node: &str, name: &str) -> bool {
     get(cib, node, name).is_some_and(boolean::is_true)
 }
 
 /// Sets a permanent node attribute. An empty value removes it.
 pub fn set(cib: &mut Cib, node: &str, name: &str, value: &str) {
-    let Some(node) = element(cib, node) else { return };
+    let Some(node) = node_element(cib, node) else { return };
     let blocks: Vec<Element> = cib.children_named(node, "instance_attributes").collect();
     let holder = blocks.iter().find(|block| nvpair::get(cib, **block, name).is_some());
     // Avoid a block with a rule, which would not always apply.
@@ -108,12 +135,13 @@ pub fn read<T: DeserializeOwned>(cib: &Cib, node: &str, name: &str) -> Option<T>
     serde_json::from_str(get(cib, node, name)?).ok()
 }
 
+/// Stores a record as JSON.
 pub fn write(cib: &mut Cib, node: &str, name: &str, record: &impl Serialize) {
     set(cib, node, name, &serde_json::to_string(record).unwrap_or_default());
 }
 
-/// Reads the record of this name from each node that has one.
-pub fn all<T: DeserializeOwned>(cib: &Cib, name: &str) -> Vec<(String, T)> {
+/// Reads the record of this name from each node that has one, and returns it with the node's name.
+pub fn read_all<T: DeserializeOwned>(cib: &Cib, name: &str) -> Vec<(String, T)> {
     let record = |(node, element): (&str, Element)| {
         let text = nvpair::value(cib, element, "instance_attributes", name)?;
         Some((node.to_owned(), serde_json::from_str(text).ok()?))
@@ -123,14 +151,21 @@ pub fn all<T: DeserializeOwned>(cib: &Cib, name: &str) -> Vec<(String, T)> {
 
 /// Returns the last rolling reboot, even if it has ended.
 pub fn reboot(cib: &Cib) -> Option<RollingReboot> {
-    all(cib, REBOOT).pop().map(|(_, run)| run)
+    read_all(cib, REBOOT).pop().map(|(_, run)| run)
 }
 
+/// Returns the rolling reboot that is neither finished nor cancelled. It may be stopped.
+pub fn unfinished_reboot(cib: &Cib) -> Option<RollingReboot> {
+    reboot(cib).filter(|run| run.node().is_some())
+}
+
+/// Returns the rehearsal that is under way, with the node whose pcsd carries it out.
 pub fn rehearsal(cib: &Cib) -> Option<(String, Rehearsal)> {
-    all(cib, REHEARSAL).pop()
+    read_all(cib, REHEARSAL).pop()
 }
 
 impl Drain {
+    /// The phase of the drain, in words that follow "the node is".
     pub fn state(&self, cib: &Cib, node: &str) -> &'static str {
         match (is_on(cib, node, "standby"), self.complete) {
             (true, true) => "drained",
@@ -143,45 +178,12 @@ impl Drain {
 impl std::fmt::Display for Reason {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "by {} since {}", self.by, format_local(self.since))?;
-        self.until.iter().try_for_each(|until| write!(f, ", until {}", format_local(*until)))?;
-        self.reason.iter().try_for_each(|reason| write!(f, ": {reason}"))
-    }
-}
-
-/// The status's lines about planned work.
-pub fn warnings(cib: &Cib) -> Vec<Warning> {
-    let mut all_warnings = Vec::new();
-    let mut warn = |code, text: String| {
-        all_warnings.push(Warning { code, text: rhapsody_text::printable::line(&text).into_owned() });
-    };
-    for (attribute, name) in REASONS {
-        for (node, reason) in all::<Reason>(cib, name).iter().filter(|(node, _)| is_on(cib, node, attribute))
-        {
-            warn("NODE_IS_OUT", format!("{node} is in {attribute} ({reason})"));
+        if let Some(until) = self.until {
+            write!(f, ", until {}", format_local(until))?;
         }
+        if let Some(reason) = &self.reason {
+            write!(f, ": {reason}")?;
+        }
+        Ok(())
     }
-    for (node, drain) in all::<Drain>(cib, DRAIN) {
-        let state = drain.state(cib, &node);
-        warn("NODE_IS_OUT", format!("{node} is {state} ({}): 'rhapsody node return {node}'", drain.reason));
-    }
-    if let Some(run) = reboot(cib).filter(|run| run.node().is_some()) {
-        let hint = match (&run.stopped, run.step) {
-            (Some(_), _) => "; run 'rhapsody cluster reboot resume' or 'cancel'",
-            (None, RebootStep::Command) => {
-                "; if that was interrupted: 'rhapsody cluster reboot resume --run'"
-            }
-            (None, _) => "",
-        };
-        let (since, progress) = (format_local(run.since), run.progress());
-        warn(
-            "ROLLING_REBOOT_UNFINISHED",
-            format!("Rolling reboot (by {} since {since}): {progress}{hint}", run.by),
-        );
-    }
-    if let Some((_, Rehearsal { reason, resource, node, constraints, .. })) = rehearsal(cib) {
-        let with = constraints.iter().map(|id| format!(", with the constraint {id}")).collect::<String>();
-        let reason = Reason { until: None, ..reason };
-        warn("REHEARSAL_UNFINISHED", format!("Rehearsal of {resource} on {node} ({reason}){with}"));
-    }
-    all_warnings
 }
