@@ -1,7 +1,6 @@
 //! Builds the command of an OCF agent, with the environment that Pacemaker gives it.
 
 use super::{AgentLocations, EXIT_REASON_PREFIX, Plan, ocf_provider};
-use rhapsody_agents_run::exec::Command;
 use rhapsody_node::Operation;
 use std::collections::BTreeMap;
 

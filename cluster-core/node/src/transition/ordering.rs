@@ -5,7 +5,7 @@ use super::graph::{ids_where, predecessors, reachable, remove_with_dependents, s
 use crate::fencing::wire::FenceAction;
 use crate::ocf::Task;
 use crate::resources::base;
-use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
+use rhapsody_transition::{Action, ActionKind, Transition};
 use std::collections::BTreeSet;
 
 /// Delays a stop until the pending start or unfencing that its resource's move depends on has finished. That way, an

@@ -38,7 +38,7 @@ fn check_peer_count(sites: &[String], arbitrators: &[String], reports: &mut Repo
         reports.error(messages::booth_lack_of_sites(sites, SITES_MIN));
     }
     let peers = sites.len() + arbitrators.len();
-    if peers % 2 == 0 {
+    if peers.is_multiple_of(2) {
         reports.error(messages::booth_even_peers_num(peers));
     }
 }
