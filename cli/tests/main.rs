@@ -3,6 +3,7 @@
 mod bad_cibs;
 mod bad_surroundings;
 mod compat;
+mod compat_acls;
 mod crm_remote;
 mod crm_shell;
 mod sessions;
