@@ -10,18 +10,20 @@ pub(crate) const LAST_SLOT: &str = "last_0";
 /// The history's key for the last operation that has failed.
 pub(crate) const LAST_FAILURE_SLOT: &str = "last_failure_0";
 
+/// Declares [`Task`], with its conversions from and to the names in the CIB.
 macro_rules! tasks {
-    ($($variant:ident = $name:literal,)*) => {
+    ($($(#[$doc:meta])* $variant:ident = $name:literal,)*) => {
         /// The task of an action in a transition.
         #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
         #[serde(from = "String")]
         pub enum Task {
-            $($variant,)*
+            $($(#[$doc])* $variant,)*
             /// A pseudo action, or an agent's own recurring action.
             Other(String),
         }
 
         impl Task {
+            /// The task's name in the CIB and in a transition.
             pub fn as_str(&self) -> &str {
                 match self {
                     $(Task::$variant => $name,)*
@@ -52,12 +54,17 @@ tasks! {
     MigrateFrom = "migrate_from",
     Reload = "reload",
     ReloadAgent = "reload-agent",
+    /// A failure that was reported with `crm_resource --fail`. No agent runs for it.
     ReportedFailure = "asyncmon",
+    /// Ends a recurring operation.
     Cancel = "cancel",
     Fence = "stonith",
+    /// Lets a node leave the cluster, after its resources have stopped.
     Shutdown = "do_shutdown",
     ClearFailcount = "clear_failcount",
+    /// Erases a resource's history on a node.
     LrmDelete = "lrm_delete",
+    /// Has the same effect as `LrmDelete`.
     Delete = "delete",
 }
 
@@ -67,10 +74,12 @@ impl Task {
         action.task.as_str().into()
     }
 
+    /// Whether this is either half of a live migration.
     pub fn is_migration(&self) -> bool {
         matches!(self, Task::MigrateTo | Task::MigrateFrom)
     }
 
+    /// Whether this is `reload` or `reload-agent`.
     pub fn is_reload(&self) -> bool {
         matches!(self, Task::Reload | Task::ReloadAgent)
     }
@@ -116,13 +125,14 @@ impl Serialize for Task {
 
 /// Declares an enum of numeric codes. The first variant is the default, and unknown numbers are preserved.
 macro_rules! codes {
-    ($(#[$doc:meta])* $name:ident { $($variant:ident = $code:literal,)* }) => {
+    ($(#[$doc:meta])* $name:ident { $($(#[$variant_doc:meta])* $variant:ident = $code:literal,)* }) => {
         $(#[$doc])*
         #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(from = "i32", into = "i32")]
         pub enum $name {
             #[default]
-            $($variant,)*
+            $($(#[$variant_doc])* $variant,)*
+            /// A code that has no name here.
             Other(i32),
         }
 
@@ -163,9 +173,13 @@ codes! {
         NotInstalled = 5,
         NotConfigured = 6,
         NotRunning = 7,
+        /// The resource runs in the promoted role.
         Promoted = 8,
+        /// The resource runs, but the agent sees signs of a coming failure.
         Degraded = 190,
+        /// Like `Degraded`, in the promoted role.
         DegradedPromoted = 191,
+        /// The placeholder in the record of an operation that has not ended.
         Pending = 193,
     }
 }
@@ -177,20 +191,23 @@ codes! {
         Pending = -1,
         Cancelled = 1,
         Timeout = 2,
+        /// The agent was not run, or its result was lost.
         Error = 4,
+        /// The agent was not found.
         NotInstalled = 7,
     }
 }
 
 impl OcfCode {
-    /// A monitor found the resource running, in either role.
+    /// Whether a monitor with this result has found the resource running, in either role.
     pub fn is_active(self) -> bool {
         matches!(self, OcfCode::Success | OcfCode::Promoted)
     }
 
     /// Whether this is an error that leaves it unknown whether the resource runs.
     pub fn is_error(self) -> bool {
-        (1..=6).contains(&i32::from(self))
+        let errors = i32::from(OcfCode::Error)..=i32::from(OcfCode::NotConfigured);
+        errors.contains(&i32::from(self))
     }
 }
 
@@ -201,7 +218,7 @@ impl Executed {
         Executed { id, status, rc, exit_reason, stderr: String::new(), exec_ms: 0, queue_ms: 0 }
     }
 
-    /// `None` unless the agent exited by itself.
+    /// The exit code; `None` unless the agent exited by itself.
     pub(crate) fn code(&self) -> Option<OcfCode> {
         (self.status == OpStatus::Done).then(|| self.rc.into())
     }

@@ -25,7 +25,7 @@ const PAYLOAD: usize = DATAGRAM_MAX - HEADER_BYTES_MAX;
 /// A peer with a longer backlog is treated as not receiving.
 const QUEUE_BYTES_MAX: usize = 128 << 20;
 /// The maximum size of a message.
-const MESSAGE_BYTES_MAX: usize = 64 << 20;
+pub(crate) const MESSAGE_BYTES_MAX: usize = 64 << 20;
 /// The retransmission timeout is limited so that this many probes go out within `token`.
 const PROBES_PER_TOKEN: u64 = 4;
 /// The bounds of that limit, for a very short or long `token`.

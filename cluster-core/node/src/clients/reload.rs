@@ -32,7 +32,7 @@ impl Clients {
     fn submit_reload(&mut self, cx: &mut Context, id: u64, corosync: CorosyncConf) {
         let blocked = cx.blocked_removal(&corosync);
         let is_wait_short =
-            blocked.as_ref().is_some_and(|blocked| blocked.runs || cx.fencer.has_failed(&blocked.name));
+            blocked.as_ref().is_some_and(|blocked| blocked.is_member || cx.fencer.has_failed(&blocked.name));
         let timeout_ms = if is_wait_short { 2 * cx.token_ms() } else { TIMEOUT_MS };
         let deadline = cx.now.mono_ms + timeout_ms;
         self.reloads.insert(id, Reload { corosync: corosync.clone(), deadline });
@@ -59,7 +59,7 @@ impl Clients {
         for (&id, reload) in self.reloads.iter().filter(|(_, reload)| now >= reload.deadline) {
             let blocked = cx.blocked_removal(&reload.corosync);
             let error =
-                blocked.map_or(CoreError::Timeout, |blocked| CoreError::Refused { text: blocked.why() });
+                blocked.map_or(CoreError::Timeout, |blocked| CoreError::Refused { text: blocked.reason() });
             cx.output(Output::Reply { id, response: Response::Error(error) });
         }
         self.reloads.retain(|_, reload| now < reload.deadline);

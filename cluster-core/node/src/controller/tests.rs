@@ -5,17 +5,11 @@ use crate::context::Emitted;
 use crate::fixture::{Fixture, effects};
 use crate::replica::entry::{Entry, Origin};
 use crate::replica::status::NodeState;
-use crate::testing::{SingleNode, action};
+use crate::testing::{ERROR, NOT_CONFIGURED, NOT_RUNNING, SUCCESS, SingleNode, action};
 use crate::transition::ordering::order_shutdowns_after_probes;
 use crate::{Cib, Input, OpStatus};
 use rhapsody_protocol::{ConfigVersion, CoreError, Request, Response};
 use rhapsody_transition::{Action, ActionId, ActionKind, Transition};
-
-// The exit codes of agents.
-const SUCCESS: i32 = 0;
-const ERROR: i32 = 1;
-const NOT_CONFIGURED: i32 = 6;
-const NOT_RUNNING: i32 = 7;
 
 const ONE_DUMMY: &str =
     "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>";
@@ -273,7 +267,7 @@ fn failure_expiry_triggers_the_scheduler() {
     single.advance(5000);
     assert!(single.schedule_request.is_none());
     single.advance(3000);
-    let now = single.schedule_request.as_ref().map(|(_, _, now)| *now);
+    let now = single.schedule_request.as_ref().map(|request| request.now_s);
     assert!(now.is_some_and(|now| now >= 1_700_000_007), "{now:?}");
 }
 
@@ -299,7 +293,7 @@ fn keep_stopped_is_visible_only_to_the_scheduler() {
     let keep = Request::KeepStopped { resources: vec!["g".into()], for_ms: 1000, holder: 1 };
     single.handle(Input::Request { id: 1, request: keep });
     single.advance(10);
-    assert!(single.schedule_request.as_ref().is_some_and(|(_, cib, _)| stopped(cib)));
+    assert!(single.schedule_request.as_ref().is_some_and(|request| stopped(&request.cib)));
     assert!(!stopped(&single.node.cib()));
     let another_ends = Request::KeepStopped { resources: vec!["g".into()], for_ms: 0, holder: 2 };
     single.handle(Input::Request { id: 2, request: another_ends });
@@ -308,7 +302,7 @@ fn keep_stopped_is_visible_only_to_the_scheduler() {
     single.run_transition(vec![]);
     single.advance(1000);
     assert!(
-        single.schedule_request.as_ref().is_some_and(|(_, cib, _)| !stopped(cib)),
+        single.schedule_request.as_ref().is_some_and(|request| !stopped(&request.cib)),
         "all leases have expired"
     );
 }

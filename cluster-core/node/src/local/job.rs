@@ -1,6 +1,6 @@
 //! An operation that waits in a resource's queue or is running. It is saved for the next node process.
 
-use super::started::FirstProbe;
+use super::second_probe::FirstProbe;
 use crate::OperationId;
 use crate::ocf::Task;
 use crate::replica::entry::Intent;

@@ -22,10 +22,12 @@ mod refusal;
 mod reported_failure;
 mod restart;
 mod results;
+mod second_probe;
 mod self_fence;
 pub(crate) mod started;
 mod stderr;
 mod strays;
+mod unscheduled;
 
 use crate::context::{ComponentContext, extends};
 use crate::membership::Cluster;

@@ -211,14 +211,9 @@ pub(super) fn log_early_monitor(cx: &mut Context, job: &Job, cause: &str, text: 
 #[cfg(test)]
 mod tests {
     use crate::Input;
-    use crate::testing::{SingleNode, action};
+    use crate::testing::{ERROR, NOT_CONFIGURED, NOT_INSTALLED, NOT_RUNNING, SUCCESS, SingleNode, action};
 
     const FAIL_COUNT: &str = "fail-count-a#monitor_20000";
-    const SUCCESS: i32 = 0;
-    const ERROR: i32 = 1;
-    const NOT_INSTALLED: i32 = 5;
-    const NOT_CONFIGURED: i32 = 6;
-    const NOT_RUNNING: i32 = 7;
 
     /// A node on which `a` runs, and an early monitor has just returned `rc`. The regular monitor is due in 20 s.
     fn after_crash(resources: &str, rc: i32) -> SingleNode {

@@ -12,7 +12,7 @@ use crate::bugs::planted;
 use crate::coverage::cover;
 use crate::fencing::UNFENCED;
 use crate::ocf::{ExecStatus, LAST_FAILURE_SLOT, LAST_SLOT, OcfCode, Task};
-use crate::replica::status::OpRecord;
+use crate::replica::status::{NodeState, OpRecord};
 use crate::{Exit, Output};
 use rhapsody_protocol::EventData;
 use std::collections::BTreeMap;
@@ -20,8 +20,9 @@ use std::collections::BTreeMap;
 /// The interval for retrying failed stops.
 const RETRY_MS: u64 = 10_000;
 
-/// The executor's keys for the reason of the self-fencing, and for the first incarnation of this boot.
+/// The executor's key for the reason why this node is declared fenced.
 const REASON_KEY: &str = "held-for-fenced";
+/// The executor's key for the first incarnation of this boot.
 const BORN_KEY: &str = "born";
 
 impl LocalOperations {
@@ -29,6 +30,7 @@ impl LocalOperations {
         matches!(self.mode, Mode::DeclaredFenced { .. })
     }
 
+    /// Leaves the view and begins to stop all resources. A restarted process continues with that.
     pub fn declare_fenced(&mut self, cx: &mut Context, reason: String) {
         if self.is_declared_fenced() {
             return;
@@ -53,6 +55,7 @@ impl LocalOperations {
         }
     }
 
+    /// Decides what follows a finished pass of stops: a later retry, another pass, or the restart.
     pub fn tick_self_fence(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let Mode::DeclaredFenced { reason, stop, retry_at } = &mut self.mode else { return };
@@ -64,42 +67,27 @@ impl LocalOperations {
         if retry_at.is_some() || has_running_job || !stop.is_over() {
             return;
         }
-        let unstopped: Vec<String> = self
-            .state
-            .resources
-            .iter()
-            .filter(|(_, history)| history.last_op().is_some_and(could_not_stop))
-            .map(|(id, _)| id.clone())
-            .collect();
-        if unstopped.is_empty() && stop.acted {
+        let unstopped = failed_stops(&self.state);
+        if !unstopped.is_empty() {
+            *retry_at = Some(now + RETRY_MS);
+            log_failed_stops(cx, unstopped);
+        } else if stop.acted {
             // Another pass catches resources that were starting during this one.
             cover!(FencedNodeStopsEverything);
             *stop = LocalStop::default();
-            return;
-        }
-        if unstopped.is_empty() {
+        } else {
             let reason = std::mem::take(reason);
-            self.clear_unfenced(cx);
-            for key in [REASON_KEY, BORN_KEY] {
-                cx.remember(key, None);
-            }
-            cx.output(Output::Exit(Exit::Restart {
-                reason: format!("{reason}: nothing runs here any more"),
-            }));
-            return;
+            self.exit_for_restart(cx, &reason);
         }
-        *retry_at = Some(now + RETRY_MS);
-        let text = format!(
-            "this node was fenced but is still running, and cannot stop {}: it stays out of the cluster; switch it off",
-            unstopped.join(", ")
-        );
-        cx.event(
-            text,
-            EventData::SelfStopFailed {
-                node: cx.name(cx.me()),
-                resources: unstopped.iter().map(|id| id.to_string()).collect(),
-            },
-        );
+    }
+
+    /// Ends this process. The next one counts as the first of its boot, and so as not fenced.
+    fn exit_for_restart(&mut self, cx: &mut Context, reason: &str) {
+        self.clear_unfenced(cx);
+        for key in [REASON_KEY, BORN_KEY] {
+            cx.remember(key, None);
+        }
+        cx.output(Output::Exit(Exit::Restart { reason: format!("{reason}: nothing runs here any more") }));
     }
 
     /// A fabric-fenced node needs unfencing again. Erasing the history causes probes, for which the scheduler unfences.
@@ -113,7 +101,7 @@ impl LocalOperations {
         self.set_attribute(cx, UNFENCED, None);
     }
 
-    /// Failed stops are rewritten as starts, because the scheduler would not retry them.
+    /// Begins a pass of stops. Failed stops are rewritten as starts, because the scheduler would not retry them.
     fn stop_everything(&mut self, reason: String) {
         for history in self.state.resources.values_mut() {
             if let Some(last) = history.ops.get_mut(LAST_SLOT).filter(|op| could_not_stop(op)) {
@@ -128,6 +116,21 @@ impl LocalOperations {
     pub(super) fn self_fence_deadline(&self) -> Option<u64> {
         if let Mode::DeclaredFenced { retry_at, .. } = self.mode { retry_at } else { None }
     }
+}
+
+/// The resources whose last operation is a failed stop.
+fn failed_stops(state: &NodeState) -> Vec<String> {
+    let failed = state.resources.iter().filter(|(_, history)| history.last_op().is_some_and(could_not_stop));
+    failed.map(|(id, _)| id.clone()).collect()
+}
+
+fn log_failed_stops(cx: &mut Context, resources: Vec<String>) {
+    let text = format!(
+        "this node was fenced but is still running, and cannot stop {}: it stays out of the cluster; \
+         switch it off",
+        resources.join(", ")
+    );
+    cx.event(text, EventData::SelfStopFailed { node: cx.name(cx.me()), resources });
 }
 
 fn could_not_stop(last: &OpRecord) -> bool {

@@ -1,5 +1,5 @@
-//! Finds services that run although the history shows them as stopped, because a socket, a timer or a user has started
-//! them.
+//! Finds strays: services that run although the history shows them as stopped, because a systemd socket, a timer or a
+//! user has started them.
 
 use super::early_monitor::Trigger;
 use super::{Context, LocalOperations, Reads};
@@ -10,16 +10,17 @@ use crate::resources::settings::{parents, stop_timeout_ms};
 use rhapsody_protocol::EventData;
 use rhapsody_transition::ActionResource;
 
-/// Longer than the 90 s after which systemd kills a unit.
+/// The stop timeout of a stray that has none configured. It is longer than the 90 s after which systemd kills a unit.
 const STOP_TIMEOUT_MS: u64 = 100_000;
 
 impl LocalOperations {
-    pub fn stopped(&self) -> impl Iterator<Item = ActionResource> {
+    /// The resources that this node's history shows as stopped.
+    pub fn stopped_resources(&self) -> impl Iterator<Item = ActionResource> {
         let stopped = self.state.resources.iter().filter(|(_, history)| history.shows_stopped());
         stopped.map(|(id, history)| history.resource(id))
     }
 
-    /// Schedules a check of a stopped unit. The only event that such a unit can have is that it has become active.
+    /// Schedules a check after an event of a stopped systemd unit. Such an event can only mean that it has become active.
     pub(super) fn suspect_stray(&mut self, cx: &Reads, resource: &str, reason: &str) {
         if self.stopped_unit(resource).is_some()
             && !self.strays.contains_key(resource)
@@ -29,6 +30,7 @@ impl LocalOperations {
         }
     }
 
+    /// The resource, if it is a systemd unit and the history shows it as stopped.
     fn stopped_unit(&self, id: &str) -> Option<ActionResource> {
         let history = self.state.resources.get(id)?;
         (matches!(history.class.as_str(), "systemd" | "service") && history.shows_stopped())
@@ -40,11 +42,7 @@ impl LocalOperations {
     pub(super) fn tick_strays(&mut self, cx: &mut Context) {
         for (id, stray) in std::mem::take(&mut self.strays) {
             let Some(resource) = self.stopped_unit(&id) else { continue };
-            let others = cx.status().nodes.iter().filter(|(node, _)| **node != cx.me());
-            let mut histories = others.filter_map(|(_, state)| state.resources.get(&id));
-            if cx.now.mono_ms >= stray.at
-                && histories.any(|history| history.shows_active() && !history.shows_stopped())
-            {
+            if cx.now.mono_ms >= stray.at && runs_elsewhere(cx, &id) {
                 self.handle_stray(cx, resource, &stray.reason);
             } else {
                 self.strays.insert(id, stray);
@@ -52,12 +50,12 @@ impl LocalOperations {
         }
     }
 
-    /// Logs the second copy, stops it if `multiple-active` allows that, and probes the resource.
+    /// Logs the second copy, stops it if `multiple-active` allows that, and probes the resource. Does nothing where the
+    /// unit may rightly run here.
     fn handle_stray(&mut self, cx: &mut Context, resource: ActionResource, reason: &str) {
         let (cib, id) = (cx.cib(), resource.id.clone());
         let Some(element) = primitive(cib, &id) else { return };
         let is_cloned = parents(cib, element).any(|parent| cib.name(parent) != "group");
-        let unit_name = |r: &ActionResource| r.agent.trim_end_matches(".service").to_owned();
         let is_used_by_other_resource =
             self.started.values().any(|other| unit_name(&other.resource) == unit_name(&resource));
         if is_cloned || is_used_by_other_resource || cx.is_unmanaged(&id) {
@@ -76,8 +74,8 @@ impl LocalOperations {
         self.probe_stopped(cx, resource);
     }
 
-    /// Probes the resources whose histories the DC does not erase after maintenance, because they have a failure or a
-    /// lock.
+    /// Probes the stopped resources that the DC does not have probed after maintenance. It does so by erasing histories,
+    /// but keeps those with a failure or a shutdown lock.
     pub(super) fn probe_after_maintenance(&mut self, cx: &mut Context) {
         for (node, id, history) in cx.unverified_after_maintenance() {
             let is_stopped = self.state.resources.get(id).is_some_and(|local| local.shows_stopped());
@@ -99,14 +97,32 @@ impl LocalOperations {
     }
 }
 
+/// Whether the status shows the resource as running on another node.
+fn runs_elsewhere(cx: &Reads, id: &str) -> bool {
+    let others = cx.status().nodes.iter().filter(|(node, _)| **node != cx.me());
+    let mut histories = others.filter_map(|(_, state)| state.resources.get(id));
+    histories.any(|history| history.shows_active() && !history.shows_stopped())
+}
+
+fn unit_name(resource: &ActionResource) -> &str {
+    resource.agent.trim_end_matches(".service")
+}
+
 #[cfg(test)]
 mod tests {
     use crate::Input;
-    use crate::testing::{SingleNode, action};
+    use crate::testing::{SUCCESS, SingleNode, action};
+
+    fn run_on_unit(single: &mut SingleNode, task: &str) {
+        let mut action = action(1, task, "a", "");
+        action.resource.as_mut().unwrap().class = "systemd".into();
+        single.run_transition(vec![action]);
+        single.finish_last(SUCCESS);
+    }
 
     #[test]
     fn a_unit_is_stopped_once_it_is_a_second_copy() {
-        for (setting, expected) in [
+        for (setting, expected_tasks) in [
             ("name='priority' value='1'", &["stop", "monitor"][..]),
             ("name='multiple-active' value='block'", &["monitor"]),
             ("name='is-managed' value='false'", &[]),
@@ -116,18 +132,19 @@ mod tests {
                 "<resources><primitive id='a'><meta_attributes id='m'><nvpair id='n' {setting}/></meta_attributes>\
                  </primitive></resources>"
             ));
-            let [started, _] = ["start", "stop"].map(|task| {
-                let mut action = action(1, task, "a", "");
-                action.resource.as_mut().unwrap().class = "systemd".into();
-                single.run_transition(vec![action]);
-                single.finish_last(0);
-                single.status_mut().nodes[&1].clone()
-            });
+            run_on_unit(&mut single, "start");
+            let while_started = single.status_mut().nodes[&1].facts.clone();
+            run_on_unit(&mut single, "stop");
+
             single.handle(Input::ServiceEvent { resource: "a".into(), reason: "a.service is active".into() });
-            assert!(single.executing.is_empty());
-            single.status_mut().nodes.entry(2).or_default().facts = started.facts;
+            assert!(single.executing.is_empty(), "the only copy is left alone");
+
+            // The cluster now runs the resource on node 2.
+            single.status_mut().nodes.entry(2).or_default().facts = while_started;
             single.advance(1);
-            expected.iter().for_each(|task| assert_eq!(single.finish_last(0).task, *task));
+            for task in expected_tasks {
+                assert_eq!(single.finish_last(SUCCESS).task, *task);
+            }
             assert!(single.executing.is_empty(), "{setting}");
         }
     }

@@ -1,22 +1,46 @@
 //! Tests of local operations: start parameters, histories, monitors and their recovery after a crash.
 
-use super::{LocalOperations, Reads};
-use crate::Output;
+use super::{Context, LocalOperations, Reads};
 use crate::context::Emitted;
 use crate::fixture::Fixture;
 use crate::replica::entry::Intent;
-use crate::testing::{SingleNode, action};
-use crate::{Agent, Executed, Input, OpStatus, Operation};
+use crate::testing::{
+    DEGRADED, ERROR, NOT_CONFIGURED, NOT_INSTALLED, NOT_RUNNING, SUCCESS, SingleNode, action,
+};
+use crate::{Agent, Executed, Input, OpStatus, Operation, Output};
 use rhapsody_protocol::{ConfigVersion, Request, Response};
 
 const CONFIGURATION: &str =
     "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'/></resources>";
 
+/// A node on which the resource `a` was started with these parameters.
 fn started(params: &str) -> SingleNode {
     let mut single = SingleNode::new(CONFIGURATION);
-    single.run_transition(vec![action(1, "start", "a", params)]);
-    single.finish_last(0);
+    succeed(&mut single, "start", params);
     single
+}
+
+/// Runs a transition with one action on the resource `a`, which succeeds.
+fn succeed(single: &mut SingleNode, task: &str, params: &str) {
+    single.run_transition(vec![action(1, task, "a", params)]);
+    single.finish_last(SUCCESS);
+}
+
+/// Requests a refresh of one resource, or of all.
+fn refresh(single: &mut SingleNode, resource: Option<&str>) {
+    let request = Request::Refresh { resource: resource.map(str::to_owned), node: None, strict: false };
+    single.handle(Input::Request { id: 1, request });
+}
+
+/// A result for the only running operation, without an exit reason or stderr.
+fn result_with(single: &SingleNode, rc: i32) -> Executed {
+    Executed { exec_ms: 1, ..Executed::synthetic(single.executing[0].id, OpStatus::Done, rc.into(), "") }
+}
+
+/// The component without a node around it, and a context in which to call it.
+fn component(fixture: &Fixture) -> (LocalOperations, Context<'_>) {
+    let reads = Reads { cluster: fixture.cluster(), fence_calls: Vec::new(), start_failure_is_fatal: None };
+    (LocalOperations::new(&fixture.env.config), fixture.context(reads))
 }
 
 fn value<'a>(operation: &'a Operation, name: &str) -> Option<&'a str> {
@@ -29,12 +53,12 @@ fn stop_uses_the_start_parameters() {
     for configured in ["address=new CRM_meta_name=stop", ""] {
         let mut single = started("address=old password=secret CRM_meta_name=start").crash(&[]);
         single.run_transition(vec![action(1, "stop", "a", configured)]);
-        let stop = single.finish_last(0);
+        let stop = single.finish_last(SUCCESS);
         assert_eq!((value(&stop, "address"), value(&stop, "password")), (Some("old"), Some("secret")));
         assert_eq!(value(&stop, "CRM_meta_name"), (!configured.is_empty()).then_some("stop"));
         // After the stop, the start parameters are gone.
         single.run_transition(vec![action(1, "stop", "a", "address=new")]);
-        assert_eq!(value(&single.finish_last(0), "address"), Some("new"));
+        assert_eq!(value(&single.finish_last(SUCCESS), "address"), Some("new"));
     }
 }
 
@@ -43,19 +67,21 @@ fn deleted_resource_is_demoted_with_its_start_parameters() {
     let mut single = started("state=old");
     for (configured, given) in [("CRM_meta_name=demote", "old"), ("state=new", "new")] {
         single.run_transition(vec![action(1, "demote", "a", configured)]);
-        assert_eq!(value(&single.finish_last(0), "state"), Some(given));
+        assert_eq!(value(&single.finish_last(SUCCESS), "state"), Some(given));
     }
 }
 
 #[test]
 fn replaced_agent_handles_its_instance_until_it_is_stopped() {
     let mut single = started("state=old");
-    for task in ["promote", "notify", "demote", "stop", "start", "promote"].into_iter().enumerate() {
-        let mut action = action(1, task.1, "a", "state=new");
+    let (old, new) = (("Dummy", Some("old")), ("Other", Some("new")));
+    for (task, expected) in
+        [("promote", old), ("notify", old), ("demote", old), ("stop", old), ("start", new), ("promote", new)]
+    {
+        let mut action = action(1, task, "a", "state=new");
         action.resource.as_mut().unwrap().agent = "Other".into();
         single.run_transition(vec![action]);
-        let operation = single.finish_last(0);
-        let expected = if task.0 < 4 { ("Dummy", Some("old")) } else { ("Other", Some("new")) };
+        let operation = single.finish_last(SUCCESS);
         assert_eq!((operation.resource.agent.as_str(), value(&operation, "state")), expected, "{task:?}");
     }
 }
@@ -64,13 +90,14 @@ fn replaced_agent_handles_its_instance_until_it_is_stopped() {
 fn a_failed_stop_is_repeated_with_the_start_parameters() {
     let mut single = started("address=old");
     single.run_transition(vec![action(1, "stop", "a", "address=new")]);
-    single.finish_last(1);
+    single.finish_last(ERROR);
     single.run_transition(vec![action(1, "stop", "a", "address=new")]);
-    assert_eq!(value(&single.finish_last(0), "address"), Some("old"));
+    assert_eq!(value(&single.finish_last(SUCCESS), "address"), Some("old"));
 }
 
 #[test]
 fn rejected_parameters_can_be_corrected() {
+    // Returns the parameters whose probe is recorded, after these results with the old ones.
     let probed_with = |results: &[(&str, i32)]| {
         let mut single = SingleNode::new(CONFIGURATION);
         for (task, rc) in results {
@@ -78,35 +105,38 @@ fn rejected_parameters_can_be_corrected() {
             single.finish_last(*rc);
         }
         single.run_transition(vec![action(1, "monitor", "a", "address=new")]);
-        assert_eq!(single.finish_last(6).params["address"], "old");
-        assert_eq!(single.finish_last(7).params["address"], "new");
+        assert_eq!(single.finish_last(NOT_CONFIGURED).params["address"], "old");
+        assert_eq!(single.finish_last(NOT_RUNNING).params["address"], "new");
         if single.history("a_last_0").unwrap()["rc-code"] == "7" { "new" } else { "old" }
     };
-    assert_eq!(probed_with(&[("start", 6), ("stop", 6)]), "new");
-    assert_eq!(probed_with(&[("start", 0), ("stop", 1), ("monitor", 1)]), "new");
-    assert_eq!(probed_with(&[("start", 0), ("stop", 1), ("monitor", 0), ("stop", 1)]), "old");
+    assert_eq!(probed_with(&[("start", NOT_CONFIGURED), ("stop", NOT_CONFIGURED)]), "new");
+    assert_eq!(probed_with(&[("start", SUCCESS), ("stop", ERROR), ("monitor", ERROR)]), "new");
+    let found_between_errors = [("start", SUCCESS), ("stop", ERROR), ("monitor", SUCCESS), ("stop", ERROR)];
+    assert_eq!(probed_with(&found_between_errors), "old");
 }
 
 /// During maintenance, the service was given another address or password.
 #[test]
 fn manually_changed_service_is_found_with_new_parameters() {
-    for (old, new, stopped_with) in [(7, 0, "new"), (1, 0, "new"), (1, 7, "old")] {
+    for (old_rc, new_rc, stopped_with) in
+        [(NOT_RUNNING, SUCCESS, "new"), (ERROR, SUCCESS, "new"), (ERROR, NOT_RUNNING, "old")]
+    {
         let mut single = started("address=old");
         single.run_transition(vec![action(1, "monitor", "a", "address=new")]);
-        assert_eq!(value(&single.finish_last(old), "address"), Some("old"));
-        assert_eq!(value(&single.finish_last(new), "address"), Some("new"));
+        assert_eq!(value(&single.finish_last(old_rc), "address"), Some("old"));
+        assert_eq!(value(&single.finish_last(new_rc), "address"), Some("new"));
         single.run_transition(vec![action(1, "stop", "a", "address=newer")]);
-        assert_eq!(value(&single.finish_last(0), "address"), Some(stopped_with), "after {old} and {new}");
+        let stop = single.finish_last(SUCCESS);
+        assert_eq!(value(&stop, "address"), Some(stopped_with), "after {old_rc} and {new_rc}");
     }
 }
 
 #[test]
 fn refresh_probes_with_the_start_parameters() {
     let mut single = started("address=old");
-    let request = Request::Refresh { resource: Some("a".into()), node: None, strict: false };
-    single.handle(Input::Request { id: 1, request });
+    refresh(&mut single, Some("a"));
     single.run_transition(vec![action(1, "monitor", "a", "address=new")]);
-    assert_eq!(value(&single.finish_last(0), "address"), Some("old"));
+    assert_eq!(value(&single.finish_last(SUCCESS), "address"), Some("old"));
     let digest = |single: &SingleNode| single.history("a_last_0").unwrap()["op-digest"].clone();
     assert_eq!(digest(&single), digest(&started("address=old")), "the history has the start parameters");
 }
@@ -114,12 +144,10 @@ fn refresh_probes_with_the_start_parameters() {
 #[test]
 fn nothing_of_a_deleted_resource_is_remembered() {
     let mut single = started("address=old");
-    single.run_transition(vec![action(1, "monitor 2000", "a", "address=old")]);
-    single.finish_last(0);
-    single.run_transition(vec![action(1, "stop", "a", "")]);
-    single.finish_last(0);
+    succeed(&mut single, "monitor 2000", "address=old");
+    succeed(&mut single, "stop", "");
     single.run_transition(vec![action(1, "lrm_delete", "a", "")]);
-    // The node's own attributes are expected to remain.
+    // A resource's keys have a slash and its name. Those of the node's own attributes are expected to remain.
     let keys = single.remembered.keys().filter(|key| !key.starts_with("attribute/#"));
     let left: Vec<&String> = keys.filter(|key| key.contains('a') && key.contains('/')).collect();
     assert!(left.is_empty(), "{left:?}");
@@ -127,49 +155,47 @@ fn nothing_of_a_deleted_resource_is_remembered() {
 
 #[test]
 fn refresh_by_name_in_maintenance_releases_a_deleted_resource() {
-    for (maintenance, named, is_known) in [(true, true, false), (true, false, true), (false, true, true)] {
+    // Only a refresh that names the resource, and only in maintenance mode, makes the cluster forget it.
+    for (maintenance, named, stays_known) in [(true, true, false), (true, false, true), (false, true, true)] {
         let mut single = SingleNode::new(&format!(
             "<crm_config><cluster_property_set id='p'><nvpair id='m' name='maintenance-mode' value='{maintenance}'/>\
              </cluster_property_set></crm_config><resources/>"
         ));
-        single.run_transition(vec![action(1, "start", "a", "address=old")]);
-        single.finish_last(0);
-        let request = Request::Refresh { resource: named.then(|| "a".to_owned()), node: None, strict: false };
-        single.handle(Input::Request { id: 1, request });
+        succeed(&mut single, "start", "address=old");
+        refresh(&mut single, named.then_some("a"));
         assert_eq!(single.executing.is_empty(), maintenance, "outside maintenance it is probed");
-        let is_there = !single.executing.is_empty() || single.history("a_last_0").is_some();
-        assert_eq!(is_there, is_known, "{maintenance} {named}");
+        let is_known = !single.executing.is_empty() || single.history("a_last_0").is_some();
+        assert_eq!(is_known, stays_known, "{maintenance} {named}");
     }
 }
 
 #[test]
 fn refresh_in_maintenance_releases_a_renamed_resource() {
-    for (found, is_known) in [("address=old", false), ("address=other", true)] {
+    // The deleted resource `old` counts as renamed if `a` is found running with the same parameters.
+    for (probed_with, stays_known) in [("address=old", false), ("address=other", true)] {
         let mut single = SingleNode::new(&format!(
             "<crm_config><cluster_property_set id='p'><nvpair id='m' name='maintenance-mode' value='true'/>\
              </cluster_property_set></crm_config>{CONFIGURATION}"
         ));
-        single
-            .run_transition(vec![action(1, "start", "old", "address=old"), action(2, "monitor", "a", found)]);
-        single.finish_last(0);
-        single.finish_last(0);
-        single.handle(Input::Request {
-            id: 1,
-            request: Request::Refresh { resource: None, node: None, strict: false },
-        });
-        assert_eq!(single.history("old_last_0").is_some(), is_known, "{found}");
+        let probe = action(2, "monitor", "a", probed_with);
+        single.run_transition(vec![action(1, "start", "old", "address=old"), probe]);
+        single.finish_last(SUCCESS);
+        single.finish_last(SUCCESS);
+        refresh(&mut single, None);
+        assert_eq!(single.history("old_last_0").is_some(), stays_known, "{probed_with}");
         assert!(single.executing.is_empty());
     }
 }
 
 #[test]
 fn deleted_resource_keeps_its_stop_timeout() {
-    let operations = "><operations><op id='o' name='stop' interval='0' timeout='2min'/></operations></primitive>\
-        <primitive id='b' class='ocf' provider='heartbeat' type='Dummy'/>";
-    let mut single = SingleNode::new(&CONFIGURATION.replace("/>", operations));
-    single.run_transition(vec![action(1, "start", "a", "")]);
-    single.finish_last(0);
-    // Another change follows before the resource has stopped.
+    let mut single = SingleNode::new(
+        "<resources><primitive id='a' class='ocf' provider='heartbeat' type='Dummy'>\
+         <operations><op id='o' name='stop' interval='0' timeout='2min'/></operations></primitive>\
+         <primitive id='b' class='ocf' provider='heartbeat' type='Dummy'/></resources>",
+    );
+    succeed(&mut single, "start", "");
+    // `a` is deleted, and another change follows before it has stopped.
     for id in ["a", "b"] {
         let (old, version) = (single.node.configuration().clone(), single.node.belief().config);
         let mut new = old.clone();
@@ -184,7 +210,7 @@ fn deleted_resource_keeps_its_stop_timeout() {
         assert!(single.node.belief().config > version);
     }
     single.run_transition(vec![action(1, "stop", "a", "")]);
-    assert_eq!(single.finish_last(0).timeout_ms, 120_000);
+    assert_eq!(single.finish_last(SUCCESS).timeout_ms, 120_000);
 }
 
 #[test]
@@ -194,7 +220,7 @@ fn systemd_unit_is_rechecked_soon_after_start() {
         let mut monitor = action(1, "monitor 60000", "a", "");
         monitor.resource.as_mut().unwrap().class = class.into();
         single.run_transition(vec![monitor]);
-        single.finish_last(0);
+        single.finish_last(SUCCESS);
         single.advance(2100);
         assert_eq!(single.executing.len(), probes, "{class}");
     }
@@ -203,11 +229,10 @@ fn systemd_unit_is_rechecked_soon_after_start() {
 #[test]
 fn a_queued_monitor_is_dropped_when_its_resource_stops() {
     let mut single = started("address=old");
-    single.run_transition(vec![action(1, "monitor 2000", "a", "")]);
-    single.finish_last(0);
+    succeed(&mut single, "monitor 2000", "");
     single.run_transition(vec![action(1, "stop", "a", "")]);
     single.advance(3000);
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     assert!(single.executing.is_empty(), "{:?}", single.executing);
 }
 
@@ -216,7 +241,7 @@ fn pending_operation_has_no_call_id() {
     let mut single = started("");
     single.run_transition(vec![action(1, "promote", "a", "")]);
     assert_eq!(single.history("a_last_0").unwrap()["call-id"], "-1");
-    single.finish_last(0);
+    single.finish_last(SUCCESS);
     assert_eq!(single.history("a_last_0").unwrap()["call-id"], "2");
 }
 
@@ -231,10 +256,8 @@ fn history_has_restart_and_secure_digests() {
     };
     single.handle(Input::Agent(agent));
     let mut start = |params: &str| {
-        single.run_transition(vec![action(1, "stop", "a", params)]);
-        single.finish_last(0);
-        single.run_transition(vec![action(1, "start", "a", params)]);
-        single.finish_last(0);
+        succeed(&mut single, "stop", params);
+        succeed(&mut single, "start", params);
         single.history("a_last_0").unwrap()
     };
     let red = start("address=1 color=red password=x");
@@ -254,7 +277,7 @@ fn a_failed_migration_is_recorded_with_its_nodes_and_not_counted() {
     let mut single = started("");
     let endpoints = "CRM_meta_migrate_source=n1 CRM_meta_migrate_target=n2";
     single.run_transition(vec![action(1, "migrate_to", "a", endpoints)]);
-    single.finish_last(1);
+    single.finish_last(ERROR);
     assert!(single.history("a_last_failure_0").is_none());
     let failed = single.history("a_migrate_to_0").unwrap();
     assert_eq!((failed["migrate_source"].as_str(), failed["migrate_target"].as_str()), ("n1", "n2"));
@@ -267,12 +290,10 @@ fn a_notification_about_a_node_that_is_lost_is_not_awaited() {
     fixture.replica.status_mut().nodes.entry(2).or_default().expected = true;
     let before = Fixture::new("", &[1, 2, 3]);
     for (node, is_cancelled) in [("n1", false), ("n2", true)] {
-        let (mut local, mut cx) = alone(&fixture);
+        let (mut local, mut cx) = component(&fixture);
         let params = format!("CRM_meta_notify_promote_uname={node} CRM_meta_notify_all_uname=n2");
-        local.begin_intent(
-            &mut cx,
-            &Intent::of(&fixture.env, 1, &action(1, "notify", "a", &params), 1, 1).unwrap(),
-        );
+        let notify = Intent::of(&fixture.env, 1, &action(1, "notify", "a", &params), 1, 1).unwrap();
+        local.begin_intent(&mut cx, &notify);
         local.on_view(&mut cx, before.membership.view());
         assert_eq!(matches!(cx.emitted().last(), Some(Emitted::Output(Output::Cancel(1)))), is_cancelled);
     }
@@ -316,10 +337,10 @@ fn a_start_queued_behind_a_probe_is_pending_until_it_is_refused() {
     let mut single = SingleNode::new(CONFIGURATION);
     single.run_transition(vec![action(1, "monitor", "a", "")]);
     single.run_transition(vec![action(1, "start", "a", "")]);
-    assert_eq!(single.finish_last(7).task, "monitor");
+    assert_eq!(single.finish_last(NOT_RUNNING).task, "monitor");
     assert_eq!(single.history("a_last_0").unwrap()["operation"], "start");
     let start = single.executing.pop().unwrap();
-    single.finish(start.id, OpStatus::NotExecuted, 1);
+    single.finish(start.id, OpStatus::NotExecuted, ERROR);
     assert_eq!(single.history("a_last_0"), None);
 }
 
@@ -327,11 +348,8 @@ fn a_start_queued_behind_a_probe_is_pending_until_it_is_refused() {
 fn a_monitor_that_ends_after_a_refresh_does_not_stand_in_for_the_probe() {
     let mut single = started("");
     single.run_transition(vec![action(1, "monitor 10000", "a", "")]);
-    single.handle(Input::Request {
-        id: 1,
-        request: Request::Refresh { resource: None, node: None, strict: false },
-    });
-    single.finish_last(0);
+    refresh(&mut single, None);
+    single.finish_last(SUCCESS);
     assert!(!single.node.has_history_of("a"));
 }
 
@@ -340,7 +358,7 @@ fn deleted_resource_is_never_stopped_without_parameters() {
     let mut single = started("address=old");
     for _ in 0..2 {
         single.run_transition(vec![action(1, "stop", "a", "")]);
-        assert_eq!(value(&single.finish_last(0), "address"), Some("old"));
+        assert_eq!(value(&single.finish_last(SUCCESS), "address"), Some("old"));
     }
 }
 
@@ -350,7 +368,7 @@ fn unique_instance_is_stopped_with_its_original_number() {
     for configured in ["", "CRM_meta_globally_unique=false CRM_meta_clone=0"] {
         let mut single = started("CRM_meta_globally_unique=true CRM_meta_clone=3").crash(&[]);
         single.run_transition(vec![action(1, "stop", "a", configured)]);
-        let stop = single.finish_last(0);
+        let stop = single.finish_last(SUCCESS);
         assert_eq!(value(&stop, "CRM_meta_globally_unique"), Some("true"));
         assert_eq!(value(&stop, "CRM_meta_clone"), Some("3"));
     }
@@ -358,13 +376,13 @@ fn unique_instance_is_stopped_with_its_original_number() {
 
 #[test]
 fn probe_uses_the_agent_that_started_the_resource() {
-    for (rc, then) in [(0, None), (5, Some("Other"))] {
+    for (rc, second_agent) in [(SUCCESS, None), (NOT_INSTALLED, Some("Other"))] {
         let mut single = started("");
         let mut probe = action(1, "monitor", "a", "");
         probe.resource.as_mut().unwrap().agent = "Other".into();
         single.run_transition(vec![probe]);
         assert_eq!(single.finish_last(rc).resource.agent, "Dummy");
-        assert_eq!(single.executing.last().map(|probe| probe.resource.agent.as_str()), then);
+        assert_eq!(single.executing.last().map(|probe| probe.resource.agent.as_str()), second_agent);
     }
 }
 
@@ -372,16 +390,9 @@ fn probe_uses_the_agent_that_started_the_resource() {
 fn password_in_an_exit_reason_is_scrubbed() {
     let mut single = SingleNode::new(CONFIGURATION);
     single.run_transition(vec![action(1, "start", "a", "password=tiger")]);
-    let (id, exit_reason) = (single.executing[0].id, "cannot log in with tiger".to_owned());
-    single.handle(Input::Executed(Executed {
-        id,
-        status: OpStatus::Done,
-        rc: 1,
-        exit_reason,
-        stderr: String::new(),
-        exec_ms: 1,
-        queue_ms: 0,
-    }));
+    let exit_reason = "cannot log in with tiger".to_owned();
+    let executed = Executed { exit_reason, ..result_with(&single, ERROR) };
+    single.handle(Input::Executed(executed));
     assert_eq!(single.history("a_last_0").unwrap()["exit-reason"], "cannot log in with ****");
 }
 
@@ -394,9 +405,8 @@ fn surplus_clone_instance_is_probed_after_refresh() {
              <nvpair id='x' name='clone-max' value='2'/></meta_attributes></clone></resources>",
         );
         single.run_transition(vec![action(1, "start", instance, "CRM_meta_globally_unique=true")]);
-        single.finish_last(0);
-        let request = Request::Refresh { resource: None, node: None, strict: false };
-        single.handle(Input::Request { id: 1, request });
+        single.finish_last(SUCCESS);
+        refresh(&mut single, None);
         assert_eq!(!single.executing.is_empty(), probes, "{instance}");
     }
 }
@@ -413,7 +423,7 @@ fn start_delay_postpones_the_first_monitor_without_blocking() {
         single.advance(8000);
         assert!(single.executing.is_empty());
         single.advance(2000);
-        assert_eq!(single.finish_last(7).interval_ms, 2000);
+        assert_eq!(single.finish_last(NOT_RUNNING).interval_ms, 2000);
         assert_eq!(single.history("a_last_failure_0").unwrap()["rc-code"], "7");
     }
 }
@@ -426,12 +436,12 @@ fn a_start_waits_for_its_start_delay() {
     assert!(single.executing.is_empty());
     assert!(single.node.deadline().is_some_and(|at| at <= single.mono_ms + 1000));
     single.advance(1000);
-    assert_eq!(single.finish_last(0).task, "start");
+    assert_eq!(single.finish_last(SUCCESS).task, "start");
 }
 
 #[test]
 fn a_degraded_resource_has_no_fail_count() {
-    for (rc, count) in [(190, None), (1, Some("1"))] {
+    for (rc, count) in [(DEGRADED, None), (ERROR, Some("1"))] {
         let mut single = started("");
         single.run_transition(vec![action(1, "monitor 2000", "a", "")]);
         single.finish_last(rc);
@@ -441,27 +451,13 @@ fn a_degraded_resource_has_no_fail_count() {
 
 #[test]
 fn stderr_is_recorded_for_failures_only() {
-    for (rc, want) in [(1, Some("no settings")), (0, None)] {
+    for (rc, expected) in [(ERROR, Some("no settings")), (SUCCESS, None)] {
         let mut single = SingleNode::new(CONFIGURATION);
         single.run_transition(vec![action(1, "start", "a", "")]);
-        let (id, exit_reason, stderr) = (single.executing[0].id, String::new(), "no settings\n".to_owned());
-        let status = OpStatus::Done;
-        single.handle(Input::Executed(Executed {
-            id,
-            status,
-            rc,
-            exit_reason,
-            stderr,
-            exec_ms: 1,
-            queue_ms: 0,
-        }));
-        assert_eq!(single.history("a_last_0").unwrap().get("rhapsody-stderr").map(String::as_str), want);
+        let executed = Executed { stderr: "no settings\n".to_owned(), ..result_with(&single, rc) };
+        single.handle(Input::Executed(executed));
+        assert_eq!(single.history("a_last_0").unwrap().get("rhapsody-stderr").map(String::as_str), expected);
     }
-}
-
-fn alone(fixture: &Fixture) -> (LocalOperations, super::Context<'_>) {
-    let reads = Reads { cluster: fixture.cluster(), fence_calls: Vec::new(), start_failure_is_fatal: None };
-    (LocalOperations::new(&fixture.env.config), fixture.context(reads))
 }
 
 #[test]
@@ -471,7 +467,7 @@ fn start_needs_an_installed_view_and_the_current_incarnation() {
         if !has_view {
             fixture.membership.abandon_view();
         }
-        let (mut local, mut cx) = alone(&fixture);
+        let (mut local, mut cx) = component(&fixture);
         let start = Intent::of(&fixture.env, 1, &action(1, "start", "a", ""), 1, incarnation).unwrap();
         local.begin_intent(&mut cx, &start);
         assert_eq!(cx.emitted().iter().any(|item| matches!(item, Emitted::Output(Output::Execute(_)))), runs);

@@ -6,25 +6,30 @@
 #[cfg(test)]
 mod exhaustive;
 
+use super::arbitration;
 use super::view::{Arbitration, View, ViewId};
-use super::witness;
 use crate::coverage::cover;
 use crate::quorum::{self, DeviceVote, Memory, Verdict, standing};
 use crate::replica::config::{Configuration, PersistentState};
 use crate::replica::merge::{self, Rule, Winner};
 use crate::wire::{FlushState, Install};
-use crate::{Config, NodeId};
+use crate::{Config, NodeId, QuorumConfig};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// What the flushes of a view's members amount to.
 pub(super) struct Agreement {
+    /// The configuration that has won the merge.
     pub winner: Winner,
+    /// The members' joint quorum memory from before this view.
     pub memory: Memory,
+    /// The members whose disks may have lost acknowledged changes.
     pub doubtful: BTreeSet<NodeId>,
     pub verdict: Verdict,
     pub witness: Option<Arbitration>,
 }
 
-/// `config` and `offered` are the proposer's. `all_ignore_quorum` is called only in a two-node cluster.
+/// Merges the configurations and counts the votes. `config` and `offered` are the proposer's. `all_ignore_quorum` is
+/// called only in a two-node cluster.
 pub(super) fn agree(
     config: &Config,
     view: ViewId,
@@ -37,7 +42,8 @@ pub(super) fn agree(
     let ids: BTreeSet<NodeId> = flushes.keys().copied().collect();
     let (memory, doubtful) = (joint_memory(config, flushes), merge::doubtful(flushes));
     let (verdict, witness) =
-        witness::arbitrate(view, flushes, |vote| judge_members(config, &memory, &ids, &doubtful, vote));
+        arbitration::arbitrate(view, flushes, |vote| judge_members(config, &memory, &ids, &doubtful, vote));
+    // The first quorum of a cluster becomes its origin. View numbers are compared only within one origin.
     let lineage = &mut winner.held.lineage;
     if verdict.quorate && winner.since == ViewId::default() && lineage.origin().is_none() {
         lineage.set_origin((config.id, config.incarnation));
@@ -45,12 +51,13 @@ pub(super) fn agree(
     Ok(Agreement { winner, memory, doubtful, verdict, witness })
 }
 
+/// View numbers rank the copies, unless two quorate views need not have shared a member.
 fn merge_rule(
     config: &Config,
     flushes: &BTreeMap<NodeId, FlushState>,
     all_ignore_quorum: impl Fn() -> bool,
 ) -> Rule {
-    if witness::is_unordered(flushes) {
+    if arbitration::is_unordered(flushes) {
         cover!(UnorderedViewsMerged, flushes.len() > 1);
         Rule::LastActive
     } else if config.corosync.nodes.len() != 2 {
@@ -65,9 +72,10 @@ fn merge_rule(
     }
 }
 
+/// Merges the members' quorum memories, and distrusts what their disks show to be outdated.
 fn joint_memory(config: &Config, flushes: &BTreeMap<NodeId, FlushState>) -> Memory {
-    let known = flushes.values().map(|flush| (flush.last_view, &flush.quorum));
-    let mut memory = quorum::together(known, config.corosync.version);
+    let memories = flushes.values().map(|flush| (flush.last_view, &flush.quorum));
+    let mut memory = quorum::together(memories, config.corosync.version);
     // A member has rebooted, and no other remembers the current `last_man_standing` set. A quorum may exist elsewhere.
     memory.standing_unknown =
         flushes.values().any(|flush| flush.persistent.standing_changed_in > memory.latest);
@@ -85,7 +93,7 @@ fn joint_memory(config: &Config, flushes: &BTreeMap<NodeId, FlushState>) -> Memo
     memory
 }
 
-/// Members that have lost data do not vote, unless all nodes are present.
+/// Computes the quorum of the view. Members that have lost data do not vote, unless all nodes are present.
 fn judge_members(
     config: &Config,
     memory: &Memory,
@@ -110,32 +118,48 @@ pub(super) fn persistent_state(
     last: Option<&View>,
     install: &Install,
 ) -> PersistentState {
-    let (view, before) = (&install.view, &install.quorum);
+    let view = &install.view;
     persistent.lost |= install.doubtful.contains(&config.id);
     persistent.since = if view.quorum.quorate && !install.awaits_disks { view.id } else { install.since };
     persistent.unordered = view.witness.is_some_and(|arbitration| arbitration.unordered);
     if !view.quorum.quorate {
         return persistent;
     }
-    let corosync = config.corosync.as_counted_in(view);
-    let last = last.filter(|last| last.quorum.quorate);
-    let has_joined = |(id, incarnation)| last.is_none_or(|last| last.members.get(id) != Some(incarnation));
     persistent.added = false;
-    if view.members.iter().any(has_joined) {
+    if has_new_member(view, last) {
         persistent.came_in = view.id;
     }
-    if quorum::moves_tie(&corosync.quorum, before, &view.ids()) || before.tie_unnoted {
+    let corosync = config.corosync.as_counted_in(view);
+    record_quorum_changes(config, &corosync.quorum, install, &mut persistent);
+    persistent.holders.extend(view.members.keys());
+    persistent.holders.retain(|id| corosync.has_node(*id));
+    persistent.corosync = Some(corosync);
+    persistent
+}
+
+/// Whether an incarnation has joined since the last view. After a view without quorum, all members count as new.
+fn has_new_member(view: &View, last: Option<&View>) -> bool {
+    let Some(last) = last.filter(|last| last.quorum.quorate) else { return true };
+    view.members.iter().any(|(id, incarnation)| last.members.get(id) != Some(incarnation))
+}
+
+/// Records a quorate view as the one that has moved the tie breaker, or changed the `last_man_standing` set. After a
+/// reboot, [`joint_memory`] sees from that whether any member still remembers the change.
+fn record_quorum_changes(
+    config: &Config,
+    options: &QuorumConfig,
+    install: &Install,
+    persistent: &mut PersistentState,
+) {
+    let (view, before, members) = (&install.view, &install.quorum, install.view.ids());
+    if quorum::moves_tie(options, before, &members) || before.tie_unnoted {
         persistent.tie_moved_in = view.id;
     }
-    let change = standing::change(config, before, &view.quorum, &view.ids());
+    let change = standing::change(config, before, &view.quorum, &members);
     cover!(RestoredVotesPersisted, matches!(change, Some(standing::Change::TakeBack(_))));
     if change.is_some() {
         persistent.standing_changed_in = view.id;
-    } else if standing::do_all_stand(config, before, &view.ids()) {
+    } else if standing::do_all_stand(config, before, &members) {
         persistent.standing_changed_in = ViewId::default();
     }
-    persistent.holders.extend(view.members.keys());
-    persistent.holders.retain(|id| corosync.nodes.iter().any(|peer| peer.id == *id));
-    persistent.corosync = Some(corosync);
-    persistent
 }

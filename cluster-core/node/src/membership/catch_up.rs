@@ -7,7 +7,6 @@
 use super::delta::Delta;
 use super::exchange::Known;
 use super::{Cluster, Context, Members, Membership, Reads};
-use crate::coverage::cover;
 use crate::replica::config::Stamp;
 use crate::wire::Message;
 use crate::{Incarnation, NodeId, format};
@@ -16,15 +15,16 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The first protocol version with [`Message::CatchUp`] and [`Message::ViewPending`].
-pub(super) const VERSION: u16 = 3;
+const FIRST_VERSION: u16 = 3;
 
 /// Identifies a transfer: its proposer, and a number that rises in that process.
 pub type TransferId = (NodeId, u64);
 
+/// One message of a transfer.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Step {
-    /// The versions that the sender has. The proposer sends its summary first, and the joining node replies with its
-    /// own.
+    /// The sender's versions of the configuration and the status, and the highest view number that it has promised. The
+    /// proposer sends its summary first, and the joining node replies with its own.
     Summary { config: Stamp, known: Known, promised: u64 },
     /// The data that the receiver lacks according to its summary.
     Base(#[serde(with = "serde_bytes")] Vec<u8>),
@@ -36,8 +36,8 @@ pub enum Step {
 
 #[derive(Default)]
 pub(super) struct CatchUp {
-    /// The transfers by proposer and joining node, one of which is this node.
-    transfers: BTreeMap<(NodeId, NodeId), Transfer>,
+    transfers: BTreeMap<Ends, Transfer>,
+    /// The number of the last transfer that this node has begun.
     last_number: u64,
     /// How often the join of each node has failed.
     failures: BTreeMap<NodeId, u32>,
@@ -47,93 +47,79 @@ pub(super) struct CatchUp {
     pub proposed: Members,
 }
 
+/// The two nodes of a transfer, one of which is this node.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Ends {
+    proposer: NodeId,
+    joiner: NodeId,
+}
+
 #[derive(Default)]
 struct Transfer {
     number: u64,
     peer_incarnation: Incarnation,
     /// When the transfer began, or its last step arrived.
     step_at: u64,
+    /// The base for encoding this node's messages.
     sent: Vec<u8>,
+    /// The base for decoding the peer's messages.
     received: Vec<u8>,
     /// The configuration, if both had it and so neither has sent it.
     common: Option<Stamp>,
+    /// The highest view number that the peer has promised.
     peer_promised: u64,
     is_done: bool,
+    /// A stall of this transfer has been logged.
     has_stalled: bool,
 }
 
 impl Membership {
-    /// The members to propose now; `None` while the view can wait for nodes that catch up.
-    pub(super) fn admit_joiners(&mut self, cx: &mut Context, target: Members) -> Option<Members> {
-        self.catch_up.left_out.clear();
-        let has_quorum = !self.view_state.quorum_lost && !self.view_state.stalled;
-        let view = self.view.as_ref().filter(|view| view.quorum.quorate && has_quorum);
-        let Some(view) = view.filter(|_| self.version_of(cx, &target) >= VERSION) else {
-            return Some(target);
-        };
-        let (me, before) = (cx.me(), view.members.clone());
-        let (staying, joining): (Members, Members) =
-            target.iter().partition(|(id, incarnation)| before.get(id) == Some(incarnation));
-        let mut lagging = BTreeSet::new();
-        for &id in joining.keys() {
-            if !self.catch_up.transfers.contains_key(&(me, id)) {
-                self.begin_transfer(cx, id);
-            }
-            lagging.extend(
-                self.catch_up.transfers.get(&(me, id)).filter(|transfer| !transfer.is_done).map(|_| id),
-            );
-        }
-        if lagging.is_empty() {
-            return Some(target);
-        }
-        let advances = |id: &NodeId| self.cluster(cx).is_catching_up(*id);
-        let is_whole = self.view().is_some() && before.keys().all(|id| target.contains_key(id));
-        let awaits_restarted = is_whole && lagging.iter().any(|id| before.contains_key(id) && advances(id));
-        let can_wait = lagging.len() == joining.len() || lagging.iter().any(advances);
-        if awaits_restarted || (can_wait && !self.needs_view(cx, &staying)) {
-            cover!(ViewAwaitsCatchUp);
-            return None;
-        }
-        // A member whose process has restarted would be fenced if it were left out. So would one that has joined in a
-        // view which this node has promised, but has missed.
-        let may_have_joined = |id: &NodeId| self.catch_up.proposed.get(id) == target.get(id);
-        lagging.retain(|id| !before.contains_key(id) && !may_have_joined(id));
-        let mut members = target.clone();
-        members.retain(|id, _| !lagging.contains(id));
-        if !self.cluster(cx).would_have_quorum(&members.keys().copied().collect()) {
-            return Some(target);
-        }
-        cover!(LaggingJoinerLeftOut, !lagging.is_empty());
-        self.catch_up.left_out = lagging;
-        Some(members)
+    /// Whether the protocol version of all these members has catching up, and [`Message::ViewPending`].
+    pub(super) fn all_support_catch_up(&self, cx: &Reads, members: &Members) -> bool {
+        self.version_of(cx, members) >= FIRST_VERSION
     }
 
+    /// Begins a transfer to each joining node that has none, and returns the nodes that have not caught up yet.
+    pub(super) fn begin_transfers(&mut self, cx: &mut Context, joining: &Members) -> BTreeSet<NodeId> {
+        let mut lagging = BTreeSet::new();
+        for &joiner in joining.keys() {
+            let transfer = self.catch_up.transfers.get(&Ends { proposer: cx.me(), joiner });
+            if transfer.is_none_or(|transfer| !transfer.is_done) {
+                lagging.insert(joiner);
+            }
+            if transfer.is_none() {
+                self.begin_transfer(cx, joiner);
+            }
+        }
+        lagging
+    }
+
+    /// Begins a transfer as the proposer. It replaces any earlier one to this node.
     fn begin_transfer(&mut self, cx: &mut Context, joiner: NodeId) {
         self.catch_up.last_number += 1;
-        self.open_transfer(cx, (cx.me(), self.catch_up.last_number), joiner);
+        let id = (cx.me(), self.catch_up.last_number);
+        self.open_transfer(cx, id, joiner);
     }
 
+    /// Creates this node's end of a transfer, and sends its summary.
     fn open_transfer(&mut self, cx: &mut Context, id: TransferId, peer: NodeId) {
+        let (proposer, number) = id;
         let (peer_incarnation, step_at) = (self.incarnation_of(cx, peer), cx.now.mono_ms);
-        let transfer = Transfer { number: id.1, peer_incarnation, step_at, ..Transfer::default() };
-        self.catch_up.transfers.insert(cx.ends_of(id.0, peer), transfer);
+        let transfer = Transfer { number, peer_incarnation, step_at, ..Transfer::default() };
+        self.catch_up.transfers.insert(cx.ends_of(proposer, peer), transfer);
         let (config, known) = (cx.replica.committed().stamp.clone(), cx.status().known());
-        cx.send(
-            peer,
-            Message::CatchUp {
-                id,
-                step: Box::new(Step::Summary { config, known, promised: self.promised.counter }),
-            },
-        );
+        send_step(cx, peer, id, Step::Summary { config, known, promised: self.promised.counter });
     }
 
+    /// Handles a step of a transfer, as its proposer or as the joining node.
     pub fn handle_catch_up(&mut self, cx: &mut Context, from: NodeId, id: TransferId, step: Step) {
-        let is_joining = id.0 == from;
+        let (proposer, number) = id;
+        let is_joining = proposer == from;
         if is_joining && matches!(step, Step::Summary { .. }) {
             self.open_transfer(cx, id, from);
         }
-        let transfer = self.catch_up.transfers.get_mut(&cx.ends_of(id.0, from));
-        let Some(transfer) = transfer.filter(|transfer| transfer.number == id.1) else { return };
+        let transfer = self.catch_up.transfers.get_mut(&cx.ends_of(proposer, from));
+        let Some(transfer) = transfer.filter(|transfer| transfer.number == number) else { return };
         transfer.step_at = cx.now.mono_ms;
         let committed = cx.replica.committed();
         match step {
@@ -144,104 +130,127 @@ impl Membership {
                 if transfer.common.is_none() {
                     transfer.sent.extend(committed.cib.to_xml().into_bytes());
                 }
-                cx.send(from, Message::CatchUp { id, step: Box::new(Step::Base(transfer.sent.clone())) });
+                send_step(cx, from, id, Step::Base(transfer.sent.clone()));
             }
             Step::Base(bytes) => {
                 (transfer.received, transfer.is_done) = (bytes, is_joining);
                 if is_joining {
-                    cx.send(from, Message::CatchUp { id, step: Box::new(Step::Done) });
+                    send_step(cx, from, id, Step::Done);
                 }
             }
+            // The configuration has changed meanwhile, and the base lacks it altogether.
             Step::Done if transfer.common.as_ref().is_some_and(|common| *common != committed.stamp) => {
                 self.begin_transfer(cx, from)
             }
             Step::Done => transfer.is_done = true,
-            Step::Encoded(delta) => match delta.decode(&transfer.received).as_deref().and_then(Message::read)
-            {
-                Some(Message::Propose(proposal)) => self.consider_proposal(cx, from, *proposal),
-                Some(Message::Flush { view, state }) => self.handle_flush(cx, from, view, *state),
-                Some(Message::Install(install)) => self.handle_install(cx, from, *install),
-                _ => {}
-            },
+            Step::Encoded(delta) => {
+                let Some(bytes) = delta.decode(&transfer.received) else { return };
+                self.handle_decoded(cx, from, &bytes);
+            }
         }
     }
 
-    /// Sends a message of `proposer`'s view change. An encoded proposal shows that its sender still has the bases.
-    pub(super) fn send_encoded(&self, cx: &mut Context, proposer: NodeId, to: NodeId, message: Message) {
-        let Some(transfer) =
-            self.catch_up.transfers.get(&cx.ends_of(proposer, to)).filter(|transfer| transfer.is_done)
-        else {
-            return cx.send(to, message);
-        };
-        let base = if matches!(message, Message::Propose(_)) { &[] } else { &transfer.sent[..] };
-        let step = Box::new(Step::Encoded(Delta::encode(base, &format::write(&message))));
-        cx.send(to, Message::CatchUp { id: (proposer, transfer.number), step });
+    fn handle_decoded(&mut self, cx: &mut Context, from: NodeId, bytes: &[u8]) {
+        match Message::read(bytes) {
+            Some(Message::Propose(proposal)) => self.consider_proposal(cx, from, *proposal),
+            Some(Message::Flush { view, state }) => self.handle_flush(cx, from, view, *state),
+            Some(Message::Install(install)) => self.handle_install(cx, from, *install),
+            _ => {}
+        }
     }
 
-    /// The transfers of this proposer that are still under way.
-    fn unfinished(&self, me: NodeId) -> impl Iterator<Item = (NodeId, &Transfer)> {
-        let led_by_me = self
-            .catch_up
-            .transfers
-            .iter()
-            .filter(move |((proposer, _), transfer)| *proposer == me && !transfer.is_done);
-        led_by_me.map(|((_, joiner), transfer)| (*joiner, transfer))
+    /// Sends a message of `proposer`'s view change, encoded against the base if the receiver has caught up.
+    pub(super) fn send_encoded(&self, cx: &mut Context, proposer: NodeId, to: NodeId, message: Message) {
+        let transfer = self.catch_up.transfers.get(&cx.ends_of(proposer, to));
+        let Some(transfer) = transfer.filter(|transfer| transfer.is_done) else {
+            return cx.send(to, message);
+        };
+        // A proposal is encoded only to show that its sender still has the bases.
+        let base = if matches!(message, Message::Propose(_)) { &[] } else { &transfer.sent[..] };
+        let delta = Delta::encode(base, &format::write(&message));
+        send_step(cx, to, (proposer, transfer.number), Step::Encoded(delta));
     }
 
     /// Drops the transfers whose peer is gone, and reports or restarts those that have stalled.
     pub(super) fn tick_catch_up(&mut self, cx: &mut Context) {
-        let (me, target, rows) = (cx.me(), &self.target.members, &self.net.rows);
-        self.catch_up.failures.retain(|id, _| target.contains_key(id));
-        self.catch_up.transfers.retain(|(proposer, joiner), transfer| {
-            if *proposer == me {
-                target.get(joiner) == Some(&transfer.peer_incarnation)
-            } else {
-                rows.get(proposer).is_some_and(|row| row.beacon.incarnation == transfer.peer_incarnation)
-            }
-        });
+        self.drop_obsolete_transfers(cx.me());
         let timeout_ms = self.lost_after_ms(cx);
-        let is_silent = |(id, transfer): &(NodeId, &Transfer)| {
-            cx.now.mono_ms >= transfer.step_at.max(cx.transport.progress_at(*id)) + timeout_ms
+        let is_stalled = |(joiner, transfer): &(NodeId, &Transfer)| {
+            cx.now.mono_ms >= transfer.step_at.max(cx.transport.progress_at(*joiner)) + timeout_ms
         };
-        let silent: Vec<_> =
-            self.unfinished(me).filter(is_silent).map(|(id, transfer)| (id, transfer.has_stalled)).collect();
-        for (id, has_stalled) in silent {
-            let backlog = cx.transport.backlog_bytes(id);
-            if !has_stalled {
-                let why = format!(
-                    "its heartbeats arrive, but the transfer of the cluster's state has not advanced for {timeout_ms} ms \
-                     ({backlog} bytes are unacknowledged); check its load and the MTU of its links"
-                );
-                self.fail_join(cx, id, &why);
-            }
-            // Nothing is unacknowledged, so a step was lost when the channel was reset.
-            if backlog == 0 {
-                self.begin_transfer(cx, id);
-            }
-            self.catch_up.transfers.entry((me, id)).and_modify(|transfer| transfer.has_stalled = true);
+        let stalled: Vec<NodeId> =
+            self.catch_up.unfinished(cx.me()).filter(is_stalled).map(|(joiner, _)| joiner).collect();
+        for joiner in stalled {
+            self.handle_stalled_transfer(cx, joiner, timeout_ms);
         }
     }
 
-    pub(super) fn fail_join(&mut self, cx: &mut Context, id: NodeId, why: &str) {
+    /// Drops the transfers whose joining node has left the target, or whose proposer is gone or has restarted.
+    fn drop_obsolete_transfers(&mut self, me: NodeId) {
+        let (target, rows) = (&self.target.members, &self.net.rows);
+        self.catch_up.failures.retain(|id, _| target.contains_key(id));
+        self.catch_up.transfers.retain(|ends, transfer| {
+            let peer_incarnation = if ends.proposer == me {
+                target.get(&ends.joiner).copied()
+            } else {
+                rows.get(&ends.proposer).map(|row| row.beacon.incarnation)
+            };
+            peer_incarnation == Some(transfer.peer_incarnation)
+        });
+    }
+
+    fn handle_stalled_transfer(&mut self, cx: &mut Context, joiner: NodeId, timeout_ms: u64) {
+        let ends = Ends { proposer: cx.me(), joiner };
+        let is_logged = self.catch_up.transfers.get(&ends).is_some_and(|transfer| transfer.has_stalled);
+        let backlog = cx.transport.backlog_bytes(joiner);
+        if !is_logged {
+            let reason = format!(
+                "its heartbeats arrive, but the transfer of the cluster's state has not advanced for \
+                 {timeout_ms} ms ({backlog} bytes are unacknowledged); check its load and the MTU of its links"
+            );
+            self.fail_join(cx, joiner, &reason);
+        }
+        // Nothing is unacknowledged, so a step was lost when the channel was reset.
+        if backlog == 0 {
+            self.begin_transfer(cx, joiner);
+        }
+        if let Some(transfer) = self.catch_up.transfers.get_mut(&ends) {
+            transfer.has_stalled = true;
+        }
+    }
+
+    /// Counts and logs a failed join.
+    pub(super) fn fail_join(&mut self, cx: &mut Context, id: NodeId, reason: &str) {
         *self.catch_up.failures.entry(id).or_default() += 1;
         let node = cx.name(id);
         cx.event(
-            format!("{node} has not joined: {why}"),
+            format!("{node} has not joined: {reason}"),
             EventData::JoinRefused { node, speaks: None, own: None },
         );
     }
 }
 
+fn send_step(cx: &mut Context, to: NodeId, id: TransferId, step: Step) {
+    cx.send(to, Message::CatchUp { id, step: Box::new(step) });
+}
+
 impl CatchUp {
+    /// The transfers that this node has begun and that are still under way, by joining node.
+    fn unfinished(&self, me: NodeId) -> impl Iterator<Item = (NodeId, &Transfer)> {
+        let led_by_me = self.transfers.iter().filter(move |(ends, _)| ends.proposer == me);
+        led_by_me.filter(|(_, transfer)| !transfer.is_done).map(|(ends, transfer)| (ends.joiner, transfer))
+    }
+
     /// Whether this node has begun a transfer, and so has to propose the next view.
     pub fn is_led_by(&self, me: NodeId) -> bool {
-        self.transfers.keys().any(|(proposer, _)| *proposer == me)
+        self.transfers.keys().any(|ends| ends.proposer == me)
     }
 
     /// The highest view number that a joining member has promised. A lower proposal would be refused, and all members
     /// would flush twice.
     pub fn promised_by(&self, me: NodeId, members: &Members) -> u64 {
-        let transfers = members.keys().filter_map(|id| self.transfers.get(&(me, *id)));
+        let transfers =
+            members.keys().filter_map(|&joiner| self.transfers.get(&Ends { proposer: me, joiner }));
         transfers.map(|transfer| transfer.peer_promised).max().unwrap_or(0)
     }
 
@@ -250,23 +259,25 @@ impl CatchUp {
     }
 
     /// Removes a transfer. Returns true if it existed and was finished.
-    pub fn forget(&mut self, proposer: NodeId, joiner: NodeId) -> bool {
-        self.transfers.remove(&(proposer, joiner)).is_some_and(|transfer| transfer.is_done)
+    pub fn remove_transfer(&mut self, proposer: NodeId, joiner: NodeId) -> bool {
+        self.transfers.remove(&Ends { proposer, joiner }).is_some_and(|transfer| transfer.is_done)
     }
 
     /// Removes a transfer that is not finished. The joining node does the same when it gets a proposal that is not
     /// encoded.
-    pub fn forget_unfinished(&mut self, proposer: NodeId, joiner: NodeId) {
-        self.transfers.retain(|ends, transfer| *ends != (proposer, joiner) || transfer.is_done);
+    pub fn remove_unfinished(&mut self, proposer: NodeId, joiner: NodeId) {
+        let removed = Ends { proposer, joiner };
+        self.transfers.retain(|ends, transfer| *ends != removed || transfer.is_done);
     }
 
-    pub fn cleared(&self) -> CatchUp {
-        CatchUp { last_number: self.last_number, ..CatchUp::default() }
+    /// Forgets all transfers. Their numbers are not used again.
+    pub fn clear(&mut self) {
+        *self = CatchUp { last_number: self.last_number, ..CatchUp::default() };
     }
 
+    /// Forgets the transfers and failures of the nodes that have joined.
     pub fn on_view(&mut self, members: &BTreeSet<NodeId>) {
-        self.transfers
-            .retain(|(proposer, joiner), _| !members.contains(proposer) || !members.contains(joiner));
+        self.transfers.retain(|ends, _| !members.contains(&ends.proposer) || !members.contains(&ends.joiner));
         self.failures.retain(|id, _| !members.contains(id));
         self.proposed.clear();
     }
@@ -274,15 +285,19 @@ impl CatchUp {
 
 impl Reads<'_> {
     /// The proposer and the joining node of a transfer with this peer.
-    fn ends_of(&self, proposer: NodeId, peer: NodeId) -> (NodeId, NodeId) {
-        if proposer == peer { (peer, self.me()) } else { (self.me(), peer) }
+    fn ends_of(&self, proposer: NodeId, peer: NodeId) -> Ends {
+        if proposer == peer {
+            Ends { proposer, joiner: self.me() }
+        } else {
+            Ends { proposer: self.me(), joiner: peer }
+        }
     }
 }
 
 impl Cluster<'_> {
     /// Whether this node transfers the state to the peer, and that has not failed so far.
     pub fn is_catching_up(&self, peer: NodeId) -> bool {
-        self.membership.unfinished(self.me()).any(|(id, _)| id == peer)
-            && !self.membership.catch_up.has_failed(peer)
+        let catch_up = &self.membership.catch_up;
+        catch_up.unfinished(self.me()).any(|(joiner, _)| joiner == peer) && !catch_up.has_failed(peer)
     }
 }

@@ -30,18 +30,48 @@ pub struct Mesh {
     pub quorate: BTreeSet<NodeId>,
 }
 
+impl Mesh {
+    fn votes_of(&self, nodes: &[NodeId]) -> u32 {
+        nodes.iter().map(|node| self.votes.get(node).copied().unwrap_or(1)).sum()
+    }
+
+    /// The votes of all nodes that are configured or in the matrix.
+    fn total_votes(&self) -> u32 {
+        let unlisted = self.hears.keys().filter(|node| !self.votes.contains_key(node));
+        self.votes.values().copied().chain(unlisted.map(|_| 1)).sum()
+    }
+
+    /// Those of `nodes` that lack a link to another of them, in either direction.
+    fn partly_connected(&self, nodes: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
+        let mut partly_connected = BTreeSet::new();
+        for &node in nodes {
+            let Some(row) = self.hears.get(&node) else {
+                // A node without a row is linked to no other.
+                return nodes.clone();
+            };
+            for &unheard in nodes.difference(row).filter(|other| **other != node) {
+                partly_connected.insert(node);
+                partly_connected.insert(unheard);
+            }
+        }
+        partly_connected
+    }
+}
+
 /// The group that `me` belongs to.
 pub fn group_of(me: NodeId, mesh: &Mesh) -> BTreeSet<NodeId> {
-    let mut nodes: BTreeSet<NodeId> = mesh.hears.keys().copied().collect();
-    nodes.insert(me);
-    while nodes.contains(&me) {
-        let group = best(&nodes, mesh);
-        if group.contains(&me) || group.is_empty() {
-            return if group.is_empty() { BTreeSet::from([me]) } else { group };
+    let mut remaining: BTreeSet<NodeId> = mesh.hears.keys().copied().collect();
+    remaining.insert(me);
+    loop {
+        let group = best_group(&remaining, mesh);
+        if group.contains(&me) {
+            return group;
         }
-        nodes.retain(|n| !group.contains(n));
+        if group.is_empty() {
+            return BTreeSet::from([me]);
+        }
+        remaining.retain(|node| !group.contains(node));
     }
-    BTreeSet::from([me])
 }
 
 /// Whether both nodes receive each other's heartbeats.
@@ -52,20 +82,13 @@ pub fn linked(hears: &Matrix, a: NodeId, b: NodeId) -> bool {
 }
 
 /// The highest-ranked fully connected group among these nodes.
-fn best(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
-    // A fully connected node belongs to every group, so the search is usually empty.
-    let has_all =
-        |node: &NodeId| mesh.hears.get(node).is_some_and(|row| nodes.difference(row).all(|n| n == node));
-    let mut partly_connected: BTreeSet<NodeId> = BTreeSet::new();
-    for node in nodes.iter().filter(|node| !has_all(node)) {
-        partly_connected.insert(*node);
-        partly_connected.extend(nodes.difference(mesh.hears.get(node).unwrap_or(&BTreeSet::new())));
-    }
+fn best_group(nodes: &BTreeSet<NodeId>, mesh: &Mesh) -> BTreeSet<NodeId> {
+    // A fully connected node belongs to every group, so there are usually no candidates to search.
+    let partly_connected = mesh.partly_connected(nodes);
     let (candidates, mut group): (Vec<NodeId>, Vec<NodeId>) =
-        nodes.iter().partition(|n| partly_connected.contains(n));
-    let unlisted = mesh.hears.keys().filter(|node| !mesh.votes.contains_key(node)).map(|_| &1);
-    let all_votes = mesh.votes.values().chain(unlisted).sum();
-    let mut search = Search { mesh, all_votes, best: Vec::new(), best_rank: Rank::default(), steps: 0 };
+        nodes.iter().partition(|node| partly_connected.contains(node));
+    let total_votes = mesh.total_votes();
+    let mut search = Search { mesh, total_votes, best: Vec::new(), best_rank: Rank::default(), steps: 0 };
     search.extend(&mut group, &candidates);
     search.best.into_iter().collect()
 }
@@ -77,44 +100,43 @@ struct Rank {
     continues_view: bool,
     votes: u32,
     nodes: usize,
-    /// The most votes that share one view.
-    established: u32,
+    /// The most votes among its nodes that share one view.
+    votes_in_one_view: u32,
 }
 
+/// A branch-and-bound search for the best group.
 struct Search<'a> {
     mesh: &'a Mesh,
-    all_votes: u32,
+    total_votes: u32,
     best: Vec<NodeId>,
     best_rank: Rank,
     steps: usize,
 }
 
 impl Search<'_> {
-    fn votes(&self, group: &[NodeId]) -> u32 {
-        group.iter().map(|n| self.mesh.votes.get(n).copied().unwrap_or(1)).sum()
-    }
-
     fn rank(&self, group: &[NodeId]) -> Rank {
-        let mut shares: BTreeMap<(u64, NodeId), u32> = BTreeMap::new();
+        let mut votes_by_view: BTreeMap<(u64, NodeId), u32> = BTreeMap::new();
         for node in group {
             if let Some(view) = self.mesh.views.get(node) {
-                *shares.entry(*view).or_default() += self.votes(&[*node]);
+                *votes_by_view.entry(*view).or_default() += self.mesh.votes_of(&[*node]);
             }
         }
-        let established = shares.into_values().max().unwrap_or(0);
+        let votes_in_one_view = votes_by_view.into_values().max().unwrap_or(0);
         let quorate = &self.mesh.quorate;
-        let is_whole = !quorate.is_empty() && quorate.iter().all(|node| group.contains(node));
-        cover!(QuorateHalfStaysTogether, is_whole && 2 * established <= self.all_votes);
-        let continues_view = 2 * established > self.all_votes || is_whole;
-        Rank { continues_view, votes: self.votes(group), nodes: group.len(), established }
+        let has_quorate_view = !quorate.is_empty() && quorate.iter().all(|node| group.contains(node));
+        cover!(QuorateHalfStaysTogether, has_quorate_view && 2 * votes_in_one_view <= self.total_votes);
+        let continues_view = 2 * votes_in_one_view > self.total_votes || has_quorate_view;
+        Rank { continues_view, votes: self.mesh.votes_of(group), nodes: group.len(), votes_in_one_view }
     }
 
-    /// Whether `group` would be better than the best if all of `candidates` joined it.
+    /// Whether `group` might be better than the best if all of `candidates` joined it.
     fn may_win(&self, group: &[NodeId], candidates: &[NodeId]) -> bool {
-        let upper_bound = (self.votes(group) + self.votes(candidates), group.len() + candidates.len());
+        let upper_bound =
+            (self.mesh.votes_of(group) + self.mesh.votes_of(candidates), group.len() + candidates.len());
         let best = (self.best_rank.votes, self.best_rank.nodes);
-        let is_open = upper_bound == best || !self.best_rank.continues_view;
-        upper_bound > best || (is_open && self.rank(&[group, candidates].concat()) > self.best_rank)
+        // The full rank is expensive. A group with fewer votes or nodes can win only by continuing a view.
+        let needs_full_rank = upper_bound == best || !self.best_rank.continues_view;
+        upper_bound > best || (needs_full_rank && self.rank(&[group, candidates].concat()) > self.best_rank)
     }
 
     /// Searches all extensions of `group`. Candidates come in ascending order, so the first group of a rank has the
@@ -127,12 +149,12 @@ impl Search<'_> {
             self.best_rank = rank;
             self.best = group.clone();
         }
-        for (at, node) in candidates.iter().enumerate() {
-            if !self.may_win(group, &candidates[at..]) || self.steps > STEPS_MAX {
+        for (index, node) in candidates.iter().enumerate() {
+            if !self.may_win(group, &candidates[index..]) || self.steps > STEPS_MAX {
                 return;
             }
-            let linked = |n: &NodeId| linked(&self.mesh.hears, *node, *n);
-            let rest: Vec<NodeId> = candidates[at + 1..].iter().copied().filter(linked).collect();
+            let is_linked = |other: &NodeId| linked(&self.mesh.hears, *node, *other);
+            let rest: Vec<NodeId> = candidates[index + 1..].iter().copied().filter(is_linked).collect();
             group.push(*node);
             self.extend(group, &rest);
             group.pop();
@@ -144,39 +166,43 @@ impl Search<'_> {
 mod tests {
     use super::*;
 
+    /// A view that several nodes share, and another one.
+    const VIEW: (u64, NodeId) = (4, 1);
+    const OTHER_VIEW: (u64, NodeId) = (9, 2);
+
     /// `1-2 2-3` are links that work both ways, `1>2` one that works one way.
-    fn matrix(links: &str, n: u32) -> Matrix {
-        let mut hears: Matrix = (1..=n).map(|i| (i, BTreeSet::new())).collect();
+    fn matrix(links: &str, node_count: u32) -> Matrix {
+        let mut hears: Matrix = (1..=node_count).map(|id| (id, BTreeSet::new())).collect();
         for link in links.split_whitespace() {
-            let (a, rest) = link.split_at(1);
-            let (how, b) = rest.split_at(1);
-            let (a, b): (u32, u32) = (a.parse().unwrap(), b.parse().unwrap());
-            hears.get_mut(&b).unwrap().insert(a);
-            if how == "-" {
-                hears.get_mut(&a).unwrap().insert(b);
+            let (from, to) = link.split_once(['-', '>']).unwrap();
+            let (from, to): (NodeId, NodeId) = (from.parse().unwrap(), to.parse().unwrap());
+            hears.get_mut(&to).unwrap().insert(from);
+            if link.contains('-') {
+                hears.get_mut(&from).unwrap().insert(to);
             }
         }
         hears
     }
 
-    fn mesh(links: &str, n: u32) -> Mesh {
+    fn mesh_of(links: &str, node_count: u32) -> Mesh {
         Mesh {
-            hears: matrix(links, n),
+            hears: matrix(links, node_count),
             votes: BTreeMap::new(),
             views: BTreeMap::new(),
             quorate: BTreeSet::new(),
         }
     }
 
+    /// The groups that the nodes choose, in the form `12 3`.
     fn groups(mesh: &Mesh) -> String {
-        let all: BTreeSet<Vec<u32>> =
-            mesh.hears.keys().map(|i| group_of(*i, mesh).into_iter().collect()).collect();
-        all.iter().map(|g| g.iter().map(u32::to_string).collect::<String>()).collect::<Vec<_>>().join(" ")
+        let digits = |id: &NodeId| group_of(*id, mesh).iter().map(NodeId::to_string).collect::<String>();
+        let distinct: BTreeSet<String> = mesh.hears.keys().map(digits).collect();
+        Vec::from_iter(distinct).join(" ")
     }
 
     #[test]
-    fn groups_of_a_matrix() {
-        for (links, n, want) in [
+    fn nodes_split_into_the_largest_fully_connected_groups() {
+        for (links, node_count, expected) in [
             ("", 2, "1 2"),
             ("1-2", 2, "12"),
             ("1>2", 2, "1 2"),
@@ -188,60 +214,61 @@ mod tests {
             ("1-2 1-3 2-3 3-4 4-5 3-5", 5, "123 45"),
             ("1-2 2-3 3-4 4-5 5-1", 5, "12 34 5"),
         ] {
-            assert_eq!(groups(&mesh(links, n)), want, "{links}");
+            assert_eq!(groups(&mesh_of(links, node_count)), expected, "{links}");
         }
     }
 
     #[test]
     fn votes_decide_before_node_ids() {
-        let mut m = mesh("1-2 2-3", 3);
-        m.votes = BTreeMap::from([(1, 1), (2, 1), (3, 2)]);
-        assert_eq!(group_of(2, &m), BTreeSet::from([2, 3]));
-        assert_eq!(group_of(1, &m), BTreeSet::from([1]));
+        let mut mesh = mesh_of("1-2 2-3", 3);
+        mesh.votes = BTreeMap::from([(1, 1), (2, 1), (3, 2)]);
+        assert_eq!(group_of(2, &mesh), BTreeSet::from([2, 3]));
+        assert_eq!(group_of(1, &mesh), BTreeSet::from([1]));
     }
 
     #[test]
     fn partly_connected_newcomer_displaces_no_member() {
-        let mut m = mesh("1-2 1-3", 3);
-        assert_eq!(groups(&m), "12 3");
-        m.views = BTreeMap::from([(1, (4, 1)), (3, (4, 1))]);
-        assert_eq!(groups(&m), "13 2", "2 has no view");
-        m.views.insert(2, (9, 2));
-        assert_eq!(groups(&m), "13 2", "2 has a view of its own");
-        m.hears = matrix("1-2 1-3 2-3", 3);
-        assert_eq!(groups(&m), "123", "2 is connected to all");
+        let mut mesh = mesh_of("1-2 1-3", 3);
+        assert_eq!(groups(&mesh), "12 3");
+        mesh.views = BTreeMap::from([(1, VIEW), (3, VIEW)]);
+        assert_eq!(groups(&mesh), "13 2", "2 has no view");
+        mesh.views.insert(2, OTHER_VIEW);
+        assert_eq!(groups(&mesh), "13 2", "2 has a view of its own");
+        mesh.hears = matrix("1-2 1-3 2-3", 3);
+        assert_eq!(groups(&mesh), "123", "2 is connected to all");
     }
 
     #[test]
     fn votes_decide_before_a_shared_view() {
-        let mut m = mesh("1-2 1-3 2-4 1-4", 4);
-        m.views = BTreeMap::from([(1, (4, 1)), (3, (4, 1))]);
-        assert_eq!(groups(&m), "124 3");
-        m.quorate = BTreeSet::from([1, 3]);
-        assert_eq!(groups(&m), "13 24", "a quorate view stays together");
+        let mut mesh = mesh_of("1-2 1-3 2-4 1-4", 4);
+        mesh.views = BTreeMap::from([(1, VIEW), (3, VIEW)]);
+        assert_eq!(groups(&mesh), "124 3");
+        mesh.quorate = BTreeSet::from([1, 3]);
+        assert_eq!(groups(&mesh), "13 24", "a quorate view stays together");
     }
 
     #[test]
     fn a_majority_drops_no_member_for_more_votes() {
-        let mut m = mesh("1-2 1-3 2-3 1-4 1-5 2-4 2-5 4-5", 5);
-        assert_eq!(groups(&m), "1245 3");
-        m.views = (1..=3).map(|id| (id, (4, 1))).collect();
-        assert_eq!(groups(&m), "123 45");
-        let mut m = mesh("1-2 2-3", 3);
-        m.votes = BTreeMap::from([(1, 2), (2, 2), (3, 1)]);
-        m.views = BTreeMap::from([(2, (4, 1)), (3, (4, 1))]);
-        assert_eq!(groups(&m), "1 23");
+        let mut mesh = mesh_of("1-2 1-3 2-3 1-4 1-5 2-4 2-5 4-5", 5);
+        assert_eq!(groups(&mesh), "1245 3");
+        mesh.views = (1..=3).map(|id| (id, VIEW)).collect();
+        assert_eq!(groups(&mesh), "123 45");
+        let mut mesh = mesh_of("1-2 2-3", 3);
+        mesh.votes = BTreeMap::from([(1, 2), (2, 2), (3, 1)]);
+        mesh.views = BTreeMap::from([(2, VIEW), (3, VIEW)]);
+        assert_eq!(groups(&mesh), "1 23");
     }
 
     #[test]
     fn the_search_terminates_in_a_large_partial_mesh() {
-        let n = 48;
-        let hears: Matrix =
-            (0..n).map(|i| (i, (0..n).filter(|j| (i * 7 + j * 7 + i * j) % 3 != 0).collect())).collect();
-        let views = (0..n).map(|i| (i, (u64::from(i % 5), 1))).collect();
-        let m = Mesh { hears, votes: BTreeMap::new(), views, quorate: BTreeSet::new() };
-        for i in 0..n {
-            assert!(group_of(i, &m).contains(&i));
+        let nodes = || 0..48_u32;
+        // An arbitrary symmetric pattern of missing links.
+        let is_linked = |a: u32, b: u32| !(a * 7 + b * 7 + a * b).is_multiple_of(3);
+        let hears: Matrix = nodes().map(|a| (a, nodes().filter(|b| is_linked(a, *b)).collect())).collect();
+        let views = nodes().map(|id| (id, (u64::from(id % 5), 1))).collect();
+        let mesh = Mesh { hears, votes: BTreeMap::new(), views, quorate: BTreeSet::new() };
+        for id in nodes() {
+            assert!(group_of(id, &mesh).contains(&id));
         }
     }
 }

@@ -6,14 +6,11 @@ use crate::context::extends;
 use crate::heartbeat::Connectivity;
 use crate::quorum::Memory;
 use crate::replica::Replicated;
-use crate::replica::node_removal::lists;
 use crate::replica::render::Reader;
 use crate::replica::snapshot::CibSnapshot;
 use crate::{Incarnation, NodeId};
 
-/// A fence race is decided within this time, unless fencing fails.
-const RACE_MS: u64 = 20_000;
-
+/// The cluster as this node sees it. The other files of this module add the queries of their topics.
 #[derive(Clone, Copy)]
 pub(crate) struct Cluster<'a> {
     pub replicated: Replicated<'a>,
@@ -46,6 +43,7 @@ impl<'a> Cluster<'a> {
         self.membership.is_member(node)
     }
 
+    /// The members of the view in force, without this node.
     pub fn other_members(&self) -> impl Iterator<Item = NodeId> + use<'a> {
         let me = self.me();
         self.view().into_iter().flat_map(|view| view.members.keys().copied()).filter(move |id| *id != me)
@@ -55,6 +53,7 @@ impl<'a> Cluster<'a> {
         self.view().is_some_and(|view| view.dc == self.me())
     }
 
+    /// Whether the view in force is quorate, and its connected members still are.
     pub fn quorate(&self) -> bool {
         self.membership.quorate()
     }
@@ -78,14 +77,17 @@ impl<'a> Cluster<'a> {
         &self.membership.net
     }
 
+    /// After this much silence a peer is lost.
     pub fn lost_after_ms(&self) -> u64 {
         self.membership.lost_after_ms(self)
     }
 
+    /// When the last view was installed, on the monotonic clock.
     pub fn installed_at(&self) -> u64 {
         self.membership.view_state.installed_at
     }
 
+    /// Whether this node has asked for a new view.
     pub fn view_is_broken(&self) -> bool {
         self.membership.view_state.broken
     }
@@ -97,8 +99,8 @@ impl<'a> Cluster<'a> {
 
     /// Whether a partition has just healed, so that more nodes may be about to join.
     pub fn is_healing(&self) -> bool {
-        self.now.mono_ms
-            < self.membership.quorate_since.max(self.membership.joiner_reported_at) + self.token_ms()
+        let healed_at = self.membership.quorate_since.max(self.membership.joiner_reported_at);
+        self.now.mono_ms < healed_at + self.token_ms()
     }
 
     /// Whether this partition may decide for the whole cluster.
@@ -111,26 +113,10 @@ impl<'a> Cluster<'a> {
         self.is_dc() && !self.quorum_lost() && !self.awaits_vote()
     }
 
-    /// Whether the target is a member again, in this incarnation or a later one.
-    pub fn has_rejoined(&self, target: &str, incarnation: Incarnation) -> bool {
-        let id = self.id_of(target);
-        id.is_some_and(|id| {
-            self.view().is_some_and(|v| v.members.get(&id).is_some_and(|current| *current >= incarnation))
-        })
-    }
-
-    /// Whether the last view has both nodes of a two-node cluster. Either may continue alone, so each must have every
-    /// acknowledged change, in memory if its disk fails.
-    pub fn has_both_nodes(&self) -> bool {
-        self.config.corosync.nodes.len() == 2 && self.last_view().is_some_and(|v| v.members.len() == 2)
-    }
-
-    /// Whether the other of two nodes is the DC, and can commit a change without this node's disk.
-    pub fn peer_commits_alone(&self) -> bool {
-        let view = self.last_view().filter(|_| self.has_both_nodes() && !self.is_dc());
-        view.is_some_and(|View { dc, quorum, .. }| {
-            !quorum.quorate || self.config.peer(*dc).map_or(0, |dc| dc.votes) + quorum.device >= quorum.quorum
-        })
+    /// Whether the node of this name is a member again, in this incarnation or a later one.
+    pub fn has_rejoined(&self, name: &str, incarnation: Incarnation) -> bool {
+        let (Some(id), Some(view)) = (self.id_of(name), self.view()) else { return false };
+        view.members.get(&id).is_some_and(|current| *current >= incarnation)
     }
 
     /// Until when a node that was never seen may still be booting, and is not fenced (`dc-deadtime`); 0 if it was seen.
@@ -142,26 +128,7 @@ impl<'a> Cluster<'a> {
         self.membership.begun_at + self.options().duration_ms("dc-deadtime")
     }
 
-    /// The peer of a two-node cluster, if it has to be fenced and may act alone until then.
-    pub fn lost_peer(&self) -> Option<NodeId> {
-        let (view, other) = (self.last_view()?, self.two_node_peer()?);
-        let may_act_alone = || view.quorum.quorate || self.ignores_quorum();
-        let state = self.state_of(other);
-        // A node that was added and has never joined has no quorum, and is not fenced.
-        let was_member = || self.quorum_memory().met.contains(&other) || lists(self.cib(), other);
-        let is_lost = !view.members.contains_key(&other)
-            && state.map_or_else(was_member, |state| state.expected && !state.fenced && !state.detached);
-        (is_lost && may_act_alone() && self.options().fencing_enabled()).then_some(other)
-    }
-
-    /// Until when no change is acknowledged, because it would be lost if this node loses the fence race; 0 if there is
-    /// none.
-    pub fn fence_race_until(&self) -> u64 {
-        let can_fence = |_: &NodeId| !self.witness_decides() && !self.own_devices().is_empty();
-        let until = |peer| self.installed_at().max(self.awaited_until(peer)) + RACE_MS;
-        self.lost_peer().filter(can_fence).map_or(0, until)
-    }
-
+    /// The CIB with the current status and quorum, to be rendered for this reader.
     pub fn snapshot_for(&self, reader: Reader) -> CibSnapshot {
         CibSnapshot {
             configuration: self.cib().clone(),

@@ -7,6 +7,7 @@
 use super::corosync_conf::OTHER_CONF;
 use super::view::ViewId;
 use super::{Context, Effect, Membership};
+use crate::NodeId;
 use crate::bugs::planted;
 use crate::config::CorosyncConf;
 use crate::coverage::cover;
@@ -14,47 +15,65 @@ use rhapsody_protocol::EventData;
 
 /// An attribute that is set while the node also needs quorum by its previous file.
 pub(super) const EDITED_CONF: &str = "#edited-corosync-conf";
+/// No node has this id, so a node that is given it never counts as present.
+const NO_NODE: NodeId = 0;
 
 impl Membership {
-    /// Compares corosync.conf with the file of the last quorate view. See [`Start`](crate::Start) for `edited`.
+    /// Compares corosync.conf with the file of the last quorate view, and makes quorum depend on both if they count
+    /// differently. `edited` is [`Start::edited`](crate::Start::edited).
     pub fn compare_corosync_confs(&mut self, cx: &mut Context, edited: bool) {
         cx.emit(Effect::SetFlagAttribute { name: OTHER_CONF, is_set: false });
         cx.emit(Effect::SetFlagAttribute { name: EDITED_CONF, is_set: false });
         let Some(last_quorate) = cx.replica.persistent().corosync.clone() else { return };
-        let corosync = &cx.config.corosync;
-        self.conf.agreed = last_quorate.version == corosync.version;
-        // A manual edit rarely raises the version.
-        let has_had_quorum_with_it =
-            self.quorum.latest != ViewId::default() && self.quorum.corosync == corosync.version;
-        let is_older = corosync.version < last_quorate.version && !corosync.found;
-        if last_quorate.version != corosync.version && has_had_quorum_with_it {
+        let current = &cx.config.corosync;
+        let has_same_version = last_quorate.version == current.version;
+        self.conf.agreed = has_same_version;
+        // Files of the same version are compared in any case, because a manual edit rarely raises it.
+        let has_had_quorum_with_current =
+            self.quorum.latest != ViewId::default() && self.quorum.corosync == current.version;
+        if !has_same_version && has_had_quorum_with_current {
             return;
         }
-        let edited = is_older || (edited && !corosync.found);
-        let mut old = if edited { numbered_as(last_quorate, corosync) } else { last_quorate };
-        let is_listed = |id| corosync.nodes.iter().any(|peer| peer.id == id);
-        let is_same_cluster = old.nodes.iter().any(|peer| is_listed(peer.id));
-        old.nodes.retain(|peer| edited || is_listed(peer.id));
-        let differs = is_same_cluster && !old.counts_as(corosync) && !planted!(cx.config, CountsByAnyFile);
+        // An older file counts as manually edited, and a discovered nodelist never does.
+        let is_older = current.version < last_quorate.version;
+        let is_manual = (edited || is_older) && !current.found;
+        let old = if is_manual {
+            renumbered(last_quorate, current)
+        } else {
+            without_removed(last_quorate, current)
+        };
+        let is_same_cluster = old.nodes.iter().any(|peer| current.has_node(peer.id));
+        let differs = is_same_cluster && !old.counts_as(current) && !planted!(cx.config, CountsByAnyFile);
         self.quorum.before = if differs { vec![old] } else { Vec::new() };
-        self.quorum.edited = edited && differs;
-        cover!(OlderConfDistrusted, self.quorum.edited && is_older);
-        cover!(EditedConfDistrusted, self.quorum.edited && !is_older);
+        self.quorum.edited = is_manual && differs;
         if self.quorum.edited {
-            cx.emit(Effect::SetFlagAttribute { name: EDITED_CONF, is_set: true });
-            let text = "corosync.conf has manually edited quorum settings: they apply once the previous file also gives quorum";
-            cx.event(text, EventData::CorosyncConf { version: cx.config.corosync.version, taken: false });
+            cover!(OlderConfDistrusted, is_older);
+            cover!(EditedConfDistrusted, !is_older);
+            report_manual_edit(cx);
         }
     }
 }
 
+fn report_manual_edit(cx: &mut Context) {
+    cx.emit(Effect::SetFlagAttribute { name: EDITED_CONF, is_set: true });
+    let text = "corosync.conf has manually edited quorum settings: they apply once the previous file also \
+                gives quorum";
+    cx.event(text, EventData::CorosyncConf { version: cx.config.corosync.version, taken: false });
+}
+
+/// The old file without the nodes that the new one has removed.
+fn without_removed(mut old: CorosyncConf, new: &CorosyncConf) -> CorosyncConf {
+    old.nodes.retain(|peer| new.has_node(peer.id));
+    old
+}
+
 /// The old file with the ids that its nodes have in the new one, matched by name. A node whose id has passed to another
-/// of them gets the id 0, and so never counts as present.
-fn numbered_as(mut old: CorosyncConf, new: &CorosyncConf) -> CorosyncConf {
-    let named = |name: &str| new.nodes.iter().find(|peer| peer.name == name).map(|peer| peer.id);
-    let taken: Vec<_> = old.nodes.iter().filter_map(|peer| named(&peer.name)).collect();
+/// of them gets [`NO_NODE`].
+fn renumbered(mut old: CorosyncConf, new: &CorosyncConf) -> CorosyncConf {
+    let new_id_of = |name: &str| new.nodes.iter().find(|peer| peer.name == name).map(|peer| peer.id);
+    let taken: Vec<NodeId> = old.nodes.iter().filter_map(|peer| new_id_of(&peer.name)).collect();
     for peer in &mut old.nodes {
-        peer.id = named(&peer.name).unwrap_or(if taken.contains(&peer.id) { 0 } else { peer.id });
+        peer.id = new_id_of(&peer.name).unwrap_or(if taken.contains(&peer.id) { NO_NODE } else { peer.id });
     }
     old
 }

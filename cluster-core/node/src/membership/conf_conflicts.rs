@@ -7,13 +7,24 @@
 use super::{Context, Membership, Reads};
 use crate::config::CorosyncConf;
 use crate::coverage::cover;
-use crate::heartbeat::Beacon;
+use crate::heartbeat::{Beacon, Row};
 use crate::quorum::DeviceVote;
 use crate::{NodeId, quorum};
 use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The nodes that use one of several files with the same version. Values are compared field by field.
+/// The [mark](CorosyncConf::mark) in the beacon of a node that advertises none.
+const NO_MARK: u16 = 0;
+
+/// The winner among the files of one version.
+struct Prevailing {
+    mark: u16,
+    /// A node has had quorum with this file.
+    had_quorum: bool,
+}
+
+/// The nodes that use one of several files with the same version. Values are compared field by field, and the greatest
+/// wins.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Support {
     had_quorum: bool,
@@ -25,9 +36,8 @@ impl Membership {
     /// Handles the file that a peer has sent because it considers this node's outdated.
     pub fn handle_corosync_conf_of(&mut self, cx: &mut Context, from: NodeId, corosync: &CorosyncConf) {
         let own_version = cx.config.corosync.version;
-        let beacon = self.net.rows.get(&from).map(|row| &row.beacon);
         // The peer's heartbeats may not show this version yet. It will send the file again.
-        let beacon = beacon.filter(|beacon| beacon.corosync == corosync.version);
+        let beacon = self.beacon_of(from).filter(|beacon| beacon.corosync == corosync.version);
         let is_agreed = beacon.is_some_and(|beacon| !beacon.unagreed);
         let is_adopted = match corosync.version.cmp(&own_version) {
             Ordering::Greater => {
@@ -37,7 +47,7 @@ impl Membership {
             Ordering::Less => self.conf_is_unagreed(cx) && beacon.is_some_and(|beacon| beacon.quorate),
         };
         cover!(RolledBackConfRefused, !is_adopted && corosync.version > own_version && self.conf.rolled_back);
-        if is_adopted && corosync.nodes.iter().any(|peer| peer.id == cx.me()) {
+        if is_adopted && corosync.has_node(cx.me()) {
             cover!(SameVersionConfReplaced, corosync.version == own_version);
             cover!(UnagreedConfRolledBack, corosync.version < own_version);
             self.adopt_corosync_conf(cx, corosync, is_agreed);
@@ -47,42 +57,48 @@ impl Membership {
     /// Whether this node has rolled back for a cluster that is still connected and quorate. It must not accept the
     /// newer file again from another peer.
     fn has_rolled_back(&self, cx: &Reads) -> bool {
-        let own_version = cx.config.corosync.version;
-        let peers = self.connected_peers(cx).into_iter().filter(|id| *id != cx.me());
-        let rows = peers.filter_map(|id| Some((id, self.net.rows.get(&id)?)));
-        let counting = rows.filter(|(_, row)| row.beacon.counted && row.beacon.corosync == own_version);
-        let mut cluster: BTreeSet<NodeId> =
-            counting.flat_map(|(id, row)| row.hears.iter().copied().chain([id, cx.me()])).collect();
+        if !self.conf.rolled_back {
+            return false;
+        }
+        // That cluster consists of the peers that have had quorum and use this version, and the nodes connected to them.
+        let mut cluster: BTreeSet<NodeId> = BTreeSet::new();
+        for (id, row) in self.connected_rows(cx) {
+            if id != cx.me() && row.beacon.counted && row.beacon.corosync == cx.config.corosync.version {
+                cluster.extend(row.hears.iter().copied().chain([id, cx.me()]));
+            }
+        }
         cluster.retain(|id| !self.shows_unagreed_conf(cx, *id));
         let memory = quorum::Memory { waited: true, before: Vec::new(), ..self.quorum.clone() };
-        self.conf.rolled_back && quorum::judge(&cx.config, &memory, &cluster).quorate
+        quorum::judge(&cx.config, &memory, &cluster).quorate
+    }
+
+    /// The rows that the matrix has for the connected peers.
+    fn connected_rows(&self, cx: &Reads) -> Vec<(NodeId, &Row)> {
+        let connected = self.connected_peers(cx).into_iter();
+        connected.filter_map(|id| self.net.rows.get(&id).map(|row| (id, &**row))).collect()
     }
 
     /// Whether the peer has to adopt this node's file.
     pub(super) fn overrules_conf_of(&self, cx: &Reads, id: NodeId) -> bool {
-        (self.corosync_conf_of(cx, id) < cx.config.corosync.version && !self.withholds_conf_from(cx, id))
-            || (self.contradicts(cx, id) && self.prevailing(cx).0 == self.conf.mark)
+        (self.conf_version_of(cx, id) < cx.config.corosync.version && !self.withholds_conf_from(cx, id))
+            || (self.has_conflicting_conf(cx, id) && self.prevailing(cx).mark == self.conf.mark)
             || self.brings_unagreed_conf(cx, id)
     }
 
     /// A file that no quorum has accepted goes only to quorate peers, as long as one of them may make this node roll it
     /// back. Other peers would keep it, and wait for members that do not use it.
     fn withholds_conf_from(&self, cx: &Reads, id: NodeId) -> bool {
-        let is_quorate = |id: &NodeId| self.net.rows.get(id).is_some_and(|row| row.beacon.quorate);
+        let is_quorate = |id: &NodeId| self.beacon_of(*id).is_some_and(|beacon| beacon.quorate);
         if !self.conf_is_unagreed(cx) || is_quorate(&id) {
             return false;
         }
         let connected = self.connected_peers(cx);
-        let may_miss_one = cx.now.mono_ms < self.all_connected_at(cx)
-            && cx
-                .config
-                .corosync
-                .nodes
-                .iter()
-                .any(|peer| peer.id != cx.me() && !connected.contains(&peer.id));
+        let is_unconnected = |id: NodeId| id != cx.me() && !connected.contains(&id);
+        let may_miss_peer = cx.now.mono_ms < self.all_connected_at(cx)
+            && cx.config.corosync.nodes.iter().any(|peer| is_unconnected(peer.id));
         let may_overrule =
-            |id: &NodeId| is_quorate(id) && self.corosync_conf_of(cx, *id) < cx.config.corosync.version;
-        let withholds = may_miss_one || connected.iter().any(may_overrule);
+            |id: &NodeId| is_quorate(id) && self.conf_version_of(cx, *id) < cx.config.corosync.version;
+        let withholds = may_miss_peer || connected.iter().any(may_overrule);
         cover!(UnagreedConfWithheld, withholds);
         withholds
     }
@@ -104,8 +120,9 @@ impl Membership {
         self.shows_unagreed_conf(cx, id) && self.is_quorate_by_own_conf(cx)
     }
 
+    /// Whether the peer advertises a newer file that no quorum has accepted.
     fn shows_unagreed_conf(&self, cx: &Reads, id: NodeId) -> bool {
-        let beacon = self.net.rows.get(&id).filter(|_| id != cx.me()).map(|row| &row.beacon);
+        let beacon = self.peer_beacon(cx, id);
         beacon.is_some_and(|beacon| beacon.unagreed && beacon.corosync > cx.config.corosync.version)
     }
 
@@ -120,46 +137,54 @@ impl Membership {
         self.have_quorum(cx, &members) || (self.held_vote().is_some() && with_vote())
     }
 
-    /// The mark of the winning file of this version, and whether a quorum has used it. A quorate cluster's file wins,
-    /// then the one on more nodes, then that of the lowest id.
-    fn prevailing(&self, cx: &Reads) -> (u16, bool) {
-        let mut sides: BTreeMap<u16, Support> = BTreeMap::new();
+    /// The winning file of this node's version. A quorate cluster's file wins, then the one on more nodes, then that of
+    /// the lowest id.
+    fn prevailing(&self, cx: &Reads) -> Prevailing {
         let own_beacon = self.own_beacon(cx);
-        let rows =
-            || self.connected_peers(cx).into_iter().filter_map(|id| Some((id, self.net.rows.get(&id)?)));
-        // A node that our file does not list counts for the peers that are connected to it.
-        let unlisted = rows().flat_map(|(_, row)| row.hears.iter().map(|id| (*id, &row.beacon)));
-        let mut beacons: BTreeMap<NodeId, &Beacon> =
-            unlisted.filter(|(id, _)| cx.config.peer(*id).is_none()).collect();
-        beacons.extend(rows().map(|(id, row)| (id, &row.beacon)).chain([(cx.me(), &own_beacon)]));
+        let mut beacons = self.supporters(cx);
+        beacons.insert(cx.me(), &own_beacon);
+        beacons.retain(|_, beacon| beacon.corosync == own_beacon.corosync && beacon.mark != NO_MARK);
+        let mut sides: BTreeMap<u16, Support> = BTreeMap::new();
         for (id, beacon) in beacons {
-            if beacon.corosync == own_beacon.corosync && beacon.mark != 0 {
-                let side = sides.entry(beacon.mark).or_insert(Support {
-                    had_quorum: false,
-                    nodes: 0,
-                    lowest_id: Reverse(id),
-                });
-                side.had_quorum |= beacon.counted;
-                side.nodes += 1;
-                side.lowest_id = side.lowest_id.max(Reverse(id));
-            }
+            // The ids ascend, so a side's first is its lowest.
+            let empty = Support { had_quorum: false, nodes: 0, lowest_id: Reverse(id) };
+            let side = sides.entry(beacon.mark).or_insert(empty);
+            side.had_quorum |= beacon.counted;
+            side.nodes += 1;
         }
-        let first = sides.into_iter().max_by_key(|(_, side)| *side);
-        first.map_or((own_beacon.mark, false), |(mark, side)| (mark, side.had_quorum))
+        match sides.into_iter().max_by_key(|(_, side)| *side) {
+            Some((mark, side)) => Prevailing { mark, had_quorum: side.had_quorum },
+            None => Prevailing { mark: own_beacon.mark, had_quorum: false },
+        }
+    }
+
+    /// The peers that count in a conflict, each with the beacon that shows its file. A node that this node's file does
+    /// not list counts with the beacon of a peer that is connected to it.
+    fn supporters(&self, cx: &Reads) -> BTreeMap<NodeId, &Beacon> {
+        let rows = self.connected_rows(cx);
+        let mut beacons: BTreeMap<NodeId, &Beacon> = BTreeMap::new();
+        for &(_, row) in &rows {
+            let unlisted = row.hears.iter().filter(|id| cx.config.peer(**id).is_none());
+            beacons.extend(unlisted.map(|id| (*id, &row.beacon)));
+        }
+        beacons.extend(rows.into_iter().map(|(id, row)| (id, &row.beacon)));
+        beacons
     }
 
     /// Whether the peer has a different file with the same version.
-    pub(super) fn contradicts(&self, cx: &Reads, id: NodeId) -> bool {
-        let beacon = self.net.rows.get(&id).filter(|_| id != cx.me()).map(|row| &row.beacon);
-        beacon.is_some_and(|b| {
-            b.corosync == cx.config.corosync.version && b.mark != 0 && b.mark != self.conf.mark
+    pub(super) fn has_conflicting_conf(&self, cx: &Reads, id: NodeId) -> bool {
+        self.peer_beacon(cx, id).is_some_and(|beacon| {
+            beacon.corosync == cx.config.corosync.version
+                && beacon.mark != NO_MARK
+                && beacon.mark != self.conf.mark
         })
     }
 
-    /// Whether this file of the same version beats ours. After a start, all nodes first get one `token` to appear.
+    /// Whether this file of the same version beats ours. Unless a quorum has used it, all nodes first get one `token`
+    /// after the start to appear.
     fn yields_to(&self, cx: &Reads, corosync: &CorosyncConf) -> bool {
-        let (mark, in_force) = self.prevailing(cx);
+        let Prevailing { mark, had_quorum } = self.prevailing(cx);
         let has_waited = cx.now.mono_ms >= self.begun_at + cx.token_ms();
-        mark != self.conf.mark && mark == corosync.mark() && (in_force || has_waited)
+        mark != self.conf.mark && mark == corosync.mark() && (had_quorum || has_waited)
     }
 }

@@ -6,45 +6,36 @@ use crate::context::Env;
 use crate::heartbeat::{Connectivity, interval_ms, lost_after_ms};
 use rhapsody_protocol::EventData;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 impl Membership {
+    /// Takes over the failure detector's new report.
     pub fn handle_connectivity(&mut self, cx: &mut Context, net: Connectivity) {
         if net.late_ms >= cx.token_ms() {
             self.handle_stall(cx, net.late_ms);
         }
-        let before = self.connected_peers(cx);
-        let old_matrix = self.net.rows.iter().map(|(id, row)| (id, &row.hears));
-        if old_matrix.ne(net.rows.iter().map(|(id, row)| (id, &row.hears))) {
-            self.peers.matrix_changed = cx.now.mono_ms;
+        let were_connected = self.connected_peers(cx);
+        if !have_same_links(&self.net, &net) {
+            self.peers.matrix_changed_at = cx.now.mono_ms;
         }
         self.net = net;
         self.restart_if_outdated(cx);
-        self.log_incompatible_peers(cx);
+        self.track_incompatible_peers(cx);
         self.peers.stand_ins.update(cx, &self.net);
         self.invalidate_target();
         let connected = self.connected_peers(cx);
-        for (id, row) in self.net.rows.clone() {
-            if id == cx.me() || !connected.contains(&id) {
-                continue;
-            }
-            if row.beacon.incarnation > cx.transport.peer_incarnation(id) {
-                cx.emit(Effect::PeerStarted(id, row.beacon.incarnation));
-                self.peers.first_seen.insert(id, cx.now.mono_ms);
-                if self.is_member(id) {
-                    self.break_view();
-                }
-            }
-            self.peers.suspected.remove(&id);
+        for &id in &connected {
+            self.handle_connected(cx, id);
         }
-        for id in before.difference(&connected) {
-            self.suspect(cx, *id);
+        for &id in were_connected.difference(&connected) {
+            self.suspect(cx, id);
         }
         self.check_quorum(cx);
     }
 
     /// The peers whose heartbeats this node receives.
     pub fn connected_peers(&self, cx: &Env) -> BTreeSet<NodeId> {
-        self.net.rows.get(&cx.me()).map(|r| r.hears.clone()).unwrap_or_default()
+        self.net.rows.get(&cx.me()).map(|row| row.hears.clone()).unwrap_or_default()
     }
 
     /// After this much silence a peer is lost.
@@ -57,13 +48,23 @@ impl Membership {
         cx.now.mono_ms + 2 * cx.token_ms() + self.net.consensus_ms
     }
 
+    /// Handles a peer that is connected, and may have restarted since the last report.
+    fn handle_connected(&mut self, cx: &mut Context, id: NodeId) {
+        let Some(incarnation) = self.peer_beacon(cx, id).map(|beacon| beacon.incarnation) else { return };
+        if incarnation > cx.transport.peer_incarnation(id) {
+            cx.emit(Effect::PeerStarted(id, incarnation));
+            self.peers.first_seen.insert(id, cx.now.mono_ms);
+            if self.is_member(id) {
+                self.break_view();
+            }
+        }
+        self.peers.suspected.remove(&id);
+    }
+
     /// Handles a peer that is no longer connected.
     fn suspect(&mut self, cx: &mut Context, id: NodeId) {
         // Silence is expected from a node that has announced its shutdown.
-        let incarnation = self.incarnation_of(cx, id);
-        let exclusion = self.peers.excluded.get(&id);
-        let has_left =
-            exclusion.is_some_and(|(until, excluded)| cx.now.mono_ms < *until && *excluded >= incarnation);
+        let has_left = self.peers.is_excluded(id, self.incarnation_of(cx, id), cx.now.mono_ms);
         if self.peers.suspected.insert(id) && !has_left && !self.is_incompatible(cx, id) {
             self.log_loss(cx, id);
         }
@@ -82,11 +83,13 @@ impl Membership {
     pub fn handle_leave(&mut self, cx: &mut Context, from: NodeId) {
         let incarnation = cx.transport.peer_incarnation(from);
         cx.event(format!("{} leaves", cx.name(from)), EventData::Left { node: cx.name(from) });
-        self.peers.excluded.insert(from, (self.out_of_matrix_at(cx), incarnation));
+        let until = self.out_of_matrix_at(cx);
+        self.peers.exclude(from, incarnation, until);
         self.peers.unresponsive.remove(&from);
         self.witness.seen_down.insert(from);
-        if let Some(row) = self.net.rows.get_mut(&cx.config.id) {
-            std::sync::Arc::make_mut(row).hears.remove(&from);
+        // The failure detector will report the same only after its timeout.
+        if let Some(row) = self.net.rows.get_mut(&cx.me()) {
+            Arc::make_mut(row).hears.remove(&from);
         }
         self.net.rows.remove(&from);
         self.invalidate_target();
@@ -102,8 +105,13 @@ impl Membership {
         self.leave_view(cx);
         self.view_state.stalled = true;
         self.view_state.broken = true;
-        // The peers' next heartbeats show whether they are still connected.
-        let interval = interval_ms(cx.token_ms());
-        self.target.awake_from = cx.now.mono_ms + 2 * interval;
+        // The peers' next two heartbeats show whether they are still connected.
+        self.target.awake_from = cx.now.mono_ms + 2 * interval_ms(cx.token_ms());
     }
+}
+
+/// Whether both matrices have the same nodes and links. Their beacons may differ.
+fn have_same_links(old: &Connectivity, new: &Connectivity) -> bool {
+    let old_links = old.rows.iter().map(|(id, row)| (id, &row.hears));
+    old_links.eq(new.rows.iter().map(|(id, row)| (id, &row.hears)))
 }

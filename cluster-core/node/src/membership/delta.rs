@@ -1,12 +1,11 @@
 //! Encodes a message as a difference to bytes that its receiver already has.
 
+use crate::channel::MESSAGE_BYTES_MAX;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 
-/// The shortest run that is looked for in the base.
+/// The base is indexed in blocks of this many bytes. A run begins with a whole block.
 const BLOCK: usize = 64;
-/// The maximum size of a decoded message, which is the same as for any other message.
-const DECODED_MAX: usize = 64 << 20;
 
 /// A message, encoded as literal bytes and as runs that are copied from the base.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -14,12 +13,14 @@ pub struct Delta {
     #[serde(with = "serde_bytes")]
     literals: Vec<u8>,
     /// For each run: the number of literals before it, and its start and length in the base. The remaining literals
-    /// follow the last run.
+    /// follow the last run. A tuple is encoded without field names.
     runs: Vec<(usize, usize, usize)>,
 }
 
 impl Delta {
+    /// Replaces the parts of `bytes` that `base` has too with references to them.
     pub(super) fn encode(base: &[u8], bytes: &[u8]) -> Delta {
+        // In reverse, so that the first of several equal blocks stays in the map.
         let starts = (0..base.len() / BLOCK).rev().map(|block| block * BLOCK);
         let blocks: HashMap<&[u8], usize> =
             starts.map(|start| (&base[start..start + BLOCK], start)).collect();
@@ -40,14 +41,15 @@ impl Delta {
         delta
     }
 
+    /// Returns `None` if a run lies outside of the data, or the runs exceed the maximum size of a message.
     pub(super) fn decode(&self, base: &[u8]) -> Option<Vec<u8>> {
         let (mut bytes, mut literals) = (Vec::new(), &self.literals[..]);
-        for &(count, start, length) in &self.runs {
-            let (first, rest) = literals.split_at_checked(count)?;
+        for &(literal_count, start, length) in &self.runs {
+            let (before_run, rest) = literals.split_at_checked(literal_count)?;
             literals = rest;
-            bytes.extend_from_slice(first);
+            bytes.extend_from_slice(before_run);
             bytes.extend_from_slice(base.get(start..)?.get(..length)?);
-            if bytes.len() > DECODED_MAX {
+            if bytes.len() > MESSAGE_BYTES_MAX {
                 return None;
             }
         }
@@ -60,6 +62,13 @@ impl Delta {
 mod tests {
     use super::*;
 
+    /// Replaces up to 98 bytes at a random position with up to 19 others.
+    fn edit(rng: &mut fastrand::Rng, bytes: &mut Vec<u8>) {
+        let start = rng.usize(..=bytes.len());
+        let end = bytes.len().min(start + rng.usize(..99));
+        bytes.splice(start..end, vec![9; rng.usize(..20)]);
+    }
+
     #[test]
     fn edits_round_trip_and_cost_about_their_size() {
         for seed in 0..200 {
@@ -67,18 +76,19 @@ mod tests {
             let base: Vec<u8> = (0..rng.usize(..9000)).map(|_| rng.u8(..4)).collect();
             let mut bytes = base.clone();
             for _ in 0..3 {
-                let at = rng.usize(..=bytes.len());
-                bytes.splice(at..bytes.len().min(at + rng.usize(..99)), vec![9; rng.usize(..20)]);
+                edit(&mut rng, &mut bytes);
             }
             let delta = Delta::encode(&base, &bytes);
             assert_eq!(delta.decode(&base), Some(bytes), "seed {seed}");
+            // Each edit costs its own bytes, and the rest of the blocks that it touches.
             assert!(delta.literals.len() < 8 * BLOCK, "seed {seed}");
         }
     }
 
     #[test]
     fn a_run_outside_of_the_data_is_refused() {
-        for run in [(2, 0, 1), (0, 5, 0), (0, 1, usize::MAX)] {
+        let (too_many_literals, starts_beyond_base, too_long) = ((2, 0, 1), (0, 5, 0), (0, 1, usize::MAX));
+        for run in [too_many_literals, starts_beyond_base, too_long] {
             assert_eq!(Delta { literals: vec![1], runs: vec![run] }.decode(b"base"), None);
         }
     }

@@ -16,15 +16,16 @@ use crate::{NodeId, quorum};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Membership {
+    /// Notes when a quorum of disks has the view's number, and when all have its new tie breaker.
     pub(super) fn check_durability(&mut self, cx: &mut Context) {
-        let is_open = self.cluster(cx).awaits_disks() || self.quorum.tie_unnoted;
-        let Some(view) = self.view().filter(|view| is_open && view.quorum.quorate) else { return };
+        let awaits_writes = self.cluster(cx).awaits_disks() || self.quorum.tie_unnoted;
+        let Some(view) = self.view().filter(|view| awaits_writes && view.quorum.quorate) else { return };
         let lagging = self.cluster(cx).members_not_durable(view);
         if cx.is_quorum_without(view, &lagging, self.cluster(cx).device_votes()) {
             self.mark_view_durable(cx);
         }
         if lagging.is_empty() && std::mem::take(&mut self.quorum.tie_unnoted) {
-            self.remember_boot(cx);
+            self.remember_quorum(cx);
         }
     }
 
@@ -40,12 +41,12 @@ impl Membership {
 impl Cluster<'_> {
     /// The members that have not yet reported that their disks have the view.
     pub fn members_not_durable(&self, view: &View) -> BTreeSet<NodeId> {
-        let is_durable = |b: &Beacon| b.view == (view.id.counter, view.id.proposer) && !b.owes_note;
+        let is_durable = |beacon: &Beacon| beacon.view == view.id.advertised() && !beacon.owes_note;
         let has_persisted = |id: &NodeId| {
             if *id == self.me() {
                 !self.replica.lacks_view(view.id)
             } else {
-                self.net().rows.get(id).is_some_and(|row| is_durable(&row.beacon))
+                self.membership.beacon_of(*id).is_some_and(is_durable)
             }
         };
         view.members.keys().copied().filter(|id| !has_persisted(id)).collect()
@@ -54,18 +55,18 @@ impl Cluster<'_> {
 
 impl Reads<'_> {
     /// Whether too few disks have a new view's number. Two nodes without a witness do not merge by view numbers.
-    pub(super) fn starts_without_disks(&self, view: &View, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
-        let lagging = flushes.iter().filter(|(_, state)| state.owes_note).map(|(id, _)| *id).collect();
-        let device = if view.needs_vote() { view.quorum.device } else { 0 };
+    pub(super) fn new_view_awaits_disks(&self, view: &View, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
+        let lagging = flushes.iter().filter(|(_, flush)| flush.owes_note).map(|(id, _)| *id).collect();
+        let device_votes = if view.needs_vote() { view.quorum.device } else { 0 };
         let merges_by_number = self.two_node_peer().is_none() || view.witness.is_some();
-        view.quorum.quorate && merges_by_number && !self.is_quorum_without(view, &lagging, device)
+        view.quorum.quorate && merges_by_number && !self.is_quorum_without(view, &lagging, device_votes)
     }
 
-    /// Whether the view has quorum without `excluded` members. The `device` votes count, because the witness stores the
+    /// Whether the view has quorum without `excluded` members. The `device_votes` count, because the witness stores the
     /// view's number before it gives them.
-    fn is_quorum_without(&self, view: &View, excluded: &BTreeSet<NodeId>, device: u32) -> bool {
+    fn is_quorum_without(&self, view: &View, excluded: &BTreeSet<NodeId>, device_votes: u32) -> bool {
         let votes = quorum::votes(&self.config);
         let others = view.members.keys().filter(|id| !excluded.contains(id));
-        others.filter_map(|id| votes.get(id)).sum::<u32>() + device >= view.quorum.quorum
+        others.filter_map(|id| votes.get(id)).sum::<u32>() + device_votes >= view.quorum.quorum
     }
 }

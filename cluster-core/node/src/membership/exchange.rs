@@ -20,6 +20,7 @@ pub struct Seen {
 }
 
 impl Status {
+    /// The version of each state in this status.
     pub(crate) fn known(&self) -> Known {
         let seen = |state: &NodeState| Seen { freshness: state.freshness(), mark: state.mark };
         self.nodes.iter().map(|(id, state)| (*id, seen(state))).collect()
@@ -65,45 +66,46 @@ impl Reads<'_> {
     /// This node's own state and its copy of the whole status, each with a mark.
     pub(super) fn status_to_flush(&self, view: ViewId) -> (NodeState, Status) {
         let me = self.me();
-        let mark = facts::of_incarnation((view, u64::MAX - u64::from(me)), self.config.incarnation);
+        // See `Mark`: a node's local changes get a number that no entry has.
+        let local_number = u64::MAX - u64::from(me);
+        let mark = facts::of_incarnation((view, local_number), self.config.incarnation);
         let mut others = self.status().clone();
         others.nodes.values_mut().for_each(|state| state.seal(mark));
         let mut state = self.own_state.clone();
         // No DC will receive these failures as new results, so they are counted here.
-        self.uncounted.iter().for_each(|(name, value)| state.set_attribute(name, Some(value)));
-        let before = others.nodes.get(&me).map(|known| known.facts.clone()).unwrap_or_default();
-        state.facts = if before.mark.is_some() && state.facts == before {
-            before
-        } else {
-            state.facts.after(&before, mark)
-        };
+        for (name, value) in self.uncounted {
+            state.set_attribute(name, Some(value));
+        }
+        let replicated = others.nodes.get(&me).map(|copy| copy.facts.clone()).unwrap_or_default();
+        let is_unchanged = replicated.mark.is_some() && state.facts == replicated;
+        state.facts = if is_unchanged { replicated } else { state.facts.after(&replicated, mark) };
         (state, others)
     }
 }
 
 impl FlushState {
     /// Encodes the flush for a proposer. Where the proposer has a newer state, only the mark is sent.
-    pub(super) fn shorten(&mut self, known: &Known, me: NodeId) {
-        let mark = |id: &NodeId| known.get(id).and_then(|seen| seen.mark);
-        self.state.facts = self.state.facts.told_to(mark(&me));
+    pub(super) fn encode_for(&mut self, known: &Known, me: NodeId) {
+        let proposer_mark = |id: &NodeId| known.get(id).and_then(|seen| seen.mark);
+        self.state.facts = self.state.facts.told_to(proposer_mark(&me));
         for (id, state) in &mut self.others.nodes {
-            let newer = known.get(id).is_none_or(|seen| state.freshness() > seen.freshness);
-            state.facts = if newer { state.facts.told_to(mark(id)) } else { state.facts.named() };
+            let is_newer = known.get(id).is_none_or(|seen| state.freshness() > seen.freshness);
+            state.facts = if is_newer { state.facts.told_to(proposer_mark(id)) } else { state.facts.named() };
         }
     }
 
-    /// Decodes the flush at the proposer. Returns false if a base is missing.
-    pub(super) fn complete(&mut self, from: NodeId, proposer: &FlushState) -> bool {
-        let local = |id: &NodeId| proposer.others.nodes.get(id).map(|state| &state.facts);
+    /// Decodes the flush of the member `from` against the proposer's own. Returns false if a base is missing.
+    pub(super) fn decode(&mut self, from: NodeId, proposer: &FlushState) -> bool {
+        let base = |id: &NodeId| proposer.others.nodes.get(id).map(|state| &state.facts);
         for (id, state) in &mut self.others.nodes {
             // A state that stays a bare mark is older than the proposer's, which wins.
-            if let Some(facts) = state.facts.heard(local(id)) {
+            if let Some(facts) = state.facts.heard(base(id)) {
                 state.facts = facts;
             }
         }
-        let Some(facts) = self.state.facts.heard(local(&from)) else { return false };
-        // A restarted member sends its whole state, most of which the others have.
-        self.state.facts = match (local(&from), facts.mark) {
+        let Some(facts) = self.state.facts.heard(base(&from)) else { return false };
+        // A restarted member sends its whole state, most of which the others have. So it is given a difference here.
+        self.state.facts = match (base(&from), facts.mark) {
             (Some(before), Some(mark)) if facts.is_whole_only() && before.mark != Some(mark) => {
                 facts.after(before, mark)
             }
@@ -119,8 +121,8 @@ impl FlushState {
         flushed
     }
 
-    /// The mark of this member's copy of a node's state.
-    pub(super) fn mark_of(&self, id: NodeId, me: NodeId) -> Option<Mark> {
-        if id == me { self.state.mark } else { self.others.nodes.get(&id).and_then(|state| state.mark) }
+    /// The mark of a node's state in this flush, which is that of `sender`.
+    pub(super) fn mark_of(&self, id: NodeId, sender: NodeId) -> Option<Mark> {
+        if id == sender { self.state.mark } else { self.others.nodes.get(&id).and_then(|state| state.mark) }
     }
 }

@@ -1,78 +1,20 @@
-//! Builds the state that a member flushes into a view change, and the view that the proposer installs from the flushes.
+//! The last step of a view change: the proposer builds the view from its members' flushes, and sends it to them.
 
 use super::agreement::{self, Agreement};
 use super::view::{View, ViewId};
 use super::{Context, Effect, Members, Membership, Phase, Reads};
 use crate::coverage::cover;
-use crate::replica::config::{Configuration, Stamp};
+use crate::replica::config::Configuration;
 use crate::replica::status::{NodeState, Status};
 use crate::replica::{merge, unconfirmed};
 use crate::wire::{FlushState, Install, Message};
 use crate::{NodeId, quorum};
 use rhapsody_protocol::EventData;
+use rhapsody_witness::Need;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Membership {
-    /// The configuration that this node brings into a view. A prepared change is offered only if it may have been
-    /// acknowledged: it is on this disk, and no fence race is open. In a two-node cluster the peer's disk alone may
-    /// have been enough.
-    pub fn offered_configuration<'a>(&self, cx: &Reads<'a>) -> &'a Configuration {
-        let relies_on_peer_disk = cx.replica.disk_is_failing()
-            && self.cluster(cx).has_both_nodes()
-            && self.view.as_ref().is_some_and(|view| view.dc != cx.me());
-        let may_count = |staged: &&Configuration| {
-            (cx.replica.is_stored(&staged.stamp) || relies_on_peer_disk)
-                && cx.now.mono_ms >= self.cluster(cx).fence_race_until()
-        };
-        cx.replica.staged().filter(may_count).unwrap_or(cx.replica.committed())
-    }
-
-    /// The state that this node brings into the view `into`. `receiver_has` is the configuration that need not be sent.
-    pub(super) fn flush_state(
-        &mut self,
-        cx: &mut Context,
-        into: ViewId,
-        receiver_has: Option<&Stamp>,
-    ) -> FlushState {
-        let (state, others) = cx.status_to_flush(into);
-        // Sharing the facts with the status saves comparing them again.
-        cx.emit(Effect::Flushed(state.facts.clone()));
-        let ballot = self.ballot(cx);
-        let newest = self.offered_configuration(cx);
-        let view = self.view.as_ref();
-        // The others may have continued while this node was stalled.
-        let awake = !self.view_state.stalled;
-        cover!(StalledNodeNotActive, !awake);
-        let was_quorate = awake && view.is_some_and(|v| v.quorum.quorate) && !self.view_state.quorum_lost;
-        cover!(
-            FormerDcReportsRollback,
-            cx.replica.rolled_back().is_some() && view.is_some_and(|v| v.dc != cx.me())
-        );
-        let at_rest = state.pending().next().is_none();
-        let could_act = was_quorate
-            || (awake && view.is_some() && (self.witness.bridges_quorum() || cx.ignores_quorum()));
-        FlushState {
-            last_view: view.map(|v| v.id).unwrap_or_default(),
-            was_quorate,
-            was_active: could_act && cx.now.mono_ms >= self.cluster(cx).fence_race_until(),
-            was_dc: view.is_some_and(|v| v.dc == cx.me()),
-            quorum: self.quorum.clone(),
-            cannot_persist: cx.replica.disk_is_failing(),
-            stored: cx.replica.is_stored(&newest.stamp),
-            persistent: cx.replica.persistent().clone(),
-            stamp: newest.stamp.clone(),
-            lineage: newest.lineage.clone(),
-            xml: receiver_has.is_none_or(|k| *k != newest.stamp).then(|| newest.cib.to_xml()),
-            at_rest,
-            withdrawn: cx.replica.rolled_back().cloned(),
-            owes_note: cx.replica.lacks_view(into),
-            ballot,
-            state,
-            others,
-            shutting_down: cx.own_state.attributes.contains_key("shutdown"),
-        }
-    }
-
     /// Once all members have flushed, merges their states and sends them the view.
     pub(super) fn try_install(&mut self, cx: &mut Context) {
         let Phase::Proposing { view, members, flushes, .. } = &mut self.phase else { return };
@@ -93,22 +35,33 @@ impl Membership {
                     return;
                 }
             };
-        let (mut install, merged) = self.compose(cx, view, &members, &flushes, agreed);
-        install.awaits_disks = cx.starts_without_disks(&install.view, &flushes);
+        let (install, merged) = self.compose(cx, view, &members, &flushes, agreed);
         cover!(ViewAwaitsDisks, install.awaits_disks);
-        let has_stored = |flush: &FlushState| flush.stored && flush.stamp == install.stamp;
-        install.stored = flushes.iter().filter(|(_, flush)| has_stored(flush)).map(|(id, _)| *id).collect();
-        let has_configuration = |flush: &FlushState| flush.stamp == install.stamp;
-        let xml = (!flushes.values().all(has_configuration)).then(|| merged.cib.to_xml());
+        let install = self.send_install(cx, install, &merged, &flushes);
+        cx.emit(Effect::ViewAgreed(Box::new(install), Some(Box::new(merged))));
+    }
+
+    /// Sends the view to the other members, each with only the configuration and status that it lacks. Returns `install`
+    /// unchanged.
+    fn send_install(
+        &self,
+        cx: &mut Context,
+        mut install: Install,
+        merged: &Configuration,
+        flushes: &BTreeMap<NodeId, FlushState>,
+    ) -> Install {
         let me = cx.me();
+        // Taken out, so that the whole status is not copied for each member.
         let status = std::mem::take(&mut install.status);
-        for (id, flush) in flushes.iter().filter(|(id, _)| **id != me) {
-            let xml = xml.clone().filter(|_| flush.stamp != install.stamp);
-            let status = status.encode_for(|state| flush.mark_of(state, *id));
+        let lacks_configuration = |flush: &FlushState| flush.stamp != install.stamp;
+        let xml = flushes.values().any(lacks_configuration).then(|| merged.cib.to_xml());
+        for (&member, flush) in flushes.iter().filter(|(id, _)| **id != me) {
+            let xml = xml.as_ref().filter(|_| lacks_configuration(flush)).cloned();
+            let status = status.encode_for(|node| flush.mark_of(node, member));
             let message = Message::Install(Box::new(Install { xml, status, ..install.clone() }));
-            self.send_encoded(cx, me, *id, message);
+            self.send_encoded(cx, me, member, message);
         }
-        cx.emit(Effect::ViewAgreed(Box::new(Install { status, ..install }), Some(Box::new(merged))));
+        Install { status, ..install }
     }
 
     /// Builds the `Install` message, and returns it with the merged configuration.
@@ -123,22 +76,22 @@ impl Membership {
         let Agreement { winner, memory, doubtful, verdict, witness } = agreed;
         let mut status = merge::status(view, flushes);
         status.nodes.retain(|id, _| cx.is_known(*id));
-        let by_vote = verdict.quorate
-            && witness.is_some_and(|arbitration| arbitration.need == rhapsody_witness::Need::Decisive);
-        cx.drop_unconfirmed_down(&mut status, flushes, by_vote);
-        let cannot_persist: BTreeSet<NodeId> =
-            flushes.iter().filter(|(_, flush)| flush.cannot_persist).map(|(id, _)| *id).collect();
+        let relies_on_vote =
+            verdict.quorate && witness.is_some_and(|arbitration| arbitration.need == Need::Decisive);
+        cx.drop_unconfirmed_down(&mut status, flushes, relies_on_vote);
+        let view = View {
+            id: view,
+            members: members.clone(),
+            dc: choose_dc(flushes),
+            quorum: verdict,
+            corosync: cx.config.corosync.version,
+            version: self.version_of(cx, members),
+            cannot_persist: members_with(flushes, |flush| flush.cannot_persist),
+            witness,
+        };
+        let awaits_disks = cx.new_view_awaits_disks(&view, flushes);
         let install = Install {
-            view: View {
-                id: view,
-                members: members.clone(),
-                dc: choose_dc(flushes),
-                quorum: verdict,
-                corosync: cx.config.corosync.version,
-                version: self.version_of(cx, members),
-                cannot_persist,
-                witness,
-            },
+            view,
             stamp: winner.held.stamp.clone(),
             lineage: winner.held.lineage.clone(),
             xml: None,
@@ -146,15 +99,16 @@ impl Membership {
             losers: winner.losers,
             quorum: memory,
             since: winner.since,
-            stored: BTreeSet::new(),
+            stored: members_with(flushes, |flush| flush.stored && flush.stamp == winner.held.stamp),
             doubtful,
-            at_rest: flushes.iter().filter(|(_, flush)| flush.at_rest).map(|(id, _)| *id).collect(),
-            awaits_disks: false,
+            at_rest: members_with(flushes, |flush| flush.at_rest),
+            awaits_disks,
             updates: cx.replica.updates() + 1,
         };
         (install, winner.held)
     }
 
+    /// Accepts the view that this node has promised, unless it has adopted another corosync.conf since.
     pub fn handle_install(&mut self, cx: &mut Context, from: NodeId, mut install: Install) {
         let Phase::Flushed { view, proposer, flushed, .. } = &self.phase else { return };
         if (*view, *proposer) != (install.view.id, from)
@@ -169,21 +123,37 @@ impl Membership {
     }
 }
 
-/// Chooses the DC. The incumbent is preferred; among several, the one that was quorate, then the one from the later
-/// view. A node that cannot persist, or that is shutting down and is not the incumbent, is the last choice.
+/// The members whose flushes meet the condition.
+fn members_with(
+    flushes: &BTreeMap<NodeId, FlushState>,
+    condition: impl Fn(&FlushState) -> bool,
+) -> BTreeSet<NodeId> {
+    flushes.iter().filter(|(_, flush)| condition(flush)).map(|(id, _)| *id).collect()
+}
+
+/// A member's claim to be the DC. The fields are compared in order, and the greatest claim wins.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct DcRank {
+    can_persist: bool,
+    /// The member is not shutting down, or is an incumbent.
+    stays: bool,
+    is_incumbent: bool,
+    was_quorate: bool,
+    /// Of several incumbents, the one from the later view wins.
+    dc_of: ViewId,
+    lowest_id: Reverse<NodeId>,
+}
+
 fn choose_dc(flushes: &BTreeMap<NodeId, FlushState>) -> NodeId {
-    let rank = |(id, flush): &(&NodeId, &FlushState)| {
-        let incumbent = flush.was_dc;
-        (
-            flush.cannot_persist,
-            flush.shutting_down && !incumbent,
-            !incumbent,
-            !flush.was_quorate,
-            std::cmp::Reverse(if incumbent { flush.last_view } else { ViewId::default() }),
-            **id,
-        )
+    let rank = |(id, flush): &(&NodeId, &FlushState)| DcRank {
+        can_persist: !flush.cannot_persist,
+        stays: !flush.shutting_down || flush.was_dc,
+        is_incumbent: flush.was_dc,
+        was_quorate: flush.was_quorate,
+        dc_of: if flush.was_dc { flush.last_view } else { ViewId::default() },
+        lowest_id: Reverse(**id),
     };
-    flushes.iter().min_by_key(rank).map_or(0, |(id, _)| *id)
+    flushes.iter().max_by_key(rank).map_or(0, |(id, _)| *id)
 }
 
 impl Reads<'_> {
@@ -194,26 +164,29 @@ impl Reads<'_> {
         self.ignores_quorum() && flushes.values().all(|flush| flush.xml.as_deref().is_none_or(ignores))
     }
 
-    /// Drops the state of nodes that may have rejoined elsewhere, so that they are fenced like unseen ones.
+    /// Drops the state of nodes that were reported as down but may have rejoined elsewhere, so that they are fenced like
+    /// unseen ones.
     fn drop_unconfirmed_down(
         &self,
         status: &mut Status,
         flushes: &BTreeMap<NodeId, FlushState>,
-        by_vote: bool,
+        relies_on_vote: bool,
     ) {
         cover!(UnwitnessedDownDistrusted, !unconfirmed::unwitnessed(flushes).is_empty());
         cover!(OutdatedDownDistrusted, !unconfirmed::outdated(flushes).is_empty());
-        let mut unsure = &unconfirmed::unwitnessed(flushes) | &unconfirmed::outdated(flushes);
-        if by_vote {
+        let mut unconfirmed_down = &unconfirmed::unwitnessed(flushes) | &unconfirmed::outdated(flushes);
+        if relies_on_vote {
             cover!(PossibleHoldersDistrusted, !self.possible_holders(flushes).is_empty());
-            unsure.extend(self.possible_holders(flushes));
+            unconfirmed_down.extend(self.possible_holders(flushes));
         }
         // A state with active resources is kept.
         let is_idle = |state: &NodeState| {
-            !state.expected && !state.detached && !state.resources.values().any(|h| h.shows_active())
+            !state.expected
+                && !state.detached
+                && !state.resources.values().any(|history| history.shows_active())
         };
-        status
-            .nodes
-            .retain(|id, state| !(unsure.contains(id) && self.config.peer(*id).is_some() && is_idle(state)));
+        status.nodes.retain(|id, state| {
+            !(unconfirmed_down.contains(id) && self.config.peer(*id).is_some() && is_idle(state))
+        });
     }
 }

@@ -3,61 +3,76 @@
 //! [`clique`] derives the target membership from the connectivity matrix. When it differs from the view, or a member
 //! asks for a new view, one node proposes it. Each member that promises leaves its old view and flushes its state to
 //! the proposer, which installs the view with one configuration, one status and one DC.
+//!
+//! The steps are in this order: [`target`] (which members), [`seeking`] (when, and by which proposer), [`proposal`],
+//! [`flush`], [`install`] and [`view_change`].
 
+mod admission;
 mod agreement;
+mod arbitration;
+mod beacon;
 pub(crate) mod catch_up;
 pub mod clique;
 mod cluster;
 mod conf_at_start;
+mod conf_checks;
 mod conf_conflicts;
 mod connectivity;
 pub mod corosync_conf;
+mod delays;
 mod delta;
 mod durability;
+mod early;
 pub mod exchange;
+mod flush;
 mod incarnations;
 pub mod install;
 mod loss;
+mod peers;
 mod progress;
 mod promises;
 mod proposal;
+mod seeking;
 mod stand_ins;
 mod target;
+mod two_node;
 mod versions;
 pub mod view;
 mod view_change;
+mod view_events;
+mod vote_wait;
 mod votes;
 mod witness;
 
 pub(crate) use cluster::Cluster;
+pub(crate) use early::{EarlyEntry, EarlyMessages, EarlyStored};
 pub(crate) use view_change::ViewInstalled;
 
 use crate::config::CorosyncConf;
 use crate::context::{ComponentContext, Env, extends};
-use crate::heartbeat::{Beacon, Connectivity};
+use crate::heartbeat::Connectivity;
 use crate::invariant::{Checked, ensure};
 use crate::quorum::Memory;
 use crate::replica::Replicated;
-use crate::replica::config::{Configuration, Stamp};
+use crate::replica::config::Configuration;
 use crate::replica::entry::Entry;
-use crate::replica::facts::{Facts, Mark};
+use crate::replica::facts::Facts;
 use crate::replica::shared::Shared;
 use crate::replica::status::{NodeState, Status};
 use crate::transport::Transport;
-use crate::wire::{FlushState, Install, Submission};
+use crate::wire::{FlushState, Install};
 use crate::{Config, Incarnation, NodeId, quorum};
 use corosync_conf::ConfState;
-use std::collections::{BTreeMap, BTreeSet};
+use peers::Peers;
+use seeking::Demand;
+use std::collections::BTreeMap;
+use target::Target;
 use view::{View, ViewId};
 
-/// Joins are collected for this long, so that nodes that boot together join in one view.
-const SETTLE_MS: u64 = 60;
-
-/// The maximum number of entries that may arrive before their view is installed here.
-const EARLY_MAX: usize = 10_000;
-
+/// The nodes of a view, each with its incarnation.
 type Members = BTreeMap<NodeId, Incarnation>;
 
+/// This node's view, its quorum, and its part in a change of the view.
 #[derive(Default)]
 pub(crate) struct Membership {
     phase: Phase,
@@ -68,6 +83,7 @@ pub(crate) struct Membership {
     promised: ViewId,
     promises: promises::Promises,
     quorum: Memory,
+    /// The failure detector's latest report.
     net: Connectivity,
     peers: Peers,
     target: Target,
@@ -82,19 +98,18 @@ pub(crate) struct Membership {
     quorate_since: u64,
     /// When a member last reported an unknown incarnation of an absent node, which may be about to join.
     joiner_reported_at: u64,
+    /// The number of views that this process has proposed.
     proposals: u64,
 }
 
 #[derive(Default)]
 enum Phase {
+    /// This node is in no view, and takes part in no view change.
     #[default]
     Out,
-    Proposing {
-        view: ViewId,
-        members: Members,
-        flushes: BTreeMap<NodeId, FlushState>,
-        deadline: u64,
-    },
+    /// This node has proposed a view, and collects the flushes of its members.
+    Proposing { view: ViewId, members: Members, flushes: BTreeMap<NodeId, FlushState>, deadline: u64 },
+    /// This node has promised another node's view, and waits for its install.
     Flushed {
         view: ViewId,
         proposer: NodeId,
@@ -109,12 +124,14 @@ enum Phase {
     },
 }
 
-/// Messages from members that installed the promised view before this node did.
-#[derive(Default)]
-pub(crate) struct EarlyMessages {
-    pub entries: Vec<(NodeId, u64, Entry)>,
-    pub stored: Vec<(NodeId, Stamp, bool)>,
-    pub submissions: Vec<(NodeId, Submission)>,
+impl Phase {
+    /// When the view change times out; `None` if none is under way.
+    fn deadline(&self) -> Option<u64> {
+        match self {
+            Phase::Proposing { deadline, .. } | Phase::Flushed { deadline, .. } => Some(*deadline),
+            Phase::Out | Phase::Installed { .. } => None,
+        }
+    }
 }
 
 /// The state that is reset when a view is installed.
@@ -129,56 +146,12 @@ struct ViewState {
     stalled: bool,
 }
 
-#[derive(Default)]
-struct Peers {
-    /// Incarnations that are left out of the target, and until when.
-    excluded: BTreeMap<NodeId, (u64, Incarnation)>,
-    /// The peers that were excluded for not answering proposals. A view that contains them ends the exclusion.
-    unresponsive: BTreeSet<NodeId>,
-    suspected: BTreeSet<NodeId>,
-    /// When each peer was last sent `Message::YouWereFenced`.
-    notified_fenced: BTreeMap<NodeId, u64>,
-    /// Incarnations with no protocol version in common with this node.
-    incompatible: BTreeMap<NodeId, Incarnation>,
-    stand_ins: stand_ins::StandIns,
-    /// When each peer's current incarnation was first seen.
-    first_seen: BTreeMap<NodeId, u64>,
-    matrix_changed: u64,
-}
-
-/// The members that the next view should have, and the earliest times to propose it.
-#[derive(Default)]
-struct Target {
-    members: Members,
-    /// When to compute the members again; 0 if they are stale.
-    valid_until: u64,
-    /// Joins are collected until then.
-    settle_until: u64,
-    /// Heartbeats that may change the members are awaited until then.
-    hold_until: u64,
-    /// After a stall, the matrix is outdated until then.
-    awake_from: u64,
-    next_try: u64,
-}
-
-/// The attempts to get a view that is needed.
-#[derive(Default)]
-struct Demand {
-    needed_since: Option<u64>,
-    attempts: u32,
-    /// The number of attempts that a member did not answer.
-    timeouts: u32,
-    /// This node is due to propose, but joining nodes are still catching up.
-    awaits_joiners: bool,
-    /// The last proposal's number was too low. This node proposes again, because the others wait for it.
-    must_repropose: bool,
-}
-
 pub(crate) struct Reads<'a> {
     pub replicated: Replicated<'a>,
     pub transport: &'a Transport,
-    /// This node's own status, and the fail counts that no DC has sequenced yet.
+    /// This node's own status.
     pub own_state: &'a NodeState,
+    /// The fail counts that no DC has sequenced yet.
     pub uncounted: &'a BTreeMap<String, String>,
     pub declared_fenced: bool,
 }
@@ -198,17 +171,18 @@ pub(crate) enum Effect {
     QuorumLost,
     /// `last_man_standing` counts all nodes again.
     AllStanding,
+    /// A new incarnation of the peer is connected.
     PeerStarted(NodeId, Incarnation),
+    /// The peer is no longer connected.
     PeerLost(NodeId),
+    /// The peer has announced that it shuts down or detaches.
     PeerLeft(NodeId, Incarnation),
     /// The cluster considers this node fenced, for this reason.
     DeclaredFenced(String),
+    /// This corosync.conf is in force from now on.
     CorosyncConfAdopted(Box<CorosyncConf>),
     /// Sets or clears a transient attribute of this node.
-    SetFlagAttribute {
-        name: &'static str,
-        is_set: bool,
-    },
+    SetFlagAttribute { name: &'static str, is_set: bool },
 }
 
 pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
@@ -238,66 +212,21 @@ impl Membership {
     /// Whether a member of the view has announced that it leaves.
     pub fn has_left(&self, cx: &Env, member: NodeId) -> bool {
         let incarnation = self.view().and_then(|view| view.members.get(&member));
-        let left = self.peers.excluded.get(&member);
-        left.zip(incarnation)
-            .is_some_and(|((until, left), incarnation)| cx.now.mono_ms < *until && left >= incarnation)
+        incarnation.is_some_and(|incarnation| self.peers.is_excluded(member, *incarnation, cx.now.mono_ms))
     }
 
     /// Whether the installed view is quorate, and its connected members still are.
     pub fn quorate(&self) -> bool {
-        !self.view_state.quorum_lost && self.view().is_some_and(|v| v.quorum.quorate)
+        !self.view_state.quorum_lost && self.view().is_some_and(|view| view.quorum.quorate)
     }
 
-    /// During a view change, the node still counts as a member of its last view.
-    fn left_view(&self) -> (u64, NodeId) {
-        let last = self.view.as_ref().filter(|_| self.view().is_none() && !self.view_state.stalled);
-        last.map_or((0, 0), |view| (view.id.counter, view.id.proposer))
-    }
-
-    fn own_beacon(&self, cx: &Reads) -> Beacon {
-        let view = self.view();
-        Beacon {
-            incarnation: cx.config.incarnation,
-            view: view.map_or((0, 0), |v| (v.id.counter, v.id.proposer)),
-            left: self.left_view(),
-            broken: self.view_state.broken,
-            dc: view.map_or(0, |v| v.dc),
-            quorate: self.quorate(),
-            corosync: cx.config.corosync.version,
-            mark: self.conf.mark,
-            counted: self.quorate_since > 0,
-            unagreed: self.conf_is_unagreed(cx),
-            speaks: cx.config.speaks,
-            owes_note: view.is_some_and(|view| cx.replica.lacks_view(view.id)),
-            condemned: cx.declared_fenced,
-            ..Beacon::default()
-        }
-    }
-
-    /// The beacon for this node's heartbeats. `is_idle` returns whether no resource is active here and no operation
-    /// runs.
-    pub fn beacon(&self, cx: &Reads, is_idle: impl FnOnce() -> bool) -> Beacon {
-        Beacon {
-            empty: self.view().is_none() && is_idle(),
-            later_lives: self.later_incarnations(cx),
-            ..self.own_beacon(cx)
-        }
-    }
-
+    /// The highest view that this node has promised.
     pub fn promised(&self) -> ViewId {
         self.promised
     }
 
     pub fn proposals(&self) -> u64 {
         self.proposals
-    }
-
-    /// The buffer for messages of `view`, if that is promised and not installed yet.
-    pub fn early_messages(&mut self, view: ViewId) -> Option<&mut EarlyMessages> {
-        match &mut self.phase {
-            Phase::Flushed { view: promised, early, .. } if *promised == view => Some(early),
-            _ => None,
-        }
     }
 
     /// Asks for a new view, even one of the same members.
@@ -315,8 +244,8 @@ impl Membership {
 
     /// Excludes a peer that is fenced and does not know it yet.
     fn leave_out(&mut self, cx: &mut Context, id: NodeId) {
-        let until = self.out_of_matrix_at(cx);
-        self.peers.excluded.insert(id, (until, self.incarnation_of(cx, id)));
+        let (incarnation, until) = (self.incarnation_of(cx, id), self.out_of_matrix_at(cx));
+        self.peers.exclude(id, incarnation, until);
         self.leave_view(cx);
         self.invalidate_target();
     }
@@ -325,7 +254,8 @@ impl Membership {
     pub fn stay_out(&mut self, cx: &mut Context) {
         self.leave_view(cx);
         self.demand.needed_since = None;
-        (self.catch_up, self.pending) = (self.catch_up.cleared(), progress::Pending::default());
+        self.catch_up.clear();
+        self.pending = progress::Pending::default();
     }
 
     fn leave_view(&mut self, cx: &mut Context) {
@@ -334,26 +264,7 @@ impl Membership {
         }
     }
 
-    /// Returns the entry if it is the one after `last` in the installed view.
-    pub fn admit_entry(
-        &mut self,
-        from: NodeId,
-        (view, number): Mark,
-        last: u64,
-        entry: Entry,
-    ) -> Option<Entry> {
-        if let Some(early) = self.early_messages(view).filter(|early| early.entries.len() < EARLY_MAX) {
-            early.entries.push((from, number, entry));
-            return None;
-        }
-        self.view().filter(|current| current.id == view && current.dc == from)?;
-        if number != last + 1 {
-            self.break_view();
-            return None;
-        }
-        Some(entry)
-    }
-
+    /// Handles an entry that the view has sequenced.
     pub fn on_entry(&mut self, cx: &mut Context, entry: &Entry) {
         let Some(view) = &mut self.view else { return };
         match entry {
@@ -379,7 +290,9 @@ impl Membership {
                     self.resign_as_dc(cx);
                 }
             }
-            Entry::Persisting { node, ok: false } => _ = view.cannot_persist.insert(*node),
+            Entry::Persisting { node, ok: false } => {
+                view.cannot_persist.insert(*node);
+            }
             _ => {}
         }
     }

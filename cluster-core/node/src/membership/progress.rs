@@ -3,16 +3,21 @@
 //! Only the proposer sees all transfers. It announces to the other nodes that the view is still pending, so that they
 //! do not interrupt it with proposals of their own.
 
-use super::catch_up::VERSION;
 use super::{Context, Members, Membership, Phase, Reads};
 use crate::NodeId;
 use crate::coverage::cover;
+use crate::heartbeat::Beacon;
 use crate::wire::Message;
 use rhapsody_protocol::EventData;
 
 /// A node that leaves this many proposals unanswered is excluded.
 const ATTEMPTS_MAX: u32 = 3;
+/// That exclusion lasts this many times `token`.
+const EXCLUSION_TOKENS: u64 = 2;
+/// [`Message::ViewPending`] is valid for one `token`, and is sent this often in that time.
+const ANNOUNCEMENTS_PER_TOKEN: u64 = 8;
 
+/// The announcements that a view is pending, in both directions.
 #[derive(Default)]
 pub(super) struct Pending {
     /// When this node next sends [`Message::ViewPending`].
@@ -22,6 +27,7 @@ pub(super) struct Pending {
 }
 
 impl Membership {
+    /// Leaves the next view to the sender for another `token`.
     pub fn handle_view_pending(&mut self, cx: &Reads, from: NodeId) {
         let until = cx.now.mono_ms + cx.token_ms();
         self.pending.announced = Some((from, until));
@@ -39,45 +45,64 @@ impl Membership {
         self.pending.announced.filter(|(from, _)| is_relevant(from)).map_or(0, |(_, until)| until)
     }
 
+    /// Sends [`Message::ViewPending`] at intervals, while this node's view change or a catch-up for it is under way.
     pub(super) fn announce_pending(&mut self, cx: &mut Context) {
         let (now, me) = (cx.now.mono_ms, cx.me());
         let is_pending = self.catch_up.is_led_by(me)
             || matches!(self.phase, Phase::Proposing { .. })
             || now < self.install_advances_until(cx);
-        let is_due = is_pending && self.pending.announce_at.is_some_and(|at| now >= at);
-        let next = self.pending.announce_at.filter(|_| !is_due).unwrap_or(now + cx.token_ms() / 8);
-        self.pending.announce_at = is_pending.then_some(next);
-        if is_due && self.version_of(cx, &self.target.members) >= VERSION {
-            self.target
-                .members
-                .keys()
-                .filter(|id| **id != me)
-                .for_each(|id| cx.send(*id, Message::ViewPending));
+        if !is_pending {
+            self.pending.announce_at = None;
+            return;
+        }
+        let next_at = now + cx.token_ms() / ANNOUNCEMENTS_PER_TOKEN;
+        match self.pending.announce_at {
+            // A view change that ends within the first interval is never announced.
+            None => self.pending.announce_at = Some(next_at),
+            Some(at) if now < at => {}
+            Some(_) => {
+                self.pending.announce_at = Some(next_at);
+                self.send_view_pending(cx);
+            }
         }
     }
 
-    /// For the proposer of the view: until when a member that has not installed it counts as still receiving it.
+    fn send_view_pending(&self, cx: &mut Context) {
+        if self.all_support_catch_up(cx, &self.target.members) {
+            let me = cx.me();
+            for &id in self.target.members.keys().filter(|id| **id != me) {
+                cx.send(id, Message::ViewPending);
+            }
+        }
+    }
+
+    /// For the proposer of the view: until when a member that has not installed it counts as still receiving it. That is
+    /// half a `token` after data last flowed.
     fn install_advances_until(&self, cx: &Reads) -> u64 {
         let Some(view) = self.view().filter(|view| view.id.proposer == cx.me()) else { return 0 };
-        let id = (view.id.counter, view.id.proposer);
-        let lacking = self.net.rows.iter().filter(|(_, row)| row.beacon.view < id && row.beacon.left < id);
-        let members = lacking.filter(|(peer, _)| view.members.contains_key(peer));
-        members.map(|(peer, _)| cx.transport.progress_at(*peer) + cx.token_ms() / 2).max().unwrap_or(0)
+        let installed = view.id.advertised();
+        let lacks_view = |beacon: &Beacon| beacon.view < installed && beacon.left < installed;
+        let lagging = view.members.keys().filter(|id| self.beacon_of(**id).is_some_and(lacks_view));
+        lagging.map(|id| cx.transport.progress_at(*id) + cx.token_ms() / 2).max().unwrap_or(0)
     }
 
     /// Until when a member's heartbeats need not show the installed view.
     pub(super) fn install_deadline(&self, cx: &Reads) -> u64 {
-        let least = self.view_state.installed_at + cx.token_ms() / 2;
-        least.max(self.install_advances_until(cx)).max(self.pending_until(cx))
+        let earliest = self.view_state.installed_at + cx.token_ms() / 2;
+        earliest.max(self.install_advances_until(cx)).max(self.pending_until(cx))
     }
 
-    /// How long a proposal waits for silent members. All attempts together outlast the tolerated silence. A node that
-    /// was too slow for its first join gets the longest wait.
+    /// How long a proposal waits for silent members: half a `token`, but the last attempt so long that all attempts
+    /// together outlast the tolerated silence. A node that was too slow for its first join gets that wait at once.
     pub(super) fn flush_timeout_ms(&self, cx: &Reads, members: &Members) -> u64 {
+        let usual_ms = cx.token_ms() / 2;
         let is_last = self.demand.timeouts + 1 >= ATTEMPTS_MAX
             || members.keys().any(|id| self.catch_up.has_failed(*id));
-        let rest_ms = if is_last { self.lost_after_ms(cx).saturating_sub(cx.token_ms()) } else { 0 };
-        rest_ms.max(cx.token_ms() / 2)
+        if !is_last {
+            return usual_ms;
+        }
+        // The two earlier attempts have taken one `token`.
+        self.lost_after_ms(cx).saturating_sub(cx.token_ms()).max(usual_ms)
     }
 
     /// Moves the deadline of the current phase while data flows to or from the nodes that it waits for.
@@ -105,21 +130,23 @@ impl Membership {
         self.demand.timeouts += 1;
         for &id in silent {
             // The node has to catch up again, and the next proposal does not wait for that.
-            if self.catch_up.forget(cx.me(), id) {
-                self.fail_join(
-                    cx,
-                    id,
-                    "it has the cluster's state, but did not answer the proposal of a view in time",
-                );
+            let had_caught_up = self.catch_up.remove_transfer(cx.me(), id);
+            if had_caught_up {
+                let reason = "it has the cluster's state, but did not answer the proposal of a view in time";
+                self.fail_join(cx, id, reason);
             }
             if self.demand.timeouts >= ATTEMPTS_MAX {
-                let text = format!("{} is left out: it did not answer the proposals of a view", cx.name(id));
-                cx.event(text, EventData::JoinRefused { node: cx.name(id), speaks: None, own: None });
-                let until = cx.now.mono_ms + 2 * cx.token_ms();
-                self.peers.excluded.insert(id, (until, self.incarnation_of(cx, id)));
-                self.peers.unresponsive.insert(id);
-                self.invalidate_target();
+                self.exclude_silent(cx, id);
             }
         }
+    }
+
+    fn exclude_silent(&mut self, cx: &mut Context, id: NodeId) {
+        let node = cx.name(id);
+        let text = format!("{node} is left out: it did not answer the proposals of a view");
+        cx.event(text, EventData::JoinRefused { node, speaks: None, own: None });
+        let incarnation = self.incarnation_of(cx, id);
+        self.peers.exclude_unresponsive(id, incarnation, cx.now.mono_ms + EXCLUSION_TOKENS * cx.token_ms());
+        self.invalidate_target();
     }
 }

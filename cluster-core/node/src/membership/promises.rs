@@ -8,22 +8,32 @@ use super::{Cluster, Members};
 use crate::NodeId;
 use std::collections::{BTreeSet, VecDeque};
 
-const REMEMBERED: usize = 32;
+/// The number of promises that are kept. Nothing is assumed about a view that is older.
+const PROMISES_MAX: usize = 32;
 
 #[derive(Default)]
-pub(super) struct Promises(VecDeque<(ViewId, BTreeSet<NodeId>)>);
+pub(super) struct Promises {
+    /// The oldest is first.
+    recent: VecDeque<Promise>,
+}
+
+struct Promise {
+    view: ViewId,
+    members: BTreeSet<NodeId>,
+}
 
 impl Promises {
     pub fn add(&mut self, view: ViewId, members: &Members) {
-        if self.0.len() == REMEMBERED {
-            self.0.pop_front();
+        if self.recent.len() == PROMISES_MAX {
+            self.recent.pop_front();
         }
-        self.0.push_back((view, members.keys().copied().collect()));
+        self.recent.push_back(Promise { view, members: members.keys().copied().collect() });
     }
 
+    /// Whether `since` was promised, and it and all later promises include the node.
     fn all_include(&self, node: NodeId, since: ViewId) -> bool {
-        let first = self.0.iter().position(|(view, _)| *view == since);
-        first.is_some_and(|first| self.0.range(first..).all(|(_, members)| members.contains(&node)))
+        let first = self.recent.iter().position(|promise| promise.view == since);
+        first.is_some_and(|first| self.recent.range(first..).all(|promise| promise.members.contains(&node)))
     }
 }
 

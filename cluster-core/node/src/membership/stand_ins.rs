@@ -14,17 +14,19 @@ use std::collections::BTreeMap;
 const GRACE_MS: u64 = 2000;
 /// The key under which the known stand-ins are saved for the next process.
 const KEY: &str = "stand-ins";
+/// The protocol versions that mark a heartbeat as a stand-in's.
 const SPEAKS_NONE: Versions = Versions(u16::MAX, u16::MAX);
 
 impl Heartbeat {
-    /// `config` has an incarnation between those of the last node process and the next.
+    /// The failure detector of a stand-in. `config` has an incarnation between those of the last node process and
+    /// the next.
     pub fn of_stand_in(config: &Config) -> Heartbeat {
         Heartbeat::new(&Config { speaks: SPEAKS_NONE, ..config.clone() })
     }
 }
 
 impl Beacon {
-    /// Announces that the stand-in ends although the machine is up.
+    /// A stand-in's last beacon. It announces that the stand-in ends although the machine is up.
     pub fn last_of_stand_in(config: &Config) -> Beacon {
         Beacon { speaks: SPEAKS_NONE, broken: true, ..Beacon::first(config) }
     }
@@ -34,8 +36,11 @@ impl Beacon {
     }
 }
 
+/// The peers whose last heartbeats came from a stand-in.
 #[derive(Default)]
-pub(super) struct StandIns(BTreeMap<NodeId, StandIn>);
+pub(super) struct StandIns {
+    by_node: BTreeMap<NodeId, StandIn>,
+}
 
 struct StandIn {
     incarnation: Incarnation,
@@ -50,25 +55,26 @@ impl StandIns {
         let saved: Option<BTreeMap<NodeId, Incarnation>> =
             start.remembered.get(KEY).and_then(|bytes| kept::read(bytes));
         for (id, incarnation) in saved.unwrap_or_default() {
-            self.0.insert(id, StandIn { incarnation, lost_since: Some(silent_by) });
+            self.by_node.insert(id, StandIn { incarnation, lost_since: Some(silent_by) });
         }
     }
 
     fn incarnations(&self) -> BTreeMap<NodeId, Incarnation> {
-        self.0.iter().map(|(id, stand_in)| (*id, stand_in.incarnation)).collect()
+        self.by_node.iter().map(|(id, stand_in)| (*id, stand_in.incarnation)).collect()
     }
 
+    /// Follows a new matrix, and saves the stand-ins for the next process if they have changed.
     pub fn update(&mut self, cx: &mut Context, net: &Connectivity) {
         let (now, before) = (cx.now.mono_ms, self.incarnations());
         for (id, row) in &net.rows {
             let incarnation = row.beacon.incarnation;
             if row.beacon.is_of_stand_in() && !row.beacon.broken {
-                self.0.insert(*id, StandIn { incarnation, lost_since: None })
+                self.by_node.insert(*id, StandIn { incarnation, lost_since: None });
             } else {
-                self.0.remove(id)
-            };
+                self.by_node.remove(id);
+            }
         }
-        for (id, stand_in) in &mut self.0 {
+        for (id, stand_in) in &mut self.by_node {
             stand_in.lost_since = (!net.rows.contains_key(id)).then(|| stand_in.lost_since.unwrap_or(now));
         }
         let after = self.incarnations();
@@ -84,17 +90,20 @@ impl Cluster<'_> {
     ///
     /// A stand-in does not follow a new corosync.conf, but one that changes its last working link is refused.
     pub fn stand_in_lost_at(&self, id: NodeId, incarnation: Incarnation) -> Option<u64> {
-        let stand_in = self.membership.peers.stand_ins.0.get(&id)?;
+        let stand_in = self.membership.peers.stand_ins.by_node.get(&id)?;
         let since = stand_in.lost_since.filter(|_| self.quorate() && stand_in.incarnation > incarnation)?;
         if self.net().powered_off.contains_key(&id) {
             return Some(since);
         }
-        Some((since + GRACE_MS.saturating_sub(self.lost_after_ms())).max(self.installed_at() + GRACE_MS))
+        // The stand-in had been silent for `lost_after_ms` when it left the matrix.
+        let silence_ends_at = since + GRACE_MS.saturating_sub(self.lost_after_ms());
+        Some(silence_ends_at.max(self.installed_at() + GRACE_MS))
     }
 
-    /// Whether the node's last heartbeats came from a stand-in. Its next core has no quorum until it has met this node.
+    /// Whether a peer cannot fence this node, because its last heartbeats came from a stand-in, and `wait_for_all` gives
+    /// its next core no quorum until it has met this node.
     pub fn cannot_fence(&self, id: NodeId) -> bool {
-        self.membership.peers.stand_ins.0.contains_key(&id)
+        self.membership.peers.stand_ins.by_node.contains_key(&id)
             && self.config.corosync.quorum.waits_for_all()
             && !self.ignores_quorum()
     }

@@ -2,11 +2,16 @@
 
 use super::*;
 use crate::fixture::{Fixture, effects};
+use crate::replica::config::Stamp;
 use crate::wire::Proposal;
 
+/// The view that the fixture has installed.
+const INSTALLED: ViewId = ViewId { counter: 5, proposer: 1 };
+
 impl Membership {
+    /// A membership with an installed view of these members, whose DC is node 1.
     pub fn with_view(config: &Config, members: &[NodeId]) -> Membership {
-        let id = ViewId { counter: 5, proposer: 1 };
+        let id = INSTALLED;
         let quorum = quorum::judge(config, &Memory::default(), &members.iter().copied().collect());
         let members = members.iter().map(|id| (*id, 1)).collect();
         let view = Some(View { id, members, dc: 1, quorum, corosync: 1, ..View::default() });
@@ -19,6 +24,7 @@ impl Membership {
     }
 }
 
+/// Runs the test on node 1 of three, in a view with node 2, and then checks the invariants.
 fn in_quorate_view(test: impl FnOnce(&mut Membership, &mut Context)) {
     let fixture = Fixture::new("", &[1, 2]);
     let mut membership = Membership::with_view(&fixture.env.config, &[1, 2]);
@@ -36,12 +42,13 @@ fn in_quorate_view(test: impl FnOnce(&mut Membership, &mut Context)) {
 #[test]
 fn only_a_higher_view_is_promised() {
     in_quorate_view(|membership, cx| {
-        for counter in [4, 6] {
+        for (counter, is_promised) in [(INSTALLED.counter - 1, false), (INSTALLED.counter + 1, true)] {
+            // Node 1 is the only member, so that no missing link is a reason to refuse.
             let (view, members) = (ViewId { counter, proposer: 2 }, [(1, 1)].into());
             let proposal =
                 Proposal { view, members, config: Stamp::default(), corosync: 1, known: [].into() };
             membership.handle_propose(cx, 2, proposal);
-            assert_eq!(membership.early_messages(view).is_some(), counter == 6);
+            assert_eq!(membership.early_messages(view).is_some(), is_promised);
         }
         assert!(matches!(effects(cx)[..], [Effect::ViewLeft, Effect::Flushed(_)]));
     });
@@ -50,6 +57,7 @@ fn only_a_higher_view_is_promised() {
 #[test]
 fn quorum_is_lost_without_waiting_for_a_view() {
     in_quorate_view(|membership, cx| {
+        // In an empty matrix, no peer is connected.
         membership.handle_connectivity(cx, Connectivity::default());
         assert!(matches!(effects(cx)[..], [Effect::QuorumLost]));
         assert!(membership.view().is_some() && !membership.quorate());

@@ -7,11 +7,23 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-/// Views are totally ordered, and a node never returns to an earlier one.
+/// The value that a heartbeat has in place of a view, if the node has none.
+pub(super) const NO_VIEW: (u64, NodeId) = (0, 0);
+
+/// Identifies a view. Views are totally ordered, and a node never returns to an earlier one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ViewId {
+    /// Higher than that of every view that the proposer knew.
     pub counter: u64,
+    /// The node that proposed the view. It orders views with the same counter.
     pub proposer: NodeId,
+}
+
+impl ViewId {
+    /// The form that heartbeats carry. It has the same order.
+    pub(super) fn advertised(self) -> (u64, NodeId) {
+        (self.counter, self.proposer)
+    }
 }
 
 impl From<ViewId> for Ring {
@@ -31,7 +43,9 @@ impl fmt::Display for ViewId {
 pub struct View {
     pub id: ViewId,
     pub members: BTreeMap<NodeId, Incarnation>,
+    /// The member that sequences entries and runs transitions.
     pub dc: NodeId,
+    /// Whether the members were quorate when they agreed on the view, and with how many votes.
     pub quorum: Verdict,
     /// The version of the corosync.conf by which the view's quorum is computed.
     #[serde(rename = "layout")]
@@ -50,6 +64,7 @@ pub struct View {
 pub struct Arbitration {
     /// The view under whose number these members are reported to the witness.
     pub ring: ViewId,
+    /// Whether the witness's vote decides about quorum.
     pub need: Need,
     /// How long the members hold their resources while they wait for the vote.
     pub hold_ms: u64,

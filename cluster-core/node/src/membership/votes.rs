@@ -1,6 +1,6 @@
 //! Updates the quorum [`Memory`], which survives a restart of the node process.
 
-use super::view::ViewId;
+use super::view::{View, ViewId};
 use super::{Context, Effect, Membership, Reads};
 use crate::coverage::cover;
 use crate::quorum::{Memory, standing};
@@ -9,48 +9,57 @@ use rhapsody_protocol::EventData;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// The state that is saved in the executor under the key `boot`.
+/// The executor's key for [`SavedQuorum`].
+const KEY: &str = "boot";
+/// A restored stand-in counts as lost after this many times `token`. That stands for `token` plus `consensus`, which is
+/// not known yet, and by default a little longer than `token`.
+const STAND_IN_SILENCE_TOKENS: u64 = 3;
+
+/// The state that is saved in the executor for the next process of this boot.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-struct Boot {
+struct SavedQuorum {
     quorum: Memory,
     promised: ViewId,
 }
 
 impl Membership {
-    /// `promised` is the highest view that the disk allows to have been promised.
+    /// Takes over the state of the last process. `promised` is the highest view that the disk allows to have been
+    /// promised.
     pub fn restore(&mut self, cx: &Reads, start: &Start, promised: ViewId) {
         self.await_peers(cx);
         self.promised = promised;
-        // `consensus` is not known yet, and by default a little longer than `token`.
-        self.peers.stand_ins.restore(start, cx.now.mono_ms + 3 * cx.token_ms());
-        if let Some(boot) = start.remembered.get("boot").and_then(|value| kept::read::<Boot>(value)) {
-            self.quorum = boot.quorum;
+        self.peers.stand_ins.restore(start, cx.now.mono_ms + STAND_IN_SILENCE_TOKENS * cx.token_ms());
+        if let Some(saved) = start.remembered.get(KEY).and_then(|value| kept::read::<SavedQuorum>(value)) {
+            self.quorum = saved.quorum;
             // A node that has lost its configuration must wait for the others again, or it would put an empty one in
             // force.
-            self.quorum.waited &= cx.replica.committed().stamp.version() != (0, 0);
-            self.promised = promised.max(boot.promised);
+            let has_configuration = cx.replica.committed().stamp.version() != (0, 0);
+            self.quorum.waited &= has_configuration;
+            self.promised = promised.max(saved.promised);
         }
     }
 
     /// Makes the next process obey `wait_for_all`, because the peer continues without this node.
     pub fn wait_for_all_again(&mut self, cx: &mut Context) {
         self.quorum.waited = false;
-        self.remember_boot(cx);
+        self.remember_quorum(cx);
     }
 
-    pub(super) fn remember_boot(&mut self, cx: &mut Context) {
-        let boot = Boot { quorum: self.quorum.clone(), promised: self.promised };
-        cx.remember("boot", Some(kept::write(&boot)));
+    /// Saves the quorum memory and the highest promise for the next process.
+    pub(super) fn remember_quorum(&mut self, cx: &mut Context) {
+        let saved = SavedQuorum { quorum: self.quorum.clone(), promised: self.promised };
+        cx.remember(KEY, Some(kept::write(&saved)));
     }
 
-    /// Applies the first or the second entry of a `last_man_standing` change.
+    /// Applies a change of the `last_man_standing` set. It is sequenced twice: the first entry announces the set, and the
+    /// second puts it in force.
     pub(super) fn apply_standing(&mut self, cx: &mut Context, nodes: &BTreeSet<NodeId>) {
         let Some(members) = self.view().map(|view| view.ids()) else { return };
         if self.quorum.next_standing != *nodes {
             cover!(StandingChangesInTwoSteps);
             self.quorum.next_standing.clone_from(nodes);
-            return self.remember_boot(cx);
+            return self.remember_quorum(cx);
         }
         let before = std::mem::replace(&mut self.quorum.standing, nodes.clone());
         let verdict = quorum::judge(&cx.config, &self.quorum, &members);
@@ -58,7 +67,7 @@ impl Membership {
         if let Some(view) = &mut self.view {
             view.quorum = verdict;
         }
-        self.remember_boot(cx);
+        self.remember_quorum(cx);
         if standing::do_all_stand(&cx.config, &self.quorum, &members) {
             cx.emit(Effect::AllStanding);
         }
@@ -77,24 +86,28 @@ impl Membership {
         if self.view_state.quorum_lost || !view.quorum.quorate {
             return;
         }
-        let connected = self.connected_peers(cx);
-        // A view that this node has not promised does not contain it.
-        let promised = (self.promised.counter, self.promised.proposer);
-        let has_moved_on = |id: &NodeId| self.net.rows.get(id).is_some_and(|row| row.beacon.view > promised);
-        // After a new corosync.conf, the next view will count all connected nodes.
-        let mut present = if view.corosync == cx.config.corosync.version {
-            view.ids().intersection(&connected).copied().filter(|id| !has_moved_on(id)).collect()
-        } else {
-            connected
-        };
-        present.insert(cx.me());
+        let present = self.present_members(cx, view);
         if !self.have_quorum(cx, &present) {
             self.view_state.quorum_lost = true;
-            if self.await_vote(cx, &present) {
+            if self.hold_for_vote(cx, &present) {
                 return;
             }
             cx.event("quorum lost", EventData::Quorum { quorate: false, votes: None, needed: None });
             cx.emit(Effect::QuorumLost);
         }
+    }
+
+    /// The members of the view that still count for its quorum, including this node.
+    fn present_members(&self, cx: &Reads, view: &View) -> BTreeSet<NodeId> {
+        let mut present = self.connected_peers(cx);
+        // After a new corosync.conf, the next view will count all connected nodes.
+        if view.corosync == cx.config.corosync.version {
+            // A view that this node has not promised does not contain it.
+            let promised = self.promised.advertised();
+            let has_moved_on = |id: NodeId| self.beacon_of(id).is_some_and(|beacon| beacon.view > promised);
+            present.retain(|id| view.members.contains_key(id) && !has_moved_on(*id));
+        }
+        present.insert(cx.me());
+        present
     }
 }

@@ -113,11 +113,12 @@ impl Node {
             Effect::Finished { target, action, ok } => {
                 self.controller(|c, cx| c.on_fencing_finished(cx, &target, action, ok))
             }
-            Effect::AbortTransition(why) => self.controller(|c, cx| c.abort_transition(cx, &why)),
+            Effect::AbortTransition(reason) => self.controller(|c, cx| c.abort_transition(cx, &reason)),
             Effect::DeviceFree(device) => self.local(|l, cx| l.resume_queues(cx, &device)),
             Effect::RequestPermit { grantor, id, resource, kind, timeout_ms } if grantor == self.env.me() => {
                 self.local(|l, cx| l.queue_permit(cx, grantor, id, &resource, kind, timeout_ms))
             }
+            // Only queries of fence devices are granted by other nodes.
             Effect::RequestPermit { grantor, id, resource: device, timeout_ms, .. } => {
                 self.send_permit_message(grantor, PermitMessage::AskPermit { id, device, timeout_ms })
             }
@@ -178,10 +179,10 @@ impl Node {
         }
     }
 
+    /// Sets or clears the attribute that marks this node's disk as failing.
     pub(super) fn publish_disk_health(&mut self) {
-        self.local(|l, cx| {
-            l.publish_attribute(cx, DISK_FAILING, cx.replica.disk_is_failing().then_some("true"))
-        });
+        let value = self.replica.disk_is_failing().then_some("true");
+        self.local(|l, cx| l.publish_attribute(cx, DISK_FAILING, value));
     }
 
     /// Queues an output for the driver. The step in which a node exits runs to its end, but its further outputs are
@@ -195,6 +196,7 @@ impl Node {
             Output::Execute(_) => self.counters.operations += 1,
             Output::Schedule { .. } => {
                 self.env.next_schedule += 1;
+                // A local stop calls the scheduler too, but is not counted.
                 self.counters.schedules += u64::from(self.cluster().may_act());
             }
             Output::Exit(ref exit) => {

@@ -1,14 +1,15 @@
 //! Read access to a node, for the daemon and the simulation's checkers.
 
-use super::{Counters, Lifecycle, Node};
-use crate::FenceRequest;
+use super::{Lifecycle, Node};
+use crate::config::CorosyncConf;
 use crate::invariant::ensure;
 use crate::local::inspect::Tended;
 use crate::membership::view::{View, ViewId};
 use crate::replica::entry::Entry;
 use crate::replica::render::Reader;
 use crate::replica::snapshot::CibSnapshot;
-use serde_json::{Value, json};
+use crate::{Cib, FenceRequest};
+use rhapsody_transition::ActionResource;
 use std::collections::BTreeMap;
 
 /// A summary of the cluster's state as one node sees it, for external checkers.
@@ -16,6 +17,7 @@ use std::collections::BTreeMap;
 pub struct Belief {
     /// The view in force, if there is one.
     pub view: Option<View>,
+    /// See [`Node::is_quorate`].
     pub quorate: bool,
     /// The `admin_epoch` and `epoch` of the committed configuration.
     pub config: (u64, u64),
@@ -43,9 +45,10 @@ impl Node {
 
     /// The view in force, without the rest of the [`belief`](Self::belief).
     pub fn view_id(&self) -> Option<ViewId> {
-        self.membership.view().map(|v| v.id)
+        self.membership.view().map(|view| view.id)
     }
 
+    /// Whether the view in force is quorate, and its connected members still are.
     pub fn is_quorate(&self) -> bool {
         self.membership.quorate()
     }
@@ -66,7 +69,7 @@ impl Node {
     }
 
     /// The whole CIB as tools see it.
-    pub fn cib(&self) -> crate::Cib {
+    pub fn cib(&self) -> Cib {
         self.picture().write()
     }
 
@@ -76,14 +79,12 @@ impl Node {
     }
 
     /// The resources that are known to be stopped on this node.
-    pub fn stopped(&self) -> impl Iterator<Item = rhapsody_transition::ActionResource> {
-        self.local.stopped()
+    pub fn stopped(&self) -> impl Iterator<Item = ActionResource> {
+        self.local.stopped_resources()
     }
 
     /// The resource and parameters of each recurring monitor on this node that has no start-delay.
-    pub fn monitored(
-        &self,
-    ) -> impl Iterator<Item = (&rhapsody_transition::ActionResource, &BTreeMap<String, String>)> {
+    pub fn monitored(&self) -> impl Iterator<Item = (&ActionResource, &BTreeMap<String, String>)> {
         self.local.monitored()
     }
 
@@ -93,12 +94,12 @@ impl Node {
     }
 
     /// The corosync.conf that is in force here.
-    pub fn corosync(&self) -> &crate::config::CorosyncConf {
+    pub fn corosync(&self) -> &CorosyncConf {
         &self.env.config.corosync
     }
 
     /// The committed configuration.
-    pub fn configuration(&self) -> &crate::Cib {
+    pub fn configuration(&self) -> &Cib {
         &self.replica.committed().cib
     }
 
@@ -115,17 +116,13 @@ impl Node {
         is_new && self.membership.view().is_some() && !self.membership.quorate()
     }
 
-    /// A cache key for [`Node::picture`]: the CIB's version, and a counter for the changes that no entry makes (a view,
-    /// a lost quorum, a peer that leaves). The counter's lowest bit is set while there is no view.
+    /// A cache key for [`Node::picture`]: `admin_epoch`, `epoch`, `num_updates`, and a counter for the changes that no
+    /// entry makes (a view, a lost quorum, a peer that leaves). The counter's lowest bit is set while there is no view.
     pub fn cib_key(&self) -> (u64, u64, u64, u64) {
         let (admin_epoch, epoch) = self.replica.committed().stamp.version();
         let other_changes = self.counters.views_installed + self.counters.events;
-        (
-            admin_epoch,
-            epoch,
-            self.replica.updates(),
-            2 * other_changes + u64::from(self.membership.view().is_none()),
-        )
+        let counter = 2 * other_changes + u64::from(self.membership.view().is_none());
+        (admin_epoch, epoch, self.replica.updates(), counter)
     }
 
     /// The input that the scheduler would get if a transition were computed at this moment.
@@ -133,7 +130,7 @@ impl Node {
         self.controller_reads().scheduler_input(self.controller.as_ref())
     }
 
-    /// The state that this node maintains for each resource.
+    /// The history, monitors and start parameters of each resource on this node, which a crash must not change.
     pub fn tended(&self) -> BTreeMap<String, Tended> {
         self.local.tended()
     }
@@ -143,7 +140,7 @@ impl Node {
         self.local.unsent_entries(&self.local_reads())
     }
 
-    /// Why this node's watchdog does not fit the settings in force.
+    /// Why this node's watchdog does not fit the settings in force; `None` if it does.
     pub fn watchdog_misfit(&self) -> Option<String> {
         self.cluster().watchdog_advice()
     }
@@ -168,19 +165,5 @@ impl Node {
             Some(controller) => controller.check_invariants(&self.controller_reads()),
             None => ensure(!self.cluster().is_dc(), "the DC has a controller"),
         }
-    }
-
-    pub(super) fn statistics(&self) -> Value {
-        let counters = Counters {
-            proposals: self.membership.proposals(),
-            operations_refused: self.local.refused(),
-            fencings: self.fencer.begun(),
-            ..self.counters
-        };
-        let mut values = json!({"node": counters, "channels": self.transport.counters(&self.env.config)});
-        if let Some(status) = self.witness_status() {
-            values["witness"] = json!(status);
-        }
-        values
     }
 }

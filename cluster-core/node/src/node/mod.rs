@@ -9,15 +9,20 @@
 //! Replica
 //! ```
 //!
-//! This file has the inputs, and the order in which the components see timers, entries and views. [`wiring`] gives each
-//! component its read access, [`effects`] routes its effects, and [`sending`] passes messages to the other nodes.
+//! This file routes the inputs and the peers' messages, and [`requests`] those of clients. [`timers`] and [`views`] have
+//! the order in which the components see timers, entries and views. [`wiring`] gives each component its read access,
+//! [`effects`] routes its effects, and [`sending`] passes messages to the other nodes.
 
 mod effects;
 mod inspect;
 mod permits;
+mod requests;
 mod sending;
+mod statistics;
 #[cfg(test)]
 pub(crate) mod testing;
+mod timers;
+mod views;
 mod wiring;
 
 pub use inspect::Belief;
@@ -30,26 +35,23 @@ use crate::fencer::Fencer;
 use crate::heartbeat::Beacon;
 use crate::local::LocalOperations;
 use crate::membership::view::ViewId;
-use crate::membership::{EarlyMessages, Membership, ViewInstalled};
+use crate::membership::{EarlyStored, Membership};
 use crate::outbox::{self, Outbox};
 use crate::replica::Replica;
-use crate::replica::config::Configuration;
 use crate::replica::entry::{Entry, Origin};
 use crate::replica::facts::Mark;
 use crate::replica::log::Log;
 use crate::transition::runner::Runner;
 use crate::transport::Transport;
 use crate::watchdog::Watchdog;
-use crate::wire::{Install, Message, Submission};
+use crate::wire::{Message, Submission};
 use crate::{Config, Input, NodeId, Now, Output, Start};
-use rhapsody_protocol::{CoreError, EventData, Request, Response};
+use rhapsody_protocol::{EventData, Request};
+use statistics::Counters;
 use std::collections::VecDeque;
 
 /// The attribute with the program's version, from which status reports mixed versions.
 const PROGRAM_ATTRIBUTE: &str = "#program";
-
-/// The maximum rounds of work for one input, each of which may cause another. The bound keeps a call short.
-const ROUNDS_MAX: usize = 1000;
 
 /// One cluster node. See the crate's documentation for how to drive it.
 pub struct Node {
@@ -60,6 +62,7 @@ pub struct Node {
     local: LocalOperations,
     watchdog: Watchdog,
     fencer: Fencer,
+    /// Present if this node is the DC of the view that was installed last.
     controller: Option<Controller>,
     clients: Clients,
     transport: Transport,
@@ -81,21 +84,6 @@ enum Lifecycle {
     Created,
     Running,
     Exited,
-}
-
-/// Counters for the `Statistics` request.
-#[derive(Debug, Clone, Copy, Default, serde::Serialize)]
-pub struct Counters {
-    pub views_installed: u64,
-    pub proposals: u64,
-    pub entries: u64,
-    pub schedules: u64,
-    pub schedules_stale: u64,
-    pub operations: u64,
-    pub operations_refused: u64,
-    pub fencings: u64,
-    pub unreadable: u64,
-    pub events: u64,
 }
 
 impl Node {
@@ -135,8 +123,25 @@ impl Node {
         }
         (self.env.now, self.messages_sent) = (now, 0);
         self.controller.iter_mut().for_each(Controller::begin_step);
-        // The lease of a vote may be over, which must be known before anything is started.
+        // The lease of the witness's vote may be over, which must be known before anything is started.
         self.membership(Membership::tick_witness);
+        self.route_input(input);
+        if self.lifecycle == Lifecycle::Running {
+            self.tick();
+        }
+        if self.lifecycle != Lifecycle::Exited {
+            self.send_batches(now.mono_ms);
+            self.transport.poll(now.mono_ms, &mut self.outputs);
+        }
+        self.replica.free_next_batch();
+    }
+
+    /// The next output. Drain the outputs after each [`handle`](Self::handle).
+    pub fn next_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
+    }
+
+    fn route_input(&mut self, input: Input) {
         match input {
             Input::Start(start) => self.start(&start),
             Input::Timer => {}
@@ -164,51 +169,9 @@ impl Node {
             Input::Reload { id, corosync } => self.clients(|c, cx| c.handle_reload(cx, id, *corosync)),
             Input::Found(corosync) => self.membership(|m, cx| m.handle_discovered_nodelist(cx, &corosync)),
         }
-        if self.lifecycle == Lifecycle::Running {
-            self.tick();
-        }
-        if self.lifecycle != Lifecycle::Exited {
-            self.send_batches(now.mono_ms);
-            self.transport.poll(now.mono_ms, &mut self.outputs);
-        }
-        self.replica.free_next_batch();
     }
 
-    /// The next output. Drain the outputs after each [`handle`](Self::handle).
-    pub fn next_output(&mut self) -> Option<Output> {
-        self.outputs.pop_front()
-    }
-
-    /// The latest time for the next [`Input::Timer`], in monotonic milliseconds.
-    pub fn deadline(&self) -> Option<u64> {
-        if self.lifecycle != Lifecycle::Running {
-            return None;
-        }
-        let deadlines = [
-            self.transport.deadline(),
-            self.outbox.deadline(),
-            self.replica.deadline(),
-            self.membership.deadline(&self.membership_reads()),
-            self.membership.conf_deadline(&self.membership_reads()),
-            self.membership.witness_deadline(),
-            self.local.deadline(&self.local_reads()),
-            self.watchdog.deadline(&self.watchdog_reads()),
-            self.fencer.deadline(&self.fencer_reads()),
-            self.controller.as_ref().and_then(|c| c.deadline(&self.controller_reads())),
-            self.clients.deadline(),
-        ];
-        deadlines.into_iter().flatten().min()
-    }
-
-    /// How long after its deadline the node is called, if that is at least `token` (invariant S5 in protocol.md).
-    fn stall_ms(&self, now: Now) -> Option<u64> {
-        let token_ms = self.env.token_ms();
-        if now.mono_ms < self.env.now.mono_ms + token_ms {
-            return None;
-        }
-        Some(now.mono_ms.saturating_sub(self.deadline()?)).filter(|delay_ms| *delay_ms >= token_ms)
-    }
-
+    /// Restores the state that earlier incarnations have left on the disk and in the executor.
     fn start(&mut self, start: &Start) {
         self.lifecycle = Lifecycle::Running;
         let promised = self.replica(|r, cx| r.restore(cx, start));
@@ -226,157 +189,14 @@ impl Node {
         self.local(|l, cx| l.set_attribute(cx, PROGRAM_ATTRIBUTE, Some(&cx.env.config.version)));
         let text = format!("{} begins", self.env.name(self.env.me()));
         let (incarnation, epoch) = (self.env.config.incarnation, self.replica.committed().stamp.epoch);
-        self.output(self.env.event_of(
-            self.env.me(),
-            text,
-            EventData::Started { incarnation: Some(incarnation), epoch: Some(epoch) },
-        ));
-    }
-
-    /// Runs the timers of all components, and repeats that while they sequence new entries.
-    fn tick(&mut self) {
-        for _ in 0..ROUNDS_MAX {
-            self.apply_log();
-            self.membership(Membership::tick_corosync_confs);
-            self.clients(Clients::tick_reloads);
-            self.membership(Membership::tick_peers);
-            self.membership(Membership::tick_witness);
-            self.membership(Membership::tick);
-            self.local(LocalOperations::tick);
-            self.replica(Replica::tick);
-            self.watchdog(Watchdog::tick);
-            self.tick_fencer();
-            self.tick_controller();
-            self.clients(Clients::tick_detaching);
-            if self.log.is_applied() || self.lifecycle == Lifecycle::Exited {
-                break;
-            }
-        }
-        // A permit that this node grants to itself is used in the next round.
-        for _ in 0..ROUNDS_MAX {
-            if !self.fencer(Fencer::tick_queries) {
-                break;
-            }
-        }
-        self.clients(Clients::tick);
-        let beacon = self.membership.beacon(&self.membership_reads(), || self.local.runs_nothing());
-        let beacon = Beacon { powered_off: self.fencer.powered_off(), ..beacon };
-        if beacon != self.beacon {
-            self.beacon = beacon.clone();
-            self.output(Output::Advertise(beacon));
-        }
-    }
-
-    fn tick_fencer(&mut self) {
-        self.local(LocalOperations::tick_self_fence);
-        self.fencer(Fencer::tick_calls);
-        self.fencer(Fencer::tick_unfencing);
-        for _ in 0..ROUNDS_MAX {
-            if !self.fencer(Fencer::advance) {
-                break;
-            }
-        }
-    }
-
-    /// Runs the DC's timers. Each is a separate call, so that it sees the effects of those before it.
-    fn tick_controller(&mut self) {
-        if !self.cluster().is_dc() || self.cluster().awaits_vote() {
-            return;
-        }
-        self.controller(Controller::tick_changes);
-        self.controller(Controller::next_change);
-        self.controller(Controller::tick_dampening);
-        if !self.cluster().may_act() {
-            return;
-        }
-        self.controller(Controller::tick_quorate_timers);
-        self.controller(Controller::tick_transition);
-        self.controller(Controller::allow_detach);
-        self.controller(Controller::leave_without_fencing);
-        // The transition's fencing begins in the same step.
-        self.tick_fencer();
-        self.controller(Controller::tick_waiters);
-    }
-
-    /// Hands each sequenced entry to all components. The controller is last, so that it sees the entry's full result.
-    fn apply_log(&mut self) {
-        while let Some((number, entry)) = self.log.next_unapplied() {
-            let Some(installed) = self.membership.view() else { continue };
-            let (view, dc) = (installed.id, installed.dc);
-            // Only the id of a view without quorum can have been used before.
-            let dc_without_quorum = installed.members.get(&dc).copied().filter(|_| !installed.quorum.quorate);
-            self.counters.entries += 1;
-            if let Some(event) = self.env.peer_event(view.counter, &entry) {
-                self.output(event);
-            }
-            self.membership(|m, cx| m.on_entry(cx, &entry));
-            self.replica(|r, cx| r.on_entry(cx, (view, number), dc, &entry));
-            if let Some(incarnation) = dc_without_quorum {
-                self.replica.tie_marks_to(incarnation, (view, number));
-            }
-            self.local(|l, cx| l.on_entry(cx, &entry));
-            self.fencer(|f, cx| f.on_entry(cx, &entry));
-            self.clients(|c, cx| c.on_entry(cx, &entry));
-            if entry == (Entry::Fenced { node: self.env.me(), incarnation: self.env.config.incarnation }) {
-                self.local(|l, cx| {
-                    l.declare_fenced(cx, "the cluster has declared this node fenced".to_owned())
-                });
-            }
-            self.controller(|c, cx| c.on_entry(cx, number, &entry));
-        }
-    }
-
-    /// Installs an agreed view. The configuration is first, because the view is not entered if that is unreadable.
-    fn install_view(&mut self, install: Install, merged: Option<Configuration>) {
-        let persistent = self.membership(|m, cx| m.persistent_state_for(cx, &install));
-        let offered = self.membership.offered_configuration(&self.membership_reads()).stamp.clone();
-        if !self.replica(|r, cx| r.adopt_configuration(cx, &install, merged, &offered, persistent)) {
-            return self.membership.abandon_view();
-        }
-        let (installed, early) = self.membership(|m, cx| m.enter_view(cx, &install));
-        self.counters.views_installed += 1;
-        self.replica(|r, cx| r.adopt_status(cx, install.status, install.updates));
-        self.env.learn_names_from_cib(&self.replica.committed().cib, self.replica.status());
-        self.membership(|m, cx| m.announce_view(cx, installed.previous.as_ref(), &install.doubtful));
-        self.on_view(install.view.id, &installed, early);
-    }
-
-    fn on_view(&mut self, view: ViewId, installed: &ViewInstalled, early: EarlyMessages) {
-        self.watchdog(Watchdog::on_view);
-        for (from, number, entry) in early.entries {
-            self.route_entry(from, (view, number), entry);
-        }
-        // 1. The controller comes first, because it must be ready for the other components' submissions.
-        let incumbent = self.controller.take();
-        self.controller = self.cluster().is_dc().then(|| incumbent.unwrap_or_default());
-        self.controller(|c, cx| c.on_view(cx, installed));
-        for (from, stamp, ok) in early.stored {
-            self.controller(|c, cx| c.handle_stored(cx, from, view, &stamp, ok));
-        }
-        self.controller(Controller::resequence_tickets);
-        // 2. Queued operations that the view makes obsolete are cancelled.
-        self.local(|l, cx| l.on_view(cx, installed.previous.as_ref()));
-        for (from, submission) in early.submissions {
-            self.route_submission(from, view, submission);
-        }
-        // 3. The DC receives this node's changes from during the view change.
-        if !installed.stored.contains(&self.env.me()) {
-            self.replica(Replica::report_stored);
-        }
-        self.replica(Replica::finish_recovery);
-        self.local(LocalOperations::resend_own_status);
-        self.local(|l, cx| l.catch_up_on_arrivals(cx, &installed.at_rest));
-        self.report_capacity();
-        // 4. Messages that may have been lost with the last view are sent again.
-        self.clients(Clients::on_view);
-        self.fencer(Fencer::on_view);
-        self.clients(Clients::retry_reloads);
-        self.membership(Membership::tick_witness);
+        let data = EventData::Started { incarnation: Some(incarnation), epoch: Some(epoch) };
+        self.output(self.env.event_of(self.env.me(), text, data));
     }
 
     fn route_datagram(&mut self, from: NodeId, bytes: &[u8]) {
         for bytes in self.transport.receive(self.env.now.mono_ms, from, bytes) {
             let Some(messages) = outbox::read(&bytes) else {
+                // The messages about permits have a type of their own.
                 match crate::format::read(&bytes) {
                     Some(message) => self.route_permit_message(from, message),
                     None => self.counters.unreadable += 1,
@@ -393,6 +213,7 @@ impl Node {
         }
     }
 
+    /// The table of which component handles which message.
     fn route_message(&mut self, from: NodeId, message: Message) {
         match message {
             Message::Propose(proposal) => self.membership(|m, cx| m.handle_propose(cx, from, *proposal)),
@@ -413,7 +234,7 @@ impl Node {
             Message::Ordered { view, number, entry } => self.route_entry(from, (view, number), entry),
             Message::Submit { view, submission } => self.route_submission(from, view, submission),
             Message::Stored { view, stamp, ok } => match self.membership.early_messages(view) {
-                Some(early) => early.stored.push((from, stamp, ok)),
+                Some(early) => early.stored.push(EarlyStored { from, stamp, ok }),
                 None => self.controller(|c, cx| c.handle_stored(cx, from, view, &stamp, ok)),
             },
             Message::Have { view, number } => {
@@ -424,6 +245,7 @@ impl Node {
             Message::Has { view, number } => {
                 self.controller(|c, cx| c.handle_receipt(cx, from, view, number))
             }
+            // No watchdog lease is renewed once this node may have promised a view without the peer.
             Message::Confirm { view, .. } | Message::Confirmed { view, .. }
                 if !self.cluster().has_promised_only_with(from, view) => {}
             Message::Confirm { view, sent } => self.watchdog(|w, cx| w.handle_confirm(cx, from, view, sent)),
@@ -466,12 +288,14 @@ impl Node {
         if let Some(early) = self.membership.early_messages(view) {
             return early.submissions.push((from, submission));
         }
-        let is_current =
+        let is_from_member_to_dc =
             self.view_id() == Some(view) && self.membership.is_member(from) && self.cluster().is_dc();
         match submission {
-            Submission::Entry(entry) if is_current => self.controller(|c, cx| c.handle_submitted(cx, entry)),
+            Submission::Entry(entry) if is_from_member_to_dc => {
+                self.controller(|c, cx| c.handle_submitted(cx, entry))
+            }
             Submission::Entry(_) => {}
-            Submission::Request { request, json, made: prepared } if is_current => {
+            Submission::Request { request, json, made: prepared } if is_from_member_to_dc => {
                 match Request::from_json(&json) {
                     Ok(parsed) => self.controller(|c, cx| {
                         c.handle_request(cx, Origin { node: from, request }, parsed, prepared)
@@ -483,6 +307,7 @@ impl Node {
         }
     }
 
+    /// Gives the scheduler's result to its requester: this node's local stop, or else the DC.
     fn route_schedule(&mut self, request: u64, mut transition: Result<Box<Runner>, String>) {
         if let Ok(runner) = &mut transition {
             runner.number = self.transitions + 1;
@@ -492,51 +317,10 @@ impl Node {
                 self.transitions += 1;
                 self.local(|l, cx| l.handle_schedule(cx, runner));
             }
+            // This node is no longer the DC. The transition is only handed back to be freed.
             Ok(runner) if self.controller.is_none() => self.output(Output::Spent(runner)),
             _ => self.controller(|c, cx| c.handle_schedule(cx, request, transition)),
         }
-    }
-
-    /// Responds from the local state where possible, and forwards all other requests to the DC.
-    fn route_request(&mut self, id: u64, request: Request) {
-        let response = match request {
-            Request::Snapshot => Response::Snapshot { cib: self.cib().to_xml() },
-            Request::Version => {
-                let (admin_epoch, epoch, num_updates, event) = self.cib_key();
-                Response::Version { admin_epoch, epoch, num_updates, event }
-            }
-            Request::Members => self.clients_reads().members(),
-            Request::FenceHistory => Response::FenceHistory { events: self.replica.status().fencings.list() },
-            Request::Quorum => self.clients_reads().quorum_figures(),
-            Request::GetAttribute { name, node } => {
-                self.clients_reads().attribute_values(&name, node.as_deref())
-            }
-            Request::Statistics => Response::Statistics { values: self.statistics() },
-            // The client repeats the request, in case this process has been restarted.
-            Request::Stop if self.local.is_leaving() => Response::Done,
-            Request::Stop => {
-                self.fencer(|f, cx| f.freeze_slot_length(cx));
-                self.local(LocalOperations::begin_shutdown);
-                Response::Done
-            }
-            Request::Detach => return self.clients(|c, cx| c.begin_detaching(cx, id)),
-            Request::Events { .. }
-            | Request::Reload
-            | Request::Note { .. }
-            | Request::LogRefusedCall { .. } => Response::Error(CoreError::Unsupported),
-            Request::SetAttribute { node, name, value, dampen_ms }
-                if self.clients_reads().sets_locally(node.as_deref()) =>
-            {
-                for (name, value) in
-                    self.local.own_state().changes(&name, value.as_deref(), dampen_ms.unwrap_or(0))
-                {
-                    self.local(|l, cx| l.set_attribute(cx, &name, value.as_deref()));
-                }
-                Response::Done
-            }
-            other => return self.clients(|c, cx| c.forward(cx, id, other)),
-        };
-        self.output(Output::Reply { id, response });
     }
 
     fn set_capacity(&mut self, node: NodeId, capacity: Capacity) {
@@ -544,6 +328,7 @@ impl Node {
         self.controller(|c, cx| c.limit_actions(cx));
     }
 
+    /// Sends this node's capacity to the DC, which throttles actions by it.
     fn report_capacity(&mut self) {
         let dc = self.membership.view().map(|view| view.dc).filter(|dc| *dc != self.env.me());
         if let Some((dc, capacity)) = dc.zip(self.capacities.get(self.env.me())) {

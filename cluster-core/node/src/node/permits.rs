@@ -12,7 +12,7 @@ impl Node {
         self.fencer.request_permit(self.env.config.incarnation, resource, kind, timeout_ms)
     }
 
-    /// Each request needs one release, also after a refusal, as soon as its agent has ended.
+    /// Ends a request as soon as its agent has ended. Each request needs one release, even a refused one.
     pub fn release_permit(&mut self, id: u64) {
         self.fencer.release_permit(id);
     }

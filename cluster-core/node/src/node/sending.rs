@@ -27,7 +27,8 @@ impl Node {
         let Message::Ordered { entry, .. } = message else { return };
         for member in self.cluster().other_members().collect::<Vec<_>>() {
             self.messages_sent += 1;
-            let is_full = self.outbox.push(member, &bytes, self.env.now.mono_ms + linger_ms(&entry, member));
+            let due_at = self.env.now.mono_ms + linger_ms(&entry, member);
+            let is_full = self.outbox.push(member, &bytes, due_at);
             if is_full || version < BATCH_VERSION {
                 self.send_batch(member);
             }
@@ -41,6 +42,7 @@ impl Node {
         self.controller(|c, cx| c.expect_entry(cx.log.last()));
     }
 
+    /// Sends a message on the reliable channel, or past its backlog if the message allows that.
     pub(super) fn send(&mut self, to: NodeId, message: &Message) {
         let bytes = format::write(message);
         if message.may_overtake(self.cluster().last_view()) && self.transport.overtake(to, &bytes) {
@@ -49,9 +51,9 @@ impl Node {
         self.send_encoded(to, &bytes);
     }
 
+    /// Sends an encoded message on the reliable channel, after the entries that are queued for the peer.
     pub(super) fn send_encoded(&mut self, to: NodeId, bytes: &[u8]) {
         self.messages_sent += 1;
-        // No other message overtakes an entry.
         self.send_batch(to);
         self.send_bytes(to, bytes);
     }
@@ -88,7 +90,9 @@ impl Node {
     /// and returns `bytes` with an unknown field added. The receiver must ignore both.
     #[cfg(debug_assertions)]
     fn imitate_later_version(&mut self, to: NodeId, bytes: &[u8]) -> Option<Vec<u8>> {
-        if self.env.config.speaks.1 <= format::SPEAKS.1 {
+        let format::Versions(_, claimed) = self.env.config.speaks;
+        let format::Versions(_, supported) = format::SPEAKS;
+        if claimed <= supported {
             return None;
         }
         let _ = self.transport.send(to, &format::write(&"Later"));

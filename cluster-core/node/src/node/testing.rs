@@ -1,134 +1,139 @@
 //! A single-node cluster for tests of single steps. The test acts as the scheduler, the executor and the clock.
 
-use crate::Basis;
 use crate::local::{self, LocalOperations};
 use crate::membership::Cluster;
 use crate::replica::status::Status;
-use crate::{Config, Document, Executed, FenceRequest, Input, Node, Now, OpStatus, Operation, Output, Start};
+use crate::{
+    Basis, Cib, Config, Document, Executed, FenceRequest, Input, Node, Now, OpStatus, Operation, Output,
+    Start,
+};
 use rhapsody_protocol::Response;
 use rhapsody_transition::{Action, ActionId, ActionKind, ActionResource, Transition};
 use std::collections::BTreeMap;
 
-const TOKEN_MS: u64 = 300;
+// The exit codes of OCF agents.
+pub const SUCCESS: i32 = 0;
+pub const ERROR: i32 = 1;
+pub const NOT_INSTALLED: i32 = 5;
+pub const NOT_CONFIGURED: i32 = 6;
+pub const NOT_RUNNING: i32 = 7;
+pub const DEGRADED: i32 = 190;
 
+/// The clocks at the start of the first process.
+const FIRST_START: Now = Now { mono_ms: 1000, wall_ms: 1_700_000_000_000 };
+/// The time from a crash to the start of the next process.
+const RESTART_MS: u64 = 10;
+/// Longer than the DC waits for the operations of an aborted transition.
+const ABORT_WAIT_MS: u64 = 1100;
+/// The time that the DC gets to call the scheduler again after a transition.
+const RESCHEDULE_WAIT_MS: u64 = 100;
+
+/// A node, with a record of what it has asked of its surroundings.
 pub struct SingleNode {
     pub node: Node,
     pub mono_ms: u64,
     pub wall_ms: u64,
     /// The values that the node has saved in the executor.
     pub remembered: BTreeMap<String, Vec<u8>>,
+    /// The operations that the node has started, and that the test has not taken yet.
     pub executing: Vec<Operation>,
-    pub cancelled: Vec<u64>,
     pub fences: Vec<FenceRequest>,
     pub replies: Vec<Response>,
-    /// The unanswered request to the scheduler: its number, its CIB, and its time in seconds since 1970.
-    pub schedule_request: Option<(u64, crate::Cib, i64)>,
+    /// The unanswered request to the scheduler.
+    pub schedule_request: Option<ScheduleRequest>,
     incarnation: u64,
     last_operation: u64,
-    basis: Option<Box<Basis>>,
+}
+
+pub struct ScheduleRequest {
+    pub cib: Cib,
+    /// The time for which to schedule, in seconds since 1970.
+    pub now_s: i64,
+    number: u64,
+    basis: Box<Basis>,
 }
 
 impl SingleNode {
+    /// A quorate node with an idle DC. `configuration` is the content of the CIB's `<configuration>`.
     pub fn new(configuration: &str) -> SingleNode {
         let xml = format!(
             "<cib admin_epoch='0' epoch='1' num_updates='0'><configuration>{configuration}</configuration></cib>"
         );
-        SingleNode::start(&xml, BTreeMap::new(), 1, 0, 1000)
+        SingleNode::start(1, FIRST_START.mono_ms, Start { document: Some(document(xml)), ..Start::default() })
     }
 
     /// Restarts the node process as after a crash. `running` lists the operations that the executor still has.
     pub fn crash(self, running: &[u64]) -> SingleNode {
-        let xml = self.node.configuration().to_xml();
-        let mut next = SingleNode::start_with(
-            &xml,
-            self.remembered,
-            self.incarnation + 1,
-            self.last_operation,
-            self.mono_ms + 10,
-            running,
-        );
-        next.wall_ms = self.wall_ms + 10;
+        let start = Start {
+            document: Some(document(self.node.configuration().to_xml())),
+            remembered: self.remembered,
+            running: running.to_vec(),
+            next_operation: self.last_operation,
+            ..Start::default()
+        };
+        let mut next = SingleNode::start(self.incarnation + 1, self.mono_ms + RESTART_MS, start);
+        next.wall_ms = self.wall_ms + RESTART_MS;
         next
     }
 
-    fn start(
-        xml: &str,
-        remembered: BTreeMap<String, Vec<u8>>,
-        incarnation: u64,
-        operation: u64,
-        at: u64,
-    ) -> SingleNode {
-        SingleNode::start_with(xml, remembered, incarnation, operation, at, &[])
-    }
-
-    fn start_with(
-        xml: &str,
-        remembered: BTreeMap<String, Vec<u8>>,
-        incarnation: u64,
-        next_operation: u64,
-        mono_ms: u64,
-        running: &[u64],
-    ) -> SingleNode {
+    fn start(incarnation: u64, mono_ms: u64, start: Start) -> SingleNode {
         let config = Config { incarnation, ..crate::fixture::config(1) };
+        let token_ms = config.corosync.token_ms;
         let mut single = SingleNode {
             node: Node::new(config),
             mono_ms,
-            wall_ms: 1_700_000_000_000,
-            remembered,
+            wall_ms: FIRST_START.wall_ms,
+            remembered: start.remembered.clone(),
             executing: Vec::new(),
-            cancelled: Vec::new(),
             fences: Vec::new(),
             replies: Vec::new(),
             schedule_request: None,
-            basis: None,
             incarnation,
-            last_operation: next_operation,
-        };
-        let document = Some(Document { xml: xml.to_owned(), meta: Vec::new(), admin_epoch: 0, epoch: 1 });
-        let start = Start {
-            document,
-            remembered: single.remembered.clone(),
-            running: running.to_vec(),
-            next_operation,
-            ..Start::default()
+            last_operation: start.next_operation,
         };
         single.handle(Input::Start(Box::new(start)));
-        single.advance(2 * TOKEN_MS);
+        single.advance(2 * token_ms);
         assert!(single.node.is_quorate(), "a single node has quorum");
         // The new DC first adds the missing nodes and properties to its configuration.
         single.settle();
         single
     }
 
+    /// Gives the node an input, checks its invariants, and records its outputs. Writes to the disk succeed at once.
     pub fn handle(&mut self, input: Input) {
         self.node.handle(Now { mono_ms: self.mono_ms, wall_ms: self.wall_ms }, input);
         assert_eq!(self.node.check_invariants(), Ok(()));
-        let mut stored = Vec::new();
+        let mut writes = Vec::new();
         while let Some(output) = self.node.next_output() {
             match output {
-                Output::Remember { key, value: Some(value) } => {
-                    self.remembered.insert(key, value);
-                }
-                Output::Remember { key, value: None } => {
-                    self.remembered.remove(&key);
-                }
-                Output::Execute(operation) => {
-                    self.last_operation = operation.id;
-                    self.executing.push(*operation);
-                }
-                Output::Cancel(id) => self.cancelled.push(id),
-                Output::Fence(request) => self.fences.push(*request),
-                Output::Reply { response, .. } => self.replies.push(response),
-                Output::Schedule { request, picture, now, basis } => {
-                    self.basis = Some(basis);
-                    self.schedule_request = Some((request, picture.write(), now))
-                }
-                Output::Persist { seq, .. } => stored.push(seq),
-                _ => {}
+                Output::Persist { seq, .. } => writes.push(seq),
+                other => self.record(other),
             }
         }
-        for seq in stored {
+        for seq in writes {
             self.handle(Input::Persisted { seq, result: Ok(()) });
+        }
+    }
+
+    fn record(&mut self, output: Output) {
+        match output {
+            Output::Remember { key, value: Some(value) } => {
+                self.remembered.insert(key, value);
+            }
+            Output::Remember { key, value: None } => {
+                self.remembered.remove(&key);
+            }
+            Output::Execute(operation) => {
+                self.last_operation = operation.id;
+                self.executing.push(*operation);
+            }
+            Output::Fence(request) => self.fences.push(*request),
+            Output::Reply { response, .. } => self.replies.push(response),
+            Output::Schedule { request, picture, now, basis } => {
+                self.schedule_request =
+                    Some(ScheduleRequest { cib: picture.write(), now_s: now, number: request, basis });
+            }
+            _ => {}
         }
     }
 
@@ -140,6 +145,7 @@ impl SingleNode {
         self.node.replica.status_mut()
     }
 
+    /// Calls the node's local operations directly, and carries out the effects.
     pub fn local<T>(&mut self, call: impl FnOnce(&mut LocalOperations, &mut local::Context) -> T) -> T {
         self.node.local(call)
     }
@@ -167,8 +173,7 @@ impl SingleNode {
     pub fn run_transition_until(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
         self.settle();
         self.node.controller(|c, cx| c.abort_transition(cx, "the test has another transition"));
-        // Longer than the DC waits for the operations of an aborted transition.
-        self.advance(1100);
+        self.advance(ABORT_WAIT_MS);
         self.complete_schedule(actions, recheck_at);
     }
 
@@ -176,17 +181,17 @@ impl SingleNode {
     fn settle(&mut self) {
         while self.schedule_request.is_some() {
             self.complete_schedule(Vec::new(), None);
-            self.advance(100);
+            self.advance(RESCHEDULE_WAIT_MS);
         }
     }
 
     /// Responds to the pending scheduler request with a transition of these actions.
     pub fn complete_schedule(&mut self, actions: Vec<Action>, recheck_at: Option<i64>) {
-        let (request, ..) = self.schedule_request.take().expect("the node has called the scheduler");
+        let request = self.schedule_request.take().expect("the node has called the scheduler");
         let transition = Transition { actions, recheck_at, ..Transition::default() };
         self.handle(Input::Scheduled {
-            request,
-            transition: Ok(self.basis.as_ref().unwrap().prepare(transition)),
+            request: request.number,
+            transition: Ok(request.basis.prepare(transition)),
         });
     }
 
@@ -209,6 +214,10 @@ impl SingleNode {
         let entry = cib.descendants(status).find(|e| cib.attr(*e, "id") == Some(id))?;
         Some(cib.attrs(entry).map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
     }
+}
+
+fn document(xml: String) -> Document {
+    Document { xml, meta: Vec::new(), admin_epoch: 0, epoch: 1 }
 }
 
 /// An action on an `ocf:heartbeat:Dummy` resource. `task` is, for example, `start` or `monitor 10000`, and `params` has

@@ -1,4 +1,7 @@
 //! Gives each component read access to the others for the duration of a call.
+//!
+//! `node.fencer(|fencer, cx| …)` calls one component with its context, and then carries out the effects that it has
+//! emitted. `node.fencer_reads()` is the same context for a call that changes nothing.
 
 use super::Node;
 use crate::clients::Clients;
@@ -94,15 +97,13 @@ impl Node {
     }
 
     pub(super) fn replica<T>(&mut self, call: impl FnOnce(&mut Replica, &mut replica::Context) -> T) -> T {
+        let two_node_peer = self.env.two_node_peer();
         let reads = replica::Reads {
             env: &self.env,
             promised: self.membership.promised().counter,
             quorate: self.membership.quorate(),
             peer_commits_alone: self.cluster().peer_commits_alone(),
-            peer_incarnation: self
-                .env
-                .two_node_peer()
-                .map_or(0, |peer| self.transport.peer_incarnation(peer)),
+            peer_incarnation: two_node_peer.map_or(0, |peer| self.transport.peer_incarnation(peer)),
         };
         let mut cx = ComponentContext::new(self.env.now, reads);
         let result = call(&mut self.replica, &mut cx);
@@ -161,21 +162,29 @@ impl Node {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
+    use regex::Regex;
+    use std::path::{Path, PathBuf};
+
+    /// The directories of the components and of the router, from the lowest to the highest.
+    const LAYERS: [&str; 8] =
+        ["replica", "membership", "local", "watchdog", "fencer", "controller", "clients", "node"];
+
+    fn source_files(component: &str) -> Vec<PathBuf> {
+        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(component);
+        let paths = directory.read_dir().unwrap().map(|entry| entry.unwrap().path());
+        paths.filter(|path| path.is_file()).collect()
+    }
 
     #[test]
     fn no_component_refers_to_a_higher_one() {
-        let layers =
-            ["replica", "membership", "local", "watchdog", "fencer", "controller", "clients", "node"];
-        for (i, component) in layers[..layers.len() - 1].iter().enumerate() {
-            let higher =
-                regex::Regex::new(&format!(r"\bNode\b|\b({})::", layers[i + 1..].join("|"))).unwrap();
-            let files = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").join(component).read_dir().unwrap();
-            for path in files.map(|file| file.unwrap().path()).filter(|path| path.is_file()) {
+        for above in 1..LAYERS.len() {
+            let (component, higher) = (LAYERS[above - 1], LAYERS[above..].join("|"));
+            let reference = Regex::new(&format!(r"\bNode\b|\b({higher})::")).unwrap();
+            for path in source_files(component) {
                 // `View` and `ViewId` are plain data.
                 let source = std::fs::read_to_string(&path).unwrap().replace("membership::view", "");
                 let mut code = source.lines().filter(|line| !line.trim().starts_with("//"));
-                assert_eq!(code.find(|line| higher.is_match(line)), None, "{}", path.display());
+                assert_eq!(code.find(|line| reference.is_match(line)), None, "{}", path.display());
             }
         }
     }

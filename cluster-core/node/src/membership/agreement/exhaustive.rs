@@ -4,6 +4,8 @@
 //! `RHAPSODY_DEPTH` sets the depth.
 
 mod cluster;
+mod machine;
+mod views;
 mod voting;
 
 use crate::{NodeId, with_bug};
@@ -11,18 +13,25 @@ use cluster::{Cluster, Layout};
 use stateright::{Checker, Model, Property};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash, Hasher};
 
+/// The default number of actions in a sequence.
 const DEPTH: usize = 5;
+/// No planted bug has this name.
+const NO_BUG: &str = "none";
 const INVARIANT: &str = "a view keeps the acknowledged changes of its members";
 
+/// A step of the administrator, or a fault.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Action {
     /// A change in this node's view, made with quorum or on the first node of a cluster.
     Change(NodeId),
     Stop(NodeId),
     Start(NodeId),
+    /// Cuts this node off from all others.
     Split(NodeId),
     Heal,
+    /// Replaces the node's disk with an empty one.
     Erase(NodeId),
+    /// Restores the backup on this node only.
     Restore(NodeId),
     RemoveAndAdd(NodeId),
 }
@@ -32,8 +41,9 @@ enum Action {
 struct State {
     fingerprint: u64,
     has_lost_a_change: bool,
-    /// The cluster, and the number of actions that may follow.
-    cluster: Option<(Box<Cluster>, usize)>,
+    /// The number of actions that may follow.
+    depth_left: usize,
+    cluster: Option<Box<Cluster>>,
 }
 
 impl State {
@@ -41,7 +51,8 @@ impl State {
         State {
             fingerprint: BuildHasherDefault::<DefaultHasher>::default().hash_one(&cluster),
             has_lost_a_change: cluster.has_lost_a_change,
-            cluster: (depth_left > 0).then(|| (Box::new(cluster), depth_left)),
+            depth_left,
+            cluster: (depth_left > 0).then(|| Box::new(cluster)),
         }
     }
 }
@@ -59,9 +70,11 @@ impl PartialEq for State {
     }
 }
 
+/// The model that stateright checks.
 struct Repairs {
     layout: Layout,
     depth: usize,
+    /// The name of the bug to plant.
     bug: &'static str,
 }
 
@@ -73,14 +86,14 @@ impl Model for Repairs {
         let (new, running) = (Cluster::new(self.layout), Cluster::with_backup(self.layout));
         // Most losses need a copy that is behind, so no depth is spent on making one.
         let mut behind = running.clone();
-        behind.stop(self.layout.nodes());
+        behind.stop(self.layout.node_count());
         behind.change(1);
         [new, running, behind].map(|cluster| State::new(cluster, self.depth)).into()
     }
 
     fn actions(&self, state: &State, actions: &mut Vec<Action>) {
-        let Some((cluster, _)) = &state.cluster else { return };
-        for id in 1..=self.layout.nodes() {
+        let Some(cluster) = &state.cluster else { return };
+        for id in 1..=self.layout.node_count() {
             actions.extend([Action::Erase(id), Action::Restore(id), Action::RemoveAndAdd(id)]);
             actions.push(if cluster.runs(id) { Action::Stop(id) } else { Action::Start(id) });
             actions.extend(cluster.is_first_of_view(id).then_some(Action::Change(id)));
@@ -90,18 +103,18 @@ impl Model for Repairs {
     }
 
     fn next_state(&self, state: &State, action: Action) -> Option<State> {
-        let (mut next, depth_left) = state.cluster.clone()?;
+        let mut next = state.cluster.clone()?;
         with_bug(self.bug, || match action {
             Action::Change(id) => next.change(id),
             Action::Stop(id) => next.stop(id),
             Action::Start(id) => next.start(id),
-            Action::Split(id) => next.split(Some(id)),
-            Action::Heal => next.split(None),
+            Action::Split(id) => next.isolate(Some(id)),
+            Action::Heal => next.isolate(None),
             Action::Erase(id) => next.erase(id),
             Action::Restore(id) => next.restore(id),
             Action::RemoveAndAdd(id) => next.remove_and_add(id),
         });
-        Some(State::new(*next, depth_left - 1))
+        Some(State::new(*next, state.depth_left - 1))
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
@@ -115,12 +128,13 @@ fn counterexample(layout: Layout, bug: &'static str, depth: usize) -> Option<Str
     println!("{layout:?}, depth {depth}: {} states", checker.unique_state_count());
     let path = checker.discovery(INVARIANT)?.into_vec();
     let actions: Vec<Action> = path.iter().filter_map(|(_, action)| *action).collect();
-    Some(format!("{actions:?}, from {}", path[0].0.cluster.as_ref()?.0.summary()))
+    let (initial, _) = path.first()?;
+    Some(format!("{actions:?}, from {}", initial.cluster.as_ref()?.summary()))
 }
 
 fn check(layout: Layout) {
     let depth = std::env::var("RHAPSODY_DEPTH").map_or(DEPTH, |depth| depth.parse().unwrap());
-    assert_eq!(counterexample(layout, "none", depth), None);
+    assert_eq!(counterexample(layout, NO_BUG, depth), None);
 }
 
 #[test]
@@ -141,6 +155,6 @@ fn two_nodes_with_a_witness_keep_every_acknowledged_change() {
 #[test]
 #[cfg(debug_assertions)]
 fn a_planted_bug_is_found() {
-    let found = counterexample(Layout::ThreeNodes, "ErasedNodesVote", DEPTH);
-    println!("{}", found.expect("the votes of erased nodes lose no change"));
+    let sequence = counterexample(Layout::ThreeNodes, "ErasedNodesVote", DEPTH);
+    println!("{}", sequence.expect("the votes of erased nodes lose no change"));
 }

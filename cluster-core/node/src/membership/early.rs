@@ -1,0 +1,67 @@
+//! Admits the entries of the installed view, and holds back the messages that arrive before their view is installed.
+
+use super::view::ViewId;
+use super::{Membership, Phase};
+use crate::NodeId;
+use crate::replica::config::Stamp;
+use crate::replica::entry::Entry;
+use crate::replica::facts::Mark;
+use crate::wire::Submission;
+
+/// The maximum number of entries that may arrive before their view is installed here.
+const EARLY_ENTRIES_MAX: usize = 10_000;
+
+/// Messages from members that installed the promised view before this node did.
+#[derive(Default)]
+pub(crate) struct EarlyMessages {
+    pub entries: Vec<EarlyEntry>,
+    pub stored: Vec<EarlyStored>,
+    /// Each submission with its sender.
+    pub submissions: Vec<(NodeId, Submission)>,
+}
+
+/// A [`Message::Ordered`](crate::wire::Message::Ordered) that is held back.
+pub(crate) struct EarlyEntry {
+    pub from: NodeId,
+    pub number: u64,
+    pub entry: Entry,
+}
+
+/// A [`Message::Stored`](crate::wire::Message::Stored) that is held back.
+pub(crate) struct EarlyStored {
+    pub from: NodeId,
+    pub stamp: Stamp,
+    pub ok: bool,
+}
+
+impl Membership {
+    /// The buffer for messages of `view`, if that is promised and not installed yet.
+    pub fn early_messages(&mut self, view: ViewId) -> Option<&mut EarlyMessages> {
+        match &mut self.phase {
+            Phase::Flushed { view: promised, early, .. } if *promised == view => Some(early),
+            _ => None,
+        }
+    }
+
+    /// Returns the entry if the DC of the installed view has sent it, and it follows the entry numbered `last`. After a
+    /// gap, a new view is needed.
+    pub fn admit_entry(
+        &mut self,
+        from: NodeId,
+        (view, number): Mark,
+        last: u64,
+        entry: Entry,
+    ) -> Option<Entry> {
+        if let Some(early) = self.early_messages(view).filter(|early| early.entries.len() < EARLY_ENTRIES_MAX)
+        {
+            early.entries.push(EarlyEntry { from, number, entry });
+            return None;
+        }
+        self.view().filter(|current| current.id == view && current.dc == from)?;
+        if number != last + 1 {
+            self.break_view();
+            return None;
+        }
+        Some(entry)
+    }
+}

@@ -1,0 +1,52 @@
+//! What follows from the view in a cluster of two nodes, each of which may continue alone.
+
+use super::Cluster;
+use super::view::View;
+use crate::NodeId;
+use crate::replica::node_removal::lists;
+
+/// A fence race is decided within this time, unless fencing fails.
+const RACE_MS: u64 = 20_000;
+
+impl Cluster<'_> {
+    /// Whether the last view has both nodes of a two-node cluster. Either may continue alone, so each must have every
+    /// acknowledged change, in memory if its disk fails.
+    pub fn has_both_nodes(&self) -> bool {
+        self.config.corosync.nodes.len() == 2 && self.last_view().is_some_and(|view| view.members.len() == 2)
+    }
+
+    /// Whether the other of two nodes is the DC, and can commit a change without this node's disk.
+    pub fn peer_commits_alone(&self) -> bool {
+        let view = self.last_view().filter(|_| self.has_both_nodes() && !self.is_dc());
+        let Some(View { dc, quorum: verdict, .. }) = view else { return false };
+        let dc_votes = self.config.peer(*dc).map_or(0, |peer| peer.votes);
+        !verdict.quorate || dc_votes + verdict.device >= verdict.quorum
+    }
+
+    /// The peer of a two-node cluster, if it has to be fenced and may act alone until then.
+    pub fn lost_peer(&self) -> Option<NodeId> {
+        let (view, peer) = (self.last_view()?, self.two_node_peer()?);
+        let may_act_alone = || view.quorum.quorate || self.ignores_quorum();
+        let is_lost = !view.members.contains_key(&peer) && self.is_expected_up(peer);
+        (is_lost && may_act_alone() && self.options().fencing_enabled()).then_some(peer)
+    }
+
+    /// Whether an absent peer may be running, because it has not shut down, detached or been fenced.
+    fn is_expected_up(&self, peer: NodeId) -> bool {
+        match self.state_of(peer) {
+            Some(state) => state.expected && !state.fenced && !state.detached,
+            // A node that was added and has never joined has no quorum, and is not fenced.
+            None => self.quorum_memory().met.contains(&peer) || lists(self.cib(), peer),
+        }
+    }
+
+    /// Until when no change is acknowledged, because it would be lost if this node loses the fence race; 0 if there is
+    /// no race.
+    pub fn fence_race_until(&self) -> u64 {
+        let Some(peer) = self.lost_peer() else { return 0 };
+        if self.witness_decides() || self.own_devices().is_empty() {
+            return 0;
+        }
+        self.installed_at().max(self.awaited_until(peer)) + RACE_MS
+    }
+}

@@ -1,0 +1,131 @@
+//! How long a node without quorum holds its resources, because the witness may still give its vote.
+//!
+//! During the hold, nothing is stopped, started or fenced. If it ends without the vote, `no-quorum-policy` applies.
+
+use super::{Context, Effect, Membership, Reads};
+use crate::NodeId;
+use crate::coverage::cover;
+use crate::fencing::devices;
+use crate::quorum::{self, DeviceVote};
+use crate::resources::primitives;
+use crate::resources::settings::requires_fencing;
+use rhapsody_cib::Element;
+use rhapsody_protocol::EventData;
+use rhapsody_witness::client::Answer;
+use std::collections::BTreeSet;
+
+/// The heartbeat interval of corosync-qdevice where corosync.conf has no `timeout`.
+const QDEVICE_HEARTBEAT_MS: u64 = 8000;
+/// This program's interval in the same case.
+const DEFAULT_HEARTBEAT_MS: u64 = 1000;
+/// corosync-qdevice outlasts this many of its heartbeats without an answer.
+const QDEVICE_SILENT_HEARTBEATS: u64 = 2;
+
+impl Membership {
+    /// Begins to hold the resources, if the vote would give these nodes their quorum back. Returns whether they are held.
+    pub(super) fn hold_for_vote(&mut self, cx: &mut Context, nodes: &BTreeSet<NodeId>) -> bool {
+        let would_help = quorum::judge_with(&cx.config, &self.quorum, nodes, DeviceVote::Cast).quorate;
+        let hold_ms = if would_help { self.hold_ms(cx) } else { 0 };
+        self.set_hold(cx, hold_ms);
+        cover!(ResourcesHeldForVote, self.witness.hold_until.is_some());
+        self.witness.hold_until.is_some()
+    }
+
+    /// Holds the resources for this long, unless they are held already. 0 ends the hold.
+    pub(super) fn set_hold(&mut self, cx: &mut Context, for_ms: u64) {
+        if for_ms == 0 {
+            self.witness.was_quorate = false;
+            self.witness.hold_until = None;
+        } else if self.witness.hold_until.is_none() {
+            cx.event("waiting for the vote of the witness", EventData::WitnessVote {});
+            self.witness.hold_until = Some(cx.now.mono_ms + for_ms);
+        }
+    }
+
+    /// Ends the hold, and declares quorum lost, once the vote cannot be expected any more.
+    pub(super) fn end_hopeless_hold(&mut self, cx: &mut Context) {
+        let Some(until) = self.witness.hold_until else { return };
+        let has_time_left = cx.now.mono_ms < until;
+        let reason = match self.witness.client.answer() {
+            Answer::Refused => "the witness refuses its vote",
+            Answer::Stale => {
+                "the witness refuses its vote, because this partition lacks the latest configuration"
+            }
+            Answer::Unreachable if has_time_left && self.may_outwait_silence(cx) => {
+                cover!(SilentWitnessAwaited);
+                return;
+            }
+            Answer::Unreachable if has_time_left && self.power_check_lead_ms(cx) > 0 => return,
+            Answer::Unreachable => "the witness is unreachable",
+            _ if has_time_left => return,
+            _ => "the witness has not voted in time",
+        };
+        cover!(StalePartitionRefused, self.witness.client.answer() == Answer::Stale);
+        cover!(WaitForVoteEnds);
+        self.set_hold(cx, 0);
+        cx.event(reason, EventData::WitnessVote {});
+        cx.event("no quorum", EventData::Quorum { quorate: false, votes: None, needed: None });
+        cx.emit(Effect::QuorumLost);
+    }
+
+    /// How long the resources are held while the vote is awaited. Where it is safe, members outlast as much silence as
+    /// corosync-qdevice. With a watchdog, that extension ends before another node can have counted them as fenced.
+    pub(super) fn hold_ms(&self, cx: &Reads) -> u64 {
+        let Some(device) = &cx.config.corosync.quorum.device else { return 0 };
+        let usual_ms = device.vote_wait_ms;
+        if cx.ignores_quorum() || usual_ms == 0 {
+            return 0;
+        }
+        if !self.may_outwait_silence(cx) {
+            return usual_ms + self.power_check_lead_ms(cx);
+        }
+        let is_default = device.heartbeat_ms == DEFAULT_HEARTBEAT_MS;
+        let heartbeat_ms = if is_default { QDEVICE_HEARTBEAT_MS } else { device.heartbeat_ms };
+        let extended_ms = usual_ms + QDEVICE_SILENT_HEARTBEATS * heartbeat_ms;
+        let watchdogs = cx.replica.watchdogs().values().filter_map(|record| record.armed.as_ref());
+        let timeouts_ms = watchdogs.map(|armed| u64::from(armed.timeout_s) * 1000);
+        timeouts_ms.fold(extended_ms, u64::min).max(usual_ms)
+    }
+
+    /// How much longer the wait for a peer would last without the power check. The vote would not be needed before
+    /// then.
+    fn power_check_lead_ms(&self, cx: &Reads) -> u64 {
+        let last_heard = self.net.powered_off.keys().filter_map(|id| self.net.last_heard.get(id));
+        last_heard.map(|at| (at + self.lost_after_ms(cx)).saturating_sub(cx.now.mono_ms)).max().unwrap_or(0)
+    }
+
+    /// Whether the resources can be held while the witness is silent, because no other node can start them before it
+    /// has fenced this one.
+    fn may_outwait_silence(&self, cx: &Reads) -> bool {
+        self.witness.was_quorate
+            && cx.options().fencing_enabled()
+            && cx.options().flag("startup-fencing")
+            && (self.is_unopposed(cx) || is_powered_off_before_takeover(cx))
+    }
+
+    /// Whether these members had the vote, and all other nodes are down. One that starts has to fence them before it
+    /// runs anything.
+    fn is_unopposed(&self, cx: &Reads) -> bool {
+        let Some(view) = self.view.as_ref().filter(|_| self.witness.relied_on_vote) else { return false };
+        let connected = self.connected_peers(cx);
+        let is_no_rival = |id: NodeId| {
+            if view.members.contains_key(&id) {
+                id == cx.me() || connected.contains(&id)
+            } else {
+                self.witness.seen_down.contains(&id) && cx.state_of(id).is_some_and(|state| !state.detached)
+            }
+        };
+        cx.config.corosync.nodes.iter().all(|peer| is_no_rival(peer.id))
+    }
+}
+
+/// Whether fencing powers this node off, which fabric fencing does not, and every service waits for that before it
+/// starts elsewhere.
+fn is_powered_off_before_takeover(cx: &Reads) -> bool {
+    let cib = cx.cib();
+    let is_safe = |(_, primitive): (&str, Element)| {
+        let is_fence_device = cib.attr(devices::kind(cib, primitive), "class") == Some("stonith");
+        is_fence_device || requires_fencing(cib, primitive, cx.wall_s())
+    };
+    !cx.own_devices().iter().any(|device| device.unfences) && primitives(cib).all(is_safe)
+}
