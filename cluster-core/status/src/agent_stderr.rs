@@ -1,12 +1,15 @@
 //! Reads the stderr of failed agents from the status section of a CIB.
 
 use crate::lines::Line;
-use crate::types::Failure;
+use crate::types::{Failure, LAST_FAILURE_SUFFIX};
 use crate::words;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_scheduler::observe::records_of;
 use schemars::JsonSchema;
 use serde::Serialize;
+
+/// The attribute of a history entry in which the embedded core stores the agent's stderr.
+const STDERR_ATTRIBUTE: &str = "rhapsody-stderr";
 
 /// The stderr of the last failed operation of one resource on one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -26,21 +29,25 @@ pub struct AgentStderr {
 impl AgentStderr {
     /// Reads every last-failure entry that has stderr, or that is a probe which found the agent unusable.
     pub fn all(cib: &Cib) -> Vec<AgentStderr> {
-        let read = |op: Element| {
-            let text = |name| cib.attr(op, name).unwrap_or_default().to_owned();
-            // Only the last-failure entry is read; the entry of the last operation repeats the same result.
-            cib.attr(op, "id").filter(|id| id.ends_with("_last_failure_0"))?;
-            let stderr = AgentStderr {
-                resource: cib.attr(cib.parent(op)?, "id")?.to_owned(),
-                node: text("on_node"),
-                operation: text("operation"),
-                call: text("call-id"),
-                lines: text("rhapsody-stderr").lines().map(printable).collect(),
-                probe_result: probe_result(cib, op),
-            };
-            (!stderr.lines.is_empty() || stderr.probe_result.is_some()).then_some(stderr)
+        let elements = cib.status().into_iter().flat_map(|status| cib.descendants(status));
+        elements.filter_map(|element| Self::read(cib, element)).collect()
+    }
+
+    fn read(cib: &Cib, op: Element) -> Option<AgentStderr> {
+        // Only the last-failure entry is read; the entry of the last operation repeats the same result.
+        if !cib.attr(op, "id")?.ends_with(LAST_FAILURE_SUFFIX) {
+            return None;
+        }
+        let attr = |name| cib.attr(op, name).unwrap_or_default().to_owned();
+        let stderr = AgentStderr {
+            resource: cib.attr(cib.parent(op)?, "id")?.to_owned(),
+            node: attr("on_node"),
+            operation: attr("operation"),
+            call: attr("call-id"),
+            lines: attr(STDERR_ATTRIBUTE).lines().map(printable).collect(),
+            probe_result: probe_result(cib, op),
         };
-        cib.status().into_iter().flat_map(|status| cib.descendants(status)).filter_map(read).collect()
+        (!stderr.lines.is_empty() || stderr.probe_result.is_some()).then_some(stderr)
     }
 
     /// A section of `status --full` for the probes that "Failed Resource Actions" leaves out; empty without any.
@@ -55,6 +62,7 @@ impl AgentStderr {
     }
 }
 
+/// The exit status and exit reason of `op`, if it is a probe that found the agent unusable.
 fn probe_result(cib: &Cib, op: Element) -> Option<String> {
     let records = records_of(cib, cib.parent(op)?);
     let probe = records.iter().find(|record| record.element == op && record.finds_agent_unusable(cib))?;
@@ -65,7 +73,7 @@ fn probe_result(cib: &Cib, op: Element) -> Option<String> {
     })
 }
 
-/// The lines that follow a failure in "Failed Resource Actions".
+/// The stderr that follows a failure in "Failed Resource Actions". Its empty heading only indents the lines.
 pub(crate) fn lines_for_failure(failure: &Failure, entries: &[AgentStderr]) -> Option<Line> {
     let stderr = entries
         .iter()
@@ -83,26 +91,36 @@ fn printable(line: &str) -> String {
 mod tests {
     use super::*;
 
+    /// The history of a resource whose `task` has returned "not installed" on n1.
+    fn not_installed(id: &str, task: &str, attributes: &str) -> String {
+        format!(
+            "<lrm_resource id='{id}'><lrm_rsc_op id='{id}_last_failure_0' operation='{task}' interval='0' \
+             on_node='n1' call-id='1' op-status='0' rc-code='5' {attributes}/></lrm_resource>"
+        )
+    }
+
+    fn failed_probes(histories: &[String]) -> String {
+        let cib = format!("<cib><configuration/><status>{}</status></cib>", histories.concat());
+        AgentStderr::failed_probes(&AgentStderr::all(&Cib::parse(&cib).unwrap()))
+    }
+
     #[test]
-    fn only_probes_that_find_the_agent_unusable_are_listed() {
-        let history = |id: &str, task: &str, more: &str| {
-            format!(
-                "<lrm_resource id='{id}'><lrm_rsc_op id='{id}_last_failure_0' operation='{task}' interval='0' \
-                 on_node='n1' call-id='1' op-status='0' rc-code='5' {more}/></lrm_resource>"
-            )
-        };
-        let listed = |histories: &[String]| {
-            let cib = format!("<cib><configuration/><status>{}</status></cib>", histories.concat());
-            AgentStderr::failed_probes(&AgentStderr::all(&Cib::parse(&cib).unwrap()))
-        };
-        assert_eq!(listed(&[history("a", "start", "rhapsody-stderr='one'")]), "");
-        assert_eq!(
-            listed(&[
-                history("a", "monitor", "exit-reason='no modprobe'"),
-                history("b", "monitor", "rhapsody-stderr='one'")
-            ]),
-            "\nFailed Probes:\n  * a on n1: exit status 5 (Not installed): no modprobe\n  \
-             * b on n1: exit status 5 (Not installed)\n    * stderr: one\n"
+    fn a_failed_start_is_not_listed_as_a_probe() {
+        assert_eq!(failed_probes(&[not_installed("a", "start", "rhapsody-stderr='one'")]), "");
+    }
+
+    #[test]
+    fn probes_that_find_the_agent_unusable_are_listed_with_reason_and_stderr() {
+        let text = failed_probes(&[
+            not_installed("a", "monitor", "exit-reason='no modprobe'"),
+            not_installed("b", "monitor", "rhapsody-stderr='one'"),
+        ]);
+        let expected = concat!(
+            "\nFailed Probes:\n",
+            "  * a on n1: exit status 5 (Not installed): no modprobe\n",
+            "  * b on n1: exit status 5 (Not installed)\n",
+            "    * stderr: one\n",
         );
+        assert_eq!(text, expected);
     }
 }

@@ -1,5 +1,7 @@
 //! Formats the output of `pcs status` and its subcommands.
 
+use crate::agent_stderr::AgentStderr;
+use crate::build::FENCING_OFF;
 use crate::show::{Section, Sections, Show};
 use crate::types::{Node, Status};
 use rhapsody_text::printable;
@@ -18,7 +20,27 @@ pub struct Surroundings {
     pub quorum: Option<rhapsody_protocol::Quorum>,
     /// Shown with `--full`.
     #[serde(skip)]
-    pub agent_stderr: Vec<crate::AgentStderr>,
+    pub agent_stderr: Vec<AgentStderr>,
+}
+
+impl Surroundings {
+    fn pcsd_section(&self) -> String {
+        let mut lines = String::new();
+        for (node, state) in &self.pcsd {
+            let _ = writeln!(lines, "  {node}: {state}");
+        }
+        if lines.is_empty() { lines } else { format!("\nPCSD Status:\n{lines}") }
+    }
+
+    fn daemon_section(&self) -> String {
+        let mut lines = String::new();
+        for daemon in &self.daemons {
+            let active = if daemon.active { "active" } else { "inactive" };
+            let enabled = if daemon.enabled { "enabled" } else { "disabled" };
+            let _ = writeln!(lines, "  {}: {active}/{enabled}", daemon.name);
+        }
+        if lines.is_empty() { lines } else { format!("\nDaemon Status:\n{lines}") }
+    }
 }
 
 /// A line of "Daemon Status": whether a service is running, and whether it starts at boot.
@@ -37,62 +59,55 @@ pub struct PcsOptions {
 }
 
 /// The "Stack:" value for the embedded engine. Its CIB has `corosync`, for compatibility with other tools.
-const STACK: &str = "rhapsody (embedded)";
+const EMBEDDED_STACK: &str = "rhapsody (embedded)";
+
+/// The sections of `pcs status --full`.
+const FULL_SECTIONS: Sections =
+    Sections::DEFAULT.with(Sections::of(Section::Attributes)).with(Sections::of(Section::Failcounts));
 
 impl Status {
     /// The whole `pcs status`.
     pub fn pcs_text(&self, surroundings: &Surroundings, options: PcsOptions) -> String {
         let mut text = format!("Cluster name: {}\n", surroundings.cluster_name.as_deref().unwrap_or(""));
-        // "Fencing is off" appears in the summary instead, because it is a choice and not a mistake.
-        let warnings: Vec<&str> =
-            self.warnings.iter().filter(|w| w.code != "FENCING_OFF").map(|w| w.text.as_str()).collect();
-        if !warnings.is_empty() {
-            let _ = writeln!(text, "\nWARNINGS:\n{}\n", warnings.join("\n"));
-        }
-        let full_sections = Sections::of(Section::Attributes).with(Sections::of(Section::Failcounts));
-        text.push_str(&self.text(&Show {
-            sections: if options.full { Sections::DEFAULT.with(full_sections) } else { Sections::DEFAULT },
-            inactive: !options.hide_inactive,
-            detail: options.full,
-            agent_stderr: if options.full { surroundings.agent_stderr.clone() } else { Vec::new() },
-            ..self.pcs_show()
-        }));
+        text += &self.pcs_warnings_section();
+        let mut show = Show { inactive: !options.hide_inactive, ..self.pcs_show() };
         if options.full {
-            text.push_str(&crate::AgentStderr::failed_probes(&surroundings.agent_stderr));
-            text.push_str("\nTickets:\n");
-            for ticket in &self.tickets {
-                let _ = writeln!(text, "  {}", printable::line(&ticket.told()));
-            }
+            show.sections = FULL_SECTIONS;
+            show.detail = true;
+            show.agent_stderr.clone_from(&surroundings.agent_stderr);
         }
-        if options.full && !surroundings.pcsd.is_empty() {
-            text.push_str("\nPCSD Status:\n");
-            for (node, state) in &surroundings.pcsd {
-                let _ = writeln!(text, "  {node}: {state}");
-            }
+        text += &self.text(&show);
+        if options.full {
+            text += &AgentStderr::failed_probes(&surroundings.agent_stderr);
+            text += &self.pcs_tickets_section();
+            text += &surroundings.pcsd_section();
         }
-        if !surroundings.daemons.is_empty() {
-            text.push_str("\nDaemon Status:\n");
-            for daemon in &surroundings.daemons {
-                let active = if daemon.active { "active" } else { "inactive" };
-                let enabled = if daemon.enabled { "enabled" } else { "disabled" };
-                let _ = writeln!(text, "  {}: {active}/{enabled}", daemon.name);
-            }
+        text += &surroundings.daemon_section();
+        text
+    }
+
+    fn pcs_warnings_section(&self) -> String {
+        // "Fencing is off" appears in the summary instead, because it is a choice and not a mistake.
+        let warnings = self.warnings.iter().filter(|warning| warning.code != FENCING_OFF);
+        let texts: Vec<&str> = warnings.map(|warning| warning.text.as_str()).collect();
+        if texts.is_empty() { String::new() } else { format!("\nWARNINGS:\n{}\n\n", texts.join("\n")) }
+    }
+
+    /// Unlike the other sections, this one has its title even if it is empty.
+    fn pcs_tickets_section(&self) -> String {
+        let mut text = String::from("\nTickets:\n");
+        for ticket in &self.tickets {
+            let _ = writeln!(text, "  {}", printable::line(&ticket.told()));
         }
         text
     }
 
-    /// Whether the DC runs Rhapsody's engine rather than Pacemaker.
-    pub(crate) fn is_embedded_engine(&self) -> bool {
-        let version = self.summary.dc.as_ref().and_then(|dc| dc.version.as_deref());
-        version.is_some_and(|version| version.ends_with("-rhapsody"))
-    }
-
     /// The display options that all forms of `pcs status` share.
     fn pcs_show(&self) -> Show {
-        let fencing = self.warnings.iter().find(|w| w.code == "FENCING_OFF");
+        let fencing_off = self.warnings.iter().find(|warning| warning.code == FENCING_OFF);
         Show {
-            stack: self.is_embedded_engine().then(|| STACK.to_owned()),
-            note: fencing.map(|w| w.text.clone()),
+            stack: self.is_embedded_engine().then(|| EMBEDDED_STACK.to_owned()),
+            note: fencing_off.map(|warning| warning.text.clone()),
             ..Show::default()
         }
     }
@@ -105,12 +120,7 @@ impl Status {
         for line in crm_mon_text.split("\n\n").take(2).flat_map(str::lines).filter(|line| !line.is_empty()) {
             let _ = writeln!(text, " {line}");
         }
-        if !surroundings.pcsd.is_empty() {
-            text.push_str("\nPCSD Status:\n");
-            for (node, state) in &surroundings.pcsd {
-                let _ = writeln!(text, "  {node}: {state}");
-            }
-        }
+        text += &surroundings.pcsd_section();
         text
     }
 
@@ -134,27 +144,52 @@ impl Status {
 
     /// `pcs status nodes`.
     pub fn pcs_nodes_text(&self) -> String {
-        let mut text = String::new();
-        for (title, remote) in [("Pacemaker Nodes", false), ("Pacemaker Remote Nodes", true)] {
-            let _ = writeln!(text, "{title}:");
-            let nodes: Vec<&Node> = self.nodes.iter().filter(|n| n.is_remote() == remote).collect();
-            let write_line = |text: &mut String, label: &str, is_listed: &dyn Fn(&Node) -> bool| {
-                let mut names: Vec<&str> =
-                    nodes.iter().filter(|n| is_listed(n)).map(|n| n.name.as_str()).collect();
-                names.sort_unstable();
-                let names: String = names.iter().map(|name| format!(" {name}")).collect();
-                let _ = writeln!(text, " {label}:{}", printable::line(&names));
-            };
-            let is_plainly_online = |n: &Node| n.online && !n.standby && !n.standby_onfail && !n.maintenance;
-            let standby = |n: &Node| n.online && (n.standby || n.standby_onfail);
-            write_line(&mut text, "Online", &is_plainly_online);
-            write_line(&mut text, "Standby", &|n| standby(n) && n.resources.is_empty());
-            write_line(&mut text, "Standby with resource(s) running", &|n| {
-                standby(n) && !n.resources.is_empty()
-            });
-            write_line(&mut text, "Maintenance", &|n| n.online && n.maintenance && !standby(n));
-            write_line(&mut text, "Offline", &|n| !n.online);
-        }
-        text
+        let (remote, members): (Vec<&Node>, Vec<&Node>) =
+            self.nodes.iter().partition(|node| node.is_remote());
+        let (members, remote) = (node_groups_text(&members), node_groups_text(&remote));
+        format!("Pacemaker Nodes:\n{members}Pacemaker Remote Nodes:\n{remote}")
     }
+}
+
+/// The line of `pcs status nodes` on which a node is listed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum NodeGroup {
+    Online,
+    Standby,
+    StandbyWithResources,
+    Maintenance,
+    Offline,
+}
+
+const NODE_GROUP_LABELS: [(NodeGroup, &str); 5] = [
+    (NodeGroup::Online, "Online"),
+    (NodeGroup::Standby, "Standby"),
+    (NodeGroup::StandbyWithResources, "Standby with resource(s) running"),
+    (NodeGroup::Maintenance, "Maintenance"),
+    (NodeGroup::Offline, "Offline"),
+];
+
+fn node_group(node: &Node) -> NodeGroup {
+    if !node.online {
+        NodeGroup::Offline
+    } else if node.standby || node.standby_onfail {
+        if node.resources.is_empty() { NodeGroup::Standby } else { NodeGroup::StandbyWithResources }
+    } else if node.maintenance {
+        NodeGroup::Maintenance
+    } else {
+        NodeGroup::Online
+    }
+}
+
+/// One line for each group, even an empty one, with the sorted names of its nodes.
+fn node_groups_text(nodes: &[&Node]) -> String {
+    let mut text = String::new();
+    for (group, label) in NODE_GROUP_LABELS {
+        let mut names: Vec<&str> =
+            nodes.iter().filter(|node| node_group(node) == group).map(|node| node.name.as_str()).collect();
+        names.sort_unstable();
+        let names: String = names.iter().map(|name| format!(" {name}")).collect();
+        let _ = writeln!(text, " {label}:{}", printable::line(&names));
+    }
+    text
 }

@@ -6,28 +6,38 @@
 pub enum Section {
     Stack,
     Dc,
+    /// The times of the last update and the last change.
     Times,
+    /// The numbers of nodes and resource instances.
     Counts,
+    /// The cluster options for fencing, symmetry and quorum.
     Options,
+    /// The banner that appears while resource management is disabled.
     MaintenanceMode,
     Nodes,
     Resources,
+    /// Node attributes.
     Attributes,
+    /// "Migration Summary".
     Failcounts,
+    /// The operation history, which includes the fail counts.
     Operations,
+    /// "Failed Resource Actions".
     Failures,
     FencingFailed,
     FencingPending,
     FencingSucceeded,
     Tickets,
+    /// "Negative Location Constraints".
     Bans,
 }
 
-/// A set of sections.
+/// A set of sections, with one bit for each [`Section`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sections(u32);
 
 const fn all_of(sections: &[Section]) -> Sections {
+    // Iterators are not available in a `const fn`.
     let (mut bits, mut i) = (0, 0);
     while i < sections.len() {
         bits |= 1 << sections[i] as u32;
@@ -38,11 +48,14 @@ const fn all_of(sections: &[Section]) -> Sections {
 
 impl Sections {
     pub const NONE: Sections = Sections(0);
+    // This relies on `Bans` being the last variant.
     pub const ALL: Sections = Sections((1 << (Section::Bans as u32 + 1)) - 1);
+    /// The parts of "Cluster Summary" that are shown by default.
     pub const SUMMARY: Sections =
         all_of(&[Section::Stack, Section::Dc, Section::Times, Section::Counts, Section::MaintenanceMode]);
     /// The fencing sections that are shown by default.
     pub const FENCING: Sections = all_of(&[Section::FencingFailed, Section::FencingPending]);
+    /// The whole fencing history, including successful events.
     pub const FENCING_ALL: Sections = Self::FENCING.with(Self::of(Section::FencingSucceeded));
     /// The default sections of text and HTML. XML shows all sections.
     pub const DEFAULT: Sections = Self::SUMMARY.with(Self::FENCING).with(all_of(&[
@@ -56,14 +69,17 @@ impl Sections {
                              fencing-failed, fencing-pending, fencing-succeeded, maint-mode, nodes, none, operations, \
                              options, resources, stack, summary, tickets, times";
 
+    /// The set with only this section.
     pub const fn of(section: Section) -> Sections {
         Sections(1 << section as u32)
     }
 
+    /// The union of the two sets.
     pub const fn with(self, other: Sections) -> Sections {
         Sections(self.0 | other.0)
     }
 
+    /// The sections that are not in `other`.
     pub const fn without(self, other: Sections) -> Sections {
         Sections(self.0 & !other.0)
     }
@@ -160,8 +176,7 @@ impl Show {
         Show { sections, ..Show::default() }
     }
 
-    /// Whether resource descriptions are shown.
-    pub(crate) fn describes(&self) -> bool {
+    pub(crate) fn shows_descriptions(&self) -> bool {
         self.detail || self.description
     }
 }

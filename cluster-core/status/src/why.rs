@@ -34,6 +34,7 @@ struct PlannedChange {
     from: Option<String>,
     to: Option<String>,
     reason: Option<String>,
+    /// The change is needed, but cannot be carried out.
     blocked: bool,
 }
 
@@ -42,6 +43,7 @@ struct NodeExplanation {
     node: String,
     /// Null if the node was not considered.
     score: Option<String>,
+    /// The resource is assigned to this node.
     chosen: bool,
     contributions: Vec<Contribution>,
     /// The reasons why the node runs nothing, such as standby.
@@ -78,6 +80,7 @@ struct OperationFailure {
     operation: String,
     exit_status: i32,
     exit_status_text: &'static str,
+    /// The execution status, such as `Timed out`.
     execution: &'static str,
     exit_reason: String,
     stderr: Vec<String>,
@@ -86,14 +89,18 @@ struct OperationFailure {
 /// Converts the reasons of each resource. `node` limits `agent_stderr` to one node.
 pub fn explanations(resources: &[Reasons], cib: &Cib, node: Option<&str>) -> Vec<Explanation> {
     let stderr = AgentStderr::all(cib);
-    let explanation = |reasons: &Reasons| Explanation {
+    resources.iter().map(|reasons| explanation(reasons, stderr_of(&stderr, &reasons.id, node))).collect()
+}
+
+fn explanation(reasons: &Reasons, agent_stderr: Vec<AgentStderr>) -> Explanation {
+    Explanation {
         id: reasons.id.to_string(),
         agent: reasons.agent.clone(),
         active_on: reasons.active_on.iter().map(ToString::to_string).collect(),
         role: reasons.role.as_str().to_owned(),
         next_role: reasons.next_role.as_str().to_owned(),
         assigned: reasons.assigned.as_deref().map(str::to_owned),
-        promotion_score: reasons.promotion_score.map(score),
+        promotion_score: reasons.promotion_score.map(score_text),
         conditions: reasons.conditions.clone(),
         role_reason: reasons.role_reason.clone(),
         change: reasons.change.as_ref().map(|change| PlannedChange {
@@ -104,19 +111,18 @@ pub fn explanations(resources: &[Reasons], cib: &Cib, node: Option<&str>) -> Vec
             blocked: change.is_blocked,
         }),
         nodes: reasons.nodes.iter().map(node_explanation).collect(),
-        agent_stderr: stderr_of(&stderr, &reasons.id, node),
-    };
-    resources.iter().map(explanation).collect()
+        agent_stderr,
+    }
 }
 
-fn score(score: i32) -> String {
+fn score_text(score: i32) -> String {
     Score(score).to_string()
 }
 
 fn node_explanation(reasons: &NodeReasons) -> NodeExplanation {
     NodeExplanation {
         node: reasons.node.to_string(),
-        score: reasons.score.map(score),
+        score: reasons.score.map(score_text),
         chosen: reasons.is_chosen,
         contributions: reasons.parts.iter().map(contribution).collect(),
         obstacles: reasons.obstacles.clone(),
@@ -130,7 +136,7 @@ fn contribution(term: &Part) -> Contribution {
         contribution: contribution(&origin.part),
     });
     Contribution {
-        score: score(term.score),
+        score: score_text(term.score),
         kind: term.cause.kind(),
         id: term.cause.id().map(str::to_owned),
         text: term.text.clone(),
@@ -152,27 +158,35 @@ fn failure(failure: &FailedOperation) -> OperationFailure {
     }
 }
 
+/// The entries that have stderr of the resource `id`: those of `node`, or of all nodes if that is `None`.
 fn stderr_of(entries: &[AgentStderr], id: &str, node: Option<&str>) -> Vec<AgentStderr> {
     // Instances of an anonymous clone share one history, which has no number.
     let primitive = id.split_once(':').map_or(id, |(primitive, _)| primitive);
-    let is_wanted = |entry: &&AgentStderr| {
+    let is_selected = |entry: &&AgentStderr| {
         !entry.lines.is_empty()
             && [id, primitive].contains(&entry.resource.as_str())
             && node.is_none_or(|node| node == entry.node)
     };
-    entries.iter().filter(is_wanted).cloned().collect()
+    entries.iter().filter(is_selected).cloned().collect()
 }
 
-#[test]
-fn stderr_is_shown_for_its_resource_and_node() {
-    let op = "operation='start' on_node='n1' rhapsody-stderr='one&#10;two'";
-    let cib = Cib::parse(&format!(
-        "<cib><configuration/><status><lrm_resource id='a'><lrm_rsc_op id='a_last_0' {op}/>\
-         <lrm_rsc_op id='a_last_failure_0' {op}/></lrm_resource></status></cib>"
-    ))
-    .unwrap();
-    let all = AgentStderr::all(&cib);
-    let lines: Vec<Vec<String>> = stderr_of(&all, "a:0", None).into_iter().map(|entry| entry.lines).collect();
-    assert_eq!(lines, [["one", "two"]]);
-    assert!(stderr_of(&all, "a", Some("n2")).is_empty() && stderr_of(&all, "b", None).is_empty());
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stderr_is_shown_for_its_resource_and_node() {
+        let op = "operation='start' on_node='n1' rhapsody-stderr='one&#10;two'";
+        let cib = Cib::parse(&format!(
+            "<cib><configuration/><status><lrm_resource id='a'><lrm_rsc_op id='a_last_0' {op}/>\
+             <lrm_rsc_op id='a_last_failure_0' {op}/></lrm_resource></status></cib>"
+        ))
+        .unwrap();
+        let entries = AgentStderr::all(&cib);
+        let lines: Vec<Vec<String>> =
+            stderr_of(&entries, "a:0", None).into_iter().map(|entry| entry.lines).collect();
+        assert_eq!(lines, [["one", "two"]]);
+        assert!(stderr_of(&entries, "a", Some("n2")).is_empty());
+        assert!(stderr_of(&entries, "b", None).is_empty());
+    }
 }

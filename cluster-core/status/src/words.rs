@@ -1,6 +1,9 @@
 //! Formats exit codes, execution statuses, times and intervals, with the wording of Pacemaker 3.0.
 
-use jiff::Timestamp;
+use jiff::{Timestamp, Zoned};
+
+/// The execution status of an agent that ran to its end, so that its exit code is meaningful.
+pub(crate) const EXECUTION_DONE: i32 = 0;
 
 /// The exit codes that agents and Pacemaker's programs share, as (code, name, meaning).
 pub const EXITS: &[(i32, &str, &str)] = &[
@@ -59,7 +62,7 @@ pub fn exit(rc: i32) -> &'static str {
 pub fn execution(status: i32) -> &'static str {
     match status {
         -1 => "Pending",
-        0 => "Done",
+        EXECUTION_DONE => "Done",
         1 => "Cancelled",
         2 => "Timed out",
         3 => "Not supported",
@@ -78,25 +81,20 @@ pub fn execution(status: i32) -> &'static str {
 
 /// Formats seconds since 1970 in the local time zone, as in `Fri Nov 20 21:33:31 2026`.
 pub fn date(epoch: i64) -> String {
-    match Timestamp::from_second(epoch) {
-        Ok(time) => time.to_zoned(rhapsody_cib::time::zone()).strftime("%a %b %e %H:%M:%S %Y").to_string(),
-        Err(_) => epoch.to_string(),
-    }
+    let Some(time) = local_time(epoch) else { return epoch.to_string() };
+    time.strftime("%a %b %e %H:%M:%S %Y").to_string()
 }
 
 /// Formats seconds since 1970 as `2026-11-20 21:33:31Z`, or as local time with its offset if the zone is not UTC.
 pub fn iso_date(epoch: i64) -> String {
-    match Timestamp::from_second(epoch) {
-        Ok(time) => {
-            let zoned = time.to_zoned(rhapsody_cib::time::zone());
-            if zoned.offset().seconds() == 0 {
-                zoned.strftime("%Y-%m-%d %H:%M:%SZ").to_string()
-            } else {
-                zoned.strftime("%Y-%m-%d %H:%M:%S %:z").to_string()
-            }
-        }
-        Err(_) => epoch.to_string(),
-    }
+    let Some(time) = local_time(epoch) else { return epoch.to_string() };
+    let format = if time.offset().seconds() == 0 { "%Y-%m-%d %H:%M:%SZ" } else { "%Y-%m-%d %H:%M:%S %:z" };
+    time.strftime(format).to_string()
+}
+
+/// Returns `None` if `epoch` is outside the range of dates.
+fn local_time(epoch: i64) -> Option<Zoned> {
+    Some(Timestamp::from_second(epoch).ok()?.to_zoned(rhapsody_cib::time::zone()))
 }
 
 /// Formats a duration as `crm_mon` does: `30.160s`, `1m40s`, `1h`.

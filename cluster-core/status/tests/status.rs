@@ -133,7 +133,7 @@ fn a_lost_configuration_is_reported_with_its_file() {
            value="loser-3.xml"/></instance_attributes></transient_attributes></node_state><node_state id="9" uname="n9""##
     );
     let text = text(&status(OFF, VIP, "", &lost));
-    assert!(text.contains("While n2 and the others did not see each other, both changed"), "{text}");
+    assert!(text.contains("While n2 and the others were disconnected, both changed"), "{text}");
     assert!(text.contains("'rhapsody -f /var/lib/rhapsody/cib/loser-3.xml config' on n2"), "{text}");
 }
 

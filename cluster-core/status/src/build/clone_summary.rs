@@ -9,11 +9,13 @@ use rhapsody_scheduler::config::{NodeIdx, ResourceIdx, Role};
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Condition {
     Inactive,
+    /// Managed, not failed, and active on this online node alone.
     HealthyOn(NodeIdx),
+    /// Anything else, which only a line of its own can show.
     Other,
 }
 
-fn condition(cluster: &Cluster, primitive: ResourceIdx) -> Condition {
+fn primitive_condition(cluster: &Cluster, primitive: ResourceIdx) -> Condition {
     let state = &cluster.observed[primitive];
     let is_healthy = state.managed && !state.failed && !cluster.config[primitive].is_removed();
     match state.active[..] {
@@ -23,13 +25,23 @@ fn condition(cluster: &Cluster, primitive: ResourceIdx) -> Condition {
     }
 }
 
+/// The condition that all primitives of the instance share; `Other` if they differ.
+fn instance_condition(cluster: &Cluster, instance: ResourceIdx) -> Condition {
+    cluster
+        .config
+        .units_of(instance)
+        .map(|primitive| primitive_condition(cluster, primitive))
+        .reduce(|shared, next| if shared == next { shared } else { Condition::Other })
+        .unwrap_or(Condition::Inactive)
+}
+
 /// Chooses how an instance is listed. It is folded into a list of node names only if that loses no information.
 pub fn listing(cluster: &Cluster, clone: ResourceIdx, instance: ResourceIdx) -> Told {
     let state = &cluster.observed[instance];
-    let members = cluster.config.units_of(instance).map(|primitive| condition(cluster, primitive));
-    let common = members.reduce(|one, other| if one == other { one } else { Condition::Other });
-    match common.unwrap_or(Condition::Inactive) {
-        _ if cluster.config[clone].unique || state.pending.is_some() => Told::InFull,
+    if cluster.config[clone].unique || state.pending.is_some() {
+        return Told::InFull;
+    }
+    match instance_condition(cluster, instance) {
         Condition::Inactive => Told::Not,
         Condition::HealthyOn(node) if state.managed => {
             Told::On { node: cluster.config[node].name.to_string(), promoted: state.role == Role::Promoted }

@@ -1,101 +1,75 @@
 //! Builds each node's operation history and the list of failed operations.
 
 use super::resources::printed_id;
-use crate::types::{Failure, NodeHistory, OperationHistory, ResourceHistory, Status};
+use crate::lrm::histories_in;
+use crate::node_state::node_states;
+use crate::types::{Failure, NodeHistory, OperationHistory, ResourceHistory};
 use crate::words;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{ResourceIdx, Task};
-use rhapsody_scheduler::observe::{History, Record, Verdict, rc, records_of};
+use rhapsody_scheduler::observe::{History, Record, Verdict, rc};
 use std::collections::HashMap;
 
-/// The `op-status` of an operation that ran to its end.
-const EXECUTION_DONE: i32 = 0;
-
-/// The `<lrm_resource>` elements, each with the name of its node. Offline nodes are included only if fencing is
-/// enabled.
-pub fn histories<'a>(cib: &'a Cib, status: &Status) -> Vec<(&'a str, Element)> {
-    let is_included = |name: &&str| {
-        status.nodes.iter().any(|node| node.name == *name && (node.online || status.summary.stonith_enabled))
-    };
-    let named =
-        node_states(cib).filter_map(|state| Some((cib.attr(state, "uname").filter(is_included)?, state)));
-    named.flat_map(|(name, state)| histories_in(cib, state).map(move |history| (name, history))).collect()
+/// The histories on one node, each with the primitive that the scheduler has attributed it to.
+struct NodeHistories<'a> {
+    name: &'a str,
+    histories: Vec<(ResourceIdx, &'a History)>,
 }
 
-/// The operations of a history, oldest first. With `only_active`, only those since the resource was started,
-/// and none if it has been stopped since.
-pub fn operations_since(cib: &Cib, history: Element, only_active: bool) -> Vec<Element> {
-    let records = records_of(cib, history);
-    let first = if only_active { start_of_activity(cib, &records) } else { 0 };
-    records[first..].iter().map(|record| record.element).collect()
-}
-
-/// The index of the record with which the resource last became active; `records.len()` if it has stopped since.
-fn start_of_activity(cib: &Cib, records: &[Record]) -> usize {
-    let last = |tasks: &[Task]| records.iter().rposition(|record| tasks.contains(&record.task));
-    let stop = records
-        .iter()
-        .rposition(|record| record.task == Task::Stop && record.execution(cib) == EXECUTION_DONE);
-    // Fall back to a successful monitor: the start may be missing from the history, or a probe found the resource
-    // running.
-    let first_running_monitor = || {
-        let is_running =
-            |record: &Record| record.task == Task::Monitor && matches!(record.rc, rc::OK | rc::PROMOTED);
-        (stop.unwrap_or(0)..records.len()).find(|&index| is_running(&records[index]))
-    };
-    let start = last(&[Task::Start, Task::MigrateFrom])
-        .or_else(|| last(&[Task::Promote, Task::Demote]))
-        .or_else(first_running_monitor)
-        .unwrap_or(0);
-    if stop >= Some(start) { records.len() } else { start }
-}
-
-fn node_states(cib: &Cib) -> impl Iterator<Item = Element> {
-    cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"))
-}
-
-fn histories_in(cib: &Cib, node_state: Element) -> impl Iterator<Item = Element> {
-    let list = cib.child(node_state, "lrm").and_then(|lrm| cib.child(lrm, "lrm_resources"));
-    list.into_iter().flat_map(|list| cib.children_named(list, "lrm_resource"))
-}
-
-/// For each node that is online, in the order of the status section: its name and its histories.
-fn by_node<'a>(cib: &Cib, cluster: &'a Cluster) -> Vec<(&'a str, Vec<(ResourceIdx, &'a History)>)> {
+/// The histories of the online nodes. The model has them by resource, and this restores the order of the CIB.
+fn histories_by_node<'a>(cib: &Cib, cluster: &'a Cluster) -> Vec<NodeHistories<'a>> {
     let Cluster { config, observed, .. } = cluster;
-    let all_histories = config
-        .units()
-        .flat_map(|primitive| observed[primitive].histories.iter().map(move |history| (primitive, history)));
-    let by_element: HashMap<Element, _> = all_histories.map(|entry| (entry.1.element, entry)).collect();
-    let node_entry = |state: Element| {
-        let node = config.node_indices().find(|&node| observed[node].element == Some(state))?;
-        let histories = histories_in(cib, state).filter_map(|element| by_element.get(&element).copied());
-        observed[node].online.then(|| (config[node].name.as_str(), histories.collect()))
-    };
-    node_states(cib).filter_map(node_entry).collect()
-}
-
-/// The operations and fail counts on each online node, without notifications and probes that found nothing.
-pub fn node_history(cib: &Cib, cluster: &Cluster) -> Vec<NodeHistory> {
-    let Cluster { config, observed, .. } = cluster;
-    let resource = |(primitive, history): (ResourceIdx, &History)| {
-        let count = observed[primitive].fail_count(history.node);
-        let records = observed.records(history).iter();
-        let shown = records.filter(|r| r.task != Task::Notify && !(r.is_probe() && r.rc == rc::NOT_RUNNING));
-        ResourceHistory {
-            id: printed_id(&config[primitive]).to_owned(),
-            orphan: false,
-            migration_threshold: config[primitive].migration_threshold,
-            fail_count: count.map_or(0, |count| count.recorded),
-            last_failure: count.and_then(|count| count.last_failure),
-            operations: shown.map(|record| operation(cib, record)).collect(),
+    let mut by_element: HashMap<Element, (ResourceIdx, &History)> = HashMap::new();
+    for primitive in config.units() {
+        for history in &observed[primitive].histories {
+            by_element.insert(history.element, (primitive, history));
         }
-    };
-    let nodes = by_node(cib, cluster).into_iter().map(|(node, histories)| NodeHistory {
-        node: node.to_owned(),
-        resources: histories.into_iter().map(resource).collect(),
-    });
-    nodes.collect()
+    }
+    let mut nodes = Vec::new();
+    for state in node_states(cib) {
+        let node = config.node_indices().find(|&node| observed[node].element == Some(state));
+        let Some(node) = node.filter(|&node| observed[node].online) else { continue };
+        let histories = histories_in(cib, state).filter_map(|element| by_element.get(&element).copied());
+        nodes.push(NodeHistories { name: config[node].name.as_str(), histories: histories.collect() });
+    }
+    nodes
+}
+
+/// The operations and fail counts on each online node.
+pub fn node_history(cib: &Cib, cluster: &Cluster) -> Vec<NodeHistory> {
+    let mut nodes = Vec::new();
+    for NodeHistories { name, histories } in histories_by_node(cib, cluster) {
+        let resources = histories
+            .into_iter()
+            .map(|(primitive, history)| resource_history(cib, cluster, primitive, history));
+        nodes.push(NodeHistory { node: name.to_owned(), resources: resources.collect() });
+    }
+    nodes
+}
+
+fn resource_history(
+    cib: &Cib,
+    cluster: &Cluster,
+    primitive: ResourceIdx,
+    history: &History,
+) -> ResourceHistory {
+    let Cluster { config, observed, .. } = cluster;
+    let fail_count = observed[primitive].fail_count(history.node);
+    let records = observed.records(history).iter().filter(|record| is_listed_operation(record));
+    ResourceHistory {
+        id: printed_id(&config[primitive]).to_owned(),
+        orphan: false,
+        migration_threshold: config[primitive].migration_threshold,
+        fail_count: fail_count.map_or(0, |count| count.recorded),
+        last_failure: fail_count.and_then(|count| count.last_failure),
+        operations: records.map(|record| operation(cib, record)).collect(),
+    }
+}
+
+/// Notifications, and probes that found the resource stopped, are not listed.
+fn is_listed_operation(record: &Record) -> bool {
+    record.task != Task::Notify && !(record.is_probe() && record.rc == rc::NOT_RUNNING)
 }
 
 /// The exit code as the agent returned it. `record.rc` differs, because the scheduler maps "degraded" to success.
@@ -121,25 +95,30 @@ fn operation(cib: &Cib, record: &Record) -> OperationHistory {
 /// The entries of "Failed Resource Actions": the failed and degraded operations on online nodes.
 pub fn failures(cib: &Cib, cluster: &Cluster) -> Vec<Failure> {
     let mut failures = Vec::new();
-    for (node, histories) in by_node(cib, cluster) {
-        for (_, history) in histories {
-            let first = failures.len();
-            for record in cluster.observed.records(history) {
-                let is_degraded = record.result == Verdict::Done && exit_code(cib, record) != record.rc;
-                let is_failure = record.result == Verdict::Failed && !record.finds_agent_unusable(cib);
-                if record.task == Task::Notify || !(is_failure || is_degraded) {
-                    continue;
-                }
-                // The last failure is recorded twice.
-                let failure = failure(cib, node, record);
-                let key = |failure: &Failure| failure.op_key.clone().unwrap_or_else(|| failure.id.clone());
-                if failures[first..].iter().all(|earlier| key(earlier) != key(&failure)) {
-                    failures.push(failure);
-                }
-            }
+    for node in histories_by_node(cib, cluster) {
+        for (_, history) in node.histories {
+            failures.extend(distinct_failures(cib, node.name, cluster.observed.records(history)));
         }
     }
     failures
+}
+
+/// The failures in one history, one for each operation key. That matters because the last failure is recorded twice.
+fn distinct_failures(cib: &Cib, node: &str, records: &[Record]) -> Vec<Failure> {
+    let mut failures: Vec<Failure> = Vec::new();
+    for record in records.iter().filter(|record| is_listed_failure(cib, record)) {
+        let failure = failure(cib, node, record);
+        if failures.iter().all(|earlier| earlier.key() != failure.key()) {
+            failures.push(failure);
+        }
+    }
+    failures
+}
+
+fn is_listed_failure(cib: &Cib, record: &Record) -> bool {
+    let is_degraded = record.result == Verdict::Done && exit_code(cib, record) != record.rc;
+    let has_failed = record.result == Verdict::Failed && !record.finds_agent_unusable(cib);
+    record.task != Task::Notify && (has_failed || is_degraded)
 }
 
 fn failure(cib: &Cib, node: &str, record: &Record) -> Failure {

@@ -1,17 +1,20 @@
 //! Builds a [`Status`] from a CIB.
 
 mod activity;
+mod attributes;
+mod bans;
 mod clone_summary;
-mod extras;
 mod history;
+mod node_warnings;
 mod nodes;
 mod resources;
 mod summary;
+mod tickets;
 mod warnings;
 
-pub use history::{histories, operations_since};
 pub(crate) use nodes::nodes;
 pub(crate) use resources::resources;
+pub(crate) use warnings::FENCING_OFF;
 
 use crate::types::Status;
 use rhapsody_cib::Cib;
@@ -42,18 +45,13 @@ impl Status {
             summary: summary::summary(cib, cluster, now),
             nodes: nodes(cib, cluster),
             resources: resources(cib, cluster),
-            bans: extras::bans(cib, cluster),
-            node_attributes: extras::node_attributes(cib, cluster),
+            bans: bans::bans(cib, cluster),
+            node_attributes: attributes::node_attributes(cib, cluster),
             node_history: history::node_history(cib, cluster),
             failures: history::failures(cib, cluster),
-            tickets: extras::tickets(cib, cluster),
+            tickets: tickets::tickets(cib, cluster),
             fencing: Vec::new(),
-            warnings: [
-                warnings::warnings(cluster),
-                crate::unsupported::warnings(cib),
-                warnings::notices(cib),
-            ]
-            .concat(),
+            warnings: warnings::warnings(cib, cluster),
             is_part: false,
             tags: tags.collect(),
             all_nodes: Vec::new(),

@@ -1,8 +1,8 @@
-//! The resource tree as status shows it.
+//! Builds the resource tree of a status from the scheduler's model.
 
 use super::activity::{allowed_on, failed_probe, is_fully_active, is_partly_active, stopped_on};
 use super::clone_summary;
-use crate::types::{Bundle, Clone_, Entry, Group, Instance, Place, Replica, Resource, Told};
+use crate::types::{Bundle, Clone_, Entry, Group, Instance, PENDING_MONITOR, Place, Replica, Resource, Told};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{self, Config, Kind, NodeIdx, Origin, ResourceIdx, Role, Task};
 use rhapsody_scheduler::observe::{Observed, ResourceState};
@@ -26,11 +26,20 @@ fn pending_label(state: &ResourceState) -> Option<&'static str> {
         Task::MigrateTo | Task::MigrateFrom => "Migrating",
         Task::Promote => "Promoting",
         Task::Demote => "Demoting",
-        Task::Monitor => "Monitoring",
+        Task::Monitor => PENDING_MONITOR,
         Task::Reload | Task::Notify | Task::Other => return None,
     })
 }
 
+/// The node on which an inactive resource is shown: that of its pending operation, or else of its shutdown lock.
+fn expected_node(state: &ResourceState) -> Option<NodeIdx> {
+    if !state.active.is_empty() {
+        return None;
+    }
+    state.pending.map(|pending| pending.node).or(state.lock.map(|lock| lock.node))
+}
+
+/// Converts the model's resources. `config` and `observed` are the two halves of `cluster`.
 struct Builder<'a> {
     doc: &'a Document,
     cluster: &'a Cluster,
@@ -68,24 +77,30 @@ impl Builder<'_> {
         self.config[index].target_role.is_some()
     }
 
+    /// For a stopped resource, the result of a probe that found it unable to run. If the resource is shown on one node,
+    /// only a probe there counts.
+    fn probe_failure(&self, index: ResourceIdx) -> Option<&'static str> {
+        let state = &self.observed[index];
+        if state.role != Role::Stopped {
+            return None;
+        }
+        let node = match state.active[..] {
+            [] => expected_node(state),
+            [node] => Some(node),
+            _ => None,
+        };
+        failed_probe(self.cluster, index, node)
+    }
+
     fn resource(&self, index: ResourceIdx) -> Resource {
         let (rsc, state) = (&self.config[index], &self.observed[index]);
-        let role = state.role;
-        // An inactive resource is shown on the node of its pending operation or of its shutdown lock.
-        let expected_node = state
-            .pending
-            .map(|pending| pending.node)
-            .or(state.lock.map(|lock| lock.node))
-            .filter(|_| state.active.is_empty());
-        let only_node =
-            if state.active.len() > 1 { None } else { state.active.first().copied().or(expected_node) };
-        let probe = (role == Role::Stopped).then(|| failed_probe(self.cluster, index, only_node)).flatten();
+        let nodes: Vec<Place> = state.active.iter().map(|&node| self.place(node)).collect();
         Resource {
             id: printed_id(rsc).to_owned(),
             instance: rsc.id.to_string(),
             agent: rsc.agent().map(ToString::to_string).unwrap_or_default(),
             description: self.description(rsc),
-            role: role.as_str(),
+            role: state.role.as_str(),
             target_role: rsc.meta("target-role").map(str::to_owned),
             active: is_fully_active(self.cluster, index),
             orphaned: rsc.is_removed(),
@@ -98,13 +113,10 @@ impl Builder<'_> {
             capped: rsc.target_role == Some(Role::Unpromoted),
             pending: pending_label(state),
             locked_to: state.lock.map(|lock| self.config[lock.node].name.to_string()),
-            unclean: state
-                .active
-                .iter()
-                .any(|&node| !self.observed[node].online && self.observed[node].is_unclean()),
-            probe_failure: probe.map(str::to_owned),
-            nodes: state.active.iter().map(|&node| self.place(node)).collect(),
-            expected_on: expected_node.map(|node| self.place(node)),
+            unclean: nodes.iter().any(|node| !node.online && node.unclean),
+            probe_failure: self.probe_failure(index).map(str::to_owned),
+            nodes,
+            expected_on: expected_node(state).map(|node| self.place(node)),
             implicit: rsc.origin == Origin::Implicit,
             connection: rsc.connects.is_some(),
             told: Told::InFull,
@@ -128,16 +140,17 @@ impl Builder<'_> {
         }
     }
 
+    fn instance(&self, clone: ResourceIdx, index: ResourceIdx) -> Instance {
+        let told = clone_summary::listing(self.cluster, clone, index);
+        match self.config[index].kind {
+            Kind::Group(_) => Instance::Group(Group { told, ..self.group(index) }),
+            _ => Instance::Resource(Box::new(Resource { told, ..self.resource(index) })),
+        }
+    }
+
     fn clone_set(&self, index: ResourceIdx) -> Clone_ {
         let (rsc, state) = (&self.config[index], &self.observed[index]);
-        let instance = |child: ResourceIdx| {
-            let told = clone_summary::listing(self.cluster, index, child);
-            match self.config[child].kind {
-                Kind::Group(_) => Instance::Group(Group { told, ..self.group(child) }),
-                _ => Instance::Resource(Box::new(Resource { told, ..self.resource(child) })),
-            }
-        };
-        let child = rsc.children.first().map(|&c| self.config[c].name.to_string());
+        let child = rsc.children.first().map(|&instance| self.config[instance].name.to_string());
         Clone_ {
             id: rsc.id.to_string(),
             child: child.unwrap_or_default(),
@@ -150,7 +163,7 @@ impl Builder<'_> {
             failed: state.failed,
             failure_ignored: state.failure_ignored,
             target_role: rsc.meta("target-role").map(str::to_owned),
-            instances: rsc.children.iter().map(|&child| instance(child)).collect(),
+            instances: rsc.children.iter().map(|&instance| self.instance(index, instance)).collect(),
             max: rsc.as_clone().map_or(0, |clone| clone.max as i32),
             allowed: allowed_on(self.cluster, index),
             stopped_on: stopped_on(self.cluster, index),
@@ -159,19 +172,23 @@ impl Builder<'_> {
         }
     }
 
+    fn replica(&self, number: u32, replica: &config::Replica) -> Replica {
+        Replica {
+            number,
+            address: replica.address.as_ref().map(|address| address.to_string()),
+            ip: replica.ip.map(|primitive| self.resource(primitive)),
+            child: replica.instance.map(|primitive| self.resource(primitive)),
+            container: Some(self.resource(replica.container)),
+            connection: replica.connection.map(|primitive| self.resource(primitive)),
+        }
+    }
+
     fn bundle(&self, index: ResourceIdx) -> Bundle {
         let (rsc, state) = (&self.config[index], &self.observed[index]);
         let bundle = rsc.as_bundle();
-        let replica = |(number, replica_config): (u32, &config::Replica)| Replica {
-            number,
-            address: replica_config.address.as_ref().map(|address| address.to_string()),
-            ip: replica_config.ip.map(|primitive| self.resource(primitive)),
-            child: replica_config.instance.map(|primitive| self.resource(primitive)),
-            container: Some(self.resource(replica_config.container)),
-            connection: replica_config.connection.map(|primitive| self.resource(primitive)),
-        };
+        let numbered = (0..).zip(bundle.iter().flat_map(|bundle| &bundle.replicas));
         let replicas: Vec<Replica> =
-            (0..).zip(bundle.iter().flat_map(|bundle| &bundle.replicas)).map(replica).collect();
+            numbered.map(|(number, replica)| self.replica(number, replica)).collect();
         Bundle {
             id: rsc.id.to_string(),
             kind: bundle.map(|bundle| bundle.runtime.to_string()).unwrap_or_default(),

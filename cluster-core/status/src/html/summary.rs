@@ -1,82 +1,81 @@
 //! The "Cluster Summary" and "Config Options" sections as HTML.
 
-use super::{section, span};
-use crate::lines::count;
+use super::markup::{item, section, span, styled};
+use crate::lines::{count, summary as wording};
 use crate::show::{Section, Show};
 use crate::types::{Status, Summary};
 use crate::words;
 
-pub fn html(status: &Status, show: &Show) -> String {
+pub fn sections(status: &Status, show: &Show) -> String {
     let summary = &status.summary;
-    let has = |section| show.sections.has(section);
-    let item = |label: &str, value: String| format!("<li>\n{}{value}\n</li>\n", span("bold", label));
-    let mut items = String::new();
-    if has(Section::Stack) {
-        let stack = show.stack.as_deref().or(summary.stack.as_deref()).unwrap_or("unknown");
-        items += &item("Stack: ", span("", stack));
-    }
-    if has(Section::Dc) {
-        items += &item("Current DC: ", dc(status, show));
-    }
-    if has(Section::Times) {
-        items += &item("Last updated: ", span("", &words::date(summary.last_update)));
-        items += &item("Last change: ", span("", &summary.last_change.text_line()));
-    }
-    if has(Section::Counts) {
-        let nodes = format!("{} configured", count(summary.nodes_configured, "node"));
-        items += &format!("<li>{}</li>\n<li>{}</li>\n", span("", &nodes), resources(summary));
-    }
-    items += &show.note.iter().map(|note| format!("<li>{}</li>\n", span("", note))).collect::<String>();
+    let items = summary_items(summary, show);
     let mut html = if items.is_empty() { String::new() } else { section("Cluster Summary", &items) };
-    if has(Section::Options) {
-        let mut options: String =
-            summary.option_lines().map(|option| format!("<li>{option}</li>\n")).collect();
-        options += &management(summary);
+    if show.sections.has(Section::Options) {
+        let options = wording::options(summary).map(item).concat() + &management_item(summary);
         html += &section("Config Options", &options);
     }
     html
 }
 
-fn dc(status: &Status, show: &Show) -> String {
-    let Some(dc) = &status.summary.dc else { return span("warning", "NONE") };
-    let id = if show.detail && dc.id != dc.name { format!(" ({})", dc.id) } else { String::new() };
-    let version = dc.version.as_deref().unwrap_or("unknown");
-    let mut html = span("", &format!("{}{id} (version {version}) -", dc.name));
+fn summary_items(summary: &Summary, show: &Show) -> String {
+    let mut html = String::new();
+    if show.sections.has(Section::Stack) {
+        html += &labelled_item("Stack: ", &span(wording::stack(summary, show)));
+    }
+    if show.sections.has(Section::Dc) {
+        html += &labelled_item("Current DC: ", &dc_and_quorum(summary, show));
+    }
+    if show.sections.has(Section::Times) {
+        html += &labelled_item("Last updated: ", &span(&words::date(summary.last_update)));
+        html += &labelled_item("Last change: ", &span(&wording::last_change(&summary.last_change)));
+    }
+    if show.sections.has(Section::Counts) {
+        html += &item(&span(&format!("{} configured", count(summary.nodes_configured, "node"))));
+        html += &item(&resource_counts(summary));
+    }
+    if let Some(note) = &show.note {
+        html += &item(&span(note));
+    }
+    html
+}
+
+fn labelled_item(label: &str, value_html: &str) -> String {
+    format!("<li>\n{}{value_html}\n</li>\n", styled("bold", label))
+}
+
+fn dc_and_quorum(summary: &Summary, show: &Show) -> String {
+    let Some(dc) = &summary.dc else { return styled("warning", "NONE") };
+    let mut html = span(&format!("{} -", wording::dc_with_version(dc, show)));
     if dc.mixed_version {
-        html += &span("warning", " MIXED-VERSION");
+        html += &styled("warning", " MIXED-VERSION");
     }
-    html += &span("", " partition");
-    html += &if status.summary.quorate { span("", " with") } else { span("warning", " WITHOUT") };
-    html + &span("", " quorum")
+    let with_or_without = if summary.quorate { span(" with") } else { styled("warning", " WITHOUT") };
+    html + &span(" partition") + &with_or_without + &span(" quorum")
 }
 
-fn resources(summary: &Summary) -> String {
+/// The number of resource instances, followed in parentheses by those that are disabled or blocked.
+fn resource_counts(summary: &Summary) -> String {
     let configured = format!("{} configured", count(summary.resources_configured, "resource instance"));
-    let (disabled, blocked) = (summary.resources_disabled, summary.resources_blocked);
-    let blocked_span = span("bold", "BLOCKED") + &span("", " from further action due to failure)");
-    match (disabled, blocked) {
-        (0, 0) => span("", &configured),
-        (0, _) => span("", &format!("{configured} ({blocked} ")) + &blocked_span,
-        (_, 0) => {
-            span("", &format!("{configured} ({disabled} ")) + &span("bold", "DISABLED") + &span("", ")")
-        }
-        _ => {
-            let disabled = span("", &format!("{configured} ({disabled} ")) + &span("bold", "DISABLED");
-            disabled + &span("", &format!(", {blocked} ")) + &blocked_span
+    let opening = |number: usize| span(&format!("{configured} ({number} "));
+    let disabled_html = styled("bold", "DISABLED");
+    let blocked_html = styled("bold", "BLOCKED") + &span(" from further action due to failure)");
+    match (summary.resources_disabled, summary.resources_blocked) {
+        (0, 0) => span(&configured),
+        (0, blocked) => opening(blocked) + &blocked_html,
+        (disabled, 0) => opening(disabled) + &disabled_html + &span(")"),
+        (disabled, blocked) => {
+            opening(disabled) + &disabled_html + &span(&format!(", {blocked} ")) + &blocked_html
         }
     }
 }
 
-fn management(summary: &Summary) -> String {
-    let (state, explanation) = match (summary.maintenance_mode, summary.stop_all_resources) {
-        (true, _) => ("DISABLED", " (the cluster will not attempt to start, stop, or recover services)"),
-        (false, true) => ("STOPPED", " (the cluster will keep all resources stopped)"),
-        (false, false) => return "<li>Resource management: enabled</li>\n".to_owned(),
+fn management_item(summary: &Summary) -> String {
+    let (state, explanation) = if summary.maintenance_mode {
+        ("DISABLED", " (the cluster will not attempt to start, stop, or recover services)")
+    } else if summary.stop_all_resources {
+        ("STOPPED", " (the cluster will keep all resources stopped)")
+    } else {
+        return item("Resource management: enabled");
     };
-    format!(
-        "<li>\n{}{}{}\n</li>\n",
-        span("", "Resource management: "),
-        span("bold", state),
-        span("", explanation)
-    )
+    format!("<li>\n{}{}{}\n</li>\n", span("Resource management: "), styled("bold", state), span(explanation))
 }

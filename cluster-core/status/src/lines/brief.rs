@@ -4,6 +4,14 @@ use super::Line;
 use crate::types::Resource;
 use std::collections::BTreeMap;
 
+/// Whether a list also counts the inactive resources.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Totals {
+    /// Each line has the total for its agent, as in `2/3`. Agents without an active resource are listed too.
+    Shown,
+    Hidden,
+}
+
 /// The number of resources with one agent: in total, and active on each node.
 #[derive(Default)]
 struct Count<'a> {
@@ -11,7 +19,7 @@ struct Count<'a> {
     active_by_node: BTreeMap<&'a str, usize>,
 }
 
-fn counts<'a>(resources: impl Iterator<Item = &'a Resource>) -> BTreeMap<&'a str, Count<'a>> {
+fn counts_by_agent<'a>(resources: impl Iterator<Item = &'a Resource>) -> BTreeMap<&'a str, Count<'a>> {
     let mut agents: BTreeMap<&str, Count> = BTreeMap::new();
     for rsc in resources {
         let count = agents.entry(&rsc.agent).or_default();
@@ -23,15 +31,15 @@ fn counts<'a>(resources: impl Iterator<Item = &'a Resource>) -> BTreeMap<&'a str
     agents
 }
 
-/// One line for each agent and node. With `show_total`, each line also has the total count, and agents without an active resource are listed too.
-pub fn list<'a>(resources: impl Iterator<Item = &'a Resource>, show_total: bool) -> Vec<Line> {
+/// One line for each agent and node.
+pub fn list<'a>(resources: impl Iterator<Item = &'a Resource>, totals: Totals) -> Vec<Line> {
     let mut lines = Vec::new();
-    for (agent, count) in counts(resources) {
-        let out_of = if show_total { format!("/{}", count.total) } else { String::new() };
+    for (agent, count) in counts_by_agent(resources) {
+        let out_of = if totals == Totals::Shown { format!("/{}", count.total) } else { String::new() };
         for (node, active) in &count.active_by_node {
             lines.push(Line::new(format!("{active}{out_of}\t({agent}):\tActive {node}")));
         }
-        if show_total && count.active_by_node.is_empty() {
+        if totals == Totals::Shown && count.active_by_node.is_empty() {
             lines.push(Line::new(format!("0{out_of}\t({agent}):\tActive")));
         }
     }
@@ -42,5 +50,5 @@ pub fn list<'a>(resources: impl Iterator<Item = &'a Resource>, show_total: bool)
 pub fn on_node<'a>(resources: impl Iterator<Item = &'a Resource>) -> Vec<Line> {
     let active = resources.filter(|rsc| rsc.active);
     let line = |(agent, count): (&str, Count)| Line::new(format!("{}\t({agent}):\tActive ", count.total));
-    counts(active).into_iter().map(line).collect()
+    counts_by_agent(active).into_iter().map(line).collect()
 }

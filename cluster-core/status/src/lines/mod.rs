@@ -1,15 +1,23 @@
 //! Turns a status into a tree of lines. The text and HTML renderers share it, so the wording exists only once.
 
+pub(crate) mod attributes;
 mod brief;
+mod constraints;
+mod failures;
 pub(crate) mod fencing;
-mod history;
+pub(crate) mod history;
 pub(crate) mod nodes;
+mod primitive;
 pub(crate) mod resources;
-
-pub(crate) use history::{Connectivity, history_sections, migration_summary, node_attributes};
+pub(crate) mod summary;
 
 use crate::show::{Section, Show};
 use crate::types::Status;
+
+/// The start of a heading that groups lines by node. HTML words such a heading differently.
+pub(crate) const NODE_HEADING_PREFIX: &str = "Node: ";
+/// The start of the heading of a bundle's replica. In text, it is the only heading without a colon.
+pub(crate) const REPLICA_HEADING_PREFIX: &str = "Replica[";
 
 /// The health of a line's subject, which determines its colour.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -39,37 +47,71 @@ impl Line {
         Line { text: text.into(), ..Line::default() }
     }
 
+    /// A heading above nested lines. An empty `text` is not printed, but the text renderer still indents the lines.
     pub fn heading(text: impl Into<String>, below: Vec<Line>) -> Line {
         Line { text: text.into(), below: Some(below), ..Line::default() }
     }
+
+    pub fn with_state(self, state: State) -> Line {
+        Line { state, ..self }
+    }
 }
 
-/// A titled list.
+/// One section of the output.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Titled {
+pub struct TitledList {
     pub title: &'static str,
     pub lines: Vec<Line>,
 }
 
-/// "Active Resources", "Full List of Resources" or, where nodes list their own, "Inactive Resources".
-pub(crate) fn resource_section(status: &Status, show: &Show) -> Option<Titled> {
-    if !show.sections.has(Section::Resources) {
+impl TitledList {
+    fn unless_empty(title: &'static str, lines: Vec<Line>) -> Option<TitledList> {
+        (!lines.is_empty()).then_some(TitledList { title, lines })
+    }
+
+    fn with_placeholder(title: &'static str, lines: Vec<Line>, placeholder: &str) -> TitledList {
+        let lines = if lines.is_empty() { vec![Line::new(placeholder)] } else { lines };
+        TitledList { title, lines }
+    }
+}
+
+/// "Active Resources", "Full List of Resources" or, if nodes list their active resources, "Inactive Resources".
+pub(crate) fn resource_section(status: &Status, show: &Show) -> Option<TitledList> {
+    if !show.sections.has(Section::Resources) || (show.by_node && !show.inactive) {
         return None;
     }
-    let (title, lines, placeholder) = if show.by_node {
-        if !show.inactive {
-            return None;
-        }
-        let not_fully_active: Vec<_> =
-            status.resources.iter().filter(|entry| !entry.is_all_active()).cloned().collect();
-        ("Inactive Resources", resources::list(&not_fully_active, show), "No inactive resources")
-    } else if show.inactive {
-        ("Full List of Resources", resources::list(&status.resources, show), "No resources")
+    if show.by_node {
+        let not_fully_active = status.resources.iter().filter(|entry| !entry.is_all_active());
+        let lines = resources::list(&not_fully_active.cloned().collect::<Vec<_>>(), show);
+        return Some(TitledList::with_placeholder("Inactive Resources", lines, "No inactive resources"));
+    }
+    let lines = resources::list(&status.resources, show);
+    Some(if show.inactive {
+        TitledList::with_placeholder("Full List of Resources", lines, "No resources")
     } else {
-        ("Active Resources", resources::list(&status.resources, show), "No active resources")
-    };
-    let lines = if lines.is_empty() { vec![Line::new(placeholder)] } else { lines };
-    Some(Titled { title, lines })
+        TitledList::with_placeholder("Active Resources", lines, "No active resources")
+    })
+}
+
+/// The sections that follow "Node Attributes". Text and HTML render all of them as plain lists.
+pub(crate) fn trailing_sections(status: &Status, show: &Show) -> Vec<TitledList> {
+    let mut sections = Vec::new();
+    if show.sections.has(Section::Operations) {
+        sections.extend(history::operations(status, show));
+    } else if show.sections.has(Section::Failcounts) {
+        sections.extend(history::migration_summary(status, show));
+    }
+    if show.sections.has(Section::Failures) {
+        sections.extend(failures::section(status, show));
+    }
+    sections.extend(fencing::sections(status, show));
+    if show.sections.has(Section::Tickets) {
+        sections.extend(constraints::tickets(status));
+    }
+    if show.sections.has(Section::Bans) {
+        sections.extend(constraints::bans(status, show));
+    }
+    sections
 }
 
 /// A number with its noun in the singular or plural: `1 node`, `2 nodes`.

@@ -1,32 +1,34 @@
 //! Formats a simulation as text: the status, scores, transition summary, executed actions and revised status.
 
+use super::transition_summary;
 use crate::build::{nodes, resources};
-use crate::lines::{self, Line, migration_summary, node_attributes};
+use crate::lines::{self, Line};
 use crate::show::{Section, Sections, Show};
-use crate::text::{management_banner, write};
+use crate::text::{Colours, MAINTENANCE_BANNER, write_list};
 use crate::types::Status;
 use rhapsody_cib::{Cib, Score};
 use rhapsody_scheduler::place::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
 use rhapsody_scheduler::simulate::{InjectedAttribute, Modification, Output, Step, When};
-use rhapsody_scheduler::summary::{Change, ResourceChange};
+use rhapsody_scheduler::summary::Change;
 use rhapsody_scheduler::{Cluster, InstanceCounts};
 use rhapsody_text::printable;
 use rhapsody_xml::Document;
 
-/// The limits for the width of a column in "Transition Summary". `format!` panics on a width above 65,535.
-const COLUMN_WIDTH_MIN: usize = 5;
-const COLUMN_WIDTH_MAX: usize = 60_000;
+pub(crate) const TRANSITION_SUMMARY_HEADING: &str = "Transition Summary:";
 
 /// Collects the output of a simulation in [`Text::text`].
 #[derive(Debug, Default)]
 pub struct Text {
     /// Prints only the scores.
     pub quiet: bool,
+    /// The simulation reports scores. This and `show_utilization` select the heading above them.
     pub show_scores: bool,
     pub show_utilization: bool,
-    /// Whether each status includes node attributes and fail counts.
+    /// Each status includes the node attributes.
     pub attributes: bool,
+    /// Each status includes the fail counts.
     pub failcounts: bool,
+    /// The output so far.
     pub text: String,
 }
 
@@ -49,32 +51,57 @@ impl Text {
     /// Writes a titled list, indented one level below the status heading.
     fn list(&mut self, title: &str, lines: &[Line]) {
         self.line(&format!("  * {title}:"));
-        write(&mut self.text, lines, 1);
+        write_list(&mut self.text, lines, 1, Colours::Off);
     }
 
     fn write_banners(&mut self, cluster: &Cluster) {
-        let note = management_banner(cluster.config.settings.maintenance, false);
-        if !note.is_empty() {
-            self.line(note);
+        if cluster.config.settings.maintenance {
+            self.line(MAINTENANCE_BANNER);
         }
         let InstanceCounts { all, disabled, blocked } = cluster.instance_counts();
         if disabled > 0 || blocked > 0 {
             self.line(&format!(
-                "{disabled} of {all} resource instances DISABLED and {blocked} BLOCKED from further action due to failure\n"
+                "{disabled} of {all} resource instances DISABLED and {blocked} BLOCKED from further \
+                 action due to failure\n"
             ));
         }
     }
 
-    fn attributes_and_failcounts(&mut self, doc: &Document, cluster: &Cluster) {
+    fn write_attributes_and_failcounts(&mut self, doc: &Document, cluster: &Cluster) {
         // This cannot fail, because the simulation has already read the document as a CIB.
         let Ok(cib) = Cib::try_from(doc.clone()) else { return };
         let status = Status::of(&cib, cluster, cluster.now);
         let show = Show::only(Sections::of(Section::Attributes));
-        let attributes = node_attributes(&status, &show).filter(|_| self.attributes);
-        let failcounts = migration_summary(&status, &show).filter(|_| self.failcounts);
+        let attributes = lines::attributes::section(&status, &show).filter(|_| self.attributes);
+        let failcounts = lines::history::migration_summary(&status, &show).filter(|_| self.failcounts);
         for section in attributes.into_iter().chain(failcounts) {
             self.line("");
             self.list(section.title, &section.lines);
+        }
+    }
+
+    fn write_step(&mut self, step: &Step) {
+        match step {
+            Step::Pseudo { task, node: None } => self.item(&format!("Pseudo action:   {task}")),
+            Step::Pseudo { task, node: Some(node) } => {
+                self.item(&format!("Pseudo action:   {task} on {node}"))
+            }
+            Step::Fencing { target, action } => self.item(&format!("Fencing {target} ({action})")),
+            Step::Cluster { task, resource, node } => {
+                let resource = resource.as_ref().map(|id| format!(" for {id}")).unwrap_or_default();
+                self.item(&format!("Cluster action:  {task}{resource} on {node}"));
+            }
+            Step::Resource { resource, task, interval_ms, node } => {
+                let interval = if *interval_ms > 0 { format!("={interval_ms}") } else { String::new() };
+                self.item(&format!("Resource action: {resource:<15} {task}{interval} on {node}"));
+            }
+            Step::Attribute(injected) => self.item(&injection_text(injected)),
+            Step::Failed { action, rc } => {
+                self.line(&format!("Pretending action {action} failed with rc={rc}"))
+            }
+            Step::Incomplete => {
+                self.line("Transition failed: terminated\nAn invalid transition was produced")
+            }
         }
     }
 }
@@ -96,9 +123,9 @@ impl Output for Text {
             When::After => self.line("\nRevised Cluster Status:"),
         }
         let show = Show { inactive: true, ..Show::default() };
-        let nodes = lines::nodes::list(&nodes(doc, cluster), &show);
-        if !nodes.is_empty() {
-            self.list("Node List", &nodes);
+        let node_lines = lines::nodes::list(&nodes(doc, cluster), &show);
+        if !node_lines.is_empty() {
+            self.list("Node List", &node_lines);
             self.line("");
         }
         let mut resource_lines = lines::resources::list(&resources(doc, cluster), &show);
@@ -107,13 +134,15 @@ impl Output for Text {
         }
         self.list("Full List of Resources", &resource_lines);
         if self.attributes || self.failcounts {
-            self.attributes_and_failcounts(doc, cluster);
+            self.write_attributes_and_failcounts(doc, cluster);
         }
     }
 
     fn modifications(&mut self, modifications: &[Modification]) {
         self.line("\nPerforming Requested Modifications:");
-        modifications.iter().for_each(|modification| self.item(&modification_text(modification)));
+        for modification in modifications {
+            self.item(&modification_text(modification));
+        }
     }
 
     fn scores(&mut self, lines: &[ScoreLine]) {
@@ -123,29 +152,24 @@ impl Output for Text {
             (false, true) => self.line("Utilization Information:"),
             _ => self.line("Assignment Scores:"),
         }
-        let prefix = if self.quiet { "" } else { "  * " };
-        lines
-            .iter()
-            .for_each(|line| self.line_even_if_quiet(&format!("{prefix}{}", printable::line(&score(line)))));
+        let bullet = if self.quiet { "" } else { "  * " };
+        for line in lines {
+            self.line_even_if_quiet(&format!("{bullet}{}", printable::line(&score_text(line))));
+        }
     }
 
     fn summary(&mut self, changes: &[Change]) {
-        self.line("\nTransition Summary:");
-        summary_lines(changes).iter().for_each(|line| self.line(&printable::line(line)));
+        self.line("");
+        self.line(TRANSITION_SUMMARY_HEADING);
+        for line in transition_summary::lines(changes) {
+            self.line(&printable::line(&line));
+        }
     }
 
     fn steps(&mut self, steps: &[Step]) {
         self.line("\nExecuting Cluster Transition:");
         for step in steps {
-            match step {
-                Step::Failed { action, rc } => {
-                    self.line(&format!("Pretending action {action} failed with rc={rc}"));
-                }
-                Step::Incomplete => {
-                    self.line("Transition failed: terminated\nAn invalid transition was produced");
-                }
-                step => self.item(&step_text(step)),
-            }
+            self.write_step(step);
         }
     }
 }
@@ -166,29 +190,12 @@ fn modification_text(modification: &Modification) -> String {
     }
 }
 
-fn injection_text(a: &InjectedAttribute) -> String {
-    format!("Injecting attribute {}={} into /node_state '{}'", a.name, a.value, a.node_id)
+fn injection_text(injected: &InjectedAttribute) -> String {
+    let InjectedAttribute { name, value, node_id } = injected;
+    format!("Injecting attribute {name}={value} into /node_state '{node_id}'")
 }
 
-fn step_text(step: &Step) -> String {
-    match step {
-        Step::Pseudo { task, node: None } => format!("Pseudo action:   {task}"),
-        Step::Pseudo { task, node: Some(node) } => format!("Pseudo action:   {task} on {node}"),
-        Step::Fencing { target, action } => format!("Fencing {target} ({action})"),
-        Step::Cluster { task, resource, node } => {
-            let about = resource.as_ref().map_or(String::new(), |r| format!(" for {r}"));
-            format!("Cluster action:  {task}{about} on {node}")
-        }
-        Step::Resource { resource, task, interval_ms, node } => {
-            let every = if *interval_ms > 0 { format!("={interval_ms}") } else { String::new() };
-            format!("Resource action: {resource:<15} {task}{every} on {node}")
-        }
-        Step::Attribute(a) => injection_text(a),
-        Step::Failed { .. } | Step::Incomplete => String::new(),
-    }
-}
-
-fn score(line: &ScoreLine) -> String {
+fn score_text(line: &ScoreLine) -> String {
     let amounts_text = |amounts: &Amounts| {
         amounts.iter().map(|(name, amount)| format!(" {name}={amount}")).collect::<String>()
     };
@@ -208,68 +215,5 @@ fn score(line: &ScoreLine) -> String {
         ScoreLine::Utilization { resource, node, amounts } => {
             format!("{UTILIZATION_FUNCTION}: {resource} utilization on {node}:{}", amounts_text(amounts))
         }
-    }
-}
-
-/// "Transition Summary" as lines.
-fn summary_lines(changes: &[Change]) -> Vec<String> {
-    let (mut id_width, mut details_width) = (COLUMN_WIDTH_MIN, COLUMN_WIDTH_MIN);
-    for change in changes {
-        if let Change::Resource(change) = change {
-            if change.id.len() > id_width {
-                id_width = change.id.len() + 2;
-            }
-            details_width = details_width.max(details(change).len());
-        }
-    }
-
-    let (id_width, details_width) = (id_width.min(COLUMN_WIDTH_MAX), details_width.min(COLUMN_WIDTH_MAX));
-    let line = |change: &Change| match change {
-        Change::Fence { task, node, container, reason } => {
-            let inside =
-                container.as_ref().map_or(String::new(), |container| format!(" (resource: {container})"));
-            let why = reason.as_ref().map_or(String::new(), |r| format!(" '{r}'"));
-            format!("  * {task} {node}{inside}{why}")
-        }
-        Change::Resource(change) => format!(
-            "  * {:<8}   {:<id_width$}   ( {:>details_width$} ){}",
-            change.change,
-            change.id,
-            details(change),
-            reason_suffix(change)
-        ),
-    };
-    changes.iter().map(line).collect()
-}
-
-/// The source and destination of a change, with roles where they matter.
-fn details(change: &ResourceChange) -> String {
-    let (role, next) = (change.role, change.next_role);
-    let same_role = role == next;
-    match (&change.from, &change.to) {
-        (None, Some(to)) if change.needs_role() => format!("{role} -> {next} {to}"),
-        (Some(from), None) if change.needs_role() => format!("{role} {from}"),
-        (None, Some(node)) | (Some(node), None) => node.to_string(),
-        (Some(from), Some(to)) if same_role && from == to => {
-            if change.needs_role() {
-                format!("{role} {from}")
-            } else {
-                from.to_string()
-            }
-        }
-        (Some(from), Some(to)) if same_role && change.needs_role() => format!("{from} -> {to} {role}"),
-        (Some(from), Some(to)) if same_role => format!("{from} -> {to}"),
-        (Some(from), Some(to)) if from == to => format!("{role} -> {next} {from}"),
-        (Some(from), Some(to)) => format!("{role} {from} -> {next} {to}"),
-        (None, None) => String::new(),
-    }
-}
-
-fn reason_suffix(change: &ResourceChange) -> String {
-    match (&change.reason, change.is_blocked) {
-        (Some(reason), true) => format!("  due to {reason} (blocked)"),
-        (Some(reason), false) => format!("  due to {reason}"),
-        (None, true) => "  blocked".to_owned(),
-        (None, false) => String::new(),
     }
 }

@@ -3,7 +3,10 @@
 use crate::build::{nodes, resources};
 use crate::show::Show;
 use crate::types::Status;
-use crate::xml::{add, bool_text, entry_xml, failure_xml, finish_result, node_xml, result_document};
+use crate::xml::{
+    HistoryDetail, add, attributes_xml, bool_text, entry_xml, failures_xml, finish_result, histories_xml,
+    node_xml, result_document, set_optional,
+};
 use rhapsody_cib::{Cib, Score};
 use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::place::{Amounts, ScoreLine, UTILIZATION_FUNCTION};
@@ -11,13 +14,14 @@ use rhapsody_scheduler::simulate::{InjectedAttribute, Modification, Output, Step
 use rhapsody_scheduler::summary::{Change, ResourceChange};
 use rhapsody_xml::{Document, Element};
 
-/// Builds the document while a simulation goes on.
+/// Collects the output of a simulation as a `<pacemaker-result>` document.
 pub struct SimulationXml {
     doc: Document,
     /// The name of the element that holds the requested scores.
-    scores: &'static str,
-    /// Whether each status includes node attributes and fail counts.
+    scores_element: &'static str,
+    /// Each status includes the node attributes.
     attributes: bool,
+    /// Each status includes the fail counts and the failures.
     failcounts: bool,
 }
 
@@ -26,12 +30,12 @@ impl SimulationXml {
     /// simulation reports.
     pub fn new(request: &str, scores: bool, utilization: bool) -> SimulationXml {
         let doc = result_document(request);
-        let scores = match (scores, utilization) {
+        let scores_element = match (scores, utilization) {
             (true, true) => "allocations_utilizations",
             (false, true) => "utilizations",
             _ => "allocations",
         };
-        SimulationXml { doc, scores, attributes: false, failcounts: false }
+        SimulationXml { doc, scores_element, attributes: false, failcounts: false }
     }
 
     /// Selects whether each status includes node attributes and fail counts.
@@ -45,10 +49,22 @@ impl SimulationXml {
         finish_result(self.doc, 0, &[])
     }
 
-    fn amounts(&mut self, parent: Element, amounts: &Amounts) {
-        for (name, amount) in amounts {
-            let element = self.doc.append(parent, name);
-            self.doc.set_text(element, &amount.to_string());
+    /// Appends a top-level element.
+    fn add_section(&mut self, name: &str) -> Element {
+        let root = self.doc.root();
+        self.doc.append(root, name)
+    }
+
+    fn add_attributes_and_failcounts(&mut self, parent: Element, doc: &Document, cluster: &Cluster) {
+        // This cannot fail, because the simulation has already read the document as a CIB.
+        let Ok(cib) = Cib::try_from(doc.clone()) else { return };
+        let status = Status::of(&cib, cluster, cluster.now);
+        if self.attributes {
+            attributes_xml(&mut self.doc, parent, &status.node_attributes);
+        }
+        if self.failcounts {
+            histories_xml(&mut self.doc, parent, &status.node_history, HistoryDetail::FailCounts);
+            failures_xml(&mut self.doc, parent, &status.failures);
         }
     }
 }
@@ -57,143 +73,134 @@ impl Output for SimulationXml {
     fn remark(&mut self, _: &str) {}
 
     fn status(&mut self, when: When, doc: &Document, cluster: &Cluster) {
-        let name = match when {
+        let section = self.add_section(match when {
             When::Before => "cluster_status",
             When::After => "revised_cluster_status",
-        };
-        let (root, out) = (self.doc.root(), &mut self.doc);
-        let parent = add(out, root, name, &[]);
-        let list = add(out, parent, "nodes", &[]);
-        nodes(doc, cluster).iter().for_each(|node| {
-            node_xml(out, list, node);
         });
-        let list = add(out, parent, "resources", &[]);
-        resources(doc, cluster).iter().for_each(|entry| entry_xml(out, list, entry, &Show::default()));
-        if !self.attributes && !self.failcounts {
-            return;
+        let node_list = self.doc.append(section, "nodes");
+        for node in nodes(doc, cluster) {
+            node_xml(&mut self.doc, node_list, &node);
         }
-        let Ok(cib) = Cib::try_from(doc.clone()) else { return };
-        let status = Status::of(&cib, cluster, cluster.now);
-        if self.attributes {
-            status.attributes_xml(out, parent);
+        let resource_list = self.doc.append(section, "resources");
+        for entry in resources(doc, cluster) {
+            entry_xml(&mut self.doc, resource_list, &entry, &Show::default());
         }
-        if self.failcounts {
-            status.histories_xml(out, parent, false);
-            if !status.failures.is_empty() {
-                let failures = add(out, parent, "failures", &[]);
-                status.failures.iter().for_each(|failure| failure_xml(out, failures, failure));
-            }
+        if self.attributes || self.failcounts {
+            self.add_attributes_and_failcounts(section, doc, cluster);
         }
     }
 
     fn modifications(&mut self, modifications: &[Modification]) {
-        let (root, doc) = (self.doc.root(), &mut self.doc);
-        let parent = add(doc, root, "modifications", &[]);
+        let section = self.add_section("modifications");
         for modification in modifications {
-            let node = |doc: &mut Document, action, node: &str| {
-                add(doc, parent, "modify_node", &[("action", action), ("node", node)]);
-            };
-            let ticket = |doc: &mut Document, action, ticket: &str| {
-                add(doc, parent, "modify_ticket", &[("action", action), ("ticket", ticket)]);
-            };
-            match modification {
-                Modification::Quorum(value) => doc.set_attr(parent, "quorum", value),
-                Modification::Watchdog(value) => doc.set_attr(parent, "watchdog", value),
-                Modification::NodeUp(name) => node(doc, "Online", name),
-                Modification::NodeDown(name) => node(doc, "Offline", name),
-                Modification::NodeFail(name) => node(doc, "Failing", name),
-                Modification::Grant(id) => ticket(doc, "Granting", id),
-                Modification::Revoke(id) => ticket(doc, "Revoking", id),
-                Modification::Standby(id) => ticket(doc, "Standby", id),
-                Modification::Activate(id) => ticket(doc, "Activating", id),
-                Modification::Operation(spec) => {
-                    add(doc, parent, "inject_spec", &[("spec", spec)]);
-                }
-                Modification::Attribute(injected) => add_injected_attribute(doc, parent, injected),
-            }
+            add_modification(&mut self.doc, section, modification);
         }
     }
 
     fn scores(&mut self, lines: &[ScoreLine]) {
-        let root = self.doc.root();
-        let parent = add(&mut self.doc, root, self.scores, &[]);
+        let section = self.add_section(self.scores_element);
         for line in lines {
-            match line {
-                ScoreLine::Allocation { function, resource, node, score } => {
-                    let score = Score(*score).to_string();
-                    let values =
-                        [("function", *function), ("node", node), ("score", &score), ("id", resource)];
-                    add(&mut self.doc, parent, "node_weight", &values);
-                }
-                ScoreLine::Promotion { resource, node, score } => {
-                    let score = Score(*score).to_string();
-                    let element =
-                        add(&mut self.doc, parent, "promotion_score", &[("id", resource), ("score", &score)]);
-                    if let Some(node) = node {
-                        self.doc.set_attr(element, "node", node);
-                    }
-                }
-                ScoreLine::Capacity { comment, node, amounts } => {
-                    let element =
-                        add(&mut self.doc, parent, "capacity", &[("node", node), ("comment", comment)]);
-                    self.amounts(element, amounts);
-                }
-                ScoreLine::Utilization { resource, node, amounts } => {
-                    let values =
-                        [("resource", resource.as_str()), ("node", node), ("function", UTILIZATION_FUNCTION)];
-                    let element = add(&mut self.doc, parent, "utilization", &values);
-                    self.amounts(element, amounts);
-                }
-            }
+            add_score(&mut self.doc, section, line);
         }
     }
 
     fn summary(&mut self, changes: &[Change]) {
-        let (root, doc) = (self.doc.root(), &mut self.doc);
-        let parent = add(doc, root, "actions", &[]);
+        let section = self.add_section("actions");
         for change in changes {
-            match change {
-                Change::Fence { task, node, reason, .. } => {
-                    let reason = reason.as_deref().unwrap_or("");
-                    add(doc, parent, "node_action", &[("task", task), ("node", node), ("reason", reason)]);
-                }
-                Change::Resource(change) => add_resource_change(doc, parent, change),
-            }
+            add_change(&mut self.doc, section, change);
         }
     }
 
     fn steps(&mut self, steps: &[Step]) {
-        let (root, doc) = (self.doc.root(), &mut self.doc);
-        let parent = add(doc, root, "transition", &[]);
+        let section = self.add_section("transition");
         for step in steps {
-            match step {
-                Step::Pseudo { task, node } => {
-                    let element = add(doc, parent, "pseudo_action", &[("task", task)]);
-                    if let Some(node) = node {
-                        doc.set_attr(element, "node", node);
-                    }
-                }
-                Step::Fencing { target, action } => {
-                    add(doc, parent, "fencing_action", &[("target", target), ("op", action)]);
-                }
-                Step::Cluster { task, resource, node } => {
-                    let element = add(doc, parent, "cluster_action", &[("task", task), ("node", node)]);
-                    if let Some(resource) = resource {
-                        doc.set_attr(element, "id", resource);
-                    }
-                }
-                Step::Resource { resource, task, interval_ms, node } => {
-                    let values = [("resource", resource.as_str()), ("op", task), ("node", node)];
-                    let element = add(doc, parent, "rsc_action", &values);
-                    if *interval_ms > 0 {
-                        doc.set_attr(element, "interval", &interval_ms.to_string());
-                    }
-                }
-                Step::Attribute(injected) => add_injected_attribute(doc, parent, injected),
-                // The schema has no elements for these.
-                Step::Failed { .. } | Step::Incomplete => {}
+            add_step(&mut self.doc, section, step);
+        }
+    }
+}
+
+fn add_modification(doc: &mut Document, parent: Element, modification: &Modification) {
+    match modification {
+        Modification::Quorum(value) => doc.set_attr(parent, "quorum", value),
+        Modification::Watchdog(value) => doc.set_attr(parent, "watchdog", value),
+        Modification::NodeUp(node) => add_node_modification(doc, parent, "Online", node),
+        Modification::NodeDown(node) => add_node_modification(doc, parent, "Offline", node),
+        Modification::NodeFail(node) => add_node_modification(doc, parent, "Failing", node),
+        Modification::Grant(ticket) => add_ticket_modification(doc, parent, "Granting", ticket),
+        Modification::Revoke(ticket) => add_ticket_modification(doc, parent, "Revoking", ticket),
+        Modification::Standby(ticket) => add_ticket_modification(doc, parent, "Standby", ticket),
+        Modification::Activate(ticket) => add_ticket_modification(doc, parent, "Activating", ticket),
+        Modification::Operation(spec) => {
+            add(doc, parent, "inject_spec", &[("spec", spec)]);
+        }
+        Modification::Attribute(injected) => add_injected_attribute(doc, parent, injected),
+    }
+}
+
+fn add_node_modification(doc: &mut Document, parent: Element, action: &str, node: &str) {
+    add(doc, parent, "modify_node", &[("action", action), ("node", node)]);
+}
+
+fn add_ticket_modification(doc: &mut Document, parent: Element, action: &str, ticket: &str) {
+    add(doc, parent, "modify_ticket", &[("action", action), ("ticket", ticket)]);
+}
+
+fn add_score(doc: &mut Document, parent: Element, line: &ScoreLine) {
+    match line {
+        ScoreLine::Allocation { function, resource, node, score } => {
+            let score = Score(*score).to_string();
+            let values = [("function", *function), ("node", node), ("score", &score), ("id", resource)];
+            add(doc, parent, "node_weight", &values);
+        }
+        ScoreLine::Promotion { resource, node, score } => {
+            let score = Score(*score).to_string();
+            let element = add(doc, parent, "promotion_score", &[("id", resource), ("score", &score)]);
+            set_optional(doc, element, "node", node.as_deref());
+        }
+        ScoreLine::Capacity { comment, node, amounts } => {
+            let element = add(doc, parent, "capacity", &[("node", node), ("comment", comment)]);
+            add_amounts(doc, element, amounts);
+        }
+        ScoreLine::Utilization { resource, node, amounts } => {
+            let values =
+                [("resource", resource.as_str()), ("node", node), ("function", UTILIZATION_FUNCTION)];
+            let element = add(doc, parent, "utilization", &values);
+            add_amounts(doc, element, amounts);
+        }
+    }
+}
+
+/// Appends one element for each utilization attribute, named after it.
+fn add_amounts(doc: &mut Document, parent: Element, amounts: &Amounts) {
+    for (name, amount) in amounts {
+        let element = doc.append(parent, name);
+        doc.set_text(element, &amount.to_string());
+    }
+}
+
+fn add_step(doc: &mut Document, parent: Element, step: &Step) {
+    match step {
+        Step::Pseudo { task, node } => {
+            let element = add(doc, parent, "pseudo_action", &[("task", task)]);
+            set_optional(doc, element, "node", node.as_deref());
+        }
+        Step::Fencing { target, action } => {
+            add(doc, parent, "fencing_action", &[("target", target), ("op", action)]);
+        }
+        Step::Cluster { task, resource, node } => {
+            let element = add(doc, parent, "cluster_action", &[("task", task), ("node", node)]);
+            set_optional(doc, element, "id", resource.as_deref());
+        }
+        Step::Resource { resource, task, interval_ms, node } => {
+            let values = [("resource", resource.as_str()), ("op", task), ("node", node)];
+            let element = add(doc, parent, "rsc_action", &values);
+            if *interval_ms > 0 {
+                doc.set_attr(element, "interval", &interval_ms.to_string());
             }
         }
+        Step::Attribute(injected) => add_injected_attribute(doc, parent, injected),
+        // The schema has no elements for these.
+        Step::Failed { .. } | Step::Incomplete => {}
     }
 }
 
@@ -205,6 +212,16 @@ fn add_injected_attribute(doc: &mut Document, parent: Element, injected: &Inject
         ("cib_node", &injected.node_id),
     ];
     add(doc, parent, "inject_attr", &values);
+}
+
+fn add_change(doc: &mut Document, parent: Element, change: &Change) {
+    match change {
+        Change::Fence { task, node, reason, .. } => {
+            let reason = reason.as_deref().unwrap_or("");
+            add(doc, parent, "node_action", &[("task", task), ("node", node), ("reason", reason)]);
+        }
+        Change::Resource(change) => add_resource_change(doc, parent, change),
+    }
 }
 
 /// A move has `source` and `dest`; every other change has `node`.
@@ -225,9 +242,7 @@ fn add_resource_change(doc: &mut Document, parent: Element, change: &ResourceCha
             doc.set_attr(element, "next-role", change.next_role.as_str());
         }
     }
-    if let Some(reason) = &change.reason {
-        doc.set_attr(element, "reason", reason);
-    }
+    set_optional(doc, element, "reason", change.reason.as_deref());
     if change.is_blocked {
         doc.set_attr(element, "blocked", bool_text(true));
     }

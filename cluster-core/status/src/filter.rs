@@ -2,7 +2,7 @@
 
 use crate::types::{Bundle, Clone_, Entry, Group, Instance, Resource, Status};
 
-/// The requested ids.
+/// The requested resource ids, or the requested node names and ids.
 struct Filter(Vec<String>);
 
 impl Filter {
@@ -12,8 +12,9 @@ impl Filter {
 
     /// Matches the printed id, the instance's id, or the instance's id without its number.
     fn matches_instance(&self, id: &str, instance: &str) -> bool {
-        let number = instance.rsplit_once(':').filter(|(_, n)| n.bytes().all(|b| b.is_ascii_digit()));
-        self.has(id) || self.has(instance) || number.is_some_and(|(base, _)| self.has(base))
+        let numbered =
+            instance.rsplit_once(':').filter(|(_, number)| number.bytes().all(|b| b.is_ascii_digit()));
+        self.has(id) || self.has(instance) || numbered.is_some_and(|(base, _)| self.has(base))
     }
 
     fn matches_resource(&self, rsc: &Resource) -> bool {
@@ -30,55 +31,59 @@ impl Status {
         }
         filtered.is_part = true;
         filtered.all_nodes.clone_from(&self.nodes);
-        let filter_for =
-            |name: &str| Filter(self.tags.get(name).cloned().unwrap_or_else(|| vec![name.to_owned()]));
-        if let Some(filter) = resource.map(filter_for) {
+        if let Some(filter) = resource.map(|name| self.filter_for(name)) {
             filtered.retain_resources(&filter);
         }
-        if let Some(filter) = node.map(filter_for) {
+        if let Some(filter) = node.map(|name| self.filter_for(name)) {
             filtered.retain_nodes(&filter);
         }
         filtered
     }
 
+    /// The filter for the members of the tag `name`, or for `name` itself if there is no such tag.
+    fn filter_for(&self, name: &str) -> Filter {
+        Filter(self.tags.get(name).cloned().unwrap_or_else(|| vec![name.to_owned()]))
+    }
+
     fn retain_resources(&mut self, filter: &Filter) {
         self.resources.retain_mut(|entry| retain_by_id(entry, filter));
-        // The history of a clone or bundle is shown in full, whichever instance was requested.
-        let mut shown_ids = Vec::new();
-        for entry in &self.resources {
-            match entry {
-                Entry::Clone(clone) => shown_ids.push(clone.child.clone()),
-                Entry::Bundle(bundle) => shown_ids.extend(bundle.parts.iter().cloned()),
-                Entry::Resource(_) | Entry::Group(_) => {}
-            }
-            shown_ids.extend(entry.primitives().into_iter().flat_map(|r| [r.id.clone(), r.instance.clone()]));
-        }
+        let shown_ids = history_ids(&self.resources);
         let is_shown = |id: &str| {
             let base = id.rsplit_once(':').map_or(id, |(base, _)| base);
             shown_ids.iter().any(|shown| shown == id || shown == base)
         };
-        for history in &mut self.node_history {
-            history.resources.retain(|r| is_shown(&r.id));
+        for node in &mut self.node_history {
+            node.resources.retain(|history| is_shown(&history.id));
         }
         // Failures are kept only for the resources that were named directly.
-        self.failures.retain(|failure| {
-            let suffix = format!("_{}_{}", failure.task, failure.interval_ms);
-            let key = failure.op_key.as_deref().unwrap_or(&failure.id);
-            key.strip_suffix(&suffix).is_some_and(|id| filter.matches_instance(id, id))
-        });
+        self.failures.retain(|failure| failure.instance().is_some_and(|id| filter.matches_instance(id, id)));
         self.bans.retain(|ban| filter.has(&ban.resource));
     }
 
     fn retain_nodes(&mut self, filter: &Filter) {
-        let selected = self.nodes.iter().filter(|n| filter.has(&n.name) || filter.has(&n.id));
-        let names: Vec<String> = selected.map(|n| n.name.clone()).collect();
-        let is_selected = |name: &str| names.iter().any(|n| n == name);
-        self.nodes.retain(|n| is_selected(&n.name));
-        self.node_attributes.retain(|n| is_selected(&n.node));
-        self.node_history.retain(|n| is_selected(&n.node));
-        self.failures.retain(|f| is_selected(&f.node));
-        self.resources.retain_mut(|entry| retain_by_node(entry, &is_selected));
+        let selected = self.nodes.iter().filter(|node| filter.has(&node.name) || filter.has(&node.id));
+        let names = Filter(selected.map(|node| node.name.clone()).collect());
+        self.nodes.retain(|node| names.has(&node.name));
+        self.node_attributes.retain(|attributes| names.has(&attributes.node));
+        self.node_history.retain(|history| names.has(&history.node));
+        self.failures.retain(|failure| names.has(&failure.node));
+        self.resources.retain_mut(|entry| retain_by_node(entry, &names));
     }
+}
+
+/// The ids whose histories are shown with these entries. The history of a clone or bundle is shown in full, whichever
+/// instance was requested.
+fn history_ids(entries: &[Entry]) -> Vec<String> {
+    let mut ids = Vec::new();
+    for entry in entries {
+        match entry {
+            Entry::Clone(clone) => ids.push(clone.child.clone()),
+            Entry::Bundle(bundle) => ids.extend(bundle.parts.iter().cloned()),
+            Entry::Resource(_) | Entry::Group(_) => {}
+        }
+        ids.extend(entry.primitives().into_iter().flat_map(|rsc| [rsc.id.clone(), rsc.instance.clone()]));
+    }
+    ids
 }
 
 /// Removes the members that the filter does not select. Returns whether anything of the entry is left.
@@ -123,33 +128,25 @@ fn retain_in_bundle(bundle: &mut Bundle, filter: &Filter) -> bool {
     !bundle.replicas.is_empty()
 }
 
-/// Whether the resource is active on a selected node, or is not active at all.
-fn is_relevant(rsc: &Resource, is_selected: &impl Fn(&str) -> bool) -> bool {
-    rsc.nodes.is_empty() || rsc.nodes.iter().any(|n| is_selected(&n.name))
-}
-
-fn is_group_relevant(group: &Group, is_selected: &impl Fn(&str) -> bool) -> bool {
-    let mut nodes = group.members.iter().flat_map(|m| &m.nodes).peekable();
-    nodes.peek().is_none() || nodes.any(|n| is_selected(&n.name))
+/// Whether one of the primitives is active on a selected node, or none is active at all.
+fn is_shown_on(primitives: &[Resource], nodes: &Filter) -> bool {
+    let mut active_on = primitives.iter().flat_map(|rsc| &rsc.nodes).peekable();
+    active_on.peek().is_none() || active_on.any(|node| nodes.has(&node.name))
 }
 
 /// Removes the instances and replicas that are active only on other nodes. Returns whether the entry is still shown.
-fn retain_by_node(entry: &mut Entry, is_selected: &impl Fn(&str) -> bool) -> bool {
+fn retain_by_node(entry: &mut Entry, nodes: &Filter) -> bool {
+    let is_shown = |rsc: &Resource| is_shown_on(std::slice::from_ref(rsc), nodes);
     match entry {
-        Entry::Resource(rsc) => is_relevant(rsc, is_selected),
-        Entry::Group(group) => is_group_relevant(group, is_selected),
+        Entry::Resource(rsc) => is_shown(rsc),
+        Entry::Group(group) => is_shown_on(&group.members, nodes),
         Entry::Clone(clone) => {
-            clone.instances.retain(|instance| match instance {
-                Instance::Resource(rsc) => is_relevant(rsc, is_selected),
-                Instance::Group(group) => is_group_relevant(group, is_selected),
-            });
-            clone.stopped_on.retain(|(name, _)| is_selected(name));
+            clone.instances.retain(|instance| is_shown_on(instance.members(), nodes));
+            clone.stopped_on.retain(|(name, _)| nodes.has(name));
             !clone.instances.is_empty()
         }
         Entry::Bundle(bundle) => {
-            bundle
-                .replicas
-                .retain(|r| r.container.as_ref().is_none_or(|container| is_relevant(container, is_selected)));
+            bundle.replicas.retain(|replica| replica.container.as_ref().is_none_or(is_shown));
             !bundle.replicas.is_empty()
         }
     }

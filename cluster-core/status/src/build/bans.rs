@@ -1,0 +1,46 @@
+//! Builds the list of bans: the location constraints with a negative score.
+
+use crate::types::Ban;
+use rhapsody_cib::{Cib, Element, Role, RuleContext, Score, rules};
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::NodeIdx;
+
+/// One ban for each such constraint and each node that it applies to.
+pub fn bans(cib: &Cib, cluster: &Cluster) -> Vec<Ban> {
+    let Some(constraints) = cib.constraints() else { return Vec::new() };
+    let mut bans = Vec::new();
+    for location in cib.children_named(constraints, "rsc_location") {
+        let Some(resource) = cib.attr(location, "rsc") else { continue };
+        let rule = cib.child(location, "rule");
+        // If there is a rule, it supplies the id and the score, and may supply the role.
+        let scored = rule.unwrap_or(location);
+        let score = cib.attr(scored, "score").and_then(Score::read).map_or(0, |score| score.0);
+        if score >= 0 {
+            continue;
+        }
+        let role = cib.attr(scored, "role").or(cib.attr(location, "role")).and_then(Role::parse);
+        let nodes = match rule {
+            Some(rule) => matching_nodes(cib, cluster, rule),
+            None => Vec::from_iter(cib.attr(location, "node").and_then(|name| cluster.config.node(name))),
+        };
+        bans.extend(nodes.into_iter().map(|node| Ban {
+            id: cib.attr(scored, "id").unwrap_or_default().to_owned(),
+            resource: resource.to_owned(),
+            node: cluster.config[node].name.to_string(),
+            weight: score,
+            promoted_only: role == Some(Role::Promoted),
+        }));
+    }
+    // Newest first, as in crm_mon.
+    bans.reverse();
+    bans
+}
+
+/// The nodes for which the rule is true now.
+fn matching_nodes(cib: &Cib, cluster: &Cluster, rule: Element) -> Vec<NodeIdx> {
+    let matches = |&node: &NodeIdx| {
+        let attributes = &cluster.observed[node].attributes;
+        rules::evaluate(cib, rule, &RuleContext { node: Some(attributes), ..RuleContext::at(cluster.now) })
+    };
+    cluster.config.node_indices().filter(matches).collect()
+}

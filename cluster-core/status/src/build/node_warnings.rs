@@ -1,0 +1,147 @@
+//! Builds the warnings about problems that the embedded core reports through node attributes.
+
+use crate::node_state::{EMBEDDED_VERSION_SUFFIX, VERSION_ATTRIBUTE};
+use crate::types::Warning;
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::Node;
+use rhapsody_scheduler::observe::NodeState;
+use std::collections::BTreeMap;
+
+/// The node's configuration lost a conflict. The value names the file in which it was saved.
+const LOST_CONFIGURATION: &str = "#lost-configuration";
+/// The configuration version that was damaged on the node's disk, and that no other member had.
+const MISSED_CONFIGURATION: &str = "#missed-configuration";
+/// The node's corosync.conf differs from the one in force.
+const OTHER_CONF: &str = "#other-corosync-conf";
+/// The node's corosync.conf was edited manually, and has not taken effect yet.
+const EDITED_CONF: &str = "#edited-corosync-conf";
+/// The links on which the node cannot reach some other node.
+const LINKS_DOWN: &str = "#links-down";
+/// The node's disk cannot store configuration changes.
+const DISK_REFUSES: &str = "#disk-refuses";
+/// The node's core is detached, and its resources are unmanaged.
+const DETACHED: &str = "#away";
+
+pub fn node_warnings(cluster: &Cluster) -> Vec<Warning> {
+    let mut warnings = lost_configurations(cluster);
+    warnings.extend(damaged_configuration(cluster));
+    warnings.extend(differing_corosync_conf(cluster));
+    warnings.extend(edited_corosync_conf(cluster));
+    warnings.extend(failed_links(cluster));
+    warnings.extend(failing_disks(cluster));
+    warnings.extend(detached_cores(cluster));
+    warnings.extend(differing_versions(cluster));
+    warnings
+}
+
+pub fn nodes_with_states(cluster: &Cluster) -> impl Iterator<Item = (&Node, &NodeState)> {
+    cluster.config.nodes.iter().zip(&cluster.observed.nodes)
+}
+
+/// The names of the nodes that have the attribute; `None` if no node has it.
+fn nodes_with<'a>(cluster: &'a Cluster, attribute: &str) -> Option<Vec<&'a str>> {
+    let names: Vec<&str> = nodes_with_states(cluster)
+        .filter(|(_, state)| state.attr(attribute).is_some())
+        .map(|(node, _)| node.name.as_str())
+        .collect();
+    (!names.is_empty()).then_some(names)
+}
+
+fn lost_configurations(cluster: &Cluster) -> Vec<Warning> {
+    let mut warnings = Vec::new();
+    for (node, state) in nodes_with_states(cluster) {
+        let Some(file) = state.attr(LOST_CONFIGURATION) else { continue };
+        let name = &node.name;
+        let text = format!(
+            "While {name} and the others were disconnected, both changed the configuration. The version of \
+             the others is in force; that of {name} was saved to a file: \
+             'rhapsody -f /var/lib/rhapsody/cib/{file} config' on {name} shows it"
+        );
+        warnings.push(Warning::new("CONFIGURATION_LOST", text));
+    }
+    warnings
+}
+
+fn damaged_configuration(cluster: &Cluster) -> Option<Warning> {
+    let (name, version) = nodes_with_states(cluster)
+        .find_map(|(node, state)| Some((&node.name, state.attr(MISSED_CONFIGURATION)?)))?;
+    let text = format!(
+        "The configuration {version} was damaged on {name}, and no other member had it. The cluster has \
+         continued from an older one: check that the last changes are present"
+    );
+    Some(Warning::new("CONFIGURATION_DAMAGED", text))
+}
+
+fn differing_corosync_conf(cluster: &Cluster) -> Option<Warning> {
+    let names = nodes_with(cluster, OTHER_CONF)?.join(", ");
+    let text = format!(
+        "corosync.conf on {names} differs from the one in force. \
+         Run 'rhapsody cluster sync corosync' on the node with the right file"
+    );
+    Some(Warning::new("COROSYNC_CONF_DIFFERS", text))
+}
+
+fn edited_corosync_conf(cluster: &Cluster) -> Option<Warning> {
+    if cluster.observed.quorate {
+        return None;
+    }
+    let names = nodes_with(cluster, EDITED_CONF)?.join(", ");
+    let text = format!(
+        "corosync.conf on {names} has manually edited quorum settings: they apply once the previous file \
+         also gives quorum. If the other nodes are down for certain, run 'rhapsody quorum unblock'"
+    );
+    Some(Warning::new("COROSYNC_CONF_EDITED", text))
+}
+
+/// One warning for each link that an online node reports as down.
+fn failed_links(cluster: &Cluster) -> Vec<Warning> {
+    let mut nodes_by_link: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (node, state) in nodes_with_states(cluster).filter(|(_, state)| state.online) {
+        for link in state.attr(LINKS_DOWN).unwrap_or_default().split_whitespace() {
+            nodes_by_link.entry(link).or_default().push(&node.name);
+        }
+    }
+    let mut warnings = Vec::new();
+    for (link, nodes) in nodes_by_link {
+        let names = nodes.join(", ");
+        let text = format!("Link {link} carries nothing between some of {names}: 'rhapsody status links'");
+        warnings.push(Warning::new("LINK_DOWN", text));
+    }
+    warnings
+}
+
+fn failing_disks(cluster: &Cluster) -> Option<Warning> {
+    let names = nodes_with(cluster, DISK_REFUSES)?.join(", ");
+    let text = format!(
+        "{names} cannot store the configuration: only the disks of the others keep what is changed now. \
+         Check the free space in /var/lib/rhapsody there"
+    );
+    Some(Warning::new("DISK_REFUSES", text))
+}
+
+fn detached_cores(cluster: &Cluster) -> Option<Warning> {
+    let nodes = nodes_with(cluster, DETACHED)?;
+    let (names, arguments) = (nodes.join(", "), nodes.join(" "));
+    let text = format!(
+        "The core of {names} is detached, as for an upgrade: its resources are unmanaged until it is back \
+         ('rhapsody cluster start {arguments}')"
+    );
+    Some(Warning::new("NODE_AWAY", text))
+}
+
+fn differing_versions(cluster: &Cluster) -> Option<Warning> {
+    let mut nodes_by_version: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (node, state) in nodes_with_states(cluster).filter(|(_, state)| state.online) {
+        let Some(version) = state.attr(VERSION_ATTRIBUTE) else { continue };
+        let version = version.trim_end_matches(EMBEDDED_VERSION_SUFFIX);
+        nodes_by_version.entry(version).or_default().push(&node.name);
+    }
+    if nodes_by_version.len() < 2 {
+        return None;
+    }
+    let versions: Vec<String> = nodes_by_version
+        .iter()
+        .map(|(version, nodes)| format!("{version} on {}", nodes.join(", ")))
+        .collect();
+    Some(Warning::new("VERSIONS_DIFFER", format!("Nodes run different versions: {}", versions.join("; "))))
+}
