@@ -7,56 +7,20 @@
 //! Start reading at [`Story::tell`]. [`failover`] detects and times failovers, and [`notice`] formats the failures of
 //! checks and alerts.
 
+mod attribute;
 pub mod failover;
+mod log_line;
 pub mod notice;
 mod operation;
+#[cfg(test)]
+mod tests;
+
+pub use log_line::{Line, Priority};
 
 use failover::{Failover, Tracker};
-use jiff::Timestamp;
+use log_line::{line, seconds, sentence};
 use rhapsody_protocol::{Detection, Event, EventData, Topic};
-use rhapsody_text::printable;
 use std::collections::BTreeSet;
-
-/// The syslog levels that the log uses.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Priority {
-    Error = 3,
-    Warning = 4,
-    Notice = 5,
-    Info = 6,
-}
-
-impl Priority {
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Priority::Error => "error",
-            Priority::Warning => "warning",
-            Priority::Notice => "notice",
-            Priority::Info => "info",
-        }
-    }
-}
-
-/// One line of the log, without its time and node.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
-    pub priority: Priority,
-    pub text: String,
-}
-
-impl Line {
-    /// As a line of a log: `Dec 17 12:20:53 n1 info: Resource web started on n3. (rc=0, 0.118 s)`
-    pub fn logged(&self, wall_ms: u64, node: &str) -> String {
-        let time = i64::try_from(wall_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-        let time = time.unwrap_or_default().to_zoned(rhapsody_cib::time::zone());
-        format!("{} {node} {}: {}", time.strftime("%b %e %H:%M:%S"), self.priority.as_str(), self.text)
-    }
-}
-
-/// Every line is created here, so that its text is escaped and no value in an event can forge another line.
-fn line(priority: Priority, text: impl Into<String>) -> Line {
-    Line { priority, text: printable::line(&text.into()).into_owned() }
-}
 
 /// The formatter of one node's events, with the state that later lines depend on.
 #[derive(Debug, Default)]
@@ -66,13 +30,15 @@ pub struct Story {
     leaving: BTreeSet<String>,
     /// Nodes whose fencing the DC has reported already.
     fenced: BTreeSet<String>,
+    /// The quorum state that was logged last.
     quorate: Option<bool>,
+    /// The DC that was logged last.
     dc: Option<String>,
     /// A configuration change has been logged, so the `Command` event that follows it needs no line.
-    changed: bool,
+    change_logged: bool,
     failovers: Tracker,
     /// The last failover whose end was logged.
-    ended: Option<Failover>,
+    last_failover: Option<Failover>,
     /// See [`Story::take_withdrawn`].
     withdrawn: Option<(String, Line)>,
 }
@@ -83,7 +49,7 @@ pub fn concerns(event: &Event) -> bool {
         data @ (EventData::OperationStarted { .. } | EventData::OperationDone { .. }) => {
             operation::summary(&data).is_some()
         }
-        data @ EventData::Attribute { .. } => attribute_line(&data).is_some(),
+        data @ EventData::Attribute { .. } => attribute::summary(&data).is_some(),
         EventData::ConfigVersion { num_updates, .. } => num_updates.is_none(),
         EventData::TransitionAborted { .. } | EventData::UnknownAction { .. } | EventData::ViewFailed {} => {
             false
@@ -123,11 +89,14 @@ impl Story {
         self.failovers.expire(event.wall_ms);
         for failover in self.failovers.observe(event) {
             match failover.duration_ms {
+                // The failover begins with this event.
                 None => {
                     lines.extend(self.correct_last_failover(&failover));
                     lines.push(line(Priority::Notice, format!("Start fail-over: {}.", failover.reason())))
                 }
-                Some(_) if ends_transition => lines.push(failover_end_line(self.ended.insert(failover))),
+                Some(_) if ends_transition => {
+                    lines.push(failover_end_line(self.last_failover.insert(failover)))
+                }
                 Some(_) => {}
             }
         }
@@ -143,85 +112,71 @@ impl Story {
     /// If `next` shows that a resource of the last failover did not stay up, corrects that failover's line and returns
     /// a line that reports it.
     fn correct_last_failover(&mut self, next: &Failover) -> Option<Line> {
-        let ended = self.ended.as_mut()?;
-        let before = failover_end_line(ended).text;
-        ended.note_relapse(next).then_some(())?;
-        self.withdrawn = Some((before, failover_end_line(ended)));
+        let last = self.last_failover.as_mut()?;
+        let logged_text = failover_end_line(last).text;
+        if !last.note_relapse(next) {
+            return None;
+        }
+        self.withdrawn = Some((logged_text, failover_end_line(last)));
         let (resource, node) = (next.resource.as_ref()?, &next.node);
-        Some(line(
-            Priority::Error,
-            format!("Resource {resource} did not stay up on {node}, so it was not recovered."),
-        ))
+        let text = format!("Resource {resource} did not stay up on {node}, so it was not recovered.");
+        Some(line(Priority::Error, text))
     }
 
     /// The line for an event that has at most one. `text` is the event's own text from the journal.
     fn single_line(&mut self, data: EventData, text: &str) -> Option<Line> {
-        use Priority::{Error, Info, Notice, Warning};
-        let as_written = |priority| line(priority, sentence(text));
-        Some(match data {
+        use Priority::{Info, Notice};
+        match data {
             EventData::Started { .. } => {
                 *self = Story::default();
-                line(Notice, "The cluster starts on this node.")
+                Some(line(Notice, "The cluster starts on this node."))
             }
-            EventData::PeerSuspected { node, ended_by, .. } => line(
-                Warning,
-                match ended_by {
-                    Some(Detection::PowerOff) => {
-                        format!("Node {node} does not answer, and its power is off.")
-                    }
-                    Some(Detection::NewBoot) => {
-                        format!("Node {node} has rebooted without leaving the cluster.")
-                    }
-                    Some(Detection::Timeout) | None => format!("Node {node} does not answer."),
-                },
-            ),
-            EventData::PowerCheck { .. } => line(Info, format!("Node {text}.")),
+            EventData::PeerSuspected { node, ended_by, .. } => Some(suspicion_line(&node, ended_by)),
+            EventData::PowerCheck { .. } => Some(line(Info, format!("Node {text}."))),
+            // The departure is logged with the view that follows.
             EventData::Left { node } => {
                 self.leaving.insert(node);
-                return None;
+                None
             }
-            EventData::Quorum { quorate, .. } if self.quorate == Some(quorate) => return None,
-            EventData::Quorum { quorate, .. } => {
-                self.quorate = Some(quorate);
-                if quorate {
-                    line(Notice, "The cluster has quorum.")
-                } else {
-                    line(Warning, "The cluster has no quorum.")
-                }
-            }
-            EventData::Dc { node } if self.dc.as_ref() == Some(&node) => return None,
-            EventData::Dc { node } => line(Info, format!("Node {} is the DC.", self.dc.insert(node))),
+            EventData::Quorum { quorate, .. } => self.quorum_line(quorate),
+            EventData::Dc { node } => self.dc_line(node),
             EventData::Change { user, changes, .. } => {
-                self.changed = true;
-                line(Info, format!("User {user} changed the configuration: {changes}."))
+                self.change_logged = true;
+                Some(line(Info, format!("User {user} changed the configuration: {changes}.")))
             }
-            EventData::Command { .. } if std::mem::take(&mut self.changed) => return None,
-            EventData::Command { user, command } => line(Info, format!("User {user} ran {command}.")),
-            EventData::Attribute { .. } => return attribute_line(&data),
-            EventData::ConfigDamaged
-            | EventData::ConfigUnreadable {}
-            | EventData::Disk { ok: false }
-            | EventData::SchedulerFailed {} => as_written(Error),
-            EventData::CallRefused { .. }
-            | EventData::ConfigConflict { .. }
-            | EventData::ConfigForced {}
-            | EventData::JoinRefused { .. }
-            | EventData::Link { up: false, .. }
-            | EventData::Lost { .. }
-            | EventData::OperationLost { .. }
-            | EventData::PowerDevice { trusted: None | Some(false), .. }
-            | EventData::Stalled { .. }
-            | EventData::WrongAuthkey {} => as_written(Warning),
-            // A new version is logged by its `Change` event, and a failed view is retried at once.
-            EventData::ConfigVersion { .. } | EventData::PowerDevice { .. } | EventData::ViewFailed {} => {
-                return None;
+            EventData::Command { user, command } => {
+                let is_logged = std::mem::take(&mut self.change_logged);
+                (!is_logged).then(|| line(Info, format!("User {user} ran {command}.")))
             }
-            _ if data.topic() == Topic::Transition => return None,
-            _ if data.topic() == Topic::Fence => return self.fence_line(data, text),
-            _ => as_written(Notice),
-        })
+            EventData::Attribute { .. } => attribute::summary(&data),
+            _ if data.topic() == Topic::Fence => self.fence_line(data, text),
+            _ => verbatim_priority(&data).map(|priority| line(priority, sentence(text))),
+        }
     }
 
+    /// Returns `None` if the quorum state has not changed.
+    fn quorum_line(&mut self, quorate: bool) -> Option<Line> {
+        if self.quorate.replace(quorate) == Some(quorate) {
+            None
+        } else if quorate {
+            Some(line(Priority::Notice, "The cluster has quorum."))
+        } else {
+            Some(line(Priority::Warning, "The cluster has no quorum."))
+        }
+    }
+
+    /// Returns `None` if the DC has not changed.
+    fn dc_line(&mut self, node: String) -> Option<Line> {
+        if self.dc.as_ref() == Some(&node) {
+            return None;
+        }
+        let text = format!("Node {node} is the DC.");
+        self.dc = Some(node);
+        Some(line(Priority::Info, text))
+    }
+
+    /// The lines for the nodes that have left a view, and then for those that have joined. A node in `restarted` has
+    /// done both.
     fn view_lines(
         &mut self,
         members: Vec<String>,
@@ -253,6 +208,7 @@ impl Story {
     fn fence_line(&mut self, data: EventData, text: &str) -> Option<Line> {
         use Priority::{Error, Notice, Warning};
         Some(match data {
+            // Unfencing is routine, and does not make a node fenced.
             EventData::FenceStarted { action, .. } | EventData::FenceSucceeded { action, .. }
                 if action == "on" =>
             {
@@ -281,56 +237,51 @@ impl Story {
     }
 }
 
-fn failover_end_line(failover: &Failover) -> Line {
-    let (duration, locations) = (seconds(failover.duration_ms.unwrap_or(0)), failover.places());
-    let locations = if locations.is_empty() { locations } else { format!(": {locations}") };
-    if failover.not_recovered.is_empty() {
-        return line(Priority::Notice, format!("Fail-over is complete after {duration}{locations}."));
+/// The priority of an event that is logged with its own text from the journal; `None` if it is not logged.
+fn verbatim_priority(data: &EventData) -> Option<Priority> {
+    match data {
+        EventData::ConfigDamaged
+        | EventData::ConfigUnreadable {}
+        | EventData::Disk { ok: false }
+        | EventData::SchedulerFailed {} => Some(Priority::Error),
+        EventData::CallRefused { .. }
+        | EventData::ConfigConflict { .. }
+        | EventData::ConfigForced {}
+        | EventData::JoinRefused { .. }
+        | EventData::Link { up: false, .. }
+        | EventData::Lost { .. }
+        | EventData::OperationLost { .. }
+        | EventData::PowerDevice { trusted: None | Some(false), .. }
+        | EventData::Stalled { .. }
+        | EventData::WrongAuthkey {} => Some(Priority::Warning),
+        // A new version is logged by its `Change` event, a trusted device needs no attention, and a failed view is
+        // retried at once.
+        EventData::ConfigVersion { .. } | EventData::PowerDevice { .. } | EventData::ViewFailed {} => None,
+        _ if data.topic() == Topic::Transition => None,
+        _ => Some(Priority::Notice),
     }
-    let missing = Vec::from_iter(failover.not_recovered.clone()).join(", ");
+}
+
+fn suspicion_line(node: &str, ended_by: Option<Detection>) -> Line {
+    let text = match ended_by {
+        Some(Detection::PowerOff) => format!("Node {node} does not answer, and its power is off."),
+        Some(Detection::NewBoot) => format!("Node {node} has rebooted without leaving the cluster."),
+        Some(Detection::Timeout) | None => format!("Node {node} does not answer."),
+    };
+    line(Priority::Warning, text)
+}
+
+fn failover_end_line(failover: &Failover) -> Line {
+    let duration = seconds(failover.duration_ms.unwrap_or(0));
+    let locations = failover.places();
+    if failover.not_recovered.is_empty() {
+        let running = if locations.is_empty() { locations } else { format!(": {locations}") };
+        return line(Priority::Notice, format!("Fail-over is complete after {duration}{running}."));
+    }
+    let missing = Vec::from_iter(failover.not_recovered.iter().map(String::as_str)).join(", ");
+    let running = if locations.is_empty() { locations } else { format!("; running: {locations}") };
     line(
         Priority::Error,
-        format!(
-            "Fail-over has ended after {duration} without recovering {missing}{}.",
-            locations.replacen(':', "; running:", 1)
-        ),
+        format!("Fail-over has ended after {duration} without recovering {missing}{running}."),
     )
 }
-
-/// The line for a changed node attribute. The cluster's own attributes have none, because they follow from events that
-/// have one.
-fn attribute_line(data: &EventData) -> Option<Line> {
-    let EventData::Attribute { node, name, value, threshold } = data else { return None };
-    if let Some(notice) = notice::Notice::read(node, name, value.as_deref()) {
-        let priority = if value.is_some() { Priority::Warning } else { Priority::Info };
-        return Some(line(priority, sentence(&notice.text)));
-    }
-    let is_internal = ["fail-count-", "last-failure-", "#"].iter().any(|prefix| name.starts_with(prefix));
-    if is_internal || matches!(name.as_str(), "shutdown" | "probe_complete") {
-        return None;
-    }
-    let state = format!("Attribute {name} of node {node} is {}", value.as_deref().unwrap_or("gone"));
-    Some(match threshold {
-        Some(threshold) => {
-            line(Priority::Warning, format!("{state}, which bans resources from it. ({threshold})"))
-        }
-        None => line(Priority::Info, format!("{state}.")),
-    })
-}
-
-/// Capitalizes the text and adds a full stop. A first word that looks like a name, such as `n1`, is not capitalized.
-fn sentence(text: &str) -> String {
-    let mut letters = text.chars();
-    let first_word = text.split(' ').next().unwrap_or_default();
-    let is_word = first_word.chars().all(|c| c.is_ascii_lowercase());
-    let capital = letters.next().filter(|_| is_word).map(|first| first.to_ascii_uppercase());
-    let rest = if capital.is_some() { letters.as_str() } else { text };
-    format!("{}{}.", capital.map(String::from).unwrap_or_default(), rest.trim_end_matches('.'))
-}
-
-pub(crate) fn seconds(ms: u64) -> String {
-    format!("{}.{:03} s", ms / 1000, ms % 1000)
-}
-
-#[cfg(test)]
-mod tests;

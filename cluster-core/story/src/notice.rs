@@ -3,7 +3,8 @@
 
 use rhapsody_cib::{Cib, Element};
 
-/// The prefix before a check's id. `rhapsody-agent` sets the attribute to `FAILURES/FALL REASON`.
+/// The prefix before a check's id. `rhapsody-agent` sets the attribute to `FAILURES/LIMIT REASON`, where the
+/// limit is the check's `fall` parameter.
 const CHECK_FAILING: &str = "#check-failing-";
 /// The prefix before an alert's id. pcsd sets the attribute if the alert's program cannot be executed.
 pub const ALERT_UNUSABLE: &str = "#alert-unusable-";
@@ -12,6 +13,7 @@ pub const ALERT_UNUSABLE: &str = "#alert-unusable-";
 pub const ALERT_FAILED: &str = "#alert-failed-";
 /// Like [`ALERT_FAILED`], for pcsd's last run. The core and pcsd do not clear each other's failures.
 pub const ALERT_UNSENT: &str = "#alert-unsent-";
+/// If an alert fails in several ways, the first of these prefixes is the one that is shown.
 const ALERT_PREFIXES: [&str; 3] = [ALERT_UNUSABLE, ALERT_UNSENT, ALERT_FAILED];
 
 /// A failure of a check or an alert on one node.
@@ -48,75 +50,107 @@ impl Notice {
     /// The notices about configured checks and alerts. An alert has at most one for each node, even if it fails in
     /// several ways.
     pub fn all(cib: &Cib) -> Vec<Notice> {
-        let mut notices = Vec::new();
-        for state in cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state")) {
-            let node = cib.attr(state, "uname").unwrap_or_default();
-            let pairs = cib
-                .children_named(state, "transient_attributes")
-                .flat_map(|attributes| cib.descendants(attributes));
-            let mut pairs: Vec<(&str, &str)> = pairs
-                .filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")))
-                .filter(|(name, value)| name.starts_with('#') && !value.is_empty())
-                .collect();
-            // Only an alert's first notice is kept, so the order of `ALERT_PREFIXES` decides which one is shown.
-            pairs.sort_by_key(|(name, _)| ALERT_PREFIXES.iter().position(|prefix| name.starts_with(prefix)));
-            let mut owners = Vec::new();
-            for notice in pairs.into_iter().filter_map(|(name, value)| Notice::read(node, name, Some(value)))
-            {
-                let section = if notice.is_of_alert { cib.alerts() } else { cib.resources() };
-                let mut objects = section.into_iter().flat_map(|section| cib.descendants(section));
-                let Some(object) = objects.find(|e| cib.attr(*e, "id") == Some(&notice.id)) else { continue };
-                if !notice.is_of_alert && is_stopped(cib, state, &notice.id) {
-                    continue;
-                }
-                let owner = cib.parent(object).filter(|_| cib.name(object) == "recipient").unwrap_or(object);
-                if !owners.contains(&owner) {
-                    owners.push(owner);
-                    notices.push(notice);
-                }
-            }
-        }
-        notices
+        let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
+        states.flat_map(|state| current_notices(cib, state)).collect()
     }
+}
+
+/// One node's notices, without those about removed objects and stopped checks.
+fn current_notices(cib: &Cib, node_state: Element) -> Vec<Notice> {
+    let mut notices = Vec::new();
+    let mut subjects = Vec::new();
+    for notice in read_notices(cib, node_state) {
+        let Some(subject) = find_subject(cib, &notice) else { continue };
+        let is_stale = !notice.is_of_alert && is_stopped(cib, node_state, &notice.id);
+        if !is_stale && !subjects.contains(&subject) {
+            subjects.push(subject);
+            notices.push(notice);
+        }
+    }
+    notices
+}
+
+/// All notices in one node's attributes: those of checks, and then those of alerts in the order of [`ALERT_PREFIXES`].
+fn read_notices(cib: &Cib, node_state: Element) -> Vec<Notice> {
+    let node = cib.attr(node_state, "uname").unwrap_or_default();
+    let mut pairs: Vec<(&str, &str)> = cib
+        .children_named(node_state, "transient_attributes")
+        .flat_map(|attributes| cib.descendants(attributes))
+        .filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")))
+        .filter(|(name, value)| name.starts_with('#') && !value.is_empty())
+        .collect();
+    pairs.sort_by_key(|(name, _)| ALERT_PREFIXES.iter().position(|prefix| name.starts_with(prefix)));
+    pairs.into_iter().filter_map(|(name, value)| Notice::read(node, name, Some(value))).collect()
+}
+
+/// The configured check or alert that a notice is about. For a recipient, that is its alert.
+fn find_subject(cib: &Cib, notice: &Notice) -> Option<Element> {
+    let section = if notice.is_of_alert { cib.alerts()? } else { cib.resources()? };
+    let element = cib.descendants(section).find(|&element| cib.attr(element, "id") == Some(&notice.id))?;
+    if cib.name(element) == "recipient" { cib.parent(element) } else { Some(element) }
 }
 
 /// Whether the check is not running on this node. A check leaves its attribute behind when it stops, and clears it only
 /// at its next start.
 fn is_stopped(cib: &Cib, node_state: Element, check: &str) -> bool {
-    let last = format!("{check}_last_0");
-    let mut operations = cib.children_named(node_state, "lrm").flat_map(|lrm| cib.descendants(lrm));
-    let last = operations.find(|e| cib.attr(*e, "id") == Some(&last));
-    last.is_none_or(|operation| cib.attr(operation, "operation") == Some("stop"))
+    let last_id = format!("{check}_last_0");
+    let mut history = cib.children_named(node_state, "lrm").flat_map(|lrm| cib.descendants(lrm));
+    let last_operation = history.find(|&element| cib.attr(element, "id") == Some(&last_id));
+    last_operation.is_none_or(|operation| cib.attr(operation, "operation") == Some("stop"))
 }
 
-#[test]
-fn a_stopped_check_has_no_notice() {
-    for (operation, count) in [("start", 1), ("stop", 0)] {
-        let cib = Cib::parse(&format!(
-            "<cib><configuration><resources><primitive id='c'/></resources></configuration><status>\
-             <node_state uname='n1'><lrm><lrm_rsc_op id='c_last_0' operation='{operation}'/></lrm>\
-             <transient_attributes><nvpair name='#check-failing-c' value='2/3 no answer'/></transient_attributes>\
-             </node_state></status></cib>"
-        ));
-        assert_eq!(Notice::all(&cib.unwrap()).len(), count);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The notices for these attributes of n1, in a cluster with the check `c` and the alert `a`, whose recipient is
+    /// `r`. `last_operation` is that of the check.
+    fn texts(last_operation: &str, attributes: &[(&str, &str)]) -> Vec<String> {
+        let pairs: Vec<String> = attributes
+            .iter()
+            .map(|(name, value)| format!("<nvpair name='{name}' value='{value}'/>"))
+            .collect();
+        let pairs = pairs.concat();
+        let xml = format!(
+            "<cib>
+              <configuration>
+                <resources><primitive id='c'/></resources>
+                <alerts><alert id='a' path='/x'><recipient id='r' value='v'/></alert></alerts>
+              </configuration>
+              <status><node_state uname='n1'>
+                <lrm><lrm_rsc_op id='c_last_0' operation='{last_operation}'/></lrm>
+                <transient_attributes><instance_attributes>{pairs}</instance_attributes></transient_attributes>
+              </node_state></status>
+            </cib>"
+        );
+        Notice::all(&Cib::parse(&xml).unwrap()).into_iter().map(|notice| notice.text).collect()
     }
-}
 
-#[test]
-fn notices_are_worded_once_and_only_for_what_is_configured() {
-    let cib = Cib::parse(
-        "<cib><configuration><resources><primitive id='c'/></resources><alerts><alert id='a' path='/x'>\
-         <recipient id='r' value='v'/></alert></alerts></configuration><status><node_state uname='n1'>\
-         <lrm><lrm_rsc_op id='c_last_0' operation='start'/></lrm>\
-         <transient_attributes><instance_attributes><nvpair name='#alert-failed-r' value='exit status 126'/>\
-         <nvpair name='#alert-unusable-a' value='/x is missing'/><nvpair name='#alert-failed-old' value='x'/>\
-         <nvpair name='#check-failing-c' value='2/3 HTTP status 503'/></instance_attributes>\
-         </transient_attributes></node_state></status></cib>",
-    )
-    .unwrap();
-    let texts: Vec<String> = Notice::all(&cib).into_iter().map(|notice| notice.text).collect();
-    assert_eq!(
-        texts,
-        ["Check c has failed on n1 (2 of 3 in a row): HTTP status 503", "Alert a fails on n1: /x is missing"]
-    );
+    #[test]
+    fn a_stopped_check_has_no_notice() {
+        let failing = [("#check-failing-c", "2/3 no answer")];
+        assert_eq!(texts("start", &failing).len(), 1);
+        assert!(texts("stop", &failing).is_empty());
+    }
+
+    #[test]
+    fn a_removed_alert_has_no_notice() {
+        assert!(texts("start", &[("#alert-failed-removed", "exit status 1")]).is_empty());
+    }
+
+    #[test]
+    fn checks_come_first_and_an_alert_has_one_notice() {
+        let attributes = [
+            ("#alert-failed-r", "exit status 126"),
+            ("#alert-unusable-a", "/x is missing"),
+            ("#check-failing-c", "2/3 HTTP status 503"),
+        ];
+        assert_eq!(
+            texts("start", &attributes),
+            [
+                "Check c has failed on n1 (2 of 3 in a row): HTTP status 503",
+                "Alert a fails on n1: /x is missing"
+            ]
+        );
+    }
 }

@@ -1,14 +1,20 @@
 //! Formats operation events as log lines. A monitor with the expected result is not logged.
 
-use crate::{Line, Priority, line, seconds};
+use crate::log_line::{Line, Priority, line, seconds};
 use rhapsody_protocol::EventData;
 
 const OCF_SUCCESS: i32 = 0;
 const OCF_NOT_RUNNING: i32 = 7;
 
-/// The infinitive and the past tense that describe an operation; `None` for monitors and notifications.
-fn verbs(operation: &str) -> Option<(&'static str, &'static str)> {
-    Some(match operation {
+/// The words that describe an operation after "Resource X".
+struct Verb {
+    infinitive: &'static str,
+    past: &'static str,
+}
+
+/// Returns `None` for monitors, notifications and unknown operations.
+fn verb(operation: &str) -> Option<Verb> {
+    let (infinitive, past) = match operation {
         "start" => ("start", "started"),
         "stop" => ("stop", "stopped"),
         "promote" => ("be promoted", "was promoted"),
@@ -17,60 +23,67 @@ fn verbs(operation: &str) -> Option<(&'static str, &'static str)> {
         "migrate_from" => ("migrate here", "migrated here"),
         "reload" | "reload-agent" => ("reload", "reloaded"),
         _ => return None,
-    })
+    };
+    Some(Verb { infinitive, past })
 }
 
 /// The line for the start or the result of an operation; `None` if it is not worth logging.
 pub fn summary(data: &EventData) -> Option<Line> {
-    if let EventData::OperationStarted { node, resource, operation, .. } = data {
-        let (infinitive, _) = verbs(operation)?;
-        return Some(line(Priority::Info, format!("Resource {resource} tries to {infinitive} on {node}.")));
-    }
-    let EventData::OperationDone {
-        node,
-        resource,
-        operation,
-        interval_ms,
-        rc,
-        target_rc,
-        exec_ms,
-        failed,
-        reason,
-        ..
-    } = data
-    else {
-        return None;
-    };
-    let is_probe = operation == "monitor" && *interval_ms == Some(0);
-    Some(match (verbs(operation), failed) {
-        (None, true) if data.is_degraded() => line(
-            Priority::Warning,
-            format!("Resource {resource} runs degraded on {node}. ({operation}, rc={rc})"),
-        ),
-        (verbs, true) => {
-            let outcome = match verbs {
-                Some((infinitive, _)) => format!("could not {infinitive} on {node}"),
-                None if operation == "notify" => format!("failed a notification on {node}"),
-                None if *interval_ms == Some(0) => format!("could not be probed on {node}"),
-                None => format!("has failed on {node}"),
-            };
+    match data {
+        EventData::OperationStarted { node, resource, operation, .. } => {
+            let infinitive = verb(operation)?.infinitive;
+            Some(line(Priority::Info, format!("Resource {resource} tries to {infinitive} on {node}.")))
+        }
+        EventData::OperationDone { failed: false, .. } => success_line(data),
+        EventData::OperationDone { node, resource, operation, rc, .. }
+            if data.is_degraded() && verb(operation).is_none() =>
+        {
+            let text = format!("Resource {resource} runs degraded on {node}. ({operation}, rc={rc})");
+            Some(line(Priority::Warning, text))
+        }
+        EventData::OperationDone { node, resource, operation, interval_ms, rc, reason, .. } => {
+            let outcome = failure_phrase(operation, *interval_ms);
             let reason = match reason.as_deref() {
                 None | Some("") => String::new(),
                 Some(reason) => format!(": {}", reason.trim_end_matches('.')),
             };
-            line(Priority::Error, format!("Resource {resource} {outcome}{reason}. ({operation}, rc={rc})"))
+            let text = format!("Resource {resource} {outcome} on {node}{reason}. ({operation}, rc={rc})");
+            Some(line(Priority::Error, text))
         }
-        (Some((_, past)), false) => {
-            let duration = seconds(exec_ms.unwrap_or(0));
-            line(Priority::Info, format!("Resource {resource} {past} on {node}. (rc={rc}, {duration})"))
-        }
-        // This line explains why the cluster stops a service that systemd has started.
-        (None, false) if is_probe && (*rc, *target_rc) == (OCF_SUCCESS, Some(OCF_NOT_RUNNING)) => line(
-            Priority::Notice,
-            format!("Resource {resource} was found running on {node}. (monitor, rc={rc})"),
-        ),
-        (None, false) => return None,
+        _ => None,
+    }
+}
+
+/// The line for an operation that has not failed. Of the monitors, only a probe that finds a resource unexpectedly
+/// running has one: it explains why the cluster stops a service that systemd has started.
+fn success_line(data: &EventData) -> Option<Line> {
+    let EventData::OperationDone { node, resource, operation, interval_ms, rc, target_rc, exec_ms, .. } =
+        data
+    else {
+        return None;
+    };
+    if let Some(Verb { past, .. }) = verb(operation) {
+        let duration = seconds(exec_ms.unwrap_or(0));
+        return Some(line(
+            Priority::Info,
+            format!("Resource {resource} {past} on {node}. (rc={rc}, {duration})"),
+        ));
+    }
+    let is_probe = operation == "monitor" && *interval_ms == Some(0);
+    let is_unexpectedly_running = *rc == OCF_SUCCESS && *target_rc == Some(OCF_NOT_RUNNING);
+    (is_probe && is_unexpectedly_running).then(|| {
+        line(Priority::Notice, format!("Resource {resource} was found running on {node}. (monitor, rc={rc})"))
     })
+}
+
+/// What happened to the resource, such as "could not start".
+fn failure_phrase(operation: &str, interval_ms: Option<u64>) -> String {
+    match verb(operation) {
+        Some(Verb { infinitive, .. }) => format!("could not {infinitive}"),
+        None if operation == "notify" => "failed a notification".to_owned(),
+        None if interval_ms == Some(0) => "could not be probed".to_owned(),
+        None => "has failed".to_owned(),
+    }
 }
 
 /// One log line for each line that a failed agent wrote to stderr.
@@ -78,7 +91,7 @@ pub fn stderr(data: &EventData) -> Vec<Line> {
     let EventData::OperationDone { node, resource, operation, stderr: Some(stderr), .. } = data else {
         return Vec::new();
     };
-    let format =
+    let stderr_line =
         |text| line(Priority::Warning, format!("Resource {resource} {operation} on {node}, stderr: {text}"));
-    stderr.lines().map(format).collect()
+    stderr.lines().map(stderr_line).collect()
 }

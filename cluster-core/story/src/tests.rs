@@ -1,62 +1,93 @@
-//! Tests of the log lines for sequences of events.
+//! Tests of the log lines for sequences of events. The events are given in the journal's stored form.
 
-use super::*;
+use crate::{Line, Priority, Story};
+use rhapsody_protocol::Event;
 use serde_json::{Value, json};
 
-fn logged(events: &[(&str, &str, Value)]) -> Vec<String> {
+// Exit codes of OCF agents.
+const OK: i32 = 0;
+const ERROR: i32 = 1;
+const NOT_RUNNING: i32 = 7;
+const PROMOTED: i32 = 8;
+const DEGRADED: i32 = 190;
+
+const MONITOR_INTERVAL_MS: u64 = 10_000;
+
+/// The lines for the events, which happen one second apart. Each line begins with its priority.
+fn logged(events: &[Event]) -> Vec<String> {
     let mut story = Story::default();
-    let event = |(at, (code, text, fields)): (usize, &(&str, &str, Value))| Event {
-        number: at as u64 + 1,
-        wall_ms: 1000 * at as u64,
-        mono_ms: 0,
-        code: (*code).into(),
-        text: (*text).into(),
-        fields: fields.clone(),
-    };
-    let lines = events.iter().enumerate().flat_map(|each| story.tell(&event(each)));
-    lines.map(|line| format!("{} {}", line.priority.as_str(), line.text)).collect()
+    let mut lines = Vec::new();
+    for (index, event) in (0..).zip(events) {
+        lines.extend(story.tell(&Event { number: index + 1, wall_ms: 1000 * index, ..event.clone() }));
+    }
+    lines.iter().map(|line| format!("{} {}", line.priority.as_str(), line.text)).collect()
 }
 
-fn operation(
-    phase: &str,
-    task: &str,
-    interval_ms: u64,
-    rc: i32,
-    failed: bool,
-) -> (&'static str, &'static str, Value) {
-    let fields = json!({"node": "n3", "resource": "web", "operation": task, "phase": phase,
-        "interval_ms": interval_ms, "rc": rc, "exec_ms": 118, "failed": failed, "reason": if failed { "no answer" } else { "" }});
-    ("operation", "", fields)
+fn event(code: &str, fields: Value) -> Event {
+    Event { number: 1, wall_ms: 0, mono_ms: 0, code: code.into(), text: String::new(), fields }
+}
+
+fn with_field(mut event: Event, name: &str, value: impl Into<Value>) -> Event {
+    event.fields[name] = value.into();
+    event
+}
+
+fn view(members: &[&str]) -> Event {
+    event("view_installed", json!({"members": members}))
+}
+
+fn quorum() -> Event {
+    event("quorum", json!({"quorate": true}))
+}
+
+fn transition(phase: &str) -> Event {
+    event("transition", json!({"phase": phase}))
+}
+
+fn attribute(name: &str, value: Option<&str>) -> Event {
+    event("attribute", json!({"node": "n1", "name": name, "value": value}))
+}
+
+/// The expected result of an operation of `web` on n3.
+fn succeeded(operation: &str, interval_ms: u64, rc: i32) -> Event {
+    let fields = json!({
+        "node": "n3", "resource": "web", "operation": operation, "phase": "done",
+        "interval_ms": interval_ms, "rc": rc, "exec_ms": 118, "failed": false, "reason": "",
+    });
+    event("operation", fields)
+}
+
+/// The failure of an operation of `web` on n3.
+fn failed(operation: &str, interval_ms: u64, rc: i32) -> Event {
+    let event = with_field(succeeded(operation, interval_ms, rc), "failed", true);
+    with_field(event, "reason", "no answer")
 }
 
 #[test]
 fn a_lost_node_is_logged_from_detection_to_recovery() {
-    let view = |members: &[&str]| ("view_installed", "", json!({"members": members}));
-    let transition = |phase: &str| ("transition", "", json!({"phase": phase}));
-    let seen = logged(&[
-        ("started", "n1 begins", json!({"incarnation": 1})),
+    let fenced_by_ipmi = json!({
+        "node": "n2", "device": "ipmi", "action": "reboot", "phase": "done", "result": "ok", "exec_ms": 76,
+    });
+    let lines = logged(&[
+        event("started", json!({"incarnation": 1})),
         view(&["n1", "n2", "n3"]),
-        ("quorum", "quorum", json!({"quorate": true})),
-        ("dc", "n1 coordinates", json!({"node": "n1"})),
+        quorum(),
+        event("dc", json!({"node": "n1"})),
         transition("end"),
-        ("peer_suspected", "n2 is silent for 950 ms", json!({"node": "n2"})),
+        event("peer_suspected", json!({"node": "n2"})),
         view(&["n1", "n3"]),
-        ("quorum", "quorum", json!({"quorate": true})),
+        quorum(),
         transition("start"),
-        ("fence", "n2 is to be fenced (reboot)", json!({"node": "n2", "action": "reboot", "phase": "start"})),
-        (
-            "fence",
-            "n2 was fenced by ipmi in 76 ms",
-            json!({"node": "n2", "device": "ipmi", "action": "reboot", "phase": "done", "result": "ok", "exec_ms": 76}),
-        ),
-        ("fenced", "n2 is fenced", json!({"node": "n2"})),
-        operation("start", "start", 0, 0, false),
-        operation("done", "start", 0, 0, false),
-        operation("done", "monitor", 10_000, 0, false),
+        event("fence", json!({"node": "n2", "action": "reboot", "phase": "start"})),
+        event("fence", fenced_by_ipmi),
+        event("fenced", json!({"node": "n2"})),
+        with_field(succeeded("start", 0, OK), "phase", "start"),
+        succeeded("start", 0, OK),
+        succeeded("monitor", MONITOR_INTERVAL_MS, OK),
         transition("end"),
     ]);
     assert_eq!(
-        seen,
+        lines,
         [
             "notice The cluster starts on this node.",
             "notice Node n1 is online.",
@@ -77,87 +108,114 @@ fn a_lost_node_is_logged_from_detection_to_recovery() {
 }
 
 #[test]
-fn failures_changes_and_attributes() {
-    let attribute =
-        |name: &str, value: Value| ("attribute", "", json!({"node": "n1", "name": name, "value": value}));
-    let seen = logged(&[
-        ("change", "", json!({"user": "ann", "changes": "primitive web made"})),
-        ("config", "configuration 0.2", json!({"epoch": 2})),
-        ("command", "", json!({"user": "ann", "command": "resource.create"})),
-        ("command", "", json!({"user": "ann", "command": "rhapsody.resource.cleanup"})),
-        operation("done", "monitor", 0, 7, false),
-        (
-            "operation",
-            "",
-            json!({"node": "n1", "resource": "web", "operation": "monitor", "phase": "done", "interval_ms": 0, "rc": 0, "target_rc": 7}),
-        ),
-        operation("done", "monitor", 10_000, 7, true),
-        attribute("fail-count-web#monitor_10000", json!("1")),
-        attribute("default_ping_set", json!("0")),
-        attribute("default_ping_set", Value::Null),
-        operation("done", "start", 0, 1, true),
-        ("disk", "the configuration cannot be stored: full", json!({"ok": false})),
-        ("quorum", "quorum lost", json!({"quorate": false})),
-        ("left", "n2 leaves", json!({"node": "n2"})),
+fn a_command_is_logged_only_if_its_change_is_not() {
+    let lines = logged(&[
+        event("change", json!({"user": "ann", "changes": "primitive web made"})),
+        event("config", json!({"epoch": 2})),
+        event("command", json!({"user": "ann", "command": "resource.create"})),
+        event("command", json!({"user": "ann", "command": "rhapsody.resource.cleanup"})),
     ]);
     assert_eq!(
-        seen,
+        lines,
         [
             "info User ann changed the configuration: primitive web made.",
             "info User ann ran rhapsody.resource.cleanup.",
-            "notice Resource web was found running on n1. (monitor, rc=0)",
-            "error Resource web has failed on n3: no answer. (monitor, rc=7)",
-            "notice Start fail-over: resource web has failed on n3.",
-            "info Attribute default_ping_set of node n1 is 0.",
-            "info Attribute default_ping_set of node n1 is gone.",
-            "error Resource web could not start on n3: no answer. (start, rc=1)",
-            "error The configuration cannot be stored: full.",
-            "warning The cluster has no quorum.",
         ]
     );
+}
+
+#[test]
+fn a_probe_is_logged_only_if_it_finds_a_resource_running_unexpectedly() {
+    let found_stopped = succeeded("monitor", 0, NOT_RUNNING);
+    let found_running = with_field(succeeded("monitor", 0, OK), "target_rc", NOT_RUNNING);
+    assert_eq!(
+        logged(&[found_stopped, found_running]),
+        ["notice Resource web was found running on n3. (monitor, rc=0)"]
+    );
+}
+
+#[test]
+fn a_failed_monitor_begins_a_failover_and_failures_have_their_reasons() {
+    assert_eq!(
+        logged(&[failed("monitor", MONITOR_INTERVAL_MS, NOT_RUNNING), failed("start", 0, ERROR)]),
+        [
+            "error Resource web has failed on n3: no answer. (monitor, rc=7)",
+            "notice Start fail-over: resource web has failed on n3.",
+            "error Resource web could not start on n3: no answer. (start, rc=1)",
+        ]
+    );
+}
+
+#[test]
+fn attributes_are_logged_unless_the_cluster_maintains_them() {
+    let lines = logged(&[
+        attribute("fail-count-web#monitor_10000", Some("1")),
+        attribute("default_ping_set", Some("0")),
+        attribute("default_ping_set", None),
+    ]);
+    assert_eq!(
+        lines,
+        [
+            "info Attribute default_ping_set of node n1 is 0.",
+            "info Attribute default_ping_set of node n1 is gone."
+        ]
+    );
+}
+
+#[test]
+fn a_failing_disk_is_logged_with_the_text_of_its_event() {
+    let text = "the configuration cannot be stored: full".to_owned();
+    let disk = Event { text, ..event("disk", json!({"ok": false})) };
+    assert_eq!(logged(&[disk]), ["error The configuration cannot be stored: full."]);
+}
+
+#[test]
+fn the_loss_of_quorum_is_a_warning() {
+    assert_eq!(logged(&[event("quorum", json!({"quorate": false}))]), ["warning The cluster has no quorum."]);
+}
+
+#[test]
+fn the_announcement_of_a_shutdown_has_no_line() {
+    assert!(logged(&[event("left", json!({"node": "n2"}))]).is_empty());
 }
 
 /// Another node was the DC for the first loss, so this node never saw the end of that failover.
 #[test]
 fn a_new_dc_counts_from_the_latest_loss() {
-    let view = |members: &[&str]| ("view_installed", "", json!({"members": members}));
-    let transition = |phase: &str| ("transition", "", json!({"phase": phase}));
-    let seen = logged(&[
+    let lines = logged(&[
         view(&["n1", "n2", "n3", "n4"]),
         view(&["n1", "n2", "n3"]),
-        operation("done", "start", 0, 0, false),
+        succeeded("start", 0, OK),
         view(&["n1", "n2"]),
         transition("start"),
         transition("end"),
     ]);
-    assert_eq!(seen.last().map(String::as_str), Some("notice Fail-over is complete after 1.000 s."));
+    assert_eq!(lines.last().map(String::as_str), Some("notice Fail-over is complete after 1.000 s."));
 }
 
 /// If nothing ran on the lost node, no transition follows the loss. The next transition belongs to an unrelated
 /// change.
 #[test]
 fn a_change_long_after_a_loss_ends_no_failover() {
-    let view = |members: &[&str]| ("view_installed", "", json!({"members": members}));
-    let transition = |phase: &str| ("transition", "", json!({"phase": phase}));
     let mut events = vec![view(&["n1", "n2"]), view(&["n1"])];
-    events.extend((0..20).map(|_| ("quorum", "quorum", json!({"quorate": true}))));
+    // These events only let 20 seconds pass.
+    events.extend((0..20).map(|_| quorum()));
     events.extend([transition("start"), transition("end")]);
-    let seen = logged(&events);
-    assert!(!seen.iter().any(|line| line.contains("Fail-over is complete")), "{seen:#?}");
+    let lines = logged(&events);
+    assert!(!lines.iter().any(|line| line.contains("Fail-over is complete")), "{lines:#?}");
 }
 
 /// The node rejoined before any view excluded it. Its announced shutdown must not make a later crash look clean.
 #[test]
 fn a_quick_restart_is_logged_as_any_other() {
-    let view = |anew: &[&str]| ("view_installed", "", json!({"members": ["n1", "n2"], "anew": anew}));
-    let seen = logged(&[
-        view(&[]),
-        ("left", "n2 leaves", json!({"node": "n2"})),
-        view(&["n2"]),
-        ("view_installed", "", json!({"members": ["n1"]})),
+    let lines = logged(&[
+        with_field(view(&["n1", "n2"]), "anew", json!([])),
+        event("left", json!({"node": "n2"})),
+        with_field(view(&["n1", "n2"]), "anew", json!(["n2"])),
+        view(&["n1"]),
     ]);
     assert_eq!(
-        seen[2..],
+        lines[2..],
         [
             "notice Node n2 has left the cluster.",
             "notice Node n2 is online.",
@@ -169,74 +227,70 @@ fn a_quick_restart_is_logged_as_any_other() {
 
 #[test]
 fn a_reader_that_starts_at_a_loss_sees_it() {
-    let view = json!({"members": ["n1"], "before": ["n1", "n2"]});
     assert_eq!(
-        logged(&[("view_installed", "", view)]),
+        logged(&[with_field(view(&["n1"]), "before", json!(["n1", "n2"]))]),
         ["warning Node n2 is lost.", "notice Start fail-over: node n2 is lost."]
     );
 }
 
+fn ping_below_threshold() -> Event {
+    with_field(attribute("ping", Some("0")), "threshold", "ping lt 100")
+}
+
 #[test]
 fn a_lost_network_begins_a_failover_if_a_transition_follows() {
-    let lost =
-        || ("attribute", "", json!({"node": "n1", "name": "ping", "value": "0", "threshold": "ping lt 100"}));
-    let transition = |phase: &str| ("transition", "", json!({"phase": phase}));
     assert_eq!(
-        logged(&[lost(), transition("start"), transition("end")]),
+        logged(&[ping_below_threshold(), transition("start"), transition("end")]),
         [
             "warning Attribute ping of node n1 is 0, which bans resources from it. (ping lt 100)",
             "notice Start fail-over: ping lt 100 on n1.",
             "notice Fail-over is complete after 1.000 s.",
         ]
     );
-    let mut events = vec![lost()];
-    events.extend((0..9).map(|_| ("view", "", Value::Null)));
+}
+
+#[test]
+fn a_transition_long_after_a_lost_network_begins_no_failover() {
+    let mut events = vec![ping_below_threshold()];
+    // These events have no lines, and only let 9 seconds pass.
+    events.extend((0..9).map(|_| event("view", Value::Null)));
     events.extend([transition("start"), transition("end")]);
     assert_eq!(logged(&events).len(), 1);
 }
 
 #[test]
 fn the_dc_ends_a_failover_that_began_on_another_node() {
-    let event = |(code, text, fields): (&str, &str, Value)| Event {
-        number: 1,
-        wall_ms: 0,
-        mono_ms: 0,
-        code: code.into(),
-        text: text.into(),
-        fields,
-    };
     let mut story = Story::default();
-    story.overhear(&event(operation("done", "monitor", 10_000, 7, true)));
-    story.tell(&event(("transition", "", json!({"phase": "start"}))));
-    let end = story.tell(&event(("transition", "", json!({"phase": "end"}))));
-    assert_eq!(end, [line(Priority::Notice, "Fail-over is complete after 0.000 s.")]);
+    story.overhear(&failed("monitor", MONITOR_INTERVAL_MS, NOT_RUNNING));
+    story.tell(&transition("start"));
+    let text = "Fail-over is complete after 0.000 s.".to_owned();
+    assert_eq!(story.tell(&transition("end")), [Line { priority: Priority::Notice, text }]);
 }
 
 #[test]
 fn a_degraded_resource_has_not_failed() {
     let monitor = |target_rc: i32| {
-        let mut event = operation("done", "monitor", 10_000, 190, true);
-        event.2["target_rc"] = target_rc.into();
-        logged(&[event]).join("\n")
+        let degraded = failed("monitor", MONITOR_INTERVAL_MS, DEGRADED);
+        logged(&[with_field(degraded, "target_rc", target_rc)]).join("\n")
     };
-    assert_eq!(monitor(0), "warning Resource web runs degraded on n3. (monitor, rc=190)");
-    assert!(monitor(8).contains("has failed"), "it should be promoted");
+    assert_eq!(monitor(OK), "warning Resource web runs degraded on n3. (monitor, rc=190)");
+    assert!(monitor(PROMOTED).contains("has failed"), "it should be promoted");
 }
 
 #[test]
 fn newlines_and_escape_sequences_in_values_are_escaped() {
-    let fields = serde_json::json!({"node": "n1", "name": "a", "value": "x\nforged\u{1b}[2J"});
-    let event =
-        Event { number: 1, wall_ms: 0, mono_ms: 0, code: "attribute".into(), text: String::new(), fields };
-    assert_eq!(Story::default().tell(&event)[0].text, "Attribute a of node n1 is x\\nforged\\u001b[2J.");
+    assert_eq!(
+        logged(&[attribute("a", Some("x\nforged\u{1b}[2J"))]),
+        ["info Attribute a of node n1 is x\\nforged\\u001b[2J."]
+    );
 }
 
 #[test]
 fn stderr_follows_the_failure() {
-    let mut failure = operation("done", "start", 0, 1, true);
-    failure.2["stderr"] = "one\ntwo".into();
-    let seen = logged(&[failure]);
-    let want = ["one", "two"].map(|line| format!("warning Resource web start on n3, stderr: {line}"));
-    assert!(seen[0].starts_with("error Resource web could not start"), "{seen:?}");
-    assert_eq!(seen[1..], want);
+    let lines = logged(&[with_field(failed("start", 0, ERROR), "stderr", "one\ntwo")]);
+    assert!(lines[0].starts_with("error Resource web could not start"), "{lines:?}");
+    assert_eq!(
+        lines[1..],
+        ["warning Resource web start on n3, stderr: one", "warning Resource web start on n3, stderr: two"]
+    );
 }

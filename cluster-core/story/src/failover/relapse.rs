@@ -8,18 +8,15 @@ use super::{Failover, without_instance};
 pub const STAY_UP_MS: u64 = 5_000;
 
 impl Failover {
-    /// When it ended, in milliseconds since 1970.
-    pub fn ended_ms(&self) -> Option<u64> {
-        Some(self.started_ms.saturating_add(self.duration_ms?))
-    }
-
     /// If the failover `next` was caused by a resource that this one recovered at most [`STAY_UP_MS`] earlier, marks
     /// that resource as not recovered. Returns whether it did.
     pub fn note_relapse(&mut self, next: &Failover) -> bool {
         let is_soon =
             self.ended_ms().is_some_and(|ended| next.started_ms <= ended.saturating_add(STAY_UP_MS));
-        let failed = next.resource.as_ref().filter(|_| is_soon);
-        failed.is_some_and(|resource| self.withdraw(resource, &next.node))
+        match &next.resource {
+            Some(resource) if is_soon => self.withdraw(resource, &next.node),
+            _ => false,
+        }
     }
 
     /// Moves a resource from `recovered` to `not_recovered`. Returns false if it was not recovered on this node.
@@ -31,14 +28,5 @@ impl Failover {
             self.not_recovered.insert(without_instance(resource).to_owned());
         }
         was_recovered
-    }
-
-    /// Where the resources run now, such as "vip on n2, db promoted on n3".
-    pub fn places(&self) -> String {
-        let describe = |(resource, node): (&String, &String)| {
-            let role = if self.promoted.contains(resource) { " promoted" } else { "" };
-            format!("{resource}{role} on {node}")
-        };
-        self.recovered.iter().map(describe).collect::<Vec<_>>().join(", ")
     }
 }

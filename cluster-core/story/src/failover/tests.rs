@@ -1,18 +1,28 @@
 //! Tests of the failover tracker.
 
-use super::*;
+use super::open::IDLE_TIMEOUT_MS;
+use super::{Failover, FailoverCause, Tracker};
+use rhapsody_protocol::{Detection, Event, EventData};
 
-fn operation(resource: &str, operation: &str, node: &str, failed: bool) -> EventData {
+fn succeeded(resource: &str, operation: &str, node: &str) -> EventData {
+    operation_done(resource, operation, node, 0)
+}
+
+fn failed(resource: &str, operation: &str, node: &str) -> EventData {
+    operation_done(resource, operation, node, 1)
+}
+
+fn operation_done(resource: &str, operation: &str, node: &str, rc: i32) -> EventData {
     EventData::OperationDone {
         node: node.into(),
         resource: resource.into(),
         operation: operation.into(),
         interval_ms: Some(if operation == "monitor" { 1000 } else { 0 }),
-        rc: failed.into(),
+        rc,
         target_rc: Some(0),
         status: None,
         exec_ms: None,
-        failed,
+        failed: rc != 0,
         reason: None,
         stderr: None,
     }
@@ -24,12 +34,13 @@ fn view(before: &[&str], members: &[&str]) -> EventData {
     EventData::ViewInstalled { view: None, members, before, anew: None, dc: None, version: None }
 }
 
-const START: EventData = EventData::TransitionStarted { transition: None, actions: None };
-const END: EventData = EventData::TransitionEnded { transition: None, left_over: None };
-const CHANGE: EventData =
+const TRANSITION_START: EventData = EventData::TransitionStarted { transition: None, actions: None };
+const TRANSITION_END: EventData = EventData::TransitionEnded { transition: None, left_over: None };
+const CONFIG_CHANGE: EventData =
     EventData::ConfigVersion { admin_epoch: 0, epoch: 9, digest: None, num_updates: None };
 
-/// Feeds the events to a tracker. Returns the tracker and the failovers that have ended.
+/// Feeds the events to a tracker, each with its time in milliseconds. Returns the tracker and the failovers that have
+/// ended.
 fn track(events: impl IntoIterator<Item = (u64, EventData)>) -> (Tracker, Vec<Failover>) {
     let mut tracker = Tracker::default();
     let changes = events
@@ -39,6 +50,7 @@ fn track(events: impl IntoIterator<Item = (u64, EventData)>) -> (Tracker, Vec<Fa
     (tracker, ended)
 }
 
+/// The recovered resources, each as "RESOURCE NODE".
 fn recovered(failover: &Failover) -> Vec<String> {
     failover.recovered.iter().map(|(resource, node)| format!("{resource} {node}")).collect()
 }
@@ -48,10 +60,10 @@ fn the_phases_of_a_lost_node_add_up() {
     let (_, ended) = track([
         (5000, EventData::PeerSuspected { node: "n2".into(), silent_ms: 1000, ended_by: None }),
         (5010, view(&["n1", "n2"], &["n1"])),
-        (5012, START),
+        (5012, TRANSITION_START),
         (5312, EventData::Fenced { node: "n2".into() }),
-        (5352, operation("vip", "start", "n1", false)),
-        (5400, END),
+        (5352, succeeded("vip", "start", "n1")),
+        (5400, TRANSITION_END),
     ]);
     let phases: Vec<_> = ended[0].phases.iter().map(|phase| (phase.name, phase.duration_ms)).collect();
     assert_eq!(
@@ -71,12 +83,15 @@ fn a_reboot_within_the_timeout_is_a_failover() {
 }
 
 #[test]
-fn a_shutdown_is_no_failover_and_an_ignored_failure_ends_by_itself() {
-    let (mut tracker, ended) = track([
-        (1, EventData::Left { node: "n2".into() }),
-        (2, view(&["n1", "n2"], &["n1"])),
-        (3, operation("db", "monitor", "n1", true)),
-    ]);
+fn an_announced_shutdown_is_no_failover() {
+    let (tracker, ended) =
+        track([(1, EventData::Left { node: "n2".into() }), (2, view(&["n1", "n2"], &["n1"]))]);
+    assert!(ended.is_empty() && tracker.current().is_none());
+}
+
+#[test]
+fn a_failure_without_a_transition_ends_after_the_idle_timeout() {
+    let (mut tracker, ended) = track([(3, failed("db", "monitor", "n1"))]);
     assert!(ended.is_empty() && tracker.expire(IDLE_TIMEOUT_MS).is_none());
     assert_eq!(tracker.expire(2 * IDLE_TIMEOUT_MS).unwrap().cause, FailoverCause::ResourceFailed);
 }
@@ -84,13 +99,13 @@ fn a_shutdown_is_no_failover_and_an_ignored_failure_ends_by_itself() {
 #[test]
 fn a_blocked_resource_is_not_recovered_by_a_later_change() {
     let (tracker, ended) = track([
-        (0, operation("app", "monitor", "n1", true)),
-        (5, START),
-        (20, operation("app", "stop", "n1", true)),
-        (8000, CHANGE),
-        (8005, START),
-        (8020, operation("other", "start", "n1", false)),
-        (8030, END),
+        (0, failed("app", "monitor", "n1")),
+        (5, TRANSITION_START),
+        (20, failed("app", "stop", "n1")),
+        (8000, CONFIG_CHANGE),
+        (8005, TRANSITION_START),
+        (8020, succeeded("other", "start", "n1")),
+        (8030, TRANSITION_END),
     ]);
     assert!(tracker.current().is_none() && ended.len() == 1);
     assert_eq!((ended[0].duration_ms, recovered(&ended[0])), (Some(20), vec![]));
@@ -100,10 +115,10 @@ fn a_blocked_resource_is_not_recovered_by_a_later_change() {
 fn a_change_after_the_loss_of_an_empty_node_is_no_recovery() {
     let (_, ended) = track([
         (0, view(&["n1", "n2"], &["n1"])),
-        (3000, CHANGE),
-        (3005, START),
-        (3020, operation("other", "start", "n1", false)),
-        (3030, END),
+        (3000, CONFIG_CHANGE),
+        (3005, TRANSITION_START),
+        (3020, succeeded("other", "start", "n1")),
+        (3030, TRANSITION_END),
     ]);
     assert!(ended.len() == 1 && ended[0].recovered.is_empty(), "{ended:?}");
 }
@@ -111,14 +126,14 @@ fn a_change_after_the_loss_of_an_empty_node_is_no_recovery() {
 #[test]
 fn dependents_are_recovered_and_unrelated_starts_are_not() {
     let (_, ended) = track([
-        (0, operation("db", "monitor", "n1", true)),
-        (5, START),
-        (10, operation("web", "stop", "n1", false)),
-        (15, operation("other", "start", "n2", false)),
-        (20, operation("db", "promote", "n2", false)),
-        (25, operation("db", "start", "n1", false)),
-        (30, operation("web", "start", "n2", false)),
-        (35, END),
+        (0, failed("db", "monitor", "n1")),
+        (5, TRANSITION_START),
+        (10, succeeded("web", "stop", "n1")),
+        (15, succeeded("other", "start", "n2")),
+        (20, succeeded("db", "promote", "n2")),
+        (25, succeeded("db", "start", "n1")),
+        (30, succeeded("web", "start", "n2")),
+        (35, TRANSITION_END),
     ]);
     assert_eq!(recovered(&ended[0]), ["db n2", "web n2"]);
 }
@@ -127,12 +142,12 @@ fn dependents_are_recovered_and_unrelated_starts_are_not() {
 fn slow_fencing_and_its_repair_are_one_failover() {
     let (_, ended) = track([
         (0, view(&["n1", "n2"], &["n1"])),
-        (5, START),
-        (600_000, CHANGE),
-        (600_005, START),
+        (5, TRANSITION_START),
+        (600_000, CONFIG_CHANGE),
+        (600_005, TRANSITION_START),
         (600_100, EventData::Fenced { node: "n2".into() }),
-        (600_200, operation("vip", "start", "n1", false)),
-        (600_210, END),
+        (600_200, succeeded("vip", "start", "n1")),
+        (600_210, TRANSITION_END),
     ]);
     assert_eq!((ended.len(), recovered(&ended[0])), (1, vec!["vip n1".into()]));
 }
@@ -140,15 +155,15 @@ fn slow_fencing_and_its_repair_are_one_failover() {
 #[test]
 fn a_failed_stop_that_leads_to_fencing_is_one_failover() {
     let (_, ended) = track([
-        (0, operation("app", "monitor", "n2", true)),
-        (5, START),
-        (20, operation("app", "stop", "n2", true)),
-        (25, START),
+        (0, failed("app", "monitor", "n2")),
+        (5, TRANSITION_START),
+        (20, failed("app", "stop", "n2")),
+        (25, TRANSITION_START),
         (200_000, EventData::Fenced { node: "n2".into() }),
         (200_010, view(&["n1", "n2"], &["n1"])),
-        (200_020, operation("app", "start", "n1", false)),
-        (200_030, operation("neighbour", "start", "n1", false)),
-        (200_040, END),
+        (200_020, succeeded("app", "start", "n1")),
+        (200_030, succeeded("neighbour", "start", "n1")),
+        (200_040, TRANSITION_END),
     ]);
     assert_eq!((ended.len(), recovered(&ended[0])), (1, vec!["app n1".into(), "neighbour n1".into()]));
 }
@@ -156,39 +171,51 @@ fn a_failed_stop_that_leads_to_fencing_is_one_failover() {
 #[test]
 fn a_failover_has_every_field_that_its_schema_requires() {
     let (tracker, _) = track([(1, view(&["n1", "n2"], &["n1"]))]);
-    let sent = serde_json::to_value(tracker.current().unwrap()).unwrap();
+    let json = serde_json::to_value(tracker.current().unwrap()).unwrap();
     let schema = schemars::schema_for!(Failover);
     for name in schema.get("required").unwrap().as_array().unwrap() {
-        assert!(sent.get(name.as_str().unwrap()).is_some(), "{name}");
+        assert!(json.get(name.as_str().unwrap()).is_some(), "{name}");
     }
+}
+
+/// The failover that has moved `shop` to n2, after `shop` has failed there too at `time_ms`.
+fn after_second_failure(time_ms: u64) -> Failover {
+    let (tracker, mut ended) = track([
+        (0, failed("shop", "monitor", "n1")),
+        (5, TRANSITION_START),
+        (20, succeeded("shop", "start", "n2")),
+        (30, TRANSITION_END),
+        (time_ms, failed("shop", "monitor", "n2")),
+    ]);
+    let mut first = ended.remove(0);
+    first.note_relapse(tracker.current().unwrap());
+    first
 }
 
 #[test]
 fn a_resource_that_fails_again_at_once_was_not_recovered() {
-    let relapses = |again_ms| {
-        let (tracker, mut ended) = track([
-            (0, operation("shop", "monitor", "n1", true)),
-            (5, START),
-            (20, operation("shop", "start", "n2", false)),
-            (30, END),
-            (again_ms, operation("shop", "monitor", "n2", true)),
-        ]);
-        ended[0].note_relapse(tracker.current().unwrap());
-        (recovered(&ended[0]).len(), ended[0].not_recovered.len())
-    };
-    assert_eq!((relapses(2000), relapses(60_000)), ((0, 1), (1, 0)));
+    let failover = after_second_failure(2000);
+    assert!(failover.recovered.is_empty());
+    assert_eq!(Vec::from_iter(&failover.not_recovered), ["shop"]);
+}
+
+#[test]
+fn a_resource_that_fails_again_much_later_was_recovered() {
+    let failover = after_second_failure(60_000);
+    assert_eq!(recovered(&failover), ["shop n2"]);
+    assert!(failover.not_recovered.is_empty());
 }
 
 #[test]
 fn a_service_that_is_stopped_for_its_check_was_not_recovered() {
     let (_, ended) = track([
         (0, view(&["n1", "n2"], &["n1"])),
-        (5, START),
-        (20, operation("web", "start", "n1", false)),
-        (30, operation("web-check", "start", "n1", true)),
-        (35, START),
-        (40, operation("web", "stop", "n1", false)),
-        (50, END),
+        (5, TRANSITION_START),
+        (20, succeeded("web", "start", "n1")),
+        (30, failed("web-check", "start", "n1")),
+        (35, TRANSITION_START),
+        (40, succeeded("web", "stop", "n1")),
+        (50, TRANSITION_END),
     ]);
     assert!(ended[0].recovered.is_empty());
     assert_eq!(Vec::from_iter(&ended[0].not_recovered), ["web", "web-check"]);
@@ -197,10 +224,10 @@ fn a_service_that_is_stopped_for_its_check_was_not_recovered() {
 #[test]
 fn a_failed_resource_that_is_only_stopped_was_not_recovered() {
     let (_, ended) = track([
-        (0, operation("web", "monitor", "n1", true)),
-        (5, START),
-        (20, operation("web", "stop", "n1", false)),
-        (30, END),
+        (0, failed("web", "monitor", "n1")),
+        (5, TRANSITION_START),
+        (20, succeeded("web", "stop", "n1")),
+        (30, TRANSITION_END),
     ]);
     assert_eq!(Vec::from_iter(&ended[0].not_recovered), ["web"]);
 }

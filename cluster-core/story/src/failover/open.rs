@@ -1,0 +1,196 @@
+//! A failover in progress: records its phases and results, and the work that it still waits for.
+
+use super::{Failover, FailoverCause, without_instance};
+use rhapsody_protocol::EventData;
+use std::collections::BTreeSet;
+
+/// The cluster reacts to a cause within this time. Without a reaction, a later cause or change is unrelated.
+const REACTION_MS: u64 = 1_000;
+/// A failover ends after this long without events, if no transition runs.
+pub(super) const IDLE_TIMEOUT_MS: u64 = 15_000;
+/// The idle limit during a transition. It is needed because only the DC logs an abort, and no end event follows it.
+const TRANSITION_TIMEOUT_MS: u64 = 120_000;
+/// The idle limit during an operation or fencing, whose end event may have been lost with a node.
+const BUSY_TIMEOUT_MS: u64 = 3_600_000;
+
+/// A failover in progress, with the state that decides when it ends.
+#[derive(Debug)]
+pub(super) struct OpenFailover {
+    pub failover: Failover,
+    /// The time of its latest event.
+    last_event_ms: u64,
+    /// A transition has started since the failover began.
+    has_transition: bool,
+    /// A transition is running.
+    in_transition: bool,
+    /// The node and resource of each operation in flight.
+    operations: BTreeSet<(String, String)>,
+    /// Nodes whose fencing a transition may be waiting for.
+    unclean: BTreeSet<String>,
+    /// The resources that failed or were stopped; starts of other resources do not count as recovery. `None` once a
+    /// node is lost, because the events do not say what ran there.
+    affected: Option<BTreeSet<String>>,
+}
+
+/// The result of an operation that changes a resource's role.
+struct OperationResult {
+    node: String,
+    resource: String,
+    operation: String,
+    failed: bool,
+}
+
+impl OpenFailover {
+    pub fn new(failover: Failover) -> OpenFailover {
+        OpenFailover {
+            last_event_ms: failover.started_ms,
+            failover,
+            has_transition: false,
+            in_transition: false,
+            operations: BTreeSet::new(),
+            unclean: BTreeSet::new(),
+            affected: Some(BTreeSet::new()),
+        }
+    }
+
+    /// Merges a cause into this failover, which may be the cause that began it.
+    pub fn add_cause(&mut self, cause: Failover, now_ms: u64) {
+        self.last_event_ms = now_ms;
+        if cause.cause == FailoverCause::NodeLost {
+            self.affected = None;
+            self.unclean.insert(cause.node);
+        } else if let Some(resource) = &cause.resource {
+            self.mark_affected(resource);
+            self.failover.withdraw(resource, &cause.node);
+        }
+    }
+
+    fn mark_affected(&mut self, resource: &str) {
+        if let Some(affected) = &mut self.affected {
+            affected.insert(without_instance(resource).to_owned());
+        }
+    }
+
+    fn is_affected(&self, resource: &str) -> bool {
+        self.affected.as_ref().is_none_or(|affected| affected.contains(without_instance(resource)))
+    }
+
+    /// Whether the cluster has had time to react, and is idle.
+    pub fn is_settled(&self, now_ms: u64) -> bool {
+        !self.in_transition
+            && self.operations.is_empty()
+            && now_ms.saturating_sub(self.last_event_ms) >= REACTION_MS
+    }
+
+    pub fn has_transition(&self) -> bool {
+        self.has_transition
+    }
+
+    /// Whether it has been without events for longer than its pending work can explain.
+    pub fn has_timed_out(&self, now_ms: u64) -> bool {
+        now_ms.saturating_sub(self.last_event_ms) > self.timeout_ms()
+    }
+
+    fn timeout_ms(&self) -> u64 {
+        if !self.operations.is_empty() || (self.in_transition && !self.unclean.is_empty()) {
+            BUSY_TIMEOUT_MS
+        } else if self.in_transition {
+            TRANSITION_TIMEOUT_MS
+        } else {
+            IDLE_TIMEOUT_MS
+        }
+    }
+
+    /// Updates the phases and the pending work from an event.
+    pub fn advance(&mut self, data: EventData, now_ms: u64) {
+        match data {
+            EventData::TransitionStarted { .. } => {
+                if !self.has_transition {
+                    self.failover.extend_phase("scheduling", now_ms);
+                }
+                (self.has_transition, self.in_transition) = (true, true);
+            }
+            EventData::Fenced { node } => {
+                self.failover.extend_phase("fencing", now_ms);
+                self.unclean.remove(&node);
+                self.affected = None;
+            }
+            EventData::ViewInstalled { members, .. } => {
+                // A node that has left reports no results. A new view does not count as progress.
+                self.operations.retain(|(node, _)| members.contains(node));
+                return;
+            }
+            EventData::OperationStarted { node, resource, operation, .. } if changes_role(&operation) => {
+                self.operations.insert((node, resource));
+            }
+            EventData::OperationDone { node, resource, operation, failed, .. }
+                if changes_role(&operation) =>
+            {
+                self.finish_operation(OperationResult { node, resource, operation, failed }, now_ms);
+            }
+            _ => return,
+        }
+        self.last_event_ms = now_ms;
+    }
+
+    fn finish_operation(&mut self, result: OperationResult, now_ms: u64) {
+        self.operations.remove(&(result.node.clone(), result.resource.clone()));
+        if !brings_up(&result.operation) {
+            self.mark_affected(&result.resource);
+        }
+        // A failure aborts the transition. Another one starts only if something is left to do.
+        if result.failed {
+            self.in_transition = false;
+        }
+        if !self.is_affected(&result.resource) {
+            return;
+        }
+        self.failover.extend_phase("recovery", now_ms);
+        if brings_up(&result.operation) {
+            self.record_activation(result);
+        } else if result.operation == "stop" {
+            self.record_stop(result);
+        }
+    }
+
+    /// Records the result of a start, a promotion or an incoming migration.
+    fn record_activation(&mut self, result: OperationResult) {
+        let OperationResult { node, resource, operation, failed } = result;
+        let failover = &mut self.failover;
+        if failed {
+            failover.not_recovered.insert(without_instance(&resource).to_owned());
+            return;
+        }
+        failover.not_recovered.remove(without_instance(&resource));
+        if operation == "promote" {
+            failover.promoted.insert(resource.clone());
+            failover.recovered.insert(resource, node);
+        } else if !failover.promoted.contains(&resource) {
+            // The start of another instance must not hide the node of the promoted one.
+            failover.recovered.insert(resource, node);
+        }
+    }
+
+    fn record_stop(&mut self, result: OperationResult) {
+        let OperationResult { node, resource, failed, .. } = result;
+        // The resource that caused the failover counts as not recovered until it starts again.
+        if self.failover.resource.as_ref() == Some(&resource) {
+            self.failover.not_recovered.insert(without_instance(&resource).to_owned());
+        }
+        if failed {
+            // A failed stop may lead to the fencing of its node.
+            self.unclean.insert(node);
+        } else {
+            // A recovered resource may be stopped again, for example because its health check fails.
+            self.failover.withdraw(&resource, &node);
+        }
+    }
+}
+
+fn brings_up(operation: &str) -> bool {
+    matches!(operation, "start" | "promote" | "migrate_from")
+}
+
+fn changes_role(operation: &str) -> bool {
+    brings_up(operation) || matches!(operation, "stop" | "demote" | "migrate_to")
+}
