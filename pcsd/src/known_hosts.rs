@@ -7,7 +7,7 @@ pub use rhapsody_host::known_hosts::{Destination, Host, HostsFile};
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::PathBuf;
-use std::sync::Mutex;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Compares two files as pcs does: by version, then by the hash of the text.
 fn is_newer(file: &HostsFile, other: &HostsFile) -> bool {
@@ -17,6 +17,7 @@ fn is_newer(file: &HostsFile, other: &HostsFile) -> bool {
 
 pub struct KnownHosts {
     path: PathBuf,
+    /// Held from reading the file until writing it back.
     changing: Mutex<()>,
 }
 
@@ -31,7 +32,8 @@ impl KnownHosts {
             Err(error) if matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::UnexpectedEof) => {
                 let aside = files::set_aside(&self.path);
                 tracing::error!(
-                    "{} is damaged ({error:#}) and was moved to {}; authenticate the hosts again with 'rhapsody host auth'",
+                    "{} is damaged ({error:#}) and was moved to {}; authenticate the hosts again with \
+                     'rhapsody host auth'",
                     self.path.display(),
                     aside.display()
                 );
@@ -48,7 +50,7 @@ impl KnownHosts {
 
     /// Edits the hosts and raises the version when something changed.
     pub fn change(&self, edit: impl FnOnce(&mut BTreeMap<String, Host>)) -> anyhow::Result<HostsFile> {
-        let _changing = self.changing.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let _changing = self.lock();
         let mut file = self.load()?;
         let before = file.known_hosts.clone();
         edit(&mut file.known_hosts);
@@ -62,11 +64,11 @@ impl KnownHosts {
         Ok(file)
     }
 
-    /// Adopts a file from another node if it is newer. Returns whether that file is in use afterwards.
+    /// Adopts a file from another node if it is newer, or with `force`. Returns whether that file is in use afterwards.
     ///
     /// Pins learned here are kept for hosts that the sender knows with the same token.
     pub fn accept(&self, mut file: HostsFile, force: bool) -> anyhow::Result<bool> {
-        let _changing = self.changing.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let _changing = self.lock();
         let current = self.load()?;
         if file == current {
             return Ok(true);
@@ -76,17 +78,17 @@ impl KnownHosts {
         }
         for (name, host) in &mut file.known_hosts {
             if host.cert_sha256.is_none()
-                && let Some(known) = current.known_hosts.get(name)
-                && known.token == host.token
+                && let Some(local) = current.known_hosts.get(name)
+                && local.token == host.token
             {
-                host.cert_sha256.clone_from(&known.cert_sha256);
+                host.cert_sha256.clone_from(&local.cert_sha256);
             }
         }
         self.write(&file)?;
         Ok(true)
     }
 
-    /// Pins the certificate that a host presented at the first connection.
+    /// Pins the certificate that a host presented at the first connection, unless its token has changed since.
     pub fn pin(&self, name: &str, token: &str, fingerprint: &str) {
         self.pin_if(name, fingerprint, |host| host.token == token && host.cert_sha256.is_none());
     }
@@ -99,7 +101,7 @@ impl KnownHosts {
     }
 
     fn pin_if(&self, name: &str, fingerprint: &str, applies: impl Fn(&Host) -> bool) {
-        let _changing = self.changing.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+        let _changing = self.lock();
         let Ok(mut file) = self.load() else { return };
         if let Some(host) = file.known_hosts.get_mut(name).filter(|host| applies(host)) {
             host.cert_sha256 = Some(fingerprint.to_owned());
@@ -107,6 +109,10 @@ impl KnownHosts {
                 tracing::warn!("cannot remember the certificate of {name}: {error:#}");
             }
         }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, ()> {
+        self.changing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn write(&self, file: &HostsFile) -> anyhow::Result<()> {
@@ -122,25 +128,46 @@ mod tests {
         Host { dest_list: vec![], token: token.into(), cert_sha256: pin.map(str::to_owned) }
     }
 
-    #[test]
-    fn changes_raise_the_version_and_newer_files_win() {
+    /// A file at version 1, whose only host is `n1` with the token `a` and the pin `p`.
+    fn with_one_host() -> (tempfile::TempDir, KnownHosts) {
         let temp = tempfile::tempdir().unwrap();
         let hosts = KnownHosts::new(temp.path().join("known-hosts"));
-        let one = hosts.change(|all| drop(all.insert("n1".into(), host("a", Some("p"))))).unwrap();
-        assert_eq!(one.data_version, 1);
+        hosts.change(|hosts| drop(hosts.insert("n1".into(), host("a", Some("p"))))).unwrap();
+        (temp, hosts)
+    }
+
+    #[test]
+    fn only_a_real_change_raises_the_version() {
+        let (_temp, hosts) = with_one_host();
+        assert_eq!(hosts.load().unwrap().data_version, 1);
         assert_eq!(hosts.change(|_| ()).unwrap().data_version, 1);
-        assert!(hosts.accept(one.clone(), false).unwrap(), "the same file is fine");
+    }
 
-        let mut older = one.clone();
-        older.data_version = 0;
-        assert!(!hosts.accept(older.clone(), false).unwrap());
-        assert!(hosts.accept(older, true).unwrap());
+    #[test]
+    fn an_older_file_is_accepted_only_with_force() {
+        let (_temp, hosts) = with_one_host();
+        let mut file = hosts.load().unwrap();
+        assert!(hosts.accept(file.clone(), false).unwrap(), "the same file is fine");
+        file.data_version = 0;
+        assert!(!hosts.accept(file.clone(), false).unwrap());
+        assert!(hosts.accept(file, true).unwrap());
+    }
 
-        let mut newer = one;
+    #[test]
+    fn a_newer_file_wins_but_keeps_the_pins_learned_here() {
+        let (_temp, hosts) = with_one_host();
+        let mut newer = hosts.load().unwrap();
         newer.data_version = 7;
         newer.known_hosts = BTreeMap::from([("n1".into(), host("a", None)), ("n2".into(), host("b", None))]);
         assert!(hosts.accept(newer, false).unwrap());
-        assert_eq!(hosts.get("n1").unwrap().cert_sha256.as_deref(), Some("p"), "the pin is kept");
+        assert_eq!(hosts.get("n1").unwrap().cert_sha256.as_deref(), Some("p"));
+        assert_eq!(hosts.get("n2").unwrap().cert_sha256, None);
+    }
+
+    #[test]
+    fn a_certificate_is_pinned_only_with_the_current_token() {
+        let (_temp, hosts) = with_one_host();
+        hosts.change(|hosts| drop(hosts.insert("n2".into(), host("b", None)))).unwrap();
         hosts.pin("n2", "other token", "q");
         assert_eq!(hosts.get("n2").unwrap().cert_sha256, None);
         hosts.pin("n2", "b", "q");

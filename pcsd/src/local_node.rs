@@ -2,9 +2,11 @@
 
 use crate::app::App;
 use crate::cluster_files;
-use rhapsody_engine::{EngineError, Leftovers};
+use rhapsody_engine::{EngineError, Leftovers, Snapshot};
 use rhapsody_host::files;
+use rhapsody_rest::state::Members;
 use serde_json::{Value, json};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// If the core does not stop in this time, the destruction fails and nothing is removed.
@@ -27,12 +29,13 @@ async fn start_core_for_leftovers(app: &App) -> Result<(), String> {
     })
 }
 
+/// Stops the resources and the resource manager, which is the first half of a stop.
 pub async fn stop(app: &App) -> Result<(), String> {
     start_core_for_leftovers(app).await?;
     app.engine().stop().await.map_err(|error| error.to_string())?;
     if app.engine().leftovers() == Leftovers::Interrupted {
-        let text = "the cluster on this node was terminated before it stopped its resources, which may still be running; \
-                    run 'rhapsody cluster stop' again to stop them";
+        let text = "the cluster on this node was terminated before it stopped its resources, which may \
+                    still be running; run 'rhapsody cluster stop' again to stop them";
         return Err(text.to_owned());
     }
     Ok(())
@@ -48,9 +51,9 @@ pub async fn stop_membership(app: &App) -> Result<(), String> {
 pub async fn stop_all(app: &App) -> Result<(), String> {
     stop(app).await?;
     if app.engine().leftovers() != Leftovers::None {
-        let text = "resources that are unmanaged or in maintenance were not stopped on this node, and the other \
-                    nodes would start them a second time; the node is stopped but not removed: start it and manage them, \
-                    or use --force";
+        let text = "resources that are unmanaged or in maintenance were not stopped on this node, and the \
+                    other nodes would start them a second time; the node is stopped but not removed: start it \
+                    and manage them, or use --force";
         return Err(text.to_owned());
     }
     Ok(())
@@ -59,16 +62,7 @@ pub async fn stop_all(app: &App) -> Result<(), String> {
 /// Stops the cluster here and removes everything that makes this host a node of it.
 pub async fn destroy(app: &App) -> Result<(), String> {
     start_core_for_leftovers(app).await?;
-    match tokio::time::timeout(DESTROY_STOP_TIMEOUT, app.engine().stop()).await {
-        Ok(Ok(())) => {}
-        Ok(Err(error)) => return Err(format!("cannot stop the cluster on this node: {error}")),
-        Err(_) => {
-            return Err(format!(
-                "the cluster on this node did not stop within {} s; nothing was removed",
-                DESTROY_STOP_TIMEOUT.as_secs()
-            ));
-        }
-    }
+    stop_for_destruction(app).await?;
     stop_membership(app).await?;
     if let Err(error) = app.engine().release_units().await {
         tracing::warn!("systemd daemon-reload failed: {error}");
@@ -78,6 +72,16 @@ pub async fn destroy(app: &App) -> Result<(), String> {
         tracing::error!("{error:#}");
         format!("{error:#}")
     })
+}
+
+async fn stop_for_destruction(app: &App) -> Result<(), String> {
+    match tokio::time::timeout(DESTROY_STOP_TIMEOUT, app.engine().stop()).await {
+        Ok(stopped) => stopped.map_err(|error| format!("cannot stop the cluster on this node: {error}")),
+        Err(_) => Err(format!(
+            "the cluster on this node did not stop within {} s; nothing was removed",
+            DESTROY_STOP_TIMEOUT.as_secs()
+        )),
+    }
 }
 
 /// Chooses the engine of the cluster that this host is about to join.
@@ -99,17 +103,12 @@ pub fn mark_as_added(app: &App) -> Result<(), String> {
         .map_err(|error| format!("cannot write {}: {error}", path.display()))
 }
 
-/// Builds the response of `pacemaker_node_status`.
-pub async fn status(app: &std::sync::Arc<App>) -> Result<Value, String> {
-    let offline = || json!({"offline": true});
-    let members = match app.engine().members().await {
-        Ok(members) => members,
-        Err(EngineError::NotRunning | EngineError::Lost(_)) => return Ok(offline()),
-        Err(error) => return Err(error.to_string()),
-    };
-    let snapshot = match app.engine().snapshot().await {
-        Ok(snapshot) => snapshot,
-        Err(EngineError::NotRunning | EngineError::Lost(_)) => return Ok(offline()),
+/// Builds the response of `/remote/pacemaker_node_status`, which commands poll until the node has joined. Fields that
+/// do not bear on that, such as `standby` and `resources_running`, are constant.
+pub async fn status(app: &Arc<App>) -> Result<Value, String> {
+    let (members, snapshot) = match members_and_snapshot(app).await {
+        Ok(state) => state,
+        Err(EngineError::NotRunning | EngineError::Lost(_)) => return Ok(json!({"offline": true})),
         Err(error) => return Err(error.to_string()),
     };
     let cib = rhapsody_cib::Cib::parse(&snapshot.cib).map_err(|error| error.to_string())?;
@@ -140,6 +139,11 @@ pub async fn status(app: &std::sync::Arc<App>) -> Result<Value, String> {
         "is_dc": members.dc.as_deref() == Some(members.local.as_str()),
         "resources_running": 0,
     }))
+}
+
+async fn members_and_snapshot(app: &App) -> Result<(Members, Snapshot), EngineError> {
+    let members = app.engine().members().await?;
+    Ok((members, app.engine().snapshot().await?))
 }
 
 /// Returns the quorum state in the format of corosync-quorumtool.

@@ -26,7 +26,7 @@ mod http;
 mod known_hosts;
 mod link_silence;
 mod local_node;
-mod log_line;
+mod logging;
 mod mirror;
 mod outbox;
 mod passwd;
@@ -45,11 +45,17 @@ mod tasks;
 mod tls;
 
 use anyhow::Context;
+use app::App;
+use rhapsody_host::Paths;
+use settings::Settings;
 use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
-use tracing_subscriber::fmt;
-use tracing_subscriber::layer::SubscriberExt;
-use tracing_subscriber::util::SubscriberInitExt;
+
+/// The runtime has the same size on every host, whatever its number of cores.
+const WORKER_THREADS: usize = 2;
+const BLOCKING_THREADS_MAX: usize = 16;
 
 const HELP: &str = "\
 Usage: rhapsody-pcsd            serve in the foreground until SIGTERM
@@ -67,7 +73,7 @@ fn main() -> ExitCode {
         std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let result = match words.as_slice() {
-        [] => serve(),
+        [] => run_daemon(),
         ["--stdio"] => stdio::serve(),
         ["--help" | "-h" | "help"] => {
             print!("{HELP}");
@@ -100,83 +106,71 @@ fn main() -> ExitCode {
     }
 }
 
-fn configure_journal(journal: tracing_journald::Layer) -> tracing_journald::Layer {
-    use tracing_journald::{Priority, PriorityMappings};
-    let priorities = PriorityMappings { info: Priority::Informational, ..PriorityMappings::new() };
-    journal.with_syslog_identifier("rhapsody-pcsd".to_owned()).with_priority_mappings(priorities)
+fn run_daemon() -> anyhow::Result<()> {
+    allocator::limit();
+    logging::init();
+    let paths = Paths::from_env();
+    let settings = Settings::load(&paths)?;
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(WORKER_THREADS)
+        .max_blocking_threads(BLOCKING_THREADS_MAX)
+        .enable_all()
+        .build()
+        .context("cannot start")?;
+    let result = runtime.block_on(serve_until_signal(paths, settings));
+    // Do not wait for work that still runs, such as a password check or a request to a peer.
+    runtime.shutdown_background();
+    result
 }
 
-/// Feeds systemd's watchdog, so that systemd restarts a hung daemon, which would keep every command waiting.
-async fn feed_watchdog(limit: std::time::Duration) {
-    let mut ticks = tokio::time::interval(limit / 3);
+async fn serve_until_signal(paths: Paths, settings: Settings) -> anyhow::Result<()> {
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let pcs_files = mirror::PcsFiles::load(&paths, settings.port);
+    let app = App::new(paths, settings)?;
+    let listeners = serve::Listeners::bind(&app)?;
+    mirror::start(app.clone(), pcs_files);
+    let _ = rhapsody_host::files::remove(&app.paths.pcsd(tls::NEVER_SERVED));
+    for address in listeners.addresses() {
+        tracing::info!("listening on {address}");
+    }
+    start_background_tasks(&app);
+    let (stop, stopped) = tokio::sync::watch::channel(false);
+    let serving = tokio::spawn(listeners.serve(app, stopped));
+    // Connections are accepted from here on.
+    let _ = sd_notify::notify(&[sd_notify::NotifyState::Ready]);
+    if let Some(timeout) = sd_notify::watchdog_enabled() {
+        tokio::spawn(feed_watchdog(timeout));
+    }
+    tokio::select! {
+        _ = terminate.recv() => {}
+        _ = interrupt.recv() => {}
+    }
+    tracing::info!("shutting down");
+    let _ = stop.send(true);
+    let _ = serving.await;
+    Ok(())
+}
+
+fn start_background_tasks(app: &Arc<App>) {
+    tokio::spawn(app.engines.supervise());
+    tokio::spawn(daemons::witness::supervise(app.paths.clone()));
+    tokio::spawn(renewal::run(app.clone()));
+    tokio::spawn(auth::token_sync::keep_synchronized(app.clone()));
+    tokio::spawn(commands::readiness::monitor::run(app.clone()));
+    tokio::spawn(commands::alerts::watch::run(app.clone()));
+    tokio::spawn(commands::rolling::watch::run(app.clone()));
+    tokio::spawn(secrets::keep_synchronized(app.clone()));
+    commands::resource::undo_log::recover(app);
+    tokio::spawn(commands::permissions::keep_synchronized(app.clone()));
+}
+
+/// Feeds systemd's watchdog three times within each timeout. systemd then restarts a hung daemon, which would keep
+/// every command waiting.
+async fn feed_watchdog(timeout: Duration) {
+    let mut ticks = tokio::time::interval(timeout / 3);
     loop {
         ticks.tick().await;
         let _ = sd_notify::notify(&[sd_notify::NotifyState::Watchdog]);
     }
-}
-
-fn serve() -> anyhow::Result<()> {
-    allocator::limit();
-    let filter = tracing_subscriber::EnvFilter::try_from_env("RHAPSODY_LOG")
-        .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("info"));
-    // The journal records the time and the process itself, and accepts fields. JOURNAL_STREAM is set when a service
-    // manager has started this process.
-    let journal = std::env::var_os("JOURNAL_STREAM").and_then(|_| tracing_journald::layer().ok());
-    let to_journal = journal.is_some();
-    let text = || {
-        fmt::layer().with_writer(|| log_line::OneLine(std::io::stderr())).with_ansi(false).with_target(false)
-    };
-    tracing_subscriber::registry()
-        .with(filter)
-        .with(journal.map(configure_journal))
-        .with((!to_journal).then(text))
-        .init();
-    let paths = rhapsody_host::Paths::from_env();
-    let settings = settings::Settings::load(&paths)?;
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(2)
-        .max_blocking_threads(16)
-        .enable_all()
-        .build()
-        .context("cannot start")?;
-    let result = runtime.block_on(async {
-        let mut terminate = signal(SignalKind::terminate())?;
-        let mut interrupt = signal(SignalKind::interrupt())?;
-        let pcs_files = mirror::PcsFiles::load(&paths, settings.port);
-        let app = app::App::new(paths, settings)?;
-        let listeners = serve::Listeners::bind(&app)?;
-        mirror::start(app.clone(), pcs_files);
-        let _ = rhapsody_host::files::remove(&app.paths.pcsd(tls::NEVER_SERVED));
-        for address in listeners.addresses() {
-            tracing::info!("listening on {address}");
-        }
-        tokio::spawn(app.engines.supervise());
-        tokio::spawn(daemons::witness::supervise(app.paths.clone()));
-        tokio::spawn(renewal::run(app.clone()));
-        tokio::spawn(auth::token_sync::keep_synchronized(app.clone()));
-        tokio::spawn(commands::readiness::monitor::run(app.clone()));
-        tokio::spawn(commands::alerts::watch::run(app.clone()));
-        tokio::spawn(commands::rolling::watch::run(app.clone()));
-        tokio::spawn(secrets::keep_synchronized(app.clone()));
-        commands::resource::undo_log::recover(&app);
-        tokio::spawn(commands::permissions::keep_synchronized(app.clone()));
-        let (stop, stopped) = tokio::sync::watch::channel(false);
-        let serving = tokio::spawn(listeners.serve(app, stopped));
-        // Connections are accepted from here on.
-        let _ = sd_notify::notify(&[sd_notify::NotifyState::Ready]);
-        if let Some(limit) = sd_notify::watchdog_enabled() {
-            tokio::spawn(feed_watchdog(limit));
-        }
-        tokio::select! {
-            _ = terminate.recv() => {}
-            _ = interrupt.recv() => {}
-        }
-        tracing::info!("shutting down");
-        let _ = stop.send(true);
-        let _ = serving.await;
-        Ok(())
-    });
-    // Do not wait for work that still runs, such as a password check or a request to a peer.
-    runtime.shutdown_background();
-    result
 }

@@ -23,8 +23,16 @@ pub struct Outbox {
 #[derive(Default)]
 struct Waiting {
     last_number: u64,
+    /// The length of all responses together.
     bytes: usize,
-    responses: BTreeMap<u64, (usize, Arc<Notify>)>,
+    /// The responses by their number, and so the oldest first.
+    responses: BTreeMap<u64, Unread>,
+}
+
+struct Unread {
+    bytes: usize,
+    /// Closes the client's connection.
+    close: Arc<Notify>,
 }
 
 impl Outbox {
@@ -41,13 +49,13 @@ impl Outbox {
         waiting.last_number += 1;
         let number = waiting.last_number;
         while waiting.bytes + bytes.len() > BYTES_MAX
-            && let Some((_, (bytes, close))) = waiting.responses.pop_first()
+            && let Some((_, oldest)) = waiting.responses.pop_first()
         {
-            waiting.bytes -= bytes;
-            close.notify_one();
+            waiting.bytes -= oldest.bytes;
+            oldest.close.notify_one();
         }
         waiting.bytes += bytes.len();
-        waiting.responses.insert(number, (bytes.len(), close.clone()));
+        waiting.responses.insert(number, Unread { bytes: bytes.len(), close: close.clone() });
         drop(waiting);
         Body::new(PendingBody { rest: bytes, number, outbox: self.clone() })
     }
@@ -85,8 +93,8 @@ impl hyper::body::Body for PendingBody {
 impl Drop for PendingBody {
     fn drop(&mut self) {
         let mut waiting = self.outbox.waiting();
-        if let Some((bytes, _)) = waiting.responses.remove(&self.number) {
-            waiting.bytes -= bytes;
+        if let Some(response) = waiting.responses.remove(&self.number) {
+            waiting.bytes -= response.bytes;
         }
     }
 }

@@ -8,7 +8,9 @@ use std::net::{IpAddr, Ipv6Addr, ToSocketAddrs};
 
 #[derive(Debug, Default, PartialEq)]
 pub struct PcsDefaults {
+    /// `PCSD_PORT`.
     port: Option<String>,
+    /// `PCSD_BIND_ADDR`: addresses or host names, separated by commas.
     addresses: Option<String>,
 }
 
@@ -20,7 +22,8 @@ impl PcsDefaults {
                 .with_context(|| format!("cannot read {}", path.display()))?;
             for line in text.unwrap_or_default().lines() {
                 let Some((name, value)) = line.split_once('=') else { continue };
-                let value = Some(value.trim().trim_matches(['"', '\'']).to_owned()).filter(|v| !v.is_empty());
+                let value = value.trim().trim_matches(['"', '\'']);
+                let value = (!value.is_empty()).then(|| value.to_owned());
                 match name.trim() {
                     "PCSD_PORT" => defaults.port = value,
                     "PCSD_BIND_ADDR" => defaults.addresses = value,

@@ -16,6 +16,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// A token is 32 bytes in hexadecimal.
 const TOKEN_CHARS: usize = 64;
 
+/// Asks all known hosts for a new token at every [`INTERVAL`]. Each host decides whether its token is due.
 pub async fn run(app: Arc<App>) {
     tokio::time::sleep(INITIAL_DELAY).await;
     loop {
@@ -25,16 +26,7 @@ pub async fn run(app: Arc<App>) {
 }
 
 async fn renew_tokens(app: &Arc<App>) {
-    let Ok(file) = app.known_hosts.load() else { return };
-    let names: Vec<String> = file.known_hosts.keys().cloned().collect();
-    let request = PeerRequest::get("remote/renew_token", &User::superuser()).with_timeout(REQUEST_TIMEOUT);
-    let responses = peers::send_all(app, &names, &request).await;
-    let renewed: BTreeMap<String, String> = responses
-        .into_iter()
-        .filter_map(|(name, response)| Some((name, response.ok()?.trim().to_owned())))
-        // Another kind of server may respond with a web page.
-        .filter(|(_, token)| token.len() == TOKEN_CHARS && token.bytes().all(|byte| byte.is_ascii_hexdigit()))
-        .collect();
+    let renewed = request_tokens(app).await;
     if renewed.is_empty() {
         return;
     }
@@ -49,11 +41,27 @@ async fn renew_tokens(app: &Arc<App>) {
         Ok(file) => {
             let names: Vec<&str> = renewed.keys().map(String::as_str).collect();
             tracing::info!("the tokens for {} were renewed", names.join(", "));
-            let options = CommandOptions::default();
-            let (user, reports) = (User::superuser(), Sink::default());
-            let ctx = Ctx::new(app.clone(), user, options, reports);
+            let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), Sink::default());
             hosts::distribute(&ctx, file).await;
         }
         Err(error) => tracing::error!("cannot save the renewed tokens: {error:#}"),
     }
+}
+
+/// Returns the new token of each host that has issued one.
+async fn request_tokens(app: &Arc<App>) -> BTreeMap<String, String> {
+    let Ok(file) = app.known_hosts.load() else { return BTreeMap::new() };
+    let names: Vec<String> = file.known_hosts.into_keys().collect();
+    let request = PeerRequest::get("remote/renew_token", &User::superuser()).with_timeout(REQUEST_TIMEOUT);
+    let responses = peers::send_all(app, &names, &request).await;
+    responses
+        .into_iter()
+        .filter_map(|(name, response)| Some((name, response.ok()?.trim().to_owned())))
+        // Another kind of server may respond with a web page.
+        .filter(|(_, text)| is_token(text))
+        .collect()
+}
+
+fn is_token(text: &str) -> bool {
+    text.len() == TOKEN_CHARS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }

@@ -4,6 +4,7 @@
 use crate::pcs_defaults::PcsDefaults;
 use anyhow::{Context, bail};
 use rhapsody_host::Paths;
+use rhapsody_host::known_hosts::DEFAULT_PORT;
 use rhapsody_text::input::{self, Kind};
 use serde::Deserialize;
 use std::net::IpAddr;
@@ -49,6 +50,7 @@ impl Default for Setup {
     }
 }
 
+/// Limits on what clients may consume.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Limits {
@@ -69,7 +71,7 @@ pub struct Limits {
 impl Default for Settings {
     fn default() -> Self {
         Settings {
-            port: 2224,
+            port: DEFAULT_PORT,
             addresses: Vec::new(),
             limits: Limits::default(),
             setup: Setup::default(),
@@ -92,6 +94,7 @@ impl Default for Limits {
 }
 
 impl Settings {
+    /// Reads the settings. A missing file counts as empty.
     pub fn load(paths: &Paths) -> anyhow::Result<Settings> {
         let path = paths.pcsd_toml();
         let text = input::optional_file(&path, Kind::Settings)
@@ -111,12 +114,13 @@ impl Settings {
     }
 
     fn parse(text: &str) -> anyhow::Result<Settings> {
-        let settings: Settings = toml::from_str(text).map_err(|error| {
-            let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-            let line = text.lines().nth(rhapsody_text::position(before).0 - 1).unwrap_or_default();
-            anyhow::anyhow!("{}{}", error.to_string().trim_end(), rhapsody_text::typography::hint(line))
-        })?;
-        let limits = &settings.limits;
+        let settings: Settings = toml::from_str(text).map_err(|error| syntax_error(text, &error))?;
+        settings.check_nonzero()?;
+        Ok(settings)
+    }
+
+    fn check_nonzero(&self) -> anyhow::Result<()> {
+        let limits = &self.limits;
         for (name, value) in [
             ("limits.body_bytes", limits.body_bytes as u64),
             ("limits.connections", limits.connections as u64),
@@ -124,15 +128,23 @@ impl Settings {
             ("limits.header_seconds", limits.header_seconds),
             ("limits.body_seconds", limits.body_seconds),
             ("limits.tasks", limits.tasks as u64),
-            ("setup.token_ms", settings.setup.token_ms.into()),
-            ("tokens.host_hours", settings.tokens.host_hours),
+            ("setup.token_ms", self.setup.token_ms.into()),
+            ("tokens.host_hours", self.tokens.host_hours),
         ] {
             if value == 0 {
                 bail!("{name} must be greater than 0; leave the line out for the default");
             }
         }
-        Ok(settings)
+        Ok(())
     }
+}
+
+/// Adds a hint to the parser's error if its line has a typographic character, as text from a word processor does.
+fn syntax_error(text: &str, error: &toml::de::Error) -> anyhow::Error {
+    let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+    let (line_number, _) = rhapsody_text::position(before);
+    let line = text.lines().nth(line_number - 1).unwrap_or_default();
+    anyhow::anyhow!("{}{}", error.to_string().trim_end(), rhapsody_text::typography::hint(line))
 }
 
 #[cfg(test)]
@@ -140,10 +152,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn settings_are_checked() {
+    fn given_settings_replace_the_defaults() {
         assert_eq!(Settings::parse("").unwrap(), Settings::default());
         let some = Settings::parse("port = 3000\naddresses = ['::1']\n[limits]\ntasks = 3").unwrap();
         assert_eq!((some.port, some.addresses.len(), some.limits.tasks), (3000, 1, 3));
+    }
+
+    #[test]
+    fn an_invalid_setting_is_named_in_the_error() {
         for (text, word) in [
             ("prot = 1", "prot"),
             ("port = 70000", "70000"),
@@ -161,11 +177,10 @@ mod tests {
         let terms = page.lines().filter_map(|line| line.strip_prefix("* ")?.split_once(": "));
         let lines: Vec<&str> = terms.map(|(setting, _)| setting).collect();
         assert_eq!(Settings::parse(&lines.join("\n")).unwrap(), Settings::default());
-        let fields = format!("{:#?}", Settings::default());
-        assert_eq!(
-            lines.len(),
-            fields.lines().filter(|line| line.contains(": ") && !line.ends_with('{')).count()
-        );
+        // In this output each setting has a line `name: value,`, and each section a line `name: Type {`.
+        let debug = format!("{:#?}", Settings::default());
+        let field_count = debug.lines().filter(|line| line.contains(": ") && !line.ends_with('{')).count();
+        assert_eq!(lines.len(), field_count);
     }
 
     #[test]

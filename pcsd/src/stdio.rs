@@ -5,6 +5,7 @@ use crate::app::App;
 use crate::auth::User;
 use crate::commands::{self, Sink};
 use crate::known_hosts::KnownHosts;
+use crate::mirror::PCS_DIRECTORY;
 use crate::settings::Settings;
 use anyhow::{Context, ensure};
 use rhapsody_api::task::Command;
@@ -16,6 +17,7 @@ use tokio::sync::{mpsc, watch};
 pub fn serve() -> anyhow::Result<()> {
     ensure!(rustix::process::geteuid().is_root(), "only root can use --stdio");
     let (sender, mut lines) = mpsc::channel(1);
+    // `connection` is dropped at the end of stdin, which is how a command learns that the client has left.
     let (connection, client) = watch::channel(());
     std::thread::spawn(move || {
         let _ =
@@ -24,7 +26,7 @@ pub fn serve() -> anyhow::Result<()> {
     });
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let result = runtime.block_on(async {
-        let app = open(Paths::from_env())?;
+        let app = open_app(Paths::from_env())?;
         while let Some(line) = lines.recv().await {
             let command = serde_json::from_str(&line).context("the input is not a command")?;
             let Some(response) = run_command(&app, command, client.clone()).await? else { break };
@@ -36,8 +38,8 @@ pub fn serve() -> anyhow::Result<()> {
     result
 }
 
-fn open(paths: Paths) -> anyhow::Result<Arc<App>> {
-    // The first of several processes creates pcsd's files.
+fn open_app(paths: Paths) -> anyhow::Result<Arc<App>> {
+    // Several processes may start at once. With the lock, only the first creates pcsd's files.
     files::private_folder(&paths.state())?;
     let lock = std::fs::File::open(paths.state())?;
     rustix::fs::flock(&lock, rustix::fs::FlockOperation::LockExclusive)?;
@@ -49,15 +51,15 @@ fn open(paths: Paths) -> anyhow::Result<Arc<App>> {
 }
 
 /// Returns pcs's known hosts, whose tokens are valid for its pcsd on the other nodes. It uses a copy of the file,
-/// because certificate pins are added to it.
+/// because certificate pins are added to it. Returns `None` if Rhapsody has its own file, or pcs has none.
 fn hosts_of_pcs(paths: &Paths) -> anyhow::Result<Option<KnownHosts>> {
-    let (original, copy) = (paths.at("/var/lib/pcsd/known-hosts"), paths.pcsd("known-hosts.pcs"));
+    let (original, copy) = (paths.at(PCS_DIRECTORY).join("known-hosts"), paths.pcsd("known-hosts.pcs"));
     if paths.known_hosts().exists() || !original.exists() {
         return Ok(None);
     }
-    let [changed, copied] =
+    let [original_time, copy_time] =
         [&original, &copy].map(|path| path.metadata().and_then(|file| file.modified()).ok());
-    if changed > copied {
+    if original_time > copy_time {
         std::fs::read(&original)
             .and_then(|bytes| files::write_whole(&copy, &bytes, 0o600))
             .with_context(|| format!("cannot copy {}", original.display()))?;
@@ -71,12 +73,13 @@ async fn run_command(
     command: Command,
     mut client: watch::Receiver<()>,
 ) -> anyhow::Result<Option<String>> {
-    let (reports, shown) = (Sink::for_client(client.clone()), commands::without_secrets(&command));
+    let (reports, redacted) = (Sink::for_client(client.clone()), commands::without_secrets(&command));
     let is_read = commands::is_read(&command.command_name);
     let (finish, result) = tokio::select! {
         done = commands::run(app.clone(), User::root(), command, reports.clone()) => done,
         _ = client.changed(), if is_read => return Ok(None),
     };
     let result = reports.serialized_result().map_or(Ok(result), |json| serde_json::from_str(&json))?;
-    Ok(Some(serde_json::to_string(&commands::task_result(String::new(), shown, reports, finish, result))?))
+    let response = commands::task_result(String::new(), redacted, reports, finish, result);
+    Ok(Some(serde_json::to_string(&response)?))
 }

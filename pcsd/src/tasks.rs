@@ -15,7 +15,7 @@ use tokio::sync::watch;
 /// A finished task is dropped after this long without a request for it.
 const DEFAULT_RETENTION: Duration = Duration::from_secs(60);
 /// The most tasks of one user, except the superuser.
-const OF_USER_MAX: usize = 32;
+const PER_USER_MAX: usize = 32;
 /// A task that runs longer is killed.
 const RUN_TIME_MAX: Duration = Duration::from_secs(3600);
 
@@ -30,7 +30,9 @@ struct Ended {
 }
 
 struct Task {
+    /// The name of the only user who can see the task.
     owner: String,
+    /// The command to show in results, without its secrets.
     command: Command,
     reports: Sink,
     created: Instant,
@@ -40,10 +42,32 @@ struct Task {
     outcome: watch::Receiver<Option<Ended>>,
     /// How long the result is retained without being read.
     retention: Duration,
+    /// Set once the task has been aborted, to the `kill_reason` of `/api/v2`.
     kill_reason: Option<&'static str>,
 }
 
 impl Task {
+    fn belongs_to(&self, user: &User) -> bool {
+        self.owner == user.name
+    }
+
+    fn abort(&mut self, reason: &'static str) {
+        self.kill_reason = Some(reason);
+        self.handle.abort();
+    }
+
+    /// How the task has ended, if it has, and its result.
+    fn finish_and_result(&self) -> (TaskFinish, Value) {
+        let outcome = self.outcome.borrow().clone();
+        match outcome {
+            Some(ended) => (ended.finish, serde_json::from_str(&ended.result).unwrap_or_default()),
+            None if self.kill_reason.is_some() => (TaskFinish::Kill, Value::Null),
+            // The task has ended without an outcome, so it has panicked.
+            None if self.handle.is_finished() => (TaskFinish::UnhandledException, Value::Null),
+            None => (TaskFinish::Unfinished, Value::Null),
+        }
+    }
+
     /// The time of the task's end, or of the last request for it if that is later.
     fn unused_since(&self) -> Instant {
         let ended = self.outcome.borrow();
@@ -52,7 +76,9 @@ impl Task {
 }
 
 pub struct Tasks {
+    /// The limit for the tasks of all users, running or finished.
     max: usize,
+    /// The tasks by their id.
     tasks: Mutex<HashMap<String, Task>>,
 }
 
@@ -65,20 +91,20 @@ impl Tasks {
         self.tasks.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 
-    /// Runs a command as a task.
+    /// Runs a command as a task. Returns its id, or `None` if too many are running.
     pub fn create(&self, app: &Arc<App>, user: &User, command: Command) -> Option<String> {
-        let (shown, reports) = (commands::without_secrets(&command), Sink::default());
-        let (running, sink) =
-            (commands::run(app.clone(), user.clone(), command, reports.clone()), reports.clone());
+        let redacted = commands::without_secrets(&command);
+        let reports = Sink::default();
+        let running = commands::run(app.clone(), user.clone(), command, reports.clone());
+        let sink = reports.clone();
         let work = Box::pin(async move {
             let (finish, value) = running.await;
             (finish, sink.serialized_result().unwrap_or_else(|| value.to_string().into()))
         });
-        self.spawn(user, shown, reports, DEFAULT_RETENTION, work)
+        self.spawn(user, redacted, reports, DEFAULT_RETENTION, work)
     }
 
-    /// Starts a task and returns its id, or `None` if too many are running. Finished tasks are evicted, the oldest
-    /// first.
+    /// Starts a task and returns its id, or `None` if too many are running.
     pub fn spawn(
         &self,
         user: &User,
@@ -89,13 +115,8 @@ impl Tasks {
     ) -> Option<String> {
         let mut tasks = self.lock();
         expire(&mut tasks);
-        let of_user = tasks.values().filter(|task| task.owner == user.name).count();
-        let is_full = |tasks: &HashMap<String, Task>| tasks.len() >= self.max;
-        if is_full(&tasks) || (of_user >= OF_USER_MAX && !user.is_superuser()) {
-            let is_evictable = |task: &Task| is_full(&tasks) || task.owner == user.name;
-            let ended = tasks.iter().filter(|(_, task)| task.handle.is_finished() && is_evictable(task));
-            let oldest = ended.min_by_key(|(_, task)| task.last_request).map(|(ident, _)| ident.clone())?;
-            tasks.remove(&oldest);
+        if !self.make_room(&mut tasks, user) {
+            return None;
         }
         let ident = uuid::Uuid::new_v4().to_string();
         let (finished, outcome) = watch::channel(None);
@@ -105,9 +126,8 @@ impl Tasks {
         })
         .abort_handle();
         let now = Instant::now();
-        let owner = user.name.clone();
         let task = Task {
-            owner,
+            owner: user.name.clone(),
             command,
             reports,
             created: now,
@@ -121,10 +141,25 @@ impl Tasks {
         Some(ident)
     }
 
+    /// If a limit is reached, evicts the finished task that was requested least recently. Returns whether `user` may
+    /// start another task.
+    fn make_room(&self, tasks: &mut HashMap<String, Task>, user: &User) -> bool {
+        let is_full = tasks.len() >= self.max;
+        let user_count = tasks.values().filter(|task| task.belongs_to(user)).count();
+        let is_user_at_limit = user_count >= PER_USER_MAX && !user.is_superuser();
+        if !is_full && !is_user_at_limit {
+            return true;
+        }
+        let evictable =
+            tasks.iter().filter(|(_, task)| task.handle.is_finished() && (is_full || task.belongs_to(user)));
+        let oldest = evictable.min_by_key(|(_, task)| task.last_request).map(|(ident, _)| ident.clone());
+        oldest.and_then(|ident| tasks.remove(&ident)).is_some()
+    }
+
     /// The identifiers of a user's tasks, the oldest first.
-    pub fn of_user(&self, user: &User) -> Vec<String> {
+    pub fn ids_of(&self, user: &User) -> Vec<String> {
         let tasks = self.lock();
-        let mut owned: Vec<_> = tasks.iter().filter(|(_, task)| task.owner == user.name).collect();
+        let mut owned: Vec<_> = tasks.iter().filter(|(_, task)| task.belongs_to(user)).collect();
         owned.sort_by_key(|(_, task)| task.created);
         owned.into_iter().map(|(ident, _)| ident.clone()).collect()
     }
@@ -132,7 +167,7 @@ impl Tasks {
     /// Returns when the task has ended, or at once if the user has no such task.
     pub async fn ended(&self, user: &User, ident: &str) {
         let outcome =
-            self.lock().get(ident).filter(|task| task.owner == user.name).map(|task| task.outcome.clone());
+            self.lock().get(ident).filter(|task| task.belongs_to(user)).map(|task| task.outcome.clone());
         if let Some(mut outcome) = outcome {
             let _ = outcome.wait_for(Option::is_some).await;
         }
@@ -142,19 +177,10 @@ impl Tasks {
     pub fn result(&self, user: &User, ident: &str) -> Option<TaskResult> {
         let mut tasks = self.lock();
         expire(&mut tasks);
-        let task = tasks.get_mut(ident).filter(|task| task.owner == user.name)?;
+        let task = tasks.get_mut(ident).filter(|task| task.belongs_to(user))?;
         task.last_request = Instant::now();
-        let outcome = task.outcome.borrow().clone();
-        let (state, finish, result) = match (outcome, task.kill_reason) {
-            (Some(Ended { finish, result, .. }), _) => {
-                (TaskState::Finished, finish, serde_json::from_str(&result).unwrap_or_default())
-            }
-            (None, Some(_)) => (TaskState::Finished, TaskFinish::Kill, Value::Null),
-            (None, None) if task.handle.is_finished() => {
-                (TaskState::Finished, TaskFinish::UnhandledException, Value::Null)
-            }
-            (None, None) => (TaskState::Executed, TaskFinish::Unfinished, Value::Null),
-        };
+        let (finish, result) = task.finish_and_result();
+        let state = if finish == TaskFinish::Unfinished { TaskState::Executed } else { TaskState::Finished };
         Some(TaskResult {
             task_ident: ident.to_owned(),
             command: task.command.clone(),
@@ -169,11 +195,10 @@ impl Tasks {
     /// Aborts a task. Returns false if the user has no such task.
     pub fn kill(&self, user: &User, ident: &str) -> bool {
         let mut tasks = self.lock();
-        let Some(task) = tasks.get_mut(ident).filter(|task| task.owner == user.name) else {
+        let Some(task) = tasks.get_mut(ident).filter(|task| task.belongs_to(user)) else {
             return false;
         };
-        task.kill_reason = Some("USER");
-        task.handle.abort();
+        task.abort("USER");
         true
     }
 }
@@ -182,8 +207,7 @@ impl Tasks {
 fn expire(tasks: &mut HashMap<String, Task>) {
     for task in tasks.values_mut() {
         if !task.handle.is_finished() && task.created.elapsed() > RUN_TIME_MAX {
-            task.kill_reason = Some("COMPLETION_TIMEOUT");
-            task.handle.abort();
+            task.abort("COMPLETION_TIMEOUT");
         }
     }
     // Drop only finished tasks, so that a running change continues.

@@ -6,15 +6,18 @@ use rhapsody_tls::Authority;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
+pub const CERTIFICATE_FILE: &str = "pcsd.crt";
+pub const KEY_FILE: &str = "pcsd.key";
 /// The file that marks a generated certificate that no client has seen, as after a command that ran without the daemon.
 pub const NEVER_SERVED: &str = "pcsd.crt.unused";
 
 /// A certificate may come from a machine whose clock is ahead by this much.
 const SKEW_SECONDS: i64 = 300;
 
+/// The certificate that this host serves, and its files.
 pub struct Tls {
     paths: Paths,
     served: RwLock<Arc<Served>>,
@@ -28,37 +31,29 @@ struct Served {
     config: Arc<rustls::ServerConfig>,
 }
 
+/// A certificate with its chain, and its key, both in PEM.
+struct Pair {
+    certificate: Vec<u8>,
+    key: Vec<u8>,
+}
+
 impl Tls {
     /// Loads this host's key and certificate, and generates them if neither exists.
     pub fn load(paths: &Paths, host: &str) -> anyhow::Result<Tls> {
-        let (key_path, certificate_path) = file_paths(paths);
-        let read = |path: &std::path::Path| {
-            let bytes =
-                files::read_optional(path).with_context(|| format!("cannot read {}", path.display()))?;
-            // A power cut may leave an empty file.
-            Ok::<_, anyhow::Error>(bytes.filter(|bytes| !bytes.is_empty()))
-        };
-        let (key, certificate) = match (read(&key_path)?, read(&certificate_path)?) {
-            (Some(key), Some(certificate)) => (key, certificate),
+        let (certificate_path, key_path) = (paths.pcsd(CERTIFICATE_FILE), paths.pcsd(KEY_FILE));
+        let Pair { certificate, key } = match (read_nonempty(&key_path)?, read_nonempty(&certificate_path)?) {
+            (Some(key), Some(certificate)) => Pair { certificate, key },
             (None, None) => {
-                let (key, certificate) = generate(host)?;
+                let pair = generate(host)?;
                 files::write_whole(&paths.pcsd(NEVER_SERVED), b"", 0o600)?;
-                write(paths, &certificate, &key)?;
+                write(paths, &pair.certificate, &pair.key)?;
                 tracing::info!("generated a new key and certificate for {host}");
-                (key, certificate)
+                pair
             }
-            (Some(_), None) => bail!(
-                "{} is there, but {} is not; restore it, or remove the key to get a new pair (other hosts must then authenticate to this one again)",
-                key_path.display(),
-                certificate_path.display()
-            ),
-            (None, Some(_)) => bail!(
-                "{} is there, but {} is not; restore it, or remove the certificate to get a new pair (other hosts must then authenticate to this one again)",
-                certificate_path.display(),
-                key_path.display()
-            ),
+            (Some(_), None) => return Err(incomplete_pair("key", &key_path, &certificate_path)),
+            (None, Some(_)) => return Err(incomplete_pair("certificate", &certificate_path, &key_path)),
         };
-        let config = config_of(&certificate, &key).with_context(|| {
+        let config = server_config(&certificate, &key).with_context(|| {
             format!("cannot use {} with {}", key_path.display(), certificate_path.display())
         })?;
         let served = RwLock::new(Arc::new(Served { certificate, config: Arc::new(config) }));
@@ -82,7 +77,7 @@ impl Tls {
     /// Stores and serves another pair. Open connections continue.
     pub fn replace(&self, certificate: &[u8], key: &[u8]) -> anyhow::Result<()> {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
-        let served = self.checked(certificate, key)?;
+        let served = self.validate(certificate, key)?;
         write(&self.paths, certificate, key)?;
         files::remove(&self.paths.pcsd(NEVER_SERVED))?;
         *self.served.write().unwrap_or_else(PoisonError::into_inner) = served;
@@ -94,8 +89,8 @@ impl Tls {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let (certificate, key) = self.pair()?;
         if certificate.as_bytes() != self.served().certificate {
-            let path = file_paths(&self.paths).1;
-            let served = self.checked(certificate.as_bytes(), key.as_bytes());
+            let path = self.paths.pcsd(CERTIFICATE_FILE);
+            let served = self.validate(certificate.as_bytes(), key.as_bytes());
             let served = served.with_context(|| format!("{} is not applied", path.display()))?;
             *self.served.write().unwrap_or_else(PoisonError::into_inner) = served;
             tracing::info!("{} is applied", path.display());
@@ -105,9 +100,9 @@ impl Tls {
 
     /// Refuses a pair that would lock out the clients that verify it. The daemon's start skips this check, because pins
     /// ignore dates.
-    fn checked(&self, certificate: &[u8], key: &[u8]) -> anyhow::Result<Arc<Served>> {
-        let config = Arc::new(config_of(certificate, key)?);
-        let (from, until) = rhapsody_tls::validity(&chain_of(certificate)?[0])
+    fn validate(&self, certificate: &[u8], key: &[u8]) -> anyhow::Result<Arc<Served>> {
+        let config = Arc::new(server_config(certificate, key)?);
+        let (from, until) = rhapsody_tls::validity(&parse_chain(certificate)?[0])
             .context("the dates of the certificate cannot be read")?;
         let now = rhapsody_host::unix_seconds() as i64;
         let date = |seconds| jiff::Timestamp::from_second(seconds).unwrap_or(jiff::Timestamp::MAX);
@@ -125,29 +120,42 @@ impl Tls {
     pub fn check_issuer(&self, certificate: &[u8], names: &[String]) -> anyhow::Result<()> {
         let authority = Authority::load(&self.paths.site_authorities()).map_err(anyhow::Error::msg)?;
         let Some(authority) = authority else { return Ok(()) };
-        let chain = chain_of(certificate)?;
+        let chain = parse_chain(certificate)?;
         authority.verify(&chain[0], &chain[1..], names, UnixTime::now()).map_err(anyhow::Error::msg)
     }
 
-    /// Certificate and key as they are on disk.
+    /// Reads the certificate and the key from disk, and returns them in that order.
     pub fn pair(&self) -> anyhow::Result<(String, String)> {
-        let (key, certificate) = file_paths(&self.paths);
-        let read = |path: &std::path::Path| {
-            std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
+        let read = |name: &str| {
+            let path = self.paths.pcsd(name);
+            std::fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))
         };
-        Ok((read(&certificate)?, read(&key)?))
+        Ok((read(CERTIFICATE_FILE)?, read(KEY_FILE)?))
     }
 }
 
-fn file_paths(paths: &Paths) -> (PathBuf, PathBuf) {
-    (paths.pcsd("pcsd.key"), paths.pcsd("pcsd.crt"))
+/// Reads a file. An empty one counts as missing, because a power cut may leave one.
+fn read_nonempty(path: &Path) -> anyhow::Result<Option<Vec<u8>>> {
+    let bytes = files::read_optional(path).with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(bytes.filter(|bytes| !bytes.is_empty()))
+}
+
+/// The error for a key without its certificate, or the reverse. `noun` names the half that is `present`.
+fn incomplete_pair(noun: &str, present: &Path, missing: &Path) -> anyhow::Error {
+    anyhow!(
+        "{} is there, but {} is not; restore it, or remove the {noun} to get a new pair (other hosts must then \
+         authenticate to this one again)",
+        present.display(),
+        missing.display()
+    )
 }
 
 /// Writes the key first and the certificate last.
 fn write(paths: &Paths, certificate: &[u8], key: &[u8]) -> anyhow::Result<()> {
-    let (key_path, certificate_path) = file_paths(paths);
-    for (path, bytes) in [(&key_path, key), (&certificate_path, certificate)] {
-        files::write_whole(path, bytes, 0o600).with_context(|| format!("cannot write {}", path.display()))?;
+    for (name, bytes) in [(KEY_FILE, key), (CERTIFICATE_FILE, certificate)] {
+        let path = paths.pcsd(name);
+        files::write_whole(&path, bytes, 0o600)
+            .with_context(|| format!("cannot write {}", path.display()))?;
     }
     Ok(())
 }
@@ -159,7 +167,7 @@ pub fn fingerprint(certificate: &[u8]) -> Option<String> {
 }
 
 /// Parses a certificate chain. The result is never empty.
-fn chain_of(certificate: &[u8]) -> anyhow::Result<Vec<CertificateDer<'static>>> {
+fn parse_chain(certificate: &[u8]) -> anyhow::Result<Vec<CertificateDer<'static>>> {
     let chain: Vec<CertificateDer<'static>> = CertificateDer::pem_slice_iter(certificate)
         .collect::<Result<_, _>>()
         .map_err(|error| anyhow!("the certificate is not PEM: {error}"))?;
@@ -170,15 +178,19 @@ fn chain_of(certificate: &[u8]) -> anyhow::Result<Vec<CertificateDer<'static>>> 
 }
 
 /// Builds the server's TLS configuration. Refuses a key that does not belong to the certificate.
-fn config_of(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::ServerConfig> {
-    let chain = chain_of(certificate)?;
+fn server_config(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::ServerConfig> {
+    let chain = parse_chain(certificate)?;
+    // The headers of an encrypted key contain a space, unlike base64 that happens to spell the word.
     if String::from_utf8_lossy(key).lines().any(|line| line.contains("ENCRYPTED") && line.contains(' ')) {
         bail!("the key has a passphrase; remove it with 'openssl pkey -in KEY -out NEW'");
     }
     let key = PrivateKeyDer::from_pem_slice(key)
         .map_err(|error| anyhow!("the key is not a PEM private key: {error}"))?;
     let key = rhapsody_tls::provider().key_provider.load_private_key(key).map_err(|_| {
-        anyhow!("the key is of an unsupported kind; use RSA (2048 to 4096 bits), ECDSA (P-256 or P-384) or Ed25519")
+        anyhow!(
+            "the key is of an unsupported kind; use RSA (2048 to 4096 bits), ECDSA (P-256 or P-384) or \
+             Ed25519"
+        )
     })?;
     // Compared here because rustls's own check refuses X.509 version 1.
     let certified =
@@ -194,8 +206,8 @@ fn config_of(certificate: &[u8], key: &[u8]) -> anyhow::Result<rustls::ServerCon
     Ok(config)
 }
 
-/// Generates a self-signed pair. Returns the key and the certificate, in PEM.
-fn generate(host: &str) -> anyhow::Result<(Vec<u8>, Vec<u8>)> {
+/// Generates a self-signed pair.
+fn generate(host: &str) -> anyhow::Result<Pair> {
     let key = rcgen::KeyPair::generate()?;
     let mut params = rcgen::CertificateParams::new(crate::host_names::all(host))?;
     params.distinguished_name = rcgen::DistinguishedName::new();
@@ -203,26 +215,26 @@ fn generate(host: &str) -> anyhow::Result<(Vec<u8>, Vec<u8>)> {
     params.distinguished_name.push(rcgen::DnType::OrganizationalUnitName, "pcsd");
     params.distinguished_name.push(rcgen::DnType::CommonName, host);
     let certificate = params.self_signed(&key)?;
-    Ok((key.serialize_pem().into_bytes(), certificate.pem().into_bytes()))
+    Ok(Pair { certificate: certificate.pem().into_bytes(), key: key.serialize_pem().into_bytes() })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn refused(paths: &Paths) -> String {
+    fn load_error(paths: &Paths) -> String {
         Tls::load(paths, "n1").err().map(|error| format!("{error:#}")).unwrap()
     }
 
     #[test]
-    fn only_a_pair_replaces_a_pair() {
+    fn only_a_matching_certificate_and_key_replace_the_pair() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
         let tls = Tls::load(&paths, "n1").unwrap();
-        let (key, certificate) = generate("n1").unwrap();
-        let (other, _) = generate("n1").unwrap();
+        let Pair { certificate, key } = generate("n1").unwrap();
+        let other_key = generate("n1").unwrap().key;
         let before = tls.pair().unwrap();
-        for (certificate, key) in [(&certificate, &other), (&key, &certificate), (&Vec::new(), &key)] {
+        for (certificate, key) in [(&certificate, &other_key), (&key, &certificate), (&Vec::new(), &key)] {
             assert!(tls.replace(certificate, key).is_err());
         }
         assert_eq!(tls.pair().unwrap(), before);
@@ -263,11 +275,18 @@ mod tests {
         let first = std::fs::read(paths.pcsd("pcsd.crt")).unwrap();
         Tls::load(&paths, "n1").unwrap();
         assert_eq!(std::fs::read(paths.pcsd("pcsd.crt")).unwrap(), first);
+    }
+
+    #[test]
+    fn a_damaged_or_incomplete_pair_prevents_a_start_until_it_is_removed() {
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
+        Tls::load(&paths, "n1").unwrap();
         std::fs::write(paths.pcsd("pcsd.key"), "rubbish").unwrap();
-        let error = refused(&paths);
+        let error = load_error(&paths);
         assert!(error.contains("pcsd.key") && error.contains("PEM private key"), "{error}");
         std::fs::remove_file(paths.pcsd("pcsd.key")).unwrap();
-        assert!(refused(&paths).contains("is not;"));
+        assert!(load_error(&paths).contains("is not;"));
         std::fs::write(paths.pcsd("pcsd.crt"), "").unwrap();
         Tls::load(&paths, "n1").unwrap();
     }
@@ -289,6 +308,7 @@ mod tests {
         let client = rustls::ClientConnection::new(Arc::new(client), "n1".try_into().unwrap())?;
         let mut from = rustls::Connection::from(client);
         let mut to = rustls::Connection::from(rustls::ServerConnection::new(Arc::new(server))?);
+        // Three round trips complete a handshake of either version.
         for _ in 0..6 {
             let mut bytes = Vec::new();
             while from.wants_write() {
@@ -308,9 +328,9 @@ mod tests {
     #[test]
     fn version_1_certificate_is_served_and_verified() {
         let (certificate, key) = (include_bytes!("../testdata/v1.crt"), include_bytes!("../testdata/v1.key"));
-        let (other_key, _) = generate("n1").unwrap();
-        config_of(certificate, key).unwrap();
-        assert!(config_of(certificate, &other_key).unwrap_err().to_string().contains("does not belong"));
+        let other_key = generate("n1").unwrap().key;
+        server_config(certificate, key).unwrap();
+        assert!(server_config(certificate, &other_key).unwrap_err().to_string().contains("does not belong"));
         for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
             handshake(certificate, key, version).unwrap();
             let impostor = handshake(certificate, &other_key, version);

@@ -2,6 +2,7 @@
 //! copies are never read back.
 
 use anyhow::Context;
+use rhapsody_api::engine::Checkpoint;
 use rhapsody_engine::Engine;
 use rhapsody_host::{Paths, files};
 use std::fs;
@@ -9,6 +10,10 @@ use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
 const DIRECTORY: &str = "/var/lib/pacemaker/cib";
+/// The copy of the newest checkpoint.
+const CURRENT: &str = "cib.xml";
+/// Only Pacemaker signs its files, so this one shows that the files in the directory are Pacemaker's.
+const PACEMAKER_SIGNATURE: &str = "cib.xml.sig";
 /// The subdirectory for the files that Pacemaker wrote, which a takeover may still need.
 const SAVED: &str = "pre-rhapsody";
 
@@ -18,37 +23,41 @@ fn replaces_pacemaker(paths: &Paths) -> bool {
         && paths.at(DIRECTORY).is_dir()
 }
 
-pub(super) fn is_wanted(paths: &Paths) -> bool {
+/// Whether this host is a node on which the original pcs may look for the copies.
+pub(super) fn is_needed(paths: &Paths) -> bool {
     replaces_pacemaker(paths) && super::has_original_pcs(paths) && paths.corosync_conf().exists()
 }
 
 /// Copies new checkpoints, and the newest also as `cib.xml`.
 pub(super) fn export(paths: &Paths, engine: &dyn Engine) -> anyhow::Result<()> {
-    let checkpoints = if is_wanted(paths) { engine.checkpoints()? } else { Vec::new() };
-    let Some(newest) = checkpoints.last() else { return Ok(()) };
-    let directory = paths.at(DIRECTORY);
+    if !is_needed(paths) {
+        return Ok(());
+    }
+    let (checkpoints, directory) = (engine.checkpoints()?, paths.at(DIRECTORY));
+    copy(engine, &checkpoints, &directory)
+        .with_context(|| format!("cannot copy the configuration to {}", directory.display()))
+}
+
+fn copy(engine: &dyn Engine, checkpoints: &[Checkpoint], directory: &Path) -> anyhow::Result<()> {
     let names: Vec<String> = checkpoints.iter().map(|stored| format!("cib-{}.raw", stored.number)).collect();
-    let copy = || -> anyhow::Result<()> {
-        let removed = prune(&directory, |name| name == "cib.xml" || names.iter().any(|other| other == name))?;
-        let current = directory.join("cib.xml");
-        // A change that was withdrawn makes an earlier checkpoint the newest again.
-        if (removed || !current.exists() || !directory.join(format!("cib-{}.raw", newest.number)).exists())
-            && let Some(xml) = engine.stored_cib()?
+    let Some(newest_name) = names.last() else { return Ok(()) };
+    let has_pruned = prune(directory, |name| name == CURRENT || names.iter().any(|other| other == name))?;
+    let current = directory.join(CURRENT);
+    // Pruning counts too, because a change that was withdrawn makes an earlier checkpoint the newest again.
+    let is_outdated = has_pruned || !current.exists() || !directory.join(newest_name).exists();
+    if is_outdated && let Some(xml) = engine.stored_cib()? {
+        files::write_whole(&current, xml.as_bytes(), 0o600)?;
+    }
+    for (checkpoint, name) in checkpoints.iter().zip(&names) {
+        let path = directory.join(name);
+        if !path.exists()
+            && let Ok(Some(xml)) = engine.checkpoint(checkpoint.number)
         {
-            files::write_whole(&current, xml.as_bytes(), 0o600)?;
+            files::write_volatile(&path, xml.as_bytes(), 0o600)?;
+            fs::File::open(&path)?.set_modified(UNIX_EPOCH + Duration::from_secs(checkpoint.written))?;
         }
-        for (checkpoint, name) in checkpoints.iter().zip(&names) {
-            let path = directory.join(name);
-            if !path.exists()
-                && let Ok(Some(xml)) = engine.checkpoint(checkpoint.number)
-            {
-                files::write_volatile(&path, xml.as_bytes(), 0o600)?;
-                fs::File::open(&path)?.set_modified(UNIX_EPOCH + Duration::from_secs(checkpoint.written))?;
-            }
-        }
-        Ok(())
-    };
-    copy().with_context(|| format!("cannot copy the configuration to {}", directory.display()))
+    }
+    Ok(())
 }
 
 /// Removes the copies when the cluster is destroyed, because automation treats `cib.xml` as the sign of a cluster.
@@ -61,14 +70,11 @@ pub fn remove(paths: &Paths) -> anyhow::Result<()> {
 
 /// Removes the copies that `keep` rejects, and sets Pacemaker's own files aside. Returns whether there were any.
 fn prune(directory: &Path, keep: impl Fn(&str) -> bool) -> std::io::Result<bool> {
-    let is_pacemakers = directory.join("cib.xml.sig").exists();
-    let names = fs::read_dir(directory)?.flatten().filter_map(|entry| entry.file_name().into_string().ok());
-    let mut names: Vec<String> = names
-        .filter(|name| {
-            let file = name.strip_suffix(".sig").unwrap_or(name);
-            let is_cib = file == "cib.xml" || (file.starts_with("cib-") && file.ends_with(".raw"));
-            is_cib && (is_pacemakers || !keep(name))
-        })
+    let is_pacemakers = directory.join(PACEMAKER_SIGNATURE).exists();
+    let mut names: Vec<String> = fs::read_dir(directory)?
+        .flatten()
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .filter(|name| is_cib_file(name) && (is_pacemakers || !keep(name)))
         .collect();
     // The signature of cib.xml comes last, so that an interrupted move is continued.
     names.sort();
@@ -81,6 +87,12 @@ fn prune(directory: &Path, keep: impl Fn(&str) -> bool) -> std::io::Result<bool>
         }
     }
     Ok(!names.is_empty())
+}
+
+/// Whether a file is the CIB, a checkpoint, or the signature of either.
+fn is_cib_file(name: &str) -> bool {
+    let name = name.strip_suffix(".sig").unwrap_or(name);
+    name == CURRENT || (name.starts_with("cib-") && name.ends_with(".raw"))
 }
 
 #[cfg(test)]
@@ -108,6 +120,7 @@ mod tests {
                 .unwrap();
             export(&paths, engines.current()).unwrap();
         };
+        // While pacemakerd is the original program, its files are not touched.
         change("first");
         remove(&paths).unwrap();
         assert_eq!(read("cib.xml"), "original");

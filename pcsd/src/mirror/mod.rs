@@ -6,7 +6,7 @@
 pub mod cib;
 mod pcs;
 
-pub use pcs::{PcsFiles, is_foreign};
+pub use pcs::{DIRECTORY as PCS_DIRECTORY, PcsFiles, is_foreign};
 
 use crate::app::App;
 use rhapsody_host::Paths;
@@ -16,10 +16,11 @@ use std::os::fd::OwnedFd;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How soon a directory that did not exist is noticed, and any change where inotify is unavailable.
-const RESCAN: Timespec = Timespec { tv_sec: 2, tv_nsec: 0 };
+/// The longest time between two passes. It covers directories that appear later, and hosts without inotify.
+const RESCAN_INTERVAL: Timespec = Timespec { tv_sec: 2, tv_nsec: 0 };
 /// Lets a burst of writes, such as a key and its certificate, count as one change.
 const DEBOUNCE: Duration = Duration::from_millis(20);
+const EVENT_BUFFER_BYTES: usize = 16 << 10;
 
 /// Whether the original pcs is installed; its pcsd comes in the same package.
 fn has_original_pcs(paths: &Paths) -> bool {
@@ -30,23 +31,24 @@ fn has_original_pcs(paths: &Paths) -> bool {
 pub fn start(app: Arc<App>, pcs: PcsFiles) {
     let mut mirror = Mirror { app, pcs, logged: Vec::new() };
     let events = inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC).ok();
-    mirror.watch(events.as_ref());
+    mirror.add_watches(events.as_ref());
     mirror.synchronize();
     std::thread::spawn(move || {
         loop {
             await_change(events.as_ref());
-            mirror.watch(events.as_ref());
+            mirror.add_watches(events.as_ref());
             mirror.synchronize();
         }
     });
 }
 
+/// Blocks until inotify reports a change, or [`RESCAN_INTERVAL`] has passed.
 fn await_change(events: Option<&OwnedFd>) {
     let mut descriptors = Vec::from_iter(events.map(|events| PollFd::new(events, PollFlags::IN)));
-    let _ = poll(&mut descriptors, Some(&RESCAN));
+    let _ = poll(&mut descriptors, Some(&RESCAN_INTERVAL));
     std::thread::sleep(DEBOUNCE);
     // Discard the events, since it does not matter which file changed. Those that do not fit cause one more pass.
-    let _ = events.map(|events| rustix::io::read(events, &mut [0_u8; 16384]));
+    let _ = events.map(|events| rustix::io::read(events, &mut [0_u8; EVENT_BUFFER_BYTES]));
 }
 
 struct Mirror {
@@ -57,11 +59,12 @@ struct Mirror {
 }
 
 impl Mirror {
-    fn watch(&self, events: Option<&OwnedFd>) {
+    /// Watches the directories that exist. Adding the same watch again has no effect.
+    fn add_watches(&self, events: Option<&OwnedFd>) {
         let Some(events) = events else { return };
         let paths = &self.app.paths;
-        let cib = cib::is_wanted(paths).then(|| paths.cib());
-        for directory in [paths.pcsd(""), paths.at(pcs::DIRECTORY)].into_iter().chain(cib) {
+        let cib = cib::is_needed(paths).then(|| paths.cib());
+        for directory in [paths.pcsd(""), paths.at(PCS_DIRECTORY)].into_iter().chain(cib) {
             let changes = WatchFlags::CLOSE_WRITE | WatchFlags::MOVED_TO | WatchFlags::DELETE;
             let _ = inotify::add_watch(events, &directory, changes);
         }

@@ -7,6 +7,7 @@ use crate::app::App;
 use crate::known_hosts::HostsFile;
 use crate::pcs_defaults::PcsDefaults;
 use crate::permissions;
+use crate::tls::{CERTIFICATE_FILE, KEY_FILE, NEVER_SERVED};
 use anyhow::{Context, bail};
 use rhapsody_host::known_hosts::DEFAULT_PORT;
 use rhapsody_host::{Paths, files};
@@ -16,8 +17,10 @@ use std::path::Path;
 use std::time::SystemTime;
 
 pub const DIRECTORY: &str = "/var/lib/pcsd";
+/// The file in our directory that stores the [`Digests`].
 const STATE: &str = "mirror.json";
-const CERTIFICATE: &str = "pcsd.crt";
+/// The suffix of the backup of a file that had changed on both sides.
+const REPLACED: &str = ".replaced";
 
 /// Files that only make sense together.
 struct Group {
@@ -27,11 +30,15 @@ struct Group {
 }
 
 const GROUPS: [Group; 3] = [
-    Group { names: &["pcs_settings.conf"], import: |app, files| permissions::import(&app.paths, files[0]) },
+    Group {
+        names: &[permissions::FILE_NAME],
+        import: |app, files| permissions::import(&app.paths, files[0]),
+    },
     Group { names: &["known-hosts"], import: |app, files| import_hosts(app, files[0]) },
-    Group { names: &[CERTIFICATE, "pcsd.key"], import: |app, files| app.tls.replace(files[0], files[1]) },
+    Group { names: &[CERTIFICATE_FILE, KEY_FILE], import: |app, files| app.tls.replace(files[0], files[1]) },
 ];
 
+/// Adopts the file whatever its version, but never lowers the version.
 fn import_hosts(app: &App, bytes: &[u8]) -> anyhow::Result<()> {
     let mut file = HostsFile::parse(str::from_utf8(bytes)?)?;
     file.data_version = file.data_version.max(app.known_hosts.load()?.data_version);
@@ -45,9 +52,10 @@ struct Digests {
     theirs: String,
 }
 
+/// The state of the mirror. "Ours" are Rhapsody's files, and "theirs" those in [`DIRECTORY`].
 pub struct PcsFiles {
     /// The digests of each group, by its first file name.
-    seen: BTreeMap<String, Digests>,
+    last_digests: BTreeMap<String, Digests>,
     /// Whether a certificate was served before. One that was generated and never served is replaced by one that pcs has
     /// left.
     had_certificate: bool,
@@ -66,13 +74,13 @@ impl PcsFiles {
         // Without the state, the newer side wins.
         let state = files::read_optional(&paths.pcsd(STATE)).ok().flatten().unwrap_or_default();
         PcsFiles {
-            seen: serde_json::from_slice(&state).unwrap_or_default(),
-            had_certificate: paths.pcsd(CERTIFICATE).exists()
-                && !paths.pcsd(crate::tls::NEVER_SERVED).exists(),
+            last_digests: serde_json::from_slice(&state).unwrap_or_default(),
+            had_certificate: paths.pcsd(CERTIFICATE_FILE).exists() && !paths.pcsd(NEVER_SERVED).exists(),
             is_foreign: is_foreign(paths, port),
         }
     }
 
+    /// Runs one pass over all groups, and returns their errors.
     pub(super) fn synchronize(&mut self, app: &App) -> Vec<anyhow::Error> {
         if self.is_foreign || !app.paths.at(DIRECTORY).is_dir() {
             return Vec::new();
@@ -82,44 +90,73 @@ impl PcsFiles {
 
     /// Copies the side that has changed to the other. If both have, the newer one wins.
     fn synchronize_group(&mut self, app: &App, group: &Group) -> anyhow::Result<()> {
-        let (own_directory, directory, name) = (app.paths.pcsd(""), app.paths.at(DIRECTORY), group.names[0]);
-        let (ours, theirs) = (Snapshot::read(&own_directory, group)?, Snapshot::read(&directory, group)?);
+        let (our_directory, their_directory) = (app.paths.pcsd(""), app.paths.at(DIRECTORY));
+        let ours = Snapshot::read(&our_directory, group)?;
+        let theirs = Snapshot::read(&their_directory, group)?;
+        let name = group.names[0];
         let mut current = Digests { ours: ours.digest(), theirs: theirs.digest() };
-        let seen = self.seen.get(name);
-        if seen == Some(&current) {
+        if self.last_digests.get(name) == Some(&current) {
             return Ok(());
         }
-        let theirs_changed =
-            theirs.modified.is_some() && seen.is_none_or(|seen| seen.theirs != current.theirs);
-        let ours_changed =
-            seen.map_or(name != CERTIFICATE || self.had_certificate, |seen| seen.ours != current.ours);
-        if current.ours != current.theirs {
-            if theirs_changed && (!ours_changed || theirs.modified >= ours.modified) {
-                let path = directory.join(name);
+        match self.choose_step(name, &current, &ours, &theirs) {
+            Step::Nothing => {}
+            Step::Import => {
+                let path = their_directory.join(name);
                 theirs.import(app, group).with_context(|| format!("{} is not applied", path.display()))?;
                 tracing::info!("{} is applied", path.display());
-                current.ours = Snapshot::read(&own_directory, group)?.digest();
-            } else {
-                if theirs_changed {
-                    theirs.write(&directory, group, ".replaced")?;
+                current.ours = Snapshot::read(&our_directory, group)?.digest();
+            }
+            Step::Export { back_up } => {
+                if back_up {
+                    theirs.write(&their_directory, group, REPLACED)?;
                     tracing::warn!(
-                        "{name} in {DIRECTORY} is older than ours, and is kept as {name}.replaced"
+                        "{name} in {DIRECTORY} is older than ours, and is kept as {name}{REPLACED}"
                     );
                 }
-                ours.write(&directory, group, "")?;
+                ours.write(&their_directory, group, "")?;
                 current.theirs.clone_from(&current.ours);
             }
         }
-        self.seen.insert(name.to_owned(), current);
-        let state = own_directory.join(STATE);
-        files::write_whole(&state, &serde_json::to_vec(&self.seen)?, 0o600)
+        self.last_digests.insert(name.to_owned(), current);
+        let state = our_directory.join(STATE);
+        files::write_whole(&state, &serde_json::to_vec(&self.last_digests)?, 0o600)
             .with_context(|| format!("cannot write {}", state.display()))
     }
+
+    fn choose_step(&self, name: &str, current: &Digests, ours: &Snapshot, theirs: &Snapshot) -> Step {
+        if current.ours == current.theirs {
+            return Step::Nothing;
+        }
+        let last = self.last_digests.get(name);
+        // Deleting their files is no change, because purging pcs must not reset anything.
+        let theirs_changed =
+            theirs.modified.is_some() && last.is_none_or(|last| last.theirs != current.theirs);
+        let ours_changed = match last {
+            Some(last) => last.ours != current.ours,
+            None => name != CERTIFICATE_FILE || self.had_certificate,
+        };
+        if theirs_changed && (!ours_changed || theirs.modified >= ours.modified) {
+            Step::Import
+        } else {
+            Step::Export { back_up: theirs_changed }
+        }
+    }
+}
+
+/// What a pass does with one group.
+enum Step {
+    /// Both sides are equal.
+    Nothing,
+    /// Applies their files.
+    Import,
+    /// Overwrites their files, after a backup if they have changed too.
+    Export { back_up: bool },
 }
 
 /// The files of a group in one directory.
 #[derive(Default)]
 struct Snapshot {
+    /// The content of each file, in the order of the group's names; `None` if the file is missing.
     contents: Vec<Option<Vec<u8>>>,
     /// The modification time of the newest file, or `None` if there is none.
     modified: Option<SystemTime>,
@@ -154,6 +191,7 @@ impl Snapshot {
         (group.import)(app, &contents.collect::<anyhow::Result<Vec<_>>>()?)
     }
 
+    /// Writes the files with `suffix` added to their names, and removes those that the snapshot lacks.
     fn write(&self, directory: &Path, group: &Group, suffix: &str) -> anyhow::Result<()> {
         for (bytes, name) in self.contents.iter().zip(group.names) {
             let path = directory.join(format!("{name}{suffix}"));
@@ -250,7 +288,7 @@ mod tests {
             (include_str!("../../testdata/v1.crt"), include_str!("../../testdata/v1.key"));
         for is_first in [true, false] {
             let (_root, paths) = host();
-            for (name, text) in [(CERTIFICATE, certificate), ("pcsd.key", key)] {
+            for (name, text) in [(CERTIFICATE_FILE, certificate), (KEY_FILE, key)] {
                 let path = paths.at(DIRECTORY).join(name);
                 fs::write(&path, text).unwrap();
                 fs::File::open(path).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
@@ -258,7 +296,7 @@ mod tests {
             // Generate a certificate, as a command that runs without the daemon does.
             App::new(paths.clone(), Settings::default()).unwrap();
             if !is_first {
-                assert!(files::remove(&paths.pcsd(crate::tls::NEVER_SERVED)).unwrap());
+                assert!(files::remove(&paths.pcsd(NEVER_SERVED)).unwrap());
             }
             let (_, app) = start(&paths);
             assert_eq!(app.tls.pair().unwrap().0 == certificate, is_first);

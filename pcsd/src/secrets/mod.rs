@@ -20,18 +20,20 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use store::Store;
 
+/// The timeout for each node in an exchange.
 pub const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time between two exchanges in the background.
 const INTERVAL: Duration = Duration::from_secs(10);
 
 pub struct Secrets {
     store: Mutex<Store>,
     /// The secrets that each other node had at the last exchange with it.
-    of_peers: Mutex<BTreeMap<String, Vec<SecretName>>>,
+    names_by_peer: Mutex<BTreeMap<String, Vec<SecretName>>>,
 }
 
 impl Secrets {
     pub fn new(paths: &Paths) -> Secrets {
-        Secrets { store: Mutex::new(Store::new(paths)), of_peers: Mutex::default() }
+        Secrets { store: Mutex::new(Store::new(paths)), names_by_peer: Mutex::default() }
     }
 
     pub fn store(&self) -> MutexGuard<'_, Store> {
@@ -44,6 +46,7 @@ impl Secrets {
         Ok(SecretRecords { records: store.records()?, present: store.names() })
     }
 
+    /// Whether this node has any secret, or the record of a deleted one.
     pub fn are_used(&self) -> bool {
         self.offer().is_ok_and(|local| !local.records.is_empty() || !local.present.is_empty())
     }
@@ -55,41 +58,43 @@ impl Secrets {
         let before = store.names();
         store.merge(received.records)?;
         if store.names() != before {
-            self.of_peers().clear();
+            self.names_by_peer().clear();
         }
         Ok(())
     }
 
-    fn of_peers(&self) -> MutexGuard<'_, BTreeMap<String, Vec<SecretName>>> {
-        self.of_peers.lock().unwrap_or_else(PoisonError::into_inner)
+    fn names_by_peer(&self) -> MutexGuard<'_, BTreeMap<String, Vec<SecretName>>> {
+        self.names_by_peer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Exchanges records with all other nodes, and returns those that were not reached.
+/// Exchanges records with all other nodes, and returns those that were not reached. A node that was removed from the
+/// cluster deletes its distributed secrets instead.
 pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(String, PeerError)>> {
-    let (nodes, mut missed) = (cluster_files::other_names(app), Vec::new());
+    let nodes = cluster_files::other_names(app);
     if was_removed(app, &nodes, timeout).await {
-        return app.secrets.store().remove_distributed().map(|()| missed);
+        app.secrets.store().remove_distributed()?;
+        return Ok(Vec::new());
     }
     let local = app.secrets.offer()?;
-    for (node, response) in
-        peers::call_all(app, &nodes, SECRET_EXCHANGE, &local, &User::superuser(), timeout).await
-    {
+    let responses = peers::call_all(app, &nodes, SECRET_EXCHANGE, &local, &User::superuser(), timeout).await;
+    let mut missed = Vec::new();
+    for (node, response) in responses {
         match response {
             // This host may have left the cluster while it waited.
             Ok(_) if !app.paths.corosync_conf().exists() => {}
             Ok(received) => {
                 app.secrets.store().merge(received.records)?;
-                app.secrets.of_peers().insert(node, received.present);
+                app.secrets.names_by_peer().insert(node, received.present);
             }
             Err(error) => missed.push((node, error)),
         }
     }
-    app.secrets.of_peers().retain(|node, _| nodes.contains(node));
+    app.secrets.names_by_peer().retain(|node, _| nodes.contains(node));
     Ok(missed)
 }
 
-/// Whether this node was removed while it was off: it has no quorum, and every peer that answers has a newer
+/// Whether this node was removed while it was off: it has no quorum, and every peer that responds has a newer
 /// corosync.conf without it. If that is wrong, the peers restore the secrets as soon as they list it again.
 async fn was_removed(app: &Arc<App>, nodes: &[String], timeout: Duration) -> bool {
     if app.engine().quorum().await.is_ok_and(|quorum| quorum.quorate) {
@@ -100,15 +105,15 @@ async fn was_removed(app: &Arc<App>, nodes: &[String], timeout: Duration) -> boo
     let (name, request) = (cluster_files::own_name(app), ConfOf { node: None });
     let responses =
         peers::call_all(app, nodes, CLUSTER_COROSYNC, &request, &User::superuser(), timeout).await;
-    let files: Vec<Conf> =
+    let peer_confs: Vec<Conf> =
         responses.into_iter().filter_map(|(_, text)| Conf::parse(&text.ok()?).ok()).collect();
-    let leaves_out = |conf: &Conf| {
+    let is_newer_without_this_node = |conf: &Conf| {
         let listed = conf.settings().nodes;
         conf.config_version() > local_conf.config_version()
             && !listed.is_empty()
             && listed.iter().all(|node| node.name != name)
     };
-    !files.is_empty() && files.iter().all(leaves_out)
+    !peer_confs.is_empty() && peer_confs.iter().all(is_newer_without_this_node)
 }
 
 /// Exchanges the secrets periodically. After the first exchange, a cluster without secrets has no such traffic.
@@ -126,16 +131,18 @@ pub async fn keep_synchronized(app: Arc<App>) {
 
 /// The secrets that a configuration refers to.
 pub fn needed(cib: &Cib) -> Vec<SecretName> {
-    let of_primitive = |primitive| {
-        let pairs = cib.children_named(primitive, "instance_attributes").flat_map(|set| cib.children(set));
-        pairs.filter(|pair| cib.attr(*pair, "value") == Some(PLACEHOLDER)).filter_map(move |pair| {
-            Some(SecretName {
-                resource: tree::id(cib, primitive),
-                parameter: cib.attr(pair, "name")?.to_owned(),
-            })
-        })
-    };
-    tree::primitives(cib).into_iter().flat_map(of_primitive).collect()
+    let mut names = Vec::new();
+    for primitive in tree::primitives(cib) {
+        for pair in cib.children_named(primitive, "instance_attributes").flat_map(|set| cib.children(set)) {
+            if cib.attr(pair, "value") == Some(PLACEHOLDER)
+                && let Some(parameter) = cib.attr(pair, "name")
+            {
+                names
+                    .push(SecretName { resource: tree::id(cib, primitive), parameter: parameter.to_owned() });
+            }
+        }
+    }
+    names
 }
 
 /// Returns a status warning for each secret that a node lacks.
@@ -144,18 +151,26 @@ pub fn warnings(app: &App, cib: &Cib) -> Vec<Warning> {
     if needed.is_empty() {
         return Vec::new();
     }
-    let mut present = app.secrets.of_peers().clone();
-    present.insert(cluster_files::own_name(app), app.secrets.store().names());
-    let warning = |name: SecretName| {
-        let lacking: Vec<&str> =
-            present.iter().filter(|(_, has)| !has.contains(&name)).map(|(node, _)| &**node).collect();
-        let text = format!(
-            "The secret '{}' of '{}' is missing on {}; run 'cibsecret sync' on a node that has it, or 'cibsecret set'",
-            name.parameter,
-            name.resource,
-            lacking.join(", ")
-        );
-        (!lacking.is_empty()).then_some(Warning { code: "SECRET_MISSING", text })
-    };
-    needed.into_iter().filter_map(warning).collect()
+    let mut names_by_node = app.secrets.names_by_peer().clone();
+    names_by_node.insert(cluster_files::own_name(app), app.secrets.store().names());
+    needed.iter().filter_map(|name| missing_warning(name, &names_by_node)).collect()
+}
+
+fn missing_warning(name: &SecretName, names_by_node: &BTreeMap<String, Vec<SecretName>>) -> Option<Warning> {
+    let lacking: Vec<&str> = names_by_node
+        .iter()
+        .filter(|(_, names)| !names.contains(name))
+        .map(|(node, _)| node.as_str())
+        .collect();
+    if lacking.is_empty() {
+        return None;
+    }
+    let text = format!(
+        "The secret '{}' of '{}' is missing on {}; run 'cibsecret sync' on a node that has it, or \
+         'cibsecret set'",
+        name.parameter,
+        name.resource,
+        lacking.join(", ")
+    );
+    Some(Warning { code: "SECRET_MISSING", text })
 }

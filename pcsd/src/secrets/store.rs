@@ -11,7 +11,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-const CHECKSUM: &str = ".sign";
+/// Turns the name of a secret's file into that of the file with its MD5 checksum.
+const CHECKSUM_SUFFIX: &str = ".sign";
+/// The limit for a resource's id and a parameter's name, each of which becomes the name of a file.
+const NAME_BYTES_MAX: usize = 200;
 /// Pacemaker 2.1 cannot load a longer value.
 const VALUE_BYTES_MAX: usize = 254;
 /// Versions are microseconds since 1970. One from a node without quorum is in milliseconds, and so below this value.
@@ -24,6 +27,7 @@ struct Version {
     deleted: bool,
 }
 
+/// The file that has the version of each distributed secret.
 #[derive(Serialize, Deserialize)]
 struct Index {
     format_version: u32,
@@ -31,20 +35,37 @@ struct Index {
 }
 
 pub struct Store {
+    /// The directory with a file `RESOURCE/PARAMETER` for each secret.
     directory: PathBuf,
     index: PathBuf,
 }
 
+/// The two files of one secret.
+struct SecretFiles {
+    value: PathBuf,
+    checksum: PathBuf,
+}
+
+impl SecretFiles {
+    fn exist(&self) -> bool {
+        self.value.exists() && self.checksum.exists()
+    }
+}
+
+/// Refuses a name that is not safe as a path, or that would collide with a checksum's file.
 pub fn check_name(name: &SecretName) -> Result<()> {
     for part in [&name.resource, &name.parameter] {
         let is_plain = part.chars().all(|c| c.is_alphanumeric() || "._-".contains(c));
         ensure!(
-            is_plain && (1..=200).contains(&part.len()) && !part.starts_with('.'),
+            is_plain && (1..=NAME_BYTES_MAX).contains(&part.len()) && !part.starts_with('.'),
             "'{}' cannot name a secret; use letters, digits, '.', '_' and '-'",
             part.escape_default()
         );
     }
-    ensure!(!name.parameter.ends_with(CHECKSUM), "the name of a secret parameter cannot end with {CHECKSUM}");
+    ensure!(
+        !name.parameter.ends_with(CHECKSUM_SUFFIX),
+        "the name of a secret parameter cannot end with {CHECKSUM_SUFFIX}"
+    );
     Ok(())
 }
 
@@ -63,37 +84,41 @@ impl Store {
         Store { directory: paths.local_secrets(), index: paths.state().join("secrets.json") }
     }
 
-    /// The paths of the value and of its checksum.
-    fn paths(&self, name: &SecretName) -> Result<[PathBuf; 2]> {
+    fn files(&self, name: &SecretName) -> Result<SecretFiles> {
         check_name(name)?;
-        Ok(["", CHECKSUM]
-            .map(|suffix| self.directory.join(&name.resource).join(name.parameter.clone() + suffix)))
+        let directory = self.directory.join(&name.resource);
+        Ok(SecretFiles {
+            value: directory.join(&name.parameter),
+            checksum: directory.join(format!("{}{CHECKSUM_SUFFIX}", name.parameter)),
+        })
     }
 
+    /// The names of all secrets on this node, including those that pcsd did not write.
     pub fn names(&self) -> Vec<SecretName> {
-        let of_resource = |resource: String| {
-            let parameters = names_in(&self.directory.join(&resource)).into_iter();
-            parameters.map(move |parameter| SecretName { resource: resource.clone(), parameter })
-        };
-        names_in(&self.directory)
-            .into_iter()
-            .flat_map(of_resource)
-            .filter(|name| check_name(name).is_ok())
-            .collect()
+        let mut names = Vec::new();
+        for resource in names_in(&self.directory) {
+            for parameter in names_in(&self.directory.join(&resource)) {
+                names.push(SecretName { resource: resource.clone(), parameter });
+            }
+        }
+        // This also drops the files of checksums.
+        names.retain(|name| check_name(name).is_ok());
+        names
     }
 
+    /// The value, whether or not it matches its checksum.
     pub fn value(&self, name: &SecretName) -> Result<String> {
-        first_line(&self.paths(name)?[0])
+        first_line(&self.files(name)?.value)
     }
 
     /// The value, if it matches its checksum.
     pub fn verified(&self, name: &SecretName) -> Result<String> {
-        let [file, checksum] = self.paths(name)?;
-        let value = first_line(&file)?;
+        let paths = self.files(name)?;
+        let value = first_line(&paths.value)?;
         ensure!(
-            first_line(&checksum)? == md5_hex(value.as_bytes()),
+            first_line(&paths.checksum)? == md5_hex(value.as_bytes()),
             "{} does not match its checksum",
-            file.display()
+            paths.value.display()
         );
         Ok(value)
     }
@@ -139,6 +164,7 @@ impl Store {
             .with_context(|| format!("cannot write {}", self.index.display()))
     }
 
+    /// Stores a change with the version `now`, or just above the previous one if the clock is behind that.
     fn put_at(&mut self, now: u64, name: &SecretName, value: Option<String>) -> Result<()> {
         let version = self.versions()?.get(name).map_or(now, |old| now.max(old.number.saturating_add(1)));
         self.merge(vec![SecretRecord { name: name.clone(), version, value }])
@@ -148,11 +174,12 @@ impl Store {
     pub fn merge(&mut self, records: Vec<SecretRecord>) -> Result<()> {
         let mut versions = self.versions()?;
         for SecretRecord { name, version, value } in records {
-            let is_lost = value.is_some() && !self.paths(&name)?.iter().all(|path| path.exists());
-            if versions
-                .get(&name)
-                .is_none_or(|local| version > local.number || (version == local.number && is_lost))
-            {
+            let is_lost = value.is_some() && !self.files(&name)?.exist();
+            let is_adopted = match versions.get(&name) {
+                Some(local) => version > local.number || (version == local.number && is_lost),
+                None => true,
+            };
+            if is_adopted {
                 self.write(&name, value.as_deref())?;
                 versions.insert(name, Version { number: version, deleted: value.is_none() });
                 self.write_index(&versions)?;
@@ -166,36 +193,41 @@ impl Store {
         self.versions()?.keys().try_for_each(|name| self.write(name, None))
     }
 
+    /// Writes the files of a secret, or removes them if `value` is `None`.
     fn write(&self, name: &SecretName, value: Option<&str>) -> Result<()> {
-        let [file, checksum] = self.paths(name)?;
-        let write = || {
-            let Some(value) = value else {
-                return files::remove(&file).and(files::remove(&checksum)).map(drop);
-            };
-            files::write_whole(&file, format!("{value}\n").as_bytes(), 0o600)?;
-            files::write_whole(&checksum, format!("{}\n", md5_hex(value.as_bytes())).as_bytes(), 0o600)?;
-            std::fs::set_permissions(&self.directory, PermissionsExt::from_mode(0o700))
+        let paths = self.files(name)?;
+        let result = match value {
+            Some(value) => self.write_files(&paths, value),
+            None => files::remove(&paths.value).and(files::remove(&paths.checksum)).map(drop),
         };
-        write().with_context(|| format!("cannot write {}", file.display()))
+        result.with_context(|| format!("cannot write {}", paths.value.display()))
     }
 
+    fn write_files(&self, paths: &SecretFiles, value: &str) -> std::io::Result<()> {
+        files::write_whole(&paths.value, format!("{value}\n").as_bytes(), 0o600)?;
+        files::write_whole(&paths.checksum, format!("{}\n", md5_hex(value.as_bytes())).as_bytes(), 0o600)?;
+        std::fs::set_permissions(&self.directory, PermissionsExt::from_mode(0o700))
+    }
+
+    /// Reads the index. A damaged one is set aside, and counts as empty.
     fn versions(&self) -> Result<BTreeMap<SecretName, Version>> {
         let context = || format!("cannot read {}", self.index.display());
         let Some(bytes) = files::read_optional(&self.index).with_context(context)? else {
             return Ok(BTreeMap::new());
         };
         format::check_json(&bytes, format::CURRENT).with_context(context)?;
-        Ok(serde_json::from_slice(&bytes)
-            .map(|index: Index| index.versions.into_iter().collect())
-            .unwrap_or_else(|error| {
+        match serde_json::from_slice::<Index>(&bytes) {
+            Ok(index) => Ok(index.versions.into_iter().collect()),
+            Err(error) => {
                 let aside = files::set_aside(&self.index);
                 tracing::error!(
                     "{}: {error}; it is kept as {}, and other nodes will restore it",
                     context(),
                     aside.display()
                 );
-                BTreeMap::new()
-            }))
+                Ok(BTreeMap::new())
+            }
+        }
     }
 }
 
@@ -236,7 +268,7 @@ mod tests {
         let password = name("db", "password");
         store.put(&password, Some("pä ss".into())).unwrap();
         let stale = store.records().unwrap();
-        files::remove(&store.paths(&password).unwrap()[0]).unwrap();
+        files::remove(&store.files(&password).unwrap().value).unwrap();
         assert!(store.records().unwrap().is_empty());
         store.merge(stale.clone()).unwrap();
         assert_eq!(store.verified(&password).unwrap(), "pä ss");
@@ -262,10 +294,14 @@ mod tests {
     }
 
     #[test]
-    fn names_stay_in_their_directory_and_values_stay_whole() {
+    fn a_name_that_is_no_plain_file_name_is_refused() {
         for bad in [name("..", "a"), name("a", "../b"), name("", "a"), name("a", "b.sign")] {
             assert!(check_name(&bad).is_err(), "{bad:?}");
         }
+    }
+
+    #[test]
+    fn a_value_that_would_not_reach_the_agent_unchanged_is_refused() {
         for bad in ["", "a\nb", "a ", &"a".repeat(255)] {
             assert!(check_value(bad).is_err(), "{bad}");
         }

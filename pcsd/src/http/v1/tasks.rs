@@ -99,7 +99,7 @@ impl From<TaskResult> for Task {
 /// Lists the user's tasks without their outcomes, each of which may hold a whole CIB.
 pub async fn list(call: Call) -> HandlerResult {
     let tasks = &call.app.tasks;
-    let results = tasks.of_user(&call.user).into_iter().filter_map(|id| tasks.result(&call.user, &id));
+    let results = tasks.ids_of(&call.user).into_iter().filter_map(|id| tasks.result(&call.user, &id));
     Ok(call.json(200, &results.map(|task| Task { outcome: None, ..task.into() }).collect::<Vec<_>>()))
 }
 

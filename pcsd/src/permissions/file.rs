@@ -1,76 +1,15 @@
-//! Authorization: the permission list in `pcs_settings.conf`, and its levels.
-//!
-//! The level that a route or command needs is declared only in its table: `pcs::ROUTES`, or those of `rhapsody_rest`
-//! and `rhapsody_ops`.
+//! Reads, writes and merges the permission list, in the format of pcs's `pcs_settings.conf`.
 
+use super::FILE_NAME;
 use crate::auth;
-use crate::auth::User;
 use anyhow::Context;
 use rhapsody_host::{Paths, files};
 use rhapsody_rest::permissions::Entry;
 use rhapsody_text::input::{self, Kind};
 use serde_json::{Value, json};
 
-pub use rhapsody_ops::Permission;
-
-/// The access that a route or command requires of its caller.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Access {
-    /// Any client that can connect.
-    Public,
-    /// Any valid token.
-    Token,
-    Needs(Permission),
-}
-
-impl Access {
-    pub fn allows(self, user: &User, paths: &Paths) -> bool {
-        match self {
-            Access::Public | Access::Token => true,
-            Access::Needs(_) if user.is_superuser() => true,
-            Access::Needs(Permission::Superuser) => false,
-            Access::Needs(permission) => match user.scope() {
-                Some(scope) => scope.includes(permission),
-                None => granted(user, permission, paths),
-            },
-        }
-    }
-}
-
-fn granted(user: &User, needed: Permission, paths: &Paths) -> bool {
-    let entries = match list(paths) {
-        Ok(list) => list.permissions,
-        Err(error) => {
-            tracing::error!("access is denied to all users except {}: {error:#}", auth::SUPERUSER);
-            return false;
-        }
-    };
-    let groups = user.groups(paths);
-    entries.iter().any(|entry| {
-        let named = match entry.kind.as_str() {
-            "user" => entry.name == user.name,
-            "group" => groups.contains(&entry.name),
-            _ => false,
-        };
-        named && entry.allow.iter().any(|level| includes(level, needed))
-    })
-}
-
-fn includes(level: &str, needed: Permission) -> bool {
-    match level {
-        "full" => true,
-        "write" => matches!(needed, Permission::Write | Permission::Read),
-        "grant" => needed == Permission::Grant,
-        "read" => needed == Permission::Read,
-        _ => false,
-    }
-}
-
 /// The `format_version` of `pcs_settings.conf`, as pcs numbers it.
 const FORMAT: u32 = 2;
-
-/// The names of the levels, as pcs writes them.
-pub const LEVELS: &[&str] = &["read", "write", "grant", "full"];
 
 /// The permission list. Of two lists, the one with the higher `data_version` wins.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -86,21 +25,32 @@ impl List {
         let newest = lists.iter().map(|list| list.data_version).max()?;
         let mut lists = lists.into_iter().filter(|list| list.data_version == newest);
         let mut agreed = lists.next()?;
-        for other in lists.filter(|list| *list != agreed).collect::<Vec<_>>() {
+        let differing: Vec<List> = lists.filter(|list| *list != agreed).collect();
+        for other in &differing {
+            // The intersection is a new list, which must win over those that it comes from.
             agreed.data_version = newest + 1;
-            agreed.permissions.retain_mut(|entry| {
-                let same = |other: &&Entry| (&other.kind, &other.name) == (&entry.kind, &entry.name);
-                let other_levels = other.permissions.iter().find(same).map(|other| other.allow.as_slice());
-                entry.allow.retain(|level| other_levels.unwrap_or_default().contains(level));
-                !entry.allow.is_empty()
-            });
+            agreed.intersect(other);
         }
         Some(agreed)
     }
+
+    /// Removes the levels that `other` does not give, and the entries that then have none.
+    fn intersect(&mut self, other: &List) {
+        self.permissions.retain_mut(|entry| {
+            let counterpart = other.permissions.iter().find(|other| is_same_account(other, entry));
+            entry.allow.retain(|level| counterpart.is_some_and(|other| other.allow.contains(level)));
+            !entry.allow.is_empty()
+        });
+    }
+}
+
+/// Whether two entries are for the same user or group.
+fn is_same_account(a: &Entry, b: &Entry) -> bool {
+    a.kind == b.kind && a.name == b.name
 }
 
 fn path(paths: &Paths) -> std::path::PathBuf {
-    paths.pcsd("pcs_settings.conf")
+    paths.pcsd(FILE_NAME)
 }
 
 /// Reads the list. Entries that cannot be parsed permit nothing. Without a file, the members of haclient have every
@@ -148,10 +98,10 @@ pub fn is_newer(file: &[u8], other: &[u8]) -> bool {
     parse(file).data_version > parse(other).data_version
 }
 
-/// Replaces the entry of one user or group, and returns the new file.
+/// Replaces the entry of one user or group, or removes it if it has no levels. Returns the new file.
 pub fn change(paths: &Paths, entry: Entry) -> anyhow::Result<String> {
     let mut list = list(paths)?;
-    list.permissions.retain(|old| (&old.kind, &old.name) != (&entry.kind, &entry.name));
+    list.permissions.retain(|old| !is_same_account(old, &entry));
     if !entry.allow.is_empty() {
         list.permissions.push(entry);
     }
@@ -162,7 +112,7 @@ pub fn change(paths: &Paths, entry: Entry) -> anyhow::Result<String> {
 
 /// Writes the list, and returns the new file.
 pub fn write(paths: &Paths, list: &List) -> anyhow::Result<String> {
-    let text = text_of(paths, list)?;
+    let text = format_file(paths, list)?;
     let path = path(paths);
     files::write_whole(&path, text.as_bytes(), 0o644)
         .with_context(|| format!("cannot write {}", path.display()))?;
@@ -171,11 +121,11 @@ pub fn write(paths: &Paths, list: &List) -> anyhow::Result<String> {
 
 /// Returns the file to send to another node. If there is none yet, it has the default list.
 pub fn text(paths: &Paths) -> anyhow::Result<String> {
-    text_of(paths, &list(paths)?)
+    format_file(paths, &list(paths)?)
 }
 
 /// Formats the list as pcs does, and preserves the other fields of the existing file.
-fn text_of(paths: &Paths, list: &List) -> anyhow::Result<String> {
+fn format_file(paths: &Paths, list: &List) -> anyhow::Result<String> {
     let old = files::read_optional(&path(paths))?.unwrap_or_default();
     check_format(paths, &old)?;
     let old = serde_json::from_slice(&old).ok().filter(Value::is_object);
@@ -189,7 +139,6 @@ fn text_of(paths: &Paths, list: &List) -> anyhow::Result<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use Permission::*;
 
     #[test]
     fn a_file_that_is_no_object_is_replaced() {
@@ -197,35 +146,6 @@ mod tests {
         let paths = Paths::below(temp.path());
         files::write_whole(&path(&paths), b"[]", 0o644).unwrap();
         assert!(text(&paths).unwrap().contains("local_cluster"));
-    }
-
-    #[test]
-    fn the_list_determines_each_users_permissions() {
-        let temp = tempfile::tempdir().unwrap();
-        let paths = Paths::below(temp.path());
-        let may = |user: &User, permission| Access::Needs(permission).allows(user, &paths);
-        let member = User::in_groups("joe", Some(vec!["haclient".into()]));
-        let stranger = User::in_groups("eve", Some(vec![]));
-        let levels = [Read, Write, Grant, Full, Superuser];
-        let of = |user: &User| levels.map(|level| may(user, level));
-
-        assert_eq!(of(&User::superuser()), [true; 5]);
-        assert_eq!(of(&member), [true, true, true, false, false], "no file");
-        assert_eq!(of(&stranger), [false; 5]);
-
-        let file = paths.pcsd("pcs_settings.conf");
-        files::write_whole(&file, b"", 0o644).unwrap();
-        assert_eq!(of(&member), [false; 5], "an empty file permits nobody");
-        assert_eq!(of(&User::superuser()), [true; 5]);
-        files::write_whole(&file, b"{\"permissions\": 7}", 0o644).unwrap();
-        assert_eq!(of(&member), [false; 5], "rubbish permits nobody");
-        let list = br#"{"format_version":2,"data_version":1,"clusters":[],"permissions":{"local_cluster":[
-            {"type":"user","name":"eve","allow":["write"]},
-            {"type":"group","name":"haclient","allow":["full"]},
-            {"type":"odd","name":"eve","allow":["full"]}, 5]}}"#;
-        files::write_whole(&file, list, 0o644).unwrap();
-        assert_eq!(of(&stranger), [true, true, false, false, false]);
-        assert_eq!(of(&member), [true, true, true, true, false]);
     }
 
     #[test]
@@ -243,7 +163,7 @@ mod tests {
         assert_eq!(
             list(&paths).unwrap().permissions,
             [staff.clone(), entry("user", "joe", &["read"])],
-            "as it was without a file"
+            "the default entry is kept"
         );
         change(&paths, entry("user", "joe", &["full"])).unwrap();
         let text = change(&paths, entry("group", "haclient", &[])).unwrap();

@@ -1,0 +1,143 @@
+//! Requests to a single host: with its token, as a login, or without any authentication.
+
+use super::client::{classify, new_client, read_body, url};
+use super::request::FORM;
+use super::{PeerError, PeerRequest};
+use crate::app::App;
+use crate::auth::{User, cluster_key};
+use crate::http;
+use crate::known_hosts::{Destination, Host};
+use base64::Engine as _;
+use rhapsody_tls::Trust;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Sends one request to one host, trying its addresses in order. A 400 is [`PeerError::Refused`].
+pub async fn send(app: &App, name: &str, host: &Host, request: &PeerRequest) -> Result<String, PeerError> {
+    let deadline = Instant::now() + request.timeout;
+    let remaining = || deadline.saturating_duration_since(Instant::now());
+    let mut last_error = PeerError::TimedOut(request.timeout);
+    for destination in host.destinations(name) {
+        let timeout = remaining();
+        if timeout.is_zero() {
+            break;
+        }
+        let mut response = send_to(app, name, host, &destination, request, timeout).await;
+        // With a wrong certificate nothing was sent. A node of this cluster can prove that the new one is its own.
+        if response == Err(PeerError::WrongCertificate)
+            && let Some(proof) = cluster_key::call(app, name, &destination, Vec::new(), remaining()).await
+        {
+            app.known_hosts.repin(name, &proof.certificate);
+            let host = Host { cert_sha256: Some(proof.certificate), ..host.clone() };
+            response = send_to(app, name, &host, &destination, request, remaining()).await;
+        }
+        match response {
+            // Try the next address only if the request reached no pcsd, because requests are not idempotent.
+            Err(error @ PeerError::Unreachable(_)) => last_error = error,
+            other => return other,
+        }
+    }
+    Err(last_error)
+}
+
+/// Sends a request to one address of a host. A host without a pin gets one if the request succeeds.
+async fn send_to(
+    app: &App,
+    name: &str,
+    host: &Host,
+    destination: &Destination,
+    request: &PeerRequest,
+    timeout: Duration,
+) -> Result<String, PeerError> {
+    let trust =
+        Trust::new(host.cert_sha256.as_deref(), app.paths.site_authorities(), name, &destination.addr);
+    let (client, certificate_to_pin) = if host.cert_sha256.is_some() {
+        (app.peers.client(&trust)?, None)
+    } else {
+        let (client, seen) = new_client(&trust)?;
+        (client, Some(seen))
+    };
+    let url = url(destination, &request.path);
+    let builder = match &request.form {
+        None => client.get(url),
+        Some(form) => client.post(url).header("content-type", request.content_type).body(form.clone()),
+    };
+    let response = builder
+        .header("cookie", cookie(app, host, &request.user))
+        .timeout(timeout)
+        .send()
+        .await
+        .map_err(|error| classify(&error, request.timeout))?;
+    let status = response.status().as_u16();
+    let text = read_body(response, request.timeout).await?;
+    if status == 200
+        && let Some(fingerprint) = certificate_to_pin.and_then(|seen| seen.take())
+    {
+        app.known_hosts.pin(name, &host.token, &fingerprint);
+    }
+    match status {
+        200 => Ok(text),
+        400 => Err(PeerError::Refused(text)),
+        401 => Err(PeerError::NotAuthenticated),
+        403 => Err(PeerError::Denied),
+        status => Err(PeerError::UnexpectedStatus(status)),
+    }
+}
+
+/// Builds pcs's cookie: the token for the host, and the user to act as unless that is the superuser.
+fn cookie(app: &App, host: &Host, user: &User) -> String {
+    let mut cookie = format!("token={}", host.token);
+    if !user.is_superuser() {
+        let groups = base64::engine::general_purpose::STANDARD.encode(user.groups(&app.paths).join(" "));
+        cookie.push_str(&format!("; CIB_user={}; CIB_user_groups={groups}", user.name));
+    }
+    cookie
+}
+
+/// Logs in at a host. Returns the token and the fingerprint of the host's certificate. An empty token means wrong
+/// credentials. With a `pin`, the password is sent only to that certificate.
+pub async fn log_in(
+    app: &App,
+    name: &str,
+    destination: &Destination,
+    pin: Option<&str>,
+    user: &str,
+    password: &str,
+    timeout: Duration,
+) -> Result<(String, String), PeerError> {
+    // Use a new connection, so that the recorded certificate is the one that received the password.
+    let (client, seen) = new_client(&Trust::new(pin, app.paths.site_authorities(), name, &destination.addr))?;
+    // `host` requests a host's token instead of a user's.
+    let body = http::encode(&[("username", user), ("password", password), ("host", "1")]);
+    let response = client
+        .post(url(destination, "remote/auth"))
+        .header("content-type", FORM)
+        .timeout(timeout)
+        .body(body)
+        .send()
+        .await
+        .map_err(|error| match (rhapsody_tls::is_wrong_pin(&error), pin, seen.take()) {
+            (true, Some(known), Some(shown)) => PeerError::Changed { known: known.to_owned(), shown },
+            _ => classify(&error, timeout),
+        })?;
+    let status = response.status().as_u16();
+    let text = read_body(response, timeout).await?;
+    match (status, seen.take()) {
+        (200, Some(fingerprint)) => Ok((text.trim().to_owned(), fingerprint)),
+        // The text says why the login is refused or throttled.
+        (400 | 429, _) => Err(PeerError::Refused(text)),
+        (status, _) => Err(PeerError::UnexpectedStatus(status)),
+    }
+}
+
+/// Posts without verifying the certificate. It is for messages that are not secret and authenticate themselves.
+pub async fn post_unverified(
+    destination: &Destination,
+    path: &str,
+    body: String,
+    timeout: Duration,
+) -> Result<String, PeerError> {
+    let (client, _) = new_client(&Trust::default())?;
+    let response = client.post(url(destination, path)).timeout(timeout).body(body).send().await;
+    read_body(response.map_err(|error| classify(&error, timeout))?, timeout).await
+}

@@ -1,0 +1,125 @@
+//! Authorization: the permission list in `pcs_settings.conf`, and its levels.
+//!
+//! The level that a route or command needs is declared only in its table: `pcs::ROUTES`, or those of `rhapsody_rest`
+//! and `rhapsody_ops`.
+
+mod file;
+
+pub use file::{List, change, import, is_newer, list, text, write};
+pub use rhapsody_ops::Permission;
+
+use crate::auth::{self, User};
+use rhapsody_host::Paths;
+
+/// The name of the file with the permission list.
+pub const FILE_NAME: &str = "pcs_settings.conf";
+/// The names of the levels, as pcs writes them.
+pub const LEVELS: &[&str] = &["read", "write", "grant", "full"];
+
+/// The access that a route or command requires of its caller.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Access {
+    /// Any client that can connect.
+    Public,
+    /// Any valid token.
+    Token,
+    /// A user who has this permission.
+    Needs(Permission),
+}
+
+impl Access {
+    pub fn allows(self, user: &User, paths: &Paths) -> bool {
+        match self {
+            Access::Public | Access::Token => true,
+            Access::Needs(_) if user.is_superuser() => true,
+            Access::Needs(Permission::Superuser) => false,
+            // An API token has a scope, which replaces the list.
+            Access::Needs(permission) => match user.scope() {
+                Some(scope) => scope.includes(permission),
+                None => is_granted(user, permission, paths),
+            },
+        }
+    }
+}
+
+/// Whether an entry of the list gives the permission to the user, or to one of the user's groups.
+fn is_granted(user: &User, needed: Permission, paths: &Paths) -> bool {
+    let entries = match list(paths) {
+        Ok(list) => list.permissions,
+        Err(error) => {
+            tracing::error!("access is denied to all users except {}: {error:#}", auth::SUPERUSER);
+            return false;
+        }
+    };
+    let groups = user.groups(paths);
+    entries.iter().any(|entry| {
+        let names_user = match entry.kind.as_str() {
+            "user" => entry.name == user.name,
+            "group" => groups.contains(&entry.name),
+            _ => false,
+        };
+        names_user && entry.allow.iter().any(|level| level_includes(level, needed))
+    })
+}
+
+fn level_includes(level: &str, needed: Permission) -> bool {
+    match level {
+        "full" => true,
+        "write" => matches!(needed, Permission::Write | Permission::Read),
+        "grant" => needed == Permission::Grant,
+        "read" => needed == Permission::Read,
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use Permission::*;
+    use rhapsody_host::files;
+
+    const ALL: [Permission; 5] = [Read, Write, Grant, Full, Superuser];
+
+    /// The permissions of a user on a host that has this file, or none.
+    fn permissions_of(user: &User, file: Option<&str>) -> Vec<Permission> {
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
+        if let Some(text) = file {
+            files::write_whole(&paths.pcsd(FILE_NAME), text.as_bytes(), 0o644).unwrap();
+        }
+        ALL.into_iter().filter(|permission| Access::Needs(*permission).allows(user, &paths)).collect()
+    }
+
+    fn member() -> User {
+        User::in_groups("joe", Some(vec!["haclient".into()]))
+    }
+
+    fn stranger() -> User {
+        User::in_groups("eve", Some(vec![]))
+    }
+
+    #[test]
+    fn without_a_file_the_members_of_haclient_have_every_level_but_full() {
+        assert_eq!(permissions_of(&User::superuser(), None), ALL);
+        assert_eq!(permissions_of(&member(), None), [Read, Write, Grant]);
+        assert!(permissions_of(&stranger(), None).is_empty());
+    }
+
+    #[test]
+    fn a_damaged_file_permits_only_the_superuser() {
+        for file in ["", r#"{"permissions": 7}"#] {
+            assert!(permissions_of(&member(), Some(file)).is_empty(), "{file}");
+            assert_eq!(permissions_of(&User::superuser(), Some(file)), ALL, "{file}");
+        }
+    }
+
+    #[test]
+    fn entries_of_users_and_groups_apply_and_others_are_ignored() {
+        let file = r#"{"format_version":2,"data_version":1,"clusters":[],"permissions":{"local_cluster":[
+            {"type":"user","name":"eve","allow":["write"]},
+            {"type":"group","name":"haclient","allow":["full"]},
+            {"type":"odd","name":"eve","allow":["full"]}, 5]}}"#;
+        assert_eq!(permissions_of(&stranger(), Some(file)), [Read, Write]);
+        assert_eq!(permissions_of(&member(), Some(file)), [Read, Write, Grant, Full]);
+    }
+}

@@ -1,0 +1,128 @@
+//! The cluster's status as text and data. The result is cached while the CIB is unchanged and the text shows the
+//! current second, so that any number of clients cost one rendering.
+
+mod render;
+
+use crate::app::App;
+use crate::auth::User;
+use render::Inputs;
+use rhapsody_api::core::Quorum;
+use rhapsody_engine::{EngineError, VersionKey};
+use rhapsody_status::{Sections, Show, Status};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The options of `pcs status`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Options {
+    pub full: bool,
+    pub hide_inactive: bool,
+}
+
+/// Everything that must be equal for a cached status to be used again.
+#[derive(PartialEq)]
+struct CacheKey {
+    options: Options,
+    /// The state of the CIB, if the engine has a key for it.
+    version: Option<VersionKey>,
+    /// The time that the text shows, in seconds since 1970.
+    second: i64,
+    starts_at_boot: bool,
+}
+
+/// One status, ready to be sent.
+pub struct Rendered {
+    key: CacheKey,
+    /// True if every user may see it, because ACLs are off and it has no secrets.
+    is_for_all: bool,
+    pub status: Arc<Status>,
+    pub text: String,
+    /// The text and data, serialized as the command's result.
+    pub json: Arc<str>,
+}
+
+impl Rendered {
+    /// Whether this is the status of the whole cluster for `user`. Only such a status is cached or read from the cache.
+    fn is_unfiltered_for(&self, user: &User) -> bool {
+        self.is_for_all || user.is_superuser()
+    }
+}
+
+#[derive(Default)]
+pub struct Cache {
+    /// The last status for each combination of options.
+    cached: Mutex<Vec<Arc<Rendered>>>,
+    /// Lets one request render while the others wait for its result.
+    rendering: tokio::sync::Mutex<()>,
+}
+
+impl Cache {
+    fn find(&self, key: &CacheKey) -> Option<Arc<Rendered>> {
+        let cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
+        cached.iter().find(|rendered| rendered.key == *key).cloned()
+    }
+
+    fn store(&self, rendered: Arc<Rendered>) {
+        let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
+        cached.retain(|old| old.key.options != rendered.key.options);
+        cached.push(rendered);
+    }
+}
+
+/// Returns the current status. `pcsd_states` has each node's name and the state of its pcsd, which the caller queries
+/// for a full status.
+pub async fn get(
+    app: &Arc<App>,
+    user: &User,
+    options: Options,
+    pcsd_states: Vec<(String, String)>,
+) -> Result<Arc<Rendered>, EngineError> {
+    let starts_at_boot = app.engine().is_enabled();
+    // The states of other daemons are not part of any version, so they bypass the cache.
+    let is_cacheable = pcsd_states.is_empty();
+    let find_cached = |version: Option<VersionKey>| {
+        if !is_cacheable || version.is_none() {
+            return None;
+        }
+        let key = CacheKey { options, version, second: rhapsody_host::unix_seconds() as i64, starts_at_boot };
+        app.status.find(&key).filter(|cached| cached.is_unfiltered_for(user))
+    };
+    if let Some(rendered) = find_cached(app.engine().version().await?) {
+        return Ok(rendered);
+    }
+    let _rendering = app.status.rendering.lock().await;
+    // Another request may have rendered the status while this one waited.
+    if let Some(rendered) = find_cached(app.engine().version().await?) {
+        return Ok(rendered);
+    }
+    let inputs = Inputs::collect(app, options, starts_at_boot, pcsd_states).await?;
+    let (task_app, task_user) = (app.clone(), user.clone());
+    let rendered = tokio::task::spawn_blocking(move || inputs.render(&task_app, &task_user).map(Arc::new))
+        .await
+        .unwrap_or_else(|_| Err(EngineError::Failed("cannot compute the status from this CIB".to_owned())))?;
+    if is_cacheable && rendered.key.version.is_some() && rendered.is_unfiltered_for(user) {
+        app.status.store(rendered.clone());
+    }
+    Ok(rendered)
+}
+
+/// Returns the text of `pcs status`, without the states of the other nodes' pcsd.
+pub async fn text(
+    app: &Arc<App>,
+    user: &User,
+    full: bool,
+    hide_inactive: bool,
+) -> Result<String, EngineError> {
+    Ok(get(app, user, Options { full, hide_inactive }, Vec::new()).await?.text.clone())
+}
+
+/// Returns the status in crm_mon's XML format.
+pub async fn xml(app: &Arc<App>, user: &User) -> Result<String, EngineError> {
+    let rendered = get(app, user, Options::default(), Vec::new()).await?;
+    let show = Show { inactive: true, ..Show::only(Sections::ALL) };
+    Ok(rendered.status.xml("crm_mon -r --output-as=xml", &show))
+}
+
+/// Formats the quorum state as corosync-quorumtool does.
+pub fn quorum_text(quorum: &Quorum) -> String {
+    rhapsody_status::quorumtool_device_text(quorum, rhapsody_host::unix_seconds() as i64)
+}

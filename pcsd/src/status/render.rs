@@ -1,0 +1,135 @@
+//! Builds one status: first queries the engine, and then, on a blocking thread, computes and formats the result.
+
+use super::{CacheKey, Options, Rendered};
+use crate::app::App;
+use crate::auth::{User, token_sync};
+use crate::link_silence::{self, Silence};
+use crate::{acl_filter, address_warnings, cluster_files, commands};
+use rhapsody_api::core::{CoreError, FenceEvent};
+use rhapsody_cib::{Cib, acl, secrets};
+use rhapsody_engine::{EngineError, Snapshot};
+use rhapsody_rest::state::Shown;
+use rhapsody_status::{AgentStderr, Daemon, PcsOptions, Status, Surroundings, Warning};
+use std::sync::Arc;
+
+/// The parts of a status that take a request to the engine.
+pub struct Inputs {
+    options: Options,
+    starts_at_boot: bool,
+    /// The engine supports every setting, so no warning about an unsupported one applies.
+    supports_all_settings: bool,
+    snapshot: Snapshot,
+    fencing: Vec<FenceEvent>,
+    /// The warnings that do not follow from the CIB.
+    warnings: Vec<Warning>,
+    /// The warning of `cluster check`, which covers the whole cluster.
+    readiness_warning: Option<Warning>,
+    silences: Vec<Silence>,
+    surroundings: Surroundings,
+}
+
+impl Inputs {
+    pub async fn collect(
+        app: &Arc<App>,
+        options: Options,
+        starts_at_boot: bool,
+        pcsd_states: Vec<(String, String)>,
+    ) -> Result<Inputs, EngineError> {
+        let mut warnings = app.engine().warnings().await?;
+        warnings.extend(commands::engine::warning(app));
+        warnings.extend(token_sync::warnings(app));
+        let readiness_warning = commands::readiness::status_warning(app).await;
+        let supports_all_settings = app.engine().capabilities().all_settings;
+        let (snapshot, fencing) = tokio::try_join!(app.engine().snapshot(), app.engine().fence_history())?;
+        let quorum = if options.full { app.engine().quorum().await.ok() } else { None };
+        let silences = if options.full { link_silence::all(app).await } else { Vec::new() };
+        let surroundings = Surroundings {
+            cluster_name: cluster_files::cluster_name(app),
+            local_node: app.engine().local_node().await.ok(),
+            daemons: daemons(starts_at_boot),
+            pcsd: pcsd_states,
+            quorum,
+            agent_stderr: Vec::new(),
+        };
+        Ok(Inputs {
+            options,
+            starts_at_boot,
+            supports_all_settings,
+            snapshot,
+            fencing,
+            warnings,
+            readiness_warning,
+            silences,
+            surroundings,
+        })
+    }
+
+    /// Renders the status as `user` may see it.
+    pub fn render(mut self, app: &Arc<App>, user: &User) -> Result<Rendered, EngineError> {
+        let second = rhapsody_host::unix_seconds() as i64;
+        let whole = Cib::parse(&self.snapshot.cib)
+            .map_err(|error| EngineError::Failed(format!("the live CIB cannot be read: {error}")))?;
+        let element_count = acl_filter::elements(&whole);
+        let is_for_all = !acl::enabled(&whole) && !secrets::of_nodes(&whole);
+        let cib = if is_for_all { whole } else { visible_part(app, user, whole)? };
+
+        let mut status = self.take_status(app, &cib, second);
+        if acl_filter::elements(&cib) < element_count {
+            status.seen_in_part();
+        } else {
+            status.warnings.extend(self.readiness_warning.take());
+        }
+        let shown = Shown { text: self.format_text(&cib, &status), status };
+        let json = serde_json::to_string(&shown)
+            .map_err(|error| EngineError::Failed(format!("the status cannot be written: {error}")))?;
+        let Inputs { options, starts_at_boot, snapshot, .. } = self;
+        Ok(Rendered {
+            key: CacheKey { options, version: snapshot.key, second, starts_at_boot },
+            is_for_all,
+            status: Arc::new(shown.status),
+            text: shown.text,
+            json: json.into(),
+        })
+    }
+
+    /// Computes the status, and moves the fencing history and the warnings into it. pcsd's warnings come first.
+    fn take_status(&mut self, app: &Arc<App>, cib: &Cib, second: i64) -> Status {
+        let mut status = Status { fencing: std::mem::take(&mut self.fencing), ..Status::new(cib, second) };
+        if self.supports_all_settings {
+            status.warnings.retain(|warning| warning.code != "SETTING_NOT_SUPPORTED");
+        }
+        let mut warnings = std::mem::take(&mut self.warnings);
+        warnings.extend(commands::tickets::expired(&status.tickets, second));
+        warnings.extend(crate::secrets::warnings(app, cib));
+        warnings.extend(address_warnings::all(app, cib, &status));
+        warnings.extend(commands::rolling::records::warnings(cib));
+        status.warnings.splice(..0, warnings);
+        status
+    }
+
+    fn format_text(&mut self, cib: &Cib, status: &Status) -> String {
+        let Options { full, hide_inactive } = self.options;
+        if full {
+            self.surroundings.agent_stderr = AgentStderr::all(cib);
+        }
+        let mut text = status.pcs_text(&self.surroundings, PcsOptions { full, hide_inactive });
+        // ACLs may hide nodes.
+        self.silences.retain(|silence| status.nodes.iter().any(|node| node.name == silence.node));
+        link_silence::add_to_status(&mut text, &self.silences);
+        text
+    }
+}
+
+fn visible_part(app: &App, user: &User, cib: Cib) -> Result<Cib, EngineError> {
+    acl_filter::for_user(app, user, cib).ok_or_else(|| {
+        let text = format!("Permission denied: the ACLs let user '{}' see nothing", user.name);
+        EngineError::Core(CoreError::Denied { text })
+    })
+}
+
+/// The daemons to list. The engine has responded, so they run. The embedded core appears as both corosync and
+/// pacemaker.
+fn daemons(enabled: bool) -> Vec<Daemon> {
+    let daemon = |name: &str, enabled| Daemon { name: name.to_owned(), active: true, enabled };
+    vec![daemon("corosync", enabled), daemon("pacemaker", enabled), daemon("pcsd", true)]
+}
