@@ -71,10 +71,9 @@ pub fn execution(status: i32) -> &'static str {
         6 => "Fatal error",
         7 => "Not installed",
         8 => "Internal communication failure",
-        9 => "No executor connection",
-        10 => "Cannot execute now",
-        11 => "Invalid contents",
-        12 => "No fence device",
+        9 => "Cannot execute now",
+        10 => "No fence device",
+        11 => "CIB secrets unavailable",
         _ => "UNKNOWN!",
     }
 }
@@ -121,6 +120,14 @@ pub fn interval(ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_last_execution_statuses_read_as_those_of_crm_mon() {
+        assert_eq!(
+            [9, 10, 11].map(execution),
+            ["Cannot execute now", "No fence device", "CIB secrets unavailable"]
+        );
+    }
 
     #[test]
     fn intervals_read_as_those_of_crm_mon() {
