@@ -5,16 +5,21 @@
 
 mod cluster;
 mod constraint;
+mod level;
 mod line;
 mod resource;
 
 use line::Line;
 
-/// The old form and the current form, as the deprecation warning shows them.
-type Change = (&'static str, &'static str);
+/// The old form and the current form of a command line, as the deprecation warning shows them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Change {
+    old: &'static str,
+    new: &'static str,
+}
 
-/// Commands whose current form differs only in its name, and takes the same arguments.
-const RENAMED: &[Change] = &[
+/// The old and the current name of each command that still takes the same arguments.
+const RENAMED: &[(&str, &str)] = &[
     ("acl show", "acl config"),
     ("acl target create", "acl user create"),
     ("acl target delete", "acl user delete"),
@@ -70,7 +75,7 @@ const RULES: &[fn(&mut Line) -> Option<Change>] = &[
     resource::failcount,
     resource::cleanup_node,
     resource::refresh_full,
-    constraint::all,
+    constraint::show_all,
     constraint::colocation_without_with,
     constraint::colocation_role_options,
     constraint::set_roles,
@@ -79,8 +84,8 @@ const RULES: &[fn(&mut Line) -> Option<Change>] = &[
     constraint::rule_add,
     constraint::rule_score,
     constraint::rule_dates,
-    constraint::level_keywords,
-    constraint::level_commas,
+    level::keywords,
+    level::commas,
     cluster::auth,
     cluster::clear_auth,
     cluster::setup,
@@ -96,27 +101,29 @@ const RULES: &[fn(&mut Line) -> Option<Change>] = &[
 /// Returns the command line, options included, in the current syntax.
 pub fn modernize(words: Vec<String>) -> Vec<String> {
     let (words, changes) = rewrite(words);
-    for (old, new) in changes {
+    for Change { old, new } in changes {
         deprecated!("'{old}' is the old spelling, please use '{new}' instead");
     }
     words
 }
 
+/// Applies all [`RULES`]. If none matches, `words` are returned exactly as they were given.
 fn rewrite(words: Vec<String>) -> (Vec<String>, Vec<Change>) {
     let mut line = Line::split(&words);
     let changes: Vec<Change> = RULES.iter().filter_map(|rule| rule(&mut line)).collect();
     (if changes.is_empty() { words } else { line.join() }, changes)
 }
 
+/// Replaces the name of a command that is in [`RENAMED`].
 fn renamed(line: &mut Line) -> Option<Change> {
     let (old, new) = *RENAMED.iter().find(|(old, _)| line.after(old).is_some())?;
     // `constraint location show prefers n1` is about a resource that is called `show`.
-    let continues = |word: &String| ["prefers", "avoids", "rule", "then"].contains(&word.as_str());
-    if old.starts_with("constraint") && line.after(old)?.first().is_some_and(continues) {
+    let follows_resource_id = |word: &String| ["prefers", "avoids", "rule", "then"].contains(&word.as_str());
+    if old.starts_with("constraint") && line.after(old)?.first().is_some_and(follows_resource_id) {
         return None;
     }
     line.rename(old, new);
-    Some((old, new))
+    Some(Change { old, new })
 }
 
 #[cfg(test)]
@@ -125,31 +132,37 @@ mod tests {
     use crate::commands::find;
     use crate::options::Options;
 
+    /// Each line is `OLD => CURRENT`, a command line that must not be rewritten, or a comment. In `CURRENT`, the
+    /// options come last.
+    const CASES: &str = include_str!("dialect/cases.txt");
+
     fn words(line: &str) -> Vec<String> {
         line.split_whitespace().map(str::to_owned).collect()
     }
 
-    /// Each case is `OLD => CURRENT`, with the options of the current form last.
     #[test]
     fn old_command_lines_become_current_ones() {
-        for case in include_str!("dialect/cases.txt").lines().filter(|case| case.contains(" => ")) {
-            let (old, current) = case.split_once(" => ").unwrap();
-            let (got, changes) = rewrite(words(old));
+        for (old, current) in CASES.lines().filter_map(|case| case.split_once(" => ")) {
+            let (rewritten, changes) = rewrite(words(old));
             assert!(!changes.is_empty(), "{old}");
-            let (options, plain) = Options::parse(got).unwrap_or_else(|problem| panic!("{old}: {problem}"));
-            let (expected_options, expected) = Options::parse(words(current)).unwrap();
-            assert_eq!(plain, expected, "{old}");
+
+            let (options, command) =
+                Options::parse(rewritten).unwrap_or_else(|problem| panic!("{old}: {problem}"));
+            let (expected_options, expected_command) = Options::parse(words(current)).unwrap();
+            assert_eq!(command, expected_command, "{old}");
             assert_eq!(format!("{options:?}"), format!("{expected_options:?}"), "{old}");
-            let verb = find(&plain).unwrap_or_else(|| panic!("{current} is no command"));
+
+            let verb = find(&command).unwrap_or_else(|| panic!("{current} is not a command"));
             assert_eq!(options.unsupported(verb.options).next(), None, "{old}");
-            assert_eq!(rewrite(words(current)).1, [], "{current}");
+
+            let (_, further_changes) = rewrite(words(current));
+            assert!(further_changes.is_empty(), "{current}: {further_changes:?}");
         }
     }
 
     #[test]
     fn current_command_lines_stay_as_they_are() {
-        let cases = include_str!("dialect/cases.txt").lines();
-        for case in cases.filter(|case| !case.contains(" => ") && !case.starts_with('#')) {
+        for case in CASES.lines().filter(|case| !case.contains(" => ") && !case.starts_with('#')) {
             assert_eq!(rewrite(words(case)), (words(case), Vec::new()));
         }
     }
@@ -162,12 +175,12 @@ mod tests {
     }
 
     #[test]
-    fn truncated_lines_do_not_panic() {
-        for case in include_str!("dialect/cases.txt").lines() {
-            let all = words(case.split(" => ").next().unwrap());
-            for skipped in 0..all.len() {
-                rewrite(all[..skipped].to_vec());
-                rewrite([&all[..skipped], &all[skipped + 1..]].concat());
+    fn lines_with_missing_words_do_not_panic() {
+        for case in CASES.lines() {
+            let line = words(case.split(" => ").next().unwrap());
+            for missing in 0..line.len() {
+                rewrite(line[..missing].to_vec());
+                rewrite([&line[..missing], &line[missing + 1..]].concat());
             }
         }
     }

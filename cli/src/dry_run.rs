@@ -2,9 +2,10 @@
 //! command that acts on the cluster instead of the CIB cannot run on a copy, so pcsd previews it.
 
 use crate::Done;
-use crate::commands::Verb;
+use crate::commands::{Verb, cluster};
 use crate::context::Context;
-use crate::target_file;
+use crate::failure::Failure;
+use crate::target_file::now;
 use rhapsody_cib::Cib;
 use rhapsody_ops::cib_diff;
 use rhapsody_ops::resource::tree;
@@ -18,8 +19,8 @@ use serde::de::DeserializeOwned;
 pub fn run(context: &mut Context, verb: &Verb, words: &[String]) -> Done {
     context.hold()?;
     (verb.run)(context, words)?;
-    context.verify_held().map_err(|_| crate::failure::Failure::Reported)?;
-    context.warn_of_held();
+    context.verify_held().map_err(|_| Failure::Reported)?;
+    context.warn_about_held_changes();
     if context.options.value("--output-format") == Some("json") {
         // The command's JSON output already contains the changes and the moves.
         return Ok(());
@@ -62,35 +63,31 @@ pub fn consequences(context: &Context) -> Vec<String> {
     lines.push(String::new());
     lines.push("Transition Summary:".to_owned());
     // On a live cluster, removed resources are stopped before the change. In a file they are not.
-    match context
-        .origin
-        .as_ref()
-        .and_then(|_| preview::with_stopped(before, tree::gone(before, after), target_file::now()))
-    {
-        Some(first) => {
-            lines.extend(moves(&first));
-            lines.push(
-                "  * Then the configuration changes, and what else was stopped may start again".to_owned(),
-            );
-        }
-        None => lines.extend(moves(after)),
+    let is_live = context.origin.is_some();
+    if is_live && let Some(with_stops) = preview::with_stopped(before, tree::gone(before, after), now()) {
+        lines.extend(moves(&with_stops));
+        lines
+            .push("  * Then the configuration changes, and what else was stopped may start again".to_owned());
+    } else {
+        lines.extend(moves(after));
     }
-    lines.extend(crate::commands::cluster::regressions(context, before, after));
+    lines.extend(cluster::regressions(context, before, after));
     lines
 }
 
 /// The scheduler's moves for a CIB, as `rhapsody simulate` lists them.
 pub fn moves(cib: &Cib) -> Vec<String> {
-    match preview::transition_summary(cib, Request { now: target_file::now(), ..Request::default() }) {
-        Err(problem) => return vec![format!("  * not known: {problem}")],
-        Ok(moves) if !moves.is_empty() => return moves,
-        Ok(_) => {}
+    match preview::transition_summary(cib, Request { now: now(), ..Request::default() }) {
+        Ok(moves) if !moves.is_empty() => moves,
+        Ok(_) if has_member(cib) => vec!["  * Nothing to do".to_owned()],
+        Ok(_) => vec!["  * Nothing to do: no node is running".to_owned()],
+        Err(problem) => vec![format!("  * not known: {problem}")],
     }
-    let running = cib.status().is_some_and(|status| {
+}
+
+/// Returns whether the status section lists any node as joined.
+fn has_member(cib: &Cib) -> bool {
+    cib.status().is_some_and(|status| {
         cib.children_named(status, "node_state").any(|node| cib.attr(node, "join") == Some("member"))
-    });
-    vec![match running {
-        true => "  * Nothing to do".to_owned(),
-        false => "  * Nothing to do: no node is running".to_owned(),
-    }]
+    })
 }

@@ -3,12 +3,16 @@
 //! The texts are in `explain/*.txt`, as blocks of four lines that begin with the code. A test scans the workspace's
 //! source, and fails if a code is used but not explained, or explained but not used.
 
+/// The text that `rhapsody explain` prints for one report code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Explanation {
     pub code: &'static str,
+    /// What happened.
     pub what: &'static str,
+    /// Why it happened.
     pub why: &'static str,
-    pub todo: &'static str,
+    /// What the user can do about it.
+    pub remedy: &'static str,
 }
 
 const TEXTS: &[&str] = &[
@@ -29,16 +33,23 @@ const TEXTS: &[&str] = &[
 
 /// Returns all explanations in the order of the files.
 pub fn all() -> impl Iterator<Item = Explanation> {
-    TEXTS.iter().flat_map(|text| text.split("\n\n")).filter_map(|block| {
-        let mut lines = block.lines().filter(|line| !line.is_empty());
-        let explanation =
-            Explanation { code: lines.next()?, what: lines.next()?, why: lines.next()?, todo: lines.next()? };
-        lines.next().is_none().then_some(explanation)
-    })
+    blocks().filter_map(parse_block)
 }
 
 pub fn find(code: &str) -> Option<Explanation> {
     all().find(|explanation| explanation.code == code)
+}
+
+fn blocks() -> impl Iterator<Item = &'static str> {
+    TEXTS.iter().flat_map(|text| text.split("\n\n"))
+}
+
+/// Returns `None` unless the block has exactly four lines.
+fn parse_block(block: &'static str) -> Option<Explanation> {
+    let mut lines = block.lines().filter(|line| !line.is_empty());
+    let explanation =
+        Explanation { code: lines.next()?, what: lines.next()?, why: lines.next()?, remedy: lines.next()? };
+    lines.next().is_none().then_some(explanation)
 }
 
 #[cfg(test)]
@@ -81,61 +92,74 @@ mod tests {
         "XDG_",
     ];
 
+    /// sbd's variables are listed by name, because some report codes begin with `SBD_` too.
     const SBD_VARIABLES: &str = "SBD_DELAY_START SBD_DEVICE SBD_OPTS SBD_PACEMAKER SBD_STARTMODE \
                                  SBD_MOVE_TO_ROOT_CGROUP SBD_SYNC_RESOURCE_STARTUP \
                                  SBD_TIMEOUT_ACTION SBD_WATCHDOG_DEV SBD_WATCHDOG_TIMEOUT";
 
-    fn sources(directory: &Path, found: &mut Vec<String>) {
+    /// Adds the text of every Rust file below `directory` to `sources`.
+    fn read_sources(directory: &Path, sources: &mut Vec<String>) {
         for entry in fs::read_dir(directory).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
-                sources(&path, found);
+                read_sources(&path, sources);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
-                found.push(fs::read_to_string(path).unwrap());
+                sources.push(fs::read_to_string(path).unwrap());
             }
         }
     }
 
-    fn used() -> BTreeSet<String> {
+    /// Returns the source files of the crates that may create reports.
+    fn workspace_sources() -> Vec<String> {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let mut found = Vec::new();
-        for crate_ in ["cli", "pcsd"] {
-            sources(&root.join(crate_).join("src"), &mut found);
-        }
+        let mut sources = Vec::new();
+        read_sources(&root.join("cli/src"), &mut sources);
+        read_sources(&root.join("pcsd/src"), &mut sources);
         for entry in fs::read_dir(root.join("cluster-core")).unwrap() {
             let directory = entry.unwrap().path().join("src");
             if directory.is_dir() {
-                sources(&directory, &mut found);
+                read_sources(&directory, &mut sources);
             }
         }
-        let code = regex::Regex::new(r#""([A-Z][A-Z0-9]+(?:_[A-Z0-9]+)+)""#).unwrap();
-        let words = found.iter().flat_map(|text| code.captures_iter(text)).map(|word| word[1].to_owned());
-        let words = words.filter(|word| !SBD_VARIABLES.split(' ').any(|name| name == word));
-        let declared = rhapsody_api::code::ALL.iter().map(|(code, _)| (*code).to_owned());
-        words.filter(|word| !NOT_CODES.iter().any(|other| word.starts_with(other))).chain(declared).collect()
+        sources
+    }
+
+    fn is_report_code(literal: &str) -> bool {
+        !NOT_CODES.iter().any(|prefix| literal.starts_with(prefix))
+            && !SBD_VARIABLES.split(' ').any(|variable| variable == literal)
+    }
+
+    /// Returns the declared codes, and those that occur as string literals in the source.
+    fn used_codes() -> BTreeSet<String> {
+        let upper_case_literal = regex::Regex::new(r#""([A-Z][A-Z0-9]+(?:_[A-Z0-9]+)+)""#).unwrap();
+        let mut codes: BTreeSet<String> =
+            rhapsody_api::code::ALL.iter().map(|(code, _)| (*code).to_owned()).collect();
+        for source in workspace_sources() {
+            let literals = upper_case_literal.captures_iter(&source).map(|captures| captures[1].to_owned());
+            codes.extend(literals.filter(|literal| is_report_code(literal)));
+        }
+        codes
     }
 
     #[test]
     fn used_codes_and_explained_codes_are_the_same() {
-        let used = used();
-        assert!(used.len() > 150, "the source of the workspace is not where it was");
-        let explained: Vec<&str> = all().map(|found| found.code).collect();
-        let known: BTreeSet<String> = explained.iter().map(|code| (*code).to_owned()).collect();
-        assert_eq!(known.len(), explained.len(), "a code is explained twice");
-        let missing: Vec<&String> = used.difference(&known).collect();
+        let used = used_codes();
+        assert!(used.len() > 150, "too few codes were found; have the source directories moved?");
+        let explained: BTreeSet<String> = all().map(|explanation| explanation.code.to_owned()).collect();
+        assert_eq!(explained.len(), all().count(), "a code is explained twice");
+        let missing: Vec<&String> = used.difference(&explained).collect();
         assert!(missing.is_empty(), "not explained in cli/src/explain/*.txt: {missing:?}");
-        let unused: Vec<&String> = known.difference(&used).collect();
+        let unused: Vec<&String> = explained.difference(&used).collect();
         assert!(unused.is_empty(), "explained in cli/src/explain/*.txt and not used: {unused:?}");
     }
 
     #[test]
-    fn every_block_has_four_lines_and_sentences_end() {
-        let blocks =
-            TEXTS.iter().flat_map(|text| text.split("\n\n")).filter(|block| !block.trim().is_empty());
-        for block in blocks {
-            let lines: Vec<&str> = block.lines().filter(|line| !line.is_empty()).collect();
-            assert_eq!(lines.len(), 4, "{block}");
-            assert!(lines[1..].iter().all(|line| line.ends_with(['.'])), "{block}");
+    fn every_block_is_a_code_and_three_lines_that_end_with_a_period() {
+        for block in blocks().filter(|block| !block.trim().is_empty()) {
+            let Some(Explanation { what, why, remedy, .. }) = parse_block(block) else {
+                panic!("not four lines: {block}")
+            };
+            assert!([what, why, remedy].iter().all(|line| line.ends_with('.')), "{block}");
         }
     }
 }

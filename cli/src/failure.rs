@@ -1,11 +1,13 @@
 //! The error type of all commands.
 
+use crate::live::LiveError;
+
 /// The reason why a command stopped. Only [`Failure::report`] prints it.
 #[derive(Debug)]
 pub enum Failure {
     /// The arguments are invalid. The problem, if there is one, is printed before the usage.
     Usage { problem: Option<String>, usage: String },
-    /// One sentence, without the prefix `Error: `.
+    /// An error message, without the prefix `Error: `.
     Message(String),
     /// The error has already been printed as reports.
     Reported,
@@ -41,5 +43,11 @@ impl Failure {
 impl From<anyhow::Error> for Failure {
     fn from(error: anyhow::Error) -> Self {
         Failure::Message(format!("{error:#}"))
+    }
+}
+
+impl From<LiveError> for Failure {
+    fn from(error: LiveError) -> Self {
+        Failure::Message(error.to_string())
     }
 }

@@ -3,17 +3,18 @@
 use crate::failure::Failure;
 use indexmap::IndexMap;
 
+/// Names and values, in the order of the command line.
 pub type Pairs = IndexMap<String, String>;
 
 /// Parses `name=value name=value ...`. A name may be repeated only with the same value.
 pub fn pairs(words: &[String]) -> Result<Pairs, Failure> {
     let mut pairs = Pairs::new();
     for word in words {
-        let (name, value) = pair(word)?;
+        let (name, value) = split_pair(word)?;
         match pairs.get(name) {
-            Some(before) if before != value => {
+            Some(earlier) if earlier != value => {
                 return Err(Failure::Message(format!(
-                    "duplicate option '{name}' with different values '{before}' and '{value}'"
+                    "duplicate option '{name}' with different values '{earlier}' and '{value}'"
                 )));
             }
             _ => pairs.insert(name.to_owned(), value.to_owned()),
@@ -22,7 +23,7 @@ pub fn pairs(words: &[String]) -> Result<Pairs, Failure> {
     Ok(pairs)
 }
 
-fn pair(word: &str) -> Result<(&str, &str), Failure> {
+fn split_pair(word: &str) -> Result<(&str, &str), Failure> {
     match word.split_once('=') {
         None => Err(Failure::Message(format!("missing value of '{word}' option"))),
         Some(("", _)) => Err(Failure::Message(format!("missing key in '{word}' option"))),
@@ -38,27 +39,29 @@ pub fn leading_name(words: &[String]) -> (Option<&String>, &[String]) {
     }
 }
 
-/// Arguments split at keywords: the words before the first keyword, and the words after each occurrence of a keyword.
+/// Arguments split at keywords, such as `op` and `meta`.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Groups {
+    /// The words before the first keyword.
     pub head: Vec<String>,
+    /// Each occurrence of a keyword, with the words up to the next keyword.
     pub groups: Vec<(String, Vec<String>)>,
 }
 
 impl Groups {
     pub fn split(words: &[String], keywords: &[&str]) -> Groups {
-        let mut groups = Groups::default();
+        let mut head = Vec::new();
+        let mut groups: Vec<(String, Vec<String>)> = Vec::new();
         for word in words {
             if keywords.contains(&word.as_str()) {
-                groups.groups.push((word.clone(), Vec::new()));
+                groups.push((word.clone(), Vec::new()));
+            } else if let Some((_, arguments)) = groups.last_mut() {
+                arguments.push(word.clone());
             } else {
-                match groups.groups.last_mut() {
-                    Some((_, words)) => words.push(word.clone()),
-                    None => groups.head.push(word.clone()),
-                }
+                head.push(word.clone());
             }
         }
-        groups
+        Groups { head, groups }
     }
 
     pub fn has(&self, keyword: &str) -> bool {
@@ -67,7 +70,7 @@ impl Groups {
 
     /// All words of all occurrences of a keyword.
     pub fn flat(&self, keyword: &str) -> Vec<String> {
-        self.groups.iter().filter(|(name, _)| name == keyword).flat_map(|(_, words)| words.clone()).collect()
+        self.each(keyword).flatten().cloned().collect()
     }
 
     /// The words of each occurrence of a keyword.
@@ -84,18 +87,16 @@ impl Groups {
     }
 }
 
-/// Parses the words after `op`. For example, `monitor interval=10s start timeout=60s` gives two operations.
+/// Parses the words after each occurrence of `op`. For example, `monitor interval=10s start timeout=60s` gives two
+/// operations.
 pub fn operations(occurrences: &[&[String]]) -> Result<Vec<Pairs>, Failure> {
+    const NAME_MISSING: &str = "When using 'op' you must specify an operation name after 'op'";
+
     let mut operations = Vec::new();
     for words in occurrences {
-        if words.is_empty() || words[0].contains('=') {
-            let first = words.first().map_or("", String::as_str);
-            return Err(Failure::Message(match first {
-                "" => "When using 'op' you must specify an operation name after 'op'".to_owned(),
-                _ => {
-                    format!("When using 'op' you must specify an operation name after 'op', found '{first}'")
-                }
-            }));
+        let first = words.first().ok_or_else(|| Failure::message(NAME_MISSING))?;
+        if first.contains('=') {
+            return Err(Failure::Message(format!("{NAME_MISSING}, found '{first}'")));
         }
         for (name, options) in split_operations(words) {
             if options.is_empty() {
@@ -148,14 +149,22 @@ mod tests {
         assert_eq!(operations.len(), 2);
         assert_eq!(operations[1]["name"], "monitor");
         assert_eq!(operations[1]["role"], "Promoted");
-        assert!(super::operations(&[&words("monitor")]).is_err());
-        assert!(super::operations(&[&[]]).is_err());
+    }
+
+    #[test]
+    fn an_operation_needs_a_name_and_an_option() {
+        assert!(operations(&[&words("monitor")]).is_err());
+        assert!(operations(&[&[]]).is_err());
     }
 
     #[test]
     fn a_repeated_name_must_repeat_its_value() {
         assert_eq!(pairs(&words("a=b a=b")).unwrap().len(), 1);
         assert!(pairs(&words("a=b a=c")).is_err());
+    }
+
+    #[test]
+    fn a_pair_needs_a_name_and_is_split_at_the_first_equals_sign() {
         assert!(pairs(&words("=c")).is_err());
         assert_eq!(pairs(&words("a=b=c")).unwrap()["a"], "b=c");
     }

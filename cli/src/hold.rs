@@ -5,6 +5,7 @@
 
 use crate::context::{Context, with_wait};
 use crate::failure::Failure;
+use crate::output::reports;
 use crate::target::{Response, Target};
 use crate::target_file::FileTarget;
 use crate::target_live::LiveTarget;
@@ -28,7 +29,7 @@ impl Context {
         }
         let text = self.run(rest::CLUSTER_CIB, &CibOf::default())?;
         let copy = FileTarget::copy_of_live(&text)?;
-        crate::output::reports::warn_if_stale(copy.cib());
+        reports::warn_if_stale(copy.cib());
         if let Some(Target::Live(live)) = self.target.replace(Target::File(Box::new(copy))) {
             self.origin = Some(live);
         }
@@ -43,7 +44,8 @@ impl Context {
         params: &Value,
     ) -> Option<Result<Response, Failure>> {
         let Some(Target::File(copy)) = &self.target else { return None };
-        if rhapsody_ops::declaration(name).is_some() || !copy.is_copy_of_live() {
+        let runs_on_cib = rhapsody_ops::declaration(name).is_some();
+        if runs_on_cib || !copy.is_copy_of_live() {
             return None;
         }
         if rest::declaration(name).is_none_or(|command| command.effect != Effect::Read) {
@@ -76,18 +78,19 @@ impl Context {
     pub fn verify_held(&self) -> Result<(), usize> {
         let Some(Target::File(file)) = &self.target else { return Ok(()) };
         file.verify().map_err(|invalid| {
-            crate::output::reports::print(&invalid.reports, false);
+            reports::print(&invalid.reports, false);
             invalid.change
         })
     }
 
     /// Warns of misread settings and address conflicts that the held changes add, for a command that does not write
     /// them.
-    pub fn warn_of_held(&self) {
+    pub fn warn_about_held_changes(&self) {
         let Some((before, after)) = self.held() else { return };
-        crate::output::reports::print(&rhapsody_ops::misread_since(before, after), false);
-        if self.origin.is_some() && !self.options.has("--host") {
-            crate::output::reports::warn_of_addresses(before, after);
+        reports::print(&rhapsody_ops::misread_since(before, after), false);
+        let is_local_cluster = self.origin.is_some() && !self.options.has("--host");
+        if is_local_cluster {
+            reports::warn_of_addresses(before, after);
         }
     }
 
@@ -110,28 +113,21 @@ impl Context {
             return Ok(true);
         }
         let wait = self.wait()?;
-        let force_flags = self.force_flags();
         let Some((before, after)) = self.held() else { return Ok(false) };
-        crate::output::reports::print(&rhapsody_ops::misread_since(before, after), false);
-        let primitives = tree::primitives(before).into_iter().map(|primitive| tree::id(before, primitive));
-        let ids: Vec<String> = primitives.filter(|id| tree::find(after, id).is_none()).collect();
-        let must_stop = !ids.is_empty() && !force_flags.force();
+        reports::print(&rhapsody_ops::misread_since(before, after), false);
+        let removed = Removed { ids: removed_primitives(before, after) };
         let (before, after) = (before.to_xml(), after.to_xml());
-        if let Some(mut live) = self.origin.take() {
-            // Only the difference is pushed, so concurrent changes are preserved.
-            let request =
-                cib_push::Request { cib: after, scope: None, diff_against: Some(before), force_flags };
-            let response = self.push(&mut live, &request, must_stop.then_some(Removed { ids }), wait);
-            self.origin = Some(live);
-            let response = response?;
-            crate::output::reports::print(&response.reports, self.options.has("--debug"));
-            return if response.succeeded { Ok(true) } else { Err(Failure::Reported) };
-        }
-        match self.target()? {
-            Target::File(file) => file.write(&after)?,
-            Target::Live(_) => return Err(Failure::message("there is no copy to write")),
-        }
-        Ok(true)
+        let Some(mut live) = self.origin.take() else {
+            return self.write_file(&after).map(|()| true);
+        };
+        // Only the difference is pushed, so concurrent changes are preserved.
+        let force_flags = self.force_flags();
+        let request = cib_push::Request { cib: after, scope: None, diff_against: Some(before), force_flags };
+        let response = self.push(&mut live, &request, &removed, wait);
+        self.origin = Some(live);
+        let response = response?;
+        reports::print(&response.reports, self.options.has("--debug"));
+        if response.succeeded { Ok(true) } else { Err(Failure::Reported) }
     }
 
     /// With `--wait`, fails if a failure keeps any resource of the cluster from running.
@@ -140,29 +136,47 @@ impl Context {
             return Ok(());
         }
         let wait_value = self.wait()?;
-        let Some(live) = self.origin.as_mut().filter(|_| wait_value != Wait::No) else { return Ok(()) };
+        if wait_value == Wait::No {
+            return Ok(());
+        }
+        let Some(live) = &mut self.origin else { return Ok(()) };
         let response = live.run_raw(rest::CONFIG_WAIT, &rest::wait::Idle { wait_value })?;
         self.handle_response(response).map(drop)
     }
 
-    /// Stops the removed resources first, as `resource delete` does, but only if the push would be accepted.
+    fn write_file(&mut self, cib_xml: &str) -> Result<(), Failure> {
+        match self.target()? {
+            Target::File(file) => file.write(cib_xml),
+            Target::Live(_) => Err(Failure::message("there is no copy to write")),
+        }
+    }
+
+    /// Pushes the changes to the live cluster. Without `--force`, the `removed` resources are stopped first, as in
+    /// `resource delete`.
     fn push(
         &self,
         live: &mut LiveTarget,
         request: &cib_push::Request,
-        removed: Option<Removed>,
+        removed: &Removed,
         wait: Wait,
     ) -> Result<Response, Failure> {
         let push = table::CLUSTER_CIB_PUSH;
-        if let Some(removed) = removed {
-            let mut trial = push.params(request);
-            trial["dry_run"] = true.into();
-            let response = live.run_command(push.name, trial)?;
+        if !removed.ids.is_empty() && !request.force_flags.force() {
+            // Nothing is stopped for a push that would be refused.
+            let mut dry_run_params = push.params(request);
+            dry_run_params["dry_run"] = true.into();
+            let response = live.run_command(push.name, dry_run_params)?;
             if !response.succeeded {
                 return Ok(response);
             }
-            self.handle_response(live.run_raw(rest::RESOURCE_STOP_BEFORE_REMOVAL, &removed)?)?;
+            self.handle_response(live.run_raw(rest::RESOURCE_STOP_BEFORE_REMOVAL, removed)?)?;
         }
         live.run_command(push.name, with_wait(push.params(request), wait))
     }
+}
+
+/// Returns the ids of the primitives of `before` that `after` lacks.
+fn removed_primitives(before: &Cib, after: &Cib) -> Vec<String> {
+    let ids = tree::primitives(before).into_iter().map(|primitive| tree::id(before, primitive));
+    ids.filter(|id| tree::find(after, id).is_none()).collect()
 }

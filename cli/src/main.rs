@@ -63,15 +63,7 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    for word in &words {
-        if let Some(found) = rhapsody_text::typography::in_argument(word) {
-            // Only the name is printed, because the value may be a password.
-            let name = word.split('=').next().unwrap_or_default();
-            eprintln!(
-                "Warning: the argument '{name}' has {found}, which is not read as its ASCII look-alike"
-            );
-        }
-    }
+    warn_of_typographic_characters(&words);
     if let Some(code) = compat::run(&program, &words) {
         return ExitCode::from(code);
     }
@@ -81,35 +73,41 @@ fn main() -> ExitCode {
     ExitCode::from(run(words))
 }
 
+/// Warns of typographic quotes and dashes, which a command that was copied from a web page may contain.
+fn warn_of_typographic_characters(words: &[String]) {
+    for word in words {
+        if let Some(character) = rhapsody_text::typography::in_argument(word) {
+            // Only the name is printed, because the value may be a password.
+            let name = word.split('=').next().unwrap_or_default();
+            eprintln!(
+                "Warning: the argument '{name}' has {character}, which is not read as its ASCII look-alike"
+            );
+        }
+    }
+}
+
 /// Runs one command line and returns the exit code.
 fn run(words: Vec<String>) -> u8 {
     // These commands parse their own options, which differ from pcs's.
-    if let [option, file, noun, rest @ ..] = &words[..]
-        && (option.as_str(), noun.as_str()) == ("-f", "crm")
-    {
-        return crm::run(Some(file), rest);
+    match &words[..] {
+        [option, file, noun, rest @ ..] if option == "-f" && noun == "crm" => crm::run(Some(file), rest),
+        [noun, rest @ ..] if noun == "crm" => crm::run(None, rest),
+        [noun, rest @ ..] if noun == "simulate" => commands::simulate::run(rest),
+        [noun, rest @ ..] if noun == "completion" => completion::run(rest),
+        [noun, rest @ ..] if noun == "man" => help::man::run(rest),
+        _ => run_pcs_command(words).map_or_else(Failure::report, |()| 0),
     }
-    match words.first().map(String::as_str) {
-        Some("crm") => return crm::run(None, &words[1..]),
-        Some("simulate") => return commands::simulate::run(&words[1..]),
-        Some("completion") => return completion::run(&words[1..]),
-        Some("man") => return help::man::run(&words[1..]),
-        _ => {}
-    }
-    let (options, words) = match Options::parse(dialect::modernize(words)) {
-        Ok(parsed) => parsed,
-        Err(problem) => {
-            eprintln!("Error: {problem}\nHint: 'rhapsody --help' shows the options there are");
-            return 1;
-        }
-    };
+}
+
+/// Runs a command line in the syntax of pcs, and writes its output even if it fails.
+fn run_pcs_command(words: Vec<String>) -> Done {
+    let (options, words) = Options::parse(dialect::modernize(words)).map_err(|problem| {
+        Failure::Message(format!("{problem}\nHint: 'rhapsody --help' shows the options there are"))
+    })?;
     let mut context = Context::new(options);
     let result = commands::dispatch(&mut context, &words);
-    let printed = context.flush();
-    match result.and(printed) {
-        Ok(()) => 0,
-        Err(failure) => failure.report(),
-    }
+    let flushed = context.flush();
+    result.and(flushed)
 }
 
 /// The result of every command.

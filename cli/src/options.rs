@@ -91,9 +91,14 @@ pub const OPTIONS: &[(&str, Option<char>, Takes)] = &[
     ("--until", None, Value),
 ];
 
-/// One-letter options that have no long form.
+/// The one-letter options. `-h` and `-V` are stored as `--help` and `--version`; the others have no long form.
 pub const LETTERS: &[(char, Takes)] =
     &[('f', Value), ('u', Value), ('p', Value), ('h', Nothing), ('V', Nothing)];
+
+/// The options that every command accepts.
+const ALWAYS_ALLOWED: &[&str] = &["--help", "--debug", "--host", "--request-timeout", "--version"];
+
+const REQUEST_TIMEOUT_MAX_S: u64 = 24 * 3600;
 
 /// The options on a command line. Names keep their dashes, as in users' input and in messages.
 #[derive(Debug, Default, Clone)]
@@ -112,32 +117,39 @@ impl Options {
                 words.extend(line);
                 break;
             }
-            if let Some(long) = word.strip_prefix("--") {
-                let (name, value) = match long.split_once('=') {
-                    Some((name, value)) => (format!("--{name}"), Some(value.to_owned())),
-                    None => (word.clone(), None),
-                };
-                let (name, takes) = find_long(&name)?;
-                let value = match (takes, value) {
-                    (Nothing, Some(_)) => return Err(format!("option {name} must not have an argument")),
-                    (Nothing, None) | (Maybe, None) => None,
-                    (Value, None) => {
-                        Some(line.next().ok_or_else(|| format!("option {name} requires argument"))?)
-                    }
-                    (_, Some(value)) => Some(value),
-                };
-                options.add(name, value)?;
-            } else if word.len() > 1 && word.starts_with('-') && !is_negative(&word) {
+            if word.starts_with("--") {
+                options.parse_long_option(&word, &mut line)?;
+            } else if is_option(&word) {
                 options.parse_short_options(&word, &mut line)?;
             } else {
-                if word.len() > 1 && word.starts_with('-') {
+                if is_negative_number(&word) {
                     deprecated!("Put '--' before '{word}', which looks like an option");
                 }
                 words.push(word);
             }
         }
+        // An invalid timeout is an error even for a command that makes no request.
         options.request_timeout()?;
         Ok((options, words))
+    }
+
+    /// Parses `--name`, `--name=value` or `--name value`.
+    fn parse_long_option(
+        &mut self,
+        word: &str,
+        line: &mut impl Iterator<Item = String>,
+    ) -> Result<(), String> {
+        let (name, attached_value) = match word.split_once('=') {
+            Some((name, value)) => (name, Some(value.to_owned())),
+            None => (word, None),
+        };
+        let (name, takes) = find_long(name)?;
+        let value = match (takes, attached_value) {
+            (Nothing, Some(_)) => return Err(format!("option {name} must not have an argument")),
+            (Value, None) => Some(next_value(name, line)?),
+            (_, attached_value) => attached_value,
+        };
+        self.add(name, value)
     }
 
     /// Parses a group of letters such as `-hf FILE`. A value is the rest of the word, or else the next word.
@@ -148,7 +160,7 @@ impl Options {
     ) -> Result<(), String> {
         let mut rest = word[1..].chars();
         while let Some(letter) = rest.next() {
-            let Some((_, takes)) = LETTERS.iter().find(|(known, _)| *known == letter) else {
+            let Some((_, takes)) = LETTERS.iter().find(|(candidate, _)| *candidate == letter) else {
                 return Err(format!("option -{letter} not recognized"));
             };
             let name = match letter {
@@ -156,14 +168,12 @@ impl Options {
                 'u' => "-u",
                 'p' => "-p",
                 'V' => "--version",
-                _ => "--help",
+                'h' => "--help",
+                _ => unreachable!("-{letter} is in LETTERS but has no name"),
             };
             if *takes == Value {
-                let value: String = rest.collect();
-                let value = match value.is_empty() {
-                    true => line.next().ok_or_else(|| format!("option {name} requires argument"))?,
-                    false => value,
-                };
+                let attached_value: String = rest.collect();
+                let value = if attached_value.is_empty() { next_value(name, line)? } else { attached_value };
                 return self.add(name, Some(value));
             }
             self.add(name, None)?;
@@ -198,18 +208,17 @@ impl Options {
 
     /// Returns the given options that are neither in `allowed` nor accepted by every command.
     pub fn unsupported<'a>(&'a self, allowed: &'a [&'a str]) -> impl Iterator<Item = &'static str> + 'a {
-        const EVERYWHERE: &[&str] = &["--help", "--debug", "--host", "--request-timeout", "--version"];
-        self.given.keys().copied().filter(|name| !allowed.contains(name) && !EVERYWHERE.contains(name))
+        self.given.keys().copied().filter(|name| !allowed.contains(name) && !ALWAYS_ALLOWED.contains(name))
     }
 
     /// Returns the timeout, in seconds, for each request to another node.
     pub fn request_timeout(&self) -> Result<Option<u64>, String> {
-        const DAY: u64 = 86_400;
         let Some(text) = self.value("--request-timeout") else { return Ok(None) };
         match text.parse() {
-            Ok(seconds @ 1..=DAY) => Ok(Some(seconds)),
+            Ok(seconds @ 1..=REQUEST_TIMEOUT_MAX_S) => Ok(Some(seconds)),
             _ => Err(format!(
-                "'{text}' is not a valid --request-timeout value, use a number of seconds from 1 to {DAY}"
+                "'{text}' is not a valid --request-timeout value, use a number of seconds from 1 to \
+                 {REQUEST_TIMEOUT_MAX_S}"
             )),
         }
     }
@@ -219,46 +228,58 @@ impl Options {
         match self.given.get("--wait") {
             None => Ok(None),
             Some(None) => Ok(Some(0)),
-            Some(Some(text)) => {
-                let (number, unit) =
-                    text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
-                let seconds = match unit {
-                    "" | "s" | "sec" => Some(1),
-                    "m" | "min" => Some(60),
-                    "h" | "hr" => Some(3600),
-                    _ => None,
-                };
-                let seconds =
-                    seconds.zip(number.parse::<u64>().ok()).and_then(|(unit, n)| n.checked_mul(unit));
-                seconds.map(Some).ok_or_else(|| {
-                    format!("'{text}' is not a valid number of seconds to wait, use for example --wait=60")
-                })
-            }
+            Some(Some(text)) => parse_seconds(text).map(Some).ok_or_else(|| {
+                format!("'{text}' is not a valid number of seconds to wait, use for example --wait=60")
+            }),
         }
     }
 }
 
+/// Takes the next word of the line as the value of the option `name`.
+fn next_value(name: &str, line: &mut impl Iterator<Item = String>) -> Result<String, String> {
+    line.next().ok_or_else(|| format!("option {name} requires argument"))
+}
+
+/// Parses a whole number with an optional unit, such as `90` or `2min`.
+fn parse_seconds(text: &str) -> Option<u64> {
+    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
+    let seconds_per_unit = match unit {
+        "" | "s" | "sec" => 1,
+        "m" | "min" => 60,
+        "h" | "hr" => 3600,
+        _ => return None,
+    };
+    number.parse::<u64>().ok()?.checked_mul(seconds_per_unit)
+}
+
 /// Finds a long option by its name, or by an unambiguous prefix of at least two letters.
 fn find_long(name: &str) -> Result<(&'static str, Takes), String> {
-    if let Some((known, _, takes)) = OPTIONS.iter().find(|(known, ..)| *known == name) {
-        return Ok((known, *takes));
+    const PREFIX_LEN_MIN: usize = "--ab".len();
+
+    if let Some((full_name, _, takes)) = OPTIONS.iter().find(|(full_name, ..)| *full_name == name) {
+        return Ok((full_name, *takes));
     }
-    let mut completions = OPTIONS.iter().filter(|(known, ..)| name.len() > 3 && known.starts_with(name));
-    if let (Some((known, _, takes)), None) = (completions.next(), completions.next()) {
-        return Ok((known, *takes));
+    let mut completions =
+        OPTIONS.iter().filter(|(full_name, ..)| name.len() >= PREFIX_LEN_MIN && full_name.starts_with(name));
+    if let (Some((full_name, _, takes)), None) = (completions.next(), completions.next()) {
+        return Ok((full_name, *takes));
     }
-    let near = suggest::nearest(name, OPTIONS.iter().map(|(known, ..)| *known));
-    Err(match near {
-        Some(near) => format!("option {name} not recognized, did you mean {near}?"),
+    Err(match suggest::nearest(name, OPTIONS.iter().map(|(full_name, ..)| *full_name)) {
+        Some(nearest) => format!("option {name} not recognized, did you mean {nearest}?"),
         None => format!("option {name} not recognized"),
     })
 }
 
-/// Recognizes negative numbers such as `-5`, `-12.3` and `-INFINITY`, which are not options.
-fn is_negative(word: &str) -> bool {
-    let rest = &word[1..];
-    rest.starts_with(|first: char| first.is_ascii_digit())
-        || (rest.len() >= 3 && rest.to_ascii_lowercase().starts_with("inf"))
+/// Returns whether the word is an option. A single `-` and negative numbers are not.
+pub fn is_option(word: &str) -> bool {
+    word.starts_with('-') && word != "-" && !is_negative_number(word)
+}
+
+/// Recognizes words such as `-5`, `-12.3` and `-INFINITY`.
+fn is_negative_number(word: &str) -> bool {
+    word.strip_prefix('-').is_some_and(|rest| {
+        rest.starts_with(|first: char| first.is_ascii_digit()) || rest.to_ascii_lowercase().starts_with("inf")
+    })
 }
 
 #[cfg(test)]
@@ -305,6 +326,10 @@ mod tests {
     #[test]
     fn unknown_options_name_the_nearest() {
         assert_eq!(parse("--forse").unwrap_err(), "option --forse not recognized, did you mean --force?");
+    }
+
+    #[test]
+    fn an_unexpected_or_missing_value_is_an_error() {
         assert_eq!(parse("--force=1").unwrap_err(), "option --force must not have an argument");
         assert_eq!(parse("-f").unwrap_err(), "option -f requires argument");
     }

@@ -4,8 +4,8 @@ use std::io::ErrorKind;
 use std::process::Command;
 
 /// Runs a program and returns its stdout, or the reason why it failed.
-pub fn run(program: &str, words: &[&str]) -> Result<String, String> {
-    let output = Command::new(program).args(words).output().map_err(|error| match error.kind() {
+pub fn run(program: &str, arguments: &[&str]) -> Result<String, String> {
+    let output = Command::new(program).args(arguments).output().map_err(|error| match error.kind() {
         ErrorKind::NotFound => format!("the program '{program}' is not installed on this host"),
         _ => format!("'{program}' cannot be run: {error}"),
     })?;

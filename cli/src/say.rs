@@ -12,6 +12,7 @@ pub fn to_stderr(text: &str) {
     let _ = std::io::stderr().write_all(printable::lines(text).as_bytes());
 }
 
+/// Like `println!`, but does not panic if stdout is closed.
 macro_rules! say {
     () => { $crate::say::to_stdout("\n") };
     ($($arg:tt)*) => { $crate::say::to_stdout(&(format!($($arg)*) + "\n")) };
@@ -22,7 +23,8 @@ macro_rules! say_part {
     ($($arg:tt)*) => { $crate::say::to_stdout(&format!($($arg)*)) };
 }
 
-/// Warns of a form that pcs is going to remove. Rhapsody keeps them all, so only the name `pcs` warns.
+/// Warns of a syntax that pcs is going to remove. Rhapsody will keep supporting it, so the warning is printed only if
+/// the program was started as `pcs`.
 macro_rules! deprecated {
     ($($arg:tt)*) => {
         if $crate::version::is_called_pcs() {
@@ -31,7 +33,7 @@ macro_rules! deprecated {
     };
 }
 
-/// Shadows std's macro in the whole program, because that one panics if stderr cannot be written.
+/// Shadows `std::eprintln!` in the whole program, because std's version panics if stderr cannot be written.
 macro_rules! eprintln {
     () => { $crate::say::to_stderr("\n") };
     ($($arg:tt)*) => { $crate::say::to_stderr(&(format!($($arg)*) + "\n")) };

@@ -4,10 +4,9 @@
 //! them.
 
 use rhapsody_host::Paths;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-/// Reads `RHAPSODY_SETTING_<name>`. An empty value means that the file or program does not exist, and is returned as it
-/// is.
+/// Reads `RHAPSODY_SETTING_<name>`. A test sets an empty value to simulate a missing file or program.
 pub fn setting(name: &str) -> Option<String> {
     std::env::var(format!("RHAPSODY_SETTING_{name}")).ok()
 }
@@ -25,27 +24,29 @@ pub fn corosync_conf() -> Option<PathBuf> {
     path_setting("corosync_conf_file", Paths::corosync_conf)
 }
 
+/// The directory `uidgid.d`.
 pub fn corosync_uidgid() -> Option<PathBuf> {
     path_setting("corosync_uidgid_dir", Paths::corosync_uidgid)
 }
 
+/// pcsd's file of authenticated hosts.
 pub fn known_hosts() -> Option<PathBuf> {
     path_setting("pcsd_known_hosts_location", Paths::known_hosts)
 }
 
-/// Returns whether the replayed test mocks this Pacemaker program. If the variable is unset, all programs count as
-/// mocked.
+/// Returns whether the replayed test mocks this Pacemaker program. `RHAPSODY_TEST_MOCKS` lists the mocked programs;
+/// if it is unset, all programs count as mocked.
 pub fn is_mocked(program: &str) -> bool {
     std::env::var("RHAPSODY_TEST_MOCKS").map_or(true, |mocks| mocks.split(',').any(|mock| mock == program))
 }
 
 /// Returns whether rules can be evaluated, and warns if not. pcs needs `crm_rule` for that, and a test may remove it.
-pub fn rules_are_evaluated() -> bool {
-    let is_available = setting("crm_rule_exec").is_none_or(|program| std::path::Path::new(&program).exists());
+pub fn can_evaluate_rules_or_warn() -> bool {
+    let is_available = setting("crm_rule_exec").is_none_or(|program| Path::new(&program).exists());
     if !is_available {
         eprintln!(
-            "Warning: crm_rule is not available, therefore expired parts of configuration may not be detected. \
-             Consider upgrading pacemaker."
+            "Warning: crm_rule is not available, therefore expired parts of configuration may not be \
+             detected. Consider upgrading pacemaker."
         );
     }
     is_available

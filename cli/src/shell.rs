@@ -13,111 +13,165 @@ pub struct Line {
     pub words: Vec<String>,
 }
 
+/// Why a text cannot be split.
+#[derive(Debug)]
+pub struct SyntaxError {
+    pub line_number: usize,
+    pub problem: String,
+}
+
 /// Splits a text into commands. A command ends at `;` or at the end of a line, unless that is inside quotes or follows
-/// `\`. A `#` at the beginning of a word starts a comment. An error includes its line number.
-pub fn commands(text: &str) -> Result<Vec<Line>, (usize, String)> {
-    let mut reader = Reader { commands: Vec::new(), words: Vec::new(), word: None, first_line: 0, number: 1 };
-    reader.read(text)?;
+/// `\`. A `#` at the beginning of a word starts a comment.
+pub fn commands(text: &str) -> Result<Vec<Line>, SyntaxError> {
+    let mut reader = Reader::new(text);
+    while let Some((offset, ch)) = reader.chars.next() {
+        let line_number = reader.line_number;
+        reader.read_from(offset, ch).map_err(|problem| SyntaxError { line_number, problem })?;
+    }
+    reader.end_command();
     Ok(reader.commands)
 }
 
-struct Reader {
+/// The state of [`commands`]. Offsets are byte positions in `text`.
+struct Reader<'a> {
+    text: &'a str,
+    /// The characters that have not been read yet.
+    chars: Chars<'a>,
+    line_number: usize,
+    /// The commands that are complete.
     commands: Vec<Line>,
-    words: Vec<String>,
-    word: Option<String>,
     /// The line on which the current command begins.
     first_line: usize,
-    number: usize,
+    /// The complete words of the current command.
+    words: Vec<String>,
+    /// The current word, or `None` between words.
+    word: Option<String>,
 }
 
-impl Reader {
-    fn read(&mut self, text: &str) -> Result<(), (usize, String)> {
-        let mut chars = text.char_indices().peekable();
-        let column = |at: usize| 1 + text[..at].chars().rev().take_while(|c| *c != '\n').count();
-        while let Some((at, ch)) = chars.next() {
-            let line_number = self.number;
-            let unclosed = |quote: &str| {
-                let start = text[..at].rfind('\n').map_or(0, |end| end + 1);
-                let hint = typography::hint(text[start..].lines().next().unwrap_or_default());
-                (line_number, format!("the quote {quote} is never closed{hint}"))
-            };
-            match ch {
-                '\n' | ';' => {
-                    self.end_command();
-                    self.number += usize::from(ch == '\n');
-                }
-                '#' if self.word.is_none() => {
-                    // The newline is not consumed, because it ends the command.
-                    while chars.next_if(|(_, next)| *next != '\n').is_some() {}
-                }
-                ch if ch.is_whitespace() => self.end_word(),
-                '\\' => {
-                    // Text copied from a page often has spaces after the backslash that continues a line.
-                    let rest = text[at + 1..].trim_start_matches(|c: char| c.is_whitespace() && c != '\n');
-                    if rest.starts_with('\n') {
-                        if !text[at + 1..].starts_with(['\n', '\r']) {
-                            self.end_word();
-                        }
-                        chars.find(|(_, next)| *next == '\n');
-                        self.number += 1;
-                        continue;
-                    }
-                    let (_, next) =
-                        chars.next().ok_or((line_number, "a backslash with nothing behind it".to_owned()))?;
-                    self.word().push(next);
-                }
-                '$' if chars.next_if(|(_, next)| *next == '\'').is_some() => {
-                    let part = dollar_quoted(&mut chars).map_err(|problem| (line_number, problem))?;
-                    self.word().push_str(&part);
-                    let end = chars.peek().map_or(text.len(), |(end, _)| *end);
-                    self.number += text[at..end].matches('\n').count();
-                }
-                '\'' | '"' => {
-                    self.word();
-                    self.quoted(ch, &mut chars).ok_or_else(|| unclosed(&text[at..=at]))?;
-                }
-                ch => {
-                    match typography::in_word(self.word(), ch) {
-                        Some(Finding::Error(problem)) => {
-                            return Err((line_number, format!("column {}: {problem}", column(at))));
-                        }
-                        Some(Finding::Warning(note)) => {
-                            eprintln!("Warning: line {line_number}: column {}: {note}", column(at));
-                        }
-                        None => {}
-                    }
-                    self.word().push(ch);
-                }
-            }
+impl<'a> Reader<'a> {
+    fn new(text: &'a str) -> Self {
+        Reader {
+            text,
+            chars: text.char_indices().peekable(),
+            line_number: 1,
+            commands: Vec::new(),
+            first_line: 0,
+            words: Vec::new(),
+            word: None,
         }
-        self.end_command();
+    }
+
+    /// Handles the unquoted character `ch`, and reads the rest of the comment, escape or string that it begins.
+    fn read_from(&mut self, offset: usize, ch: char) -> Result<(), String> {
+        match ch {
+            ';' => self.end_command(),
+            '\n' => {
+                self.end_command();
+                self.line_number += 1;
+            }
+            '#' if self.word.is_none() => self.skip_comment(),
+            '\\' => self.read_escape(offset)?,
+            '$' if self.text[offset..].starts_with("$'") => self.read_dollar_quoted(offset)?,
+            '\'' | '"' => self.read_quoted(ch).ok_or_else(|| self.unclosed_quote_message(offset, ch))?,
+            _ if ch.is_whitespace() => self.end_word(),
+            _ => self.push_unquoted(offset, ch)?,
+        }
+        Ok(())
+    }
+
+    /// Leaves the newline unread, because it ends the command.
+    fn skip_comment(&mut self) {
+        while self.chars.next_if(|(_, next)| *next != '\n').is_some() {}
+    }
+
+    /// Reads what follows the backslash at `offset`: the end of a continued line, or a literal character.
+    fn read_escape(&mut self, offset: usize) -> Result<(), String> {
+        let text = self.text;
+        let rest = &text[offset + 1..];
+        // Text copied from a page often has spaces after the backslash that continues a line.
+        let continues_line =
+            rest.trim_start_matches(|c: char| c.is_whitespace() && c != '\n').starts_with('\n');
+        if continues_line {
+            let has_trailing_spaces = !rest.starts_with(['\n', '\r']);
+            if has_trailing_spaces {
+                self.end_word();
+            }
+            self.chars.find(|(_, next)| *next == '\n');
+            self.line_number += 1;
+        } else {
+            let (_, escaped) = self.chars.next().ok_or("the text ends with a backslash")?;
+            self.current_word().push(escaped);
+        }
+        Ok(())
+    }
+
+    /// Reads the `$'...'` string whose `$` is at `offset`.
+    fn read_dollar_quoted(&mut self, offset: usize) -> Result<(), String> {
+        let _opening_quote = self.chars.next();
+        let content = decode_dollar_quoted(&mut self.chars)?;
+        self.current_word().push_str(&content);
+        let end = self.chars.peek().map_or(self.text.len(), |(end, _)| *end);
+        self.line_number += self.text[offset..end].matches('\n').count();
         Ok(())
     }
 
     /// Reads the rest of a quoted string. Returns `None` if the quote is not closed.
-    fn quoted(&mut self, quote: char, chars: &mut Chars<'_>) -> Option<()> {
+    fn read_quoted(&mut self, quote: char) -> Option<()> {
+        // An empty string is a word too.
+        self.current_word();
         loop {
-            match chars.next()?.1 {
+            match self.next_char()? {
                 ch if ch == quote => return Some(()),
-                '\\' if quote == '"' => match chars.next()?.1 {
-                    '\n' => self.number += 1,
-                    ch @ ('"' | '\\' | '$' | '`') => self.word().push(ch),
-                    ch => {
-                        self.word().push('\\');
-                        self.word().push(ch);
-                    }
+                '\\' if quote == '"' => match self.next_char()? {
+                    '\n' => self.line_number += 1,
+                    ch @ ('"' | '\\' | '$' | '`') => self.current_word().push(ch),
+                    ch => self.current_word().extend(['\\', ch]),
                 },
                 ch => {
-                    self.number += usize::from(ch == '\n');
-                    self.word().push(ch);
+                    self.line_number += usize::from(ch == '\n');
+                    self.current_word().push(ch);
                 }
             }
         }
     }
 
-    fn word(&mut self) -> &mut String {
+    /// Describes an unclosed quote, and points out a typographic quote on its line.
+    fn unclosed_quote_message(&self, offset: usize, quote: char) -> String {
+        let line = self.text[self.line_start(offset)..].lines().next().unwrap_or_default();
+        format!("the quote {quote} is never closed{}", typography::hint(line))
+    }
+
+    /// Adds `ch` to the current word. A typographic look-alike of a quote or dash gives an error or a warning.
+    fn push_unquoted(&mut self, offset: usize, ch: char) -> Result<(), String> {
+        match typography::in_word(self.current_word(), ch) {
+            Some(Finding::Error(problem)) => {
+                return Err(format!("column {}: {problem}", self.column(offset)));
+            }
+            Some(Finding::Warning(note)) => {
+                eprintln!("Warning: line {}: column {}: {note}", self.line_number, self.column(offset));
+            }
+            None => {}
+        }
+        self.current_word().push(ch);
+        Ok(())
+    }
+
+    fn next_char(&mut self) -> Option<char> {
+        self.chars.next().map(|(_, ch)| ch)
+    }
+
+    fn line_start(&self, offset: usize) -> usize {
+        self.text[..offset].rfind('\n').map_or(0, |newline| newline + 1)
+    }
+
+    fn column(&self, offset: usize) -> usize {
+        1 + self.text[self.line_start(offset)..offset].chars().count()
+    }
+
+    /// Returns the current word, and begins one if there is none.
+    fn current_word(&mut self) -> &mut String {
         if self.words.is_empty() && self.word.is_none() {
-            self.first_line = self.number;
+            self.first_line = self.line_number;
         }
         self.word.get_or_insert_default()
     }
@@ -135,7 +189,7 @@ impl Reader {
 }
 
 /// Reads the rest of a `$'...'` string. Exports use that form for control characters.
-fn dollar_quoted(chars: &mut Chars<'_>) -> Result<String, String> {
+fn decode_dollar_quoted(chars: &mut Chars<'_>) -> Result<String, String> {
     let mut next = || chars.next().map(|(_, ch)| ch).ok_or("the quote $' is never closed");
     let mut bytes = Vec::new();
     loop {
@@ -167,13 +221,14 @@ fn dollar_quoted(chars: &mut Chars<'_>) -> Result<String, String> {
 mod tests {
     use super::*;
 
+    /// Returns the commands as `LINE:word|word`, or the error.
     fn read(text: &str) -> String {
         match commands(text) {
             Ok(lines) => {
                 let line = |line: &Line| format!("{}:{}", line.number, line.words.join("|"));
                 lines.iter().map(line).collect::<Vec<_>>().join(" ")
             }
-            Err((number, problem)) => format!("line {number}: {problem}"),
+            Err(SyntaxError { line_number, problem }) => format!("line {line_number}: {problem}"),
         }
     }
 
@@ -202,6 +257,6 @@ mod tests {
     #[test]
     fn unterminated_input_is_reported_with_its_line() {
         assert_eq!(read("a\nb 'c\nd"), "line 2: the quote ' is never closed");
-        assert_eq!(read("a\nb \\"), "line 2: a backslash with nothing behind it");
+        assert_eq!(read("a\nb \\"), "line 2: the text ends with a backslash");
     }
 }

@@ -4,6 +4,7 @@
 
 use crate::failure::Failure;
 use crate::options::Options;
+use crate::target_file::FileTarget;
 use crate::target_live::LiveTarget;
 use rhapsody_api::Report;
 use serde_json::Value;
@@ -13,11 +14,15 @@ pub struct Response {
     /// False when the operation was refused; the reports say why.
     pub succeeded: bool,
     pub reports: Vec<Report>,
+    /// The value that the operation returns, as JSON.
     pub result: Value,
 }
 
+/// Where operations run.
 pub enum Target {
-    File(Box<crate::target_file::FileTarget>),
+    /// A CIB in this process: the file of `-f`, or a copy in memory.
+    File(Box<FileTarget>),
+    /// A cluster, through its pcsd.
     Live(LiveTarget),
 }
 
@@ -25,14 +30,14 @@ impl Target {
     /// Selects the file of `-f`, or else the live cluster.
     pub fn choose(options: &Options) -> Result<Target, Failure> {
         Ok(match options.value("-f") {
-            Some(path) => Target::File(Box::new(crate::target_file::FileTarget::open(path)?)),
+            Some(path) => Target::File(Box::new(FileTarget::open(path)?)),
             None => Target::Live(LiveTarget::new(options)?),
         })
     }
 
     /// An empty CIB that is never written, for requests about this machine's agents.
     pub fn without_cib() -> Target {
-        Target::File(Box::new(crate::target_file::FileTarget::without_cib()))
+        Target::File(Box::new(FileTarget::without_cib()))
     }
 
     /// Runs an operation of `rhapsody_ops` (or, live, any command of pcsd) by its name.

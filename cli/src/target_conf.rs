@@ -1,5 +1,9 @@
 //! Runs operations on corosync.conf: on a file (`--corosync_conf`), or on the cluster's configuration through pcsd.
 
+mod file;
+
+pub use file::{membership, node_names, of_this_host, read};
+
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{reports, text_diff};
@@ -27,26 +31,51 @@ pub fn run<R: Serialize, T: DeserializeOwned>(
     call.answer(run_named(context, call.name, call.params(request))?).map_err(Failure::Message)
 }
 
+/// Like [`run`], but starts from an empty configuration, so the file need not exist.
+pub fn run_new<R: Serialize>(
+    context: &mut Context,
+    call: Call<R, ()>,
+    request: &R,
+    path: &str,
+) -> Result<(), Failure> {
+    let mut conf = Conf::new();
+    let outcome = run_operation(context, call.name, call.params(request), &mut conf)?;
+    conf.set("logging", "logfile", &Paths::from_env().corosync_logfile());
+    write_or_preview(context, path, &outcome, &conf)
+}
+
+/// Validates the request for a new file and prints its reports, without writing anything.
+pub fn check_new<R: Serialize>(context: &mut Context, call: Call<R, ()>, request: &R) -> Result<(), Failure> {
+    run_operation(context, call.name, call.params(request), &mut Conf::new()).map(drop)
+}
+
+/// Returns the unparsed text of the `--corosync_conf` file, or else of the cluster's corosync.conf.
+pub fn text_of(context: &mut Context) -> Result<String, Failure> {
+    match context.options.value("--corosync_conf") {
+        Some(path) => file::read_text(path),
+        None => fetch_cluster_text(context),
+    }
+}
+
+/// The part of [`run`] that is not generic.
 fn run_named(context: &mut Context, name: &str, params: Value) -> Result<Value, Failure> {
     let Some(path) = context.options.value("--corosync_conf").map(str::to_owned) else {
-        return on_cluster(context, name, params);
+        return run_on_cluster(context, name, params);
     };
-    let conf = read(&path)?;
-    on_file(context, name, params, &path, conf, |_| {})
+    let mut conf = read(&path)?;
+    let outcome = run_operation(context, name, params, &mut conf)?;
+    write_or_preview(context, &path, &outcome, &conf)?;
+    Ok(outcome.result)
 }
 
 /// Reads and dry runs are evaluated locally on the cluster's current file. A real change is sent to pcsd, because it
 /// involves all nodes.
-fn on_cluster(context: &mut Context, name: &str, mut params: Value) -> Result<Value, Failure> {
+fn run_on_cluster(context: &mut Context, name: &str, params: Value) -> Result<Value, Failure> {
     let is_read_only = rhapsody_ops::conf::permission(name) == Some(Permission::Read);
     if !is_read_only && !context.options.has("--dry-run") {
-        if let (true, Some(params)) = (context.options.has("--skip-offline"), params.as_object_mut()) {
-            params.insert("skip_offline".to_owned(), Value::Bool(true));
-        }
-        let response = context.send(name, params)?;
-        return context.handle_response(response);
+        return send_to_pcsd(context, name, params);
     }
-    let text = cluster_text(context)?;
+    let text = fetch_cluster_text(context)?;
     let mut conf = Conf::parse(&text).map_err(|error| {
         Failure::Message(format!("Unable to parse the Corosync configuration of the cluster: {error}"))
     })?;
@@ -57,16 +86,35 @@ fn on_cluster(context: &mut Context, name: &str, mut params: Value) -> Result<Va
     Ok(outcome.result)
 }
 
-/// Returns the unparsed text of corosync.conf.
-pub fn text_of(context: &mut Context) -> Result<String, Failure> {
-    match context.options.value("--corosync_conf").map(str::to_owned) {
-        Some(path) => text(&path),
-        None => cluster_text(context),
+fn send_to_pcsd(context: &mut Context, name: &str, mut params: Value) -> Result<Value, Failure> {
+    if context.options.has("--skip-offline")
+        && let Some(params) = params.as_object_mut()
+    {
+        params.insert("skip_offline".to_owned(), Value::Bool(true));
     }
+    let response = context.send(name, params)?;
+    context.handle_response(response)
 }
 
-fn cluster_text(context: &mut Context) -> Result<String, Failure> {
+fn fetch_cluster_text(context: &mut Context) -> Result<String, Failure> {
     context.run(rest::CLUSTER_GET_COROSYNC_CONF, &Nothing {})
+}
+
+/// Writes `conf` to `path` if the operation has changed it. A dry run shows the difference instead.
+fn write_or_preview(
+    context: &mut Context,
+    path: &str,
+    outcome: &Outcome,
+    conf: &Conf,
+) -> Result<(), Failure> {
+    if context.options.has("--dry-run") {
+        show_change(context, &text_file::read_settings(path).unwrap_or_default(), outcome, conf);
+    } else if outcome.changed {
+        text_file::replace(Path::new(path), &conf.tidy()).map_err(|error| {
+            Failure::Message(format!("Unable to write Corosync configuration '{path}': {error}"))
+        })?;
+    }
+    Ok(())
 }
 
 /// Prints the difference that a dry run would have written.
@@ -81,122 +129,30 @@ fn show_change(context: &mut Context, before: &str, outcome: &Outcome, conf: &Co
     }
 }
 
-/// Like [`run`], but starts from an empty configuration, so the file need not exist.
-pub fn run_new<R: Serialize>(
-    context: &mut Context,
-    call: Call<R, ()>,
-    request: &R,
-    path: &str,
-) -> Result<(), Failure> {
-    let adapt = |conf: &mut Conf| conf.set("logging", "logfile", &Paths::from_env().corosync_logfile());
-    on_file(context, call.name, call.params(request), path, Conf::new(), adapt).map(drop)
-}
-
-/// Validates the request for a new file and prints its reports, without writing anything.
-pub fn check_new<R: Serialize>(context: &mut Context, call: Call<R, ()>, request: &R) -> Result<(), Failure> {
-    run_operation(context, call.name, call.params(request), &mut Conf::new()).map(drop)
-}
-
-/// Runs an operation on `conf`, lets `adjust` amend the result, and writes it to `path` unless this is a dry run.
-fn on_file(
-    context: &mut Context,
-    name: &str,
-    params: Value,
-    path: &str,
-    mut conf: Conf,
-    adjust: fn(&mut Conf),
-) -> Result<Value, Failure> {
-    let outcome = run_operation(context, name, params, &mut conf)?;
-    adjust(&mut conf);
-    if context.options.has("--dry-run") {
-        show_change(context, &text_file::read_settings(path).unwrap_or_default(), &outcome, &conf);
-    } else if outcome.changed {
-        text_file::replace(Path::new(path), &conf.tidy()).map_err(|error| {
-            Failure::Message(format!("Unable to write Corosync configuration '{path}': {error}"))
-        })?;
-    }
-    Ok(outcome.result)
-}
-
-fn run_operation(
-    context: &mut Context,
-    name: &str,
-    params: Value,
-    conf: &mut Conf,
-) -> Result<Outcome, Failure> {
-    let env = Env { known_hosts: known_hosts(), resolves: &resolves, uuid: uuid()? };
+/// Runs an operation on `conf` in this process, and prints its reports.
+fn run_operation(context: &Context, name: &str, params: Value, conf: &mut Conf) -> Result<Outcome, Failure> {
+    let env = Env { known_hosts: known_host_addresses(), resolves: &resolves, uuid: random_uuid()? };
     let outcome = rhapsody_ops::conf::run(name, params, conf, &env);
     reports::print(&outcome.reports, context.options.has("--debug"));
     if outcome.done { Ok(outcome) } else { Err(Failure::Reported) }
 }
 
-/// Names that corosync.conf gives to the cluster and its nodes.
-pub struct Membership {
-    pub cluster_name: String,
-    pub nodes: Vec<String>,
-}
-
-/// Reads the names from the `--corosync_conf` file, or else from this host's file. Returns `None` if there is no file.
-pub fn membership(context: &Context) -> Result<Option<Membership>, Failure> {
-    let conf = match context.options.value("--corosync_conf") {
-        Some(path) => read(path)?,
-        None => match of_this_host()? {
-            Some(conf) => conf,
-            None => return Ok(None),
-        },
-    };
-    let nodes = conf.root().sections("nodelist").flat_map(|list| list.sections("node"));
-    let name = |node: &rhapsody_conf::Section| {
-        node.get("name").or(node.get("ring0_addr")).unwrap_or_default().to_owned()
-    };
-    Ok(Some(Membership {
-        cluster_name: conf.get("totem", "cluster_name").unwrap_or_default().to_owned(),
-        nodes: nodes.map(name).collect(),
-    }))
-}
-
-/// Returns this host's effective corosync.conf, or `None` if there is no file. If the file lists no nodes, the
-/// discovered nodes are added.
-pub fn of_this_host() -> Result<Option<Conf>, Failure> {
-    let Some(path) = settings::corosync_conf().filter(|path| path.exists()) else { return Ok(None) };
-    let path = path.display().to_string();
-    // A user who cannot read the list of discovered nodes gets the file as it is written.
-    let discovered = text_file::read(&Paths::from_env().found_nodes()).ok();
-    parse(&path, &rhapsody_conf::in_force(text(&path)?, discovered.as_deref())).map(Some)
-}
-
-pub fn read(path: &str) -> Result<Conf, Failure> {
-    parse(path, &text(path)?)
-}
-
-fn text(path: &str) -> Result<String, Failure> {
-    text_file::read_settings(path)
-        .map_err(|error| Failure::Message(format!("Unable to read Corosync configuration '{path}': {error}")))
-}
-
-fn parse(path: &str, text: &str) -> Result<Conf, Failure> {
-    Conf::parse(text).map_err(|error| {
-        Failure::Message(format!("Unable to parse Corosync configuration '{path}': {error}"))
-    })
-}
-
-fn resolves(name: &str) -> bool {
-    (name, 0).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some())
+fn resolves(host_name: &str) -> bool {
+    (host_name, 0).to_socket_addrs().is_ok_and(|mut addresses| addresses.next().is_some())
 }
 
 /// Returns the first address of each known host. The map is empty if the file cannot be read.
-fn known_hosts() -> BTreeMap<String, String> {
-    let file = settings::known_hosts().and_then(|path| HostsFile::read(&path).ok()).unwrap_or_default();
-    let first = |(name, host): (String, Host)| Some((name, host.dest_list.into_iter().next()?.addr));
-    file.known_hosts.into_iter().filter_map(first).collect()
+fn known_host_addresses() -> BTreeMap<String, String> {
+    let hosts = settings::known_hosts().and_then(|path| HostsFile::read(&path).ok()).unwrap_or_default();
+    let first_address = |(name, host): (String, Host)| Some((name, host.dest_list.into_iter().next()?.addr));
+    hosts.known_hosts.into_iter().filter_map(first_address).collect()
 }
 
-/// Generates a random (version 4) UUID as the 32 hexadecimal digits that corosync.conf uses.
-fn uuid() -> Result<String, Failure> {
-    let mut bytes = [0u8; 16];
+/// Generates a random UUID as the 32 hexadecimal digits that corosync.conf uses. Unlike `Uuid::new_v4`, it does not
+/// panic if the system has no random numbers.
+fn random_uuid() -> Result<String, Failure> {
+    let mut bytes = uuid::Bytes::default();
     getrandom::fill(&mut bytes)
         .map_err(|error| Failure::Message(format!("there are no random numbers for a UUID: {error}")))?;
-    bytes[6] = bytes[6] & 0x0f | 0x40;
-    bytes[8] = bytes[8] & 0x3f | 0x80;
-    Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(uuid::Builder::from_random_bytes(bytes).into_uuid().simple().to_string())
 }

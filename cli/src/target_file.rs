@@ -3,8 +3,8 @@
 use crate::agents_cache::CachedAgents;
 use crate::agents_dir::RecordedAgents;
 use crate::failure::Failure;
-use crate::settings;
 use crate::target::Response;
+use crate::{settings, target_conf};
 use rhapsody_agents_catalog::Agents;
 use rhapsody_agents_run::Installed;
 use rhapsody_cib::Cib;
@@ -15,21 +15,38 @@ use rhapsody_ops::plan::{self, Plan, Wanted};
 use rhapsody_ops::work::NodeNames;
 use serde_json::Value;
 use std::cell::OnceCell;
-use std::fs;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+/// A CIB in this process, which may belong to a file.
 pub struct FileTarget {
+    /// Empty if the CIB does not belong to a file.
     path: PathBuf,
     cib: Cib,
     /// The file's text when it was last read or written, or `None` if it did not exist.
     last_text: Option<String>,
-    agents: Box<dyn Agents>,
     /// The changes that are held in memory; see [`crate::hold`].
     pub(crate) batch: Option<Batch>,
-    /// Whether this is a copy of the live CIB.
-    live: bool,
+    env_source: EnvSource,
+}
+
+/// The data that an [`Env`] is made from. It is a struct of its own, so that it can be borrowed while the CIB changes.
+struct EnvSource {
+    agents: Box<dyn Agents>,
+    is_copy_of_live: bool,
     /// The nodes of corosync.conf, read once for all commands of a batch.
     nodes: OnceCell<Vec<NodeNames>>,
+}
+
+impl EnvSource {
+    fn env(&self) -> Env<'_> {
+        Env {
+            agents: &*self.agents,
+            now: now(),
+            live: self.is_copy_of_live,
+            nodes: self.nodes.get_or_init(corosync_nodes).clone(),
+        }
+    }
 }
 
 /// The content of a new file. Every Pacemaker since 2.0 supports its schema.
@@ -44,78 +61,53 @@ const NEW_CIB: &str = r#"<cib admin_epoch="0" epoch="1" num_updates="0" validate
 </cib>
 "#;
 
-fn parent_exists(path: &Path) -> bool {
-    let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
-    path.file_name().is_some() && directory.is_none_or(Path::is_dir)
-}
-
 impl FileTarget {
+    fn new(cib: Cib, agents: Box<dyn Agents>) -> Self {
+        let env_source = EnvSource { agents, is_copy_of_live: false, nodes: OnceCell::new() };
+        FileTarget { path: PathBuf::new(), cib, last_text: None, batch: None, env_source }
+    }
+
+    /// Reads the file. A missing file counts as an empty CIB, and is created by the first change.
     pub fn open(path: &str) -> Result<Self, Failure> {
         let path = PathBuf::from(path);
-        let shown = path.display().to_string();
         let last_text = match text_file::read(&path) {
             Ok(text) => Some(text),
-            // A missing file is created by the first change.
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound && parent_exists(&path) => {
-                eprintln!("The CIB file '{shown}' does not exist, starting with an empty CIB");
+            Err(error) if error.kind() == ErrorKind::NotFound && parent_exists(&path) => {
+                eprintln!("The CIB file '{}' does not exist, starting with an empty CIB", path.display());
                 None
             }
-            Err(error) => return Err(unreadable(&path, &error)),
+            Err(error) => return Err(read_failure(&path, &error)),
         };
-        let cib = parse(&path, last_text.as_deref())?;
-        Ok(FileTarget {
-            path,
-            cib,
-            last_text,
-            agents: agents(),
-            batch: None,
-            live: false,
-            nodes: OnceCell::new(),
-        })
+        let cib = parse(&path, last_text.as_deref().unwrap_or(NEW_CIB))?;
+        Ok(FileTarget { path, last_text, ..FileTarget::new(cib, agents()) })
     }
 
     /// A copy of the live CIB, which is never written to a file.
     pub fn copy_of_live(text: &str) -> Result<Self, Failure> {
         let cib = Cib::parse(text)
             .map_err(|error| Failure::Message(format!("unable to parse the live CIB: {error}")))?;
-        let batch = Some(Batch::new(&cib));
-        Ok(FileTarget {
-            path: PathBuf::new(),
-            cib,
-            last_text: None,
-            agents: agents(),
-            batch,
-            live: true,
-            nodes: OnceCell::new(),
-        })
+        let mut copy = FileTarget::new(cib, agents());
+        copy.env_source.is_copy_of_live = true;
+        copy.hold();
+        Ok(copy)
     }
 
     /// A target for commands that only display `cib`.
     pub fn read_only(cib: Cib) -> Self {
-        FileTarget {
-            path: PathBuf::new(),
-            cib,
-            last_text: None,
-            agents: agents(),
-            batch: None,
-            live: false,
-            nodes: OnceCell::new(),
-        }
+        FileTarget::new(cib, agents())
+    }
+
+    /// A target with an empty CIB, for requests about agents.
+    pub fn without_cib() -> Self {
+        FileTarget::read_only(Cib::empty())
     }
 
     /// A target whose changes are never written.
     #[cfg(test)]
     pub fn in_memory(cib: Cib, agents: Box<dyn Agents>) -> Self {
-        let batch = Some(Batch::new(&cib));
-        FileTarget {
-            path: PathBuf::new(),
-            cib,
-            last_text: None,
-            agents,
-            batch,
-            live: false,
-            nodes: OnceCell::new(),
-        }
+        let mut target = FileTarget::new(cib, agents);
+        target.hold();
+        target
     }
 
     /// Holds all later changes in memory.
@@ -130,20 +122,14 @@ impl FileTarget {
 
     /// Makes the CIB match `wanted`, in memory.
     pub fn plan(&mut self, wanted: &Wanted, options: &plan::Options<'_>) -> Plan {
-        let nodes = self.nodes.get_or_init(nodes).clone();
-        let env = Env { agents: &*self.agents, now: now(), live: self.live, nodes };
+        let env = self.env_source.env();
         let batch = self.batch.get_or_insert_with(|| Batch::new(&self.cib));
         plan::run(wanted, batch, &mut self.cib, &env, options)
     }
 
     /// Returns the agents, the time and the nodes that operations need besides the CIB.
     pub fn env(&self) -> Env<'_> {
-        Env {
-            agents: &*self.agents,
-            now: now(),
-            live: self.live,
-            nodes: self.nodes.get_or_init(nodes).clone(),
-        }
+        self.env_source.env()
     }
 
     pub fn cib(&self) -> &Cib {
@@ -151,22 +137,12 @@ impl FileTarget {
     }
 
     pub fn is_copy_of_live(&self) -> bool {
-        self.live
-    }
-
-    /// A target with an empty CIB, for requests about agents.
-    pub fn without_cib() -> Self {
-        Self::read_only(Cib::empty())
+        self.env_source.is_copy_of_live
     }
 
     /// Runs an operation, and writes the file if the CIB has changed and the changes are not held in memory.
     pub fn run_command(&mut self, name: &str, params: Value) -> Result<Response, Failure> {
-        let env = Env {
-            agents: &*self.agents,
-            now: now(),
-            live: self.live,
-            nodes: self.nodes.get_or_init(nodes).clone(),
-        };
+        let env = self.env_source.env();
         let mut outcome = match &mut self.batch {
             Some(batch) => batch.run(name, params.clone(), &mut self.cib, &env),
             None => rhapsody_ops::run(name, params.clone(), &mut self.cib, &env),
@@ -175,7 +151,7 @@ impl FileTarget {
             let _lock = Lock::of(&self.path);
             if let Some(current) = self.text_if_changed()? {
                 // Another process has changed the file. As on a live cluster, run the operation again on the new CIB.
-                self.cib = parse(&self.path, Some(&current))?;
+                self.cib = parse(&self.path, &current)?;
                 self.last_text = Some(current);
                 outcome = rhapsody_ops::run(name, params, &mut self.cib, &env);
             }
@@ -188,16 +164,14 @@ impl FileTarget {
         Ok(Response { succeeded: outcome.done, reports: outcome.reports, result: outcome.result })
     }
 
-    /// Replaces the whole file. On any error the old content remains.
+    /// Replaces the whole file, unless another process has changed it. On any error the old content remains.
     pub fn write(&self, text: &str) -> Result<(), Failure> {
         let _lock = Lock::of(&self.path);
         if self.text_if_changed()?.is_some() {
-            let shown = self.path.display();
-            let text = format!(
-                "the CIB file '{shown}' was changed concurrently, nothing was written: \
-                                try again"
-            );
-            return Err(Failure::Message(text));
+            return Err(Failure::Message(format!(
+                "the CIB file '{}' was changed concurrently, nothing was written: try again",
+                self.path.display()
+            )));
         }
         self.replace_file(text)
     }
@@ -205,11 +179,10 @@ impl FileTarget {
     /// Returns the file's text if it has changed since it was read. Anything but a regular file, such as a pipe, counts
     /// as unchanged.
     fn text_if_changed(&self) -> Result<Option<String>, Failure> {
-        match fs::metadata(&self.path) {
-            Ok(file) if file.is_file() => {}
-            _ => return Ok(None),
+        if !self.path.is_file() {
+            return Ok(None);
         }
-        let current = text_file::read(&self.path).map_err(|error| unreadable(&self.path, &error))?;
+        let current = text_file::read(&self.path).map_err(|error| read_failure(&self.path, &error))?;
         Ok(Some(current).filter(|current| Some(current) != self.last_text.as_ref()))
     }
 
@@ -220,13 +193,18 @@ impl FileTarget {
     }
 }
 
-fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
+/// Returns whether `path` names a file in an existing directory.
+fn parent_exists(path: &Path) -> bool {
+    let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
+    path.file_name().is_some() && directory.is_none_or(Path::is_dir)
+}
+
+fn read_failure(path: &Path, error: &io::Error) -> Failure {
     Failure::Message(format!("unable to read the CIB file '{}': {error}", path.display()))
 }
 
-/// Parses `text`, or returns a new CIB if there is none.
-fn parse(path: &Path, text: Option<&str>) -> Result<Cib, Failure> {
-    Cib::parse(text.unwrap_or(NEW_CIB)).map_err(|error| {
+fn parse(path: &Path, text: &str) -> Result<Cib, Failure> {
+    Cib::parse(text).map_err(|error| {
         Failure::Message(format!("unable to parse the CIB file '{}': {error}", path.display()))
     })
 }
@@ -245,18 +223,9 @@ pub fn now() -> i64 {
 }
 
 /// Returns the nodes of the local corosync.conf, if there is one. Their names and addresses count as already in use.
-fn nodes() -> Vec<NodeNames> {
-    let Ok(Some(conf)) = crate::target_conf::of_this_host() else { return Vec::new() };
-    let names = |node: &rhapsody_conf::Section| NodeNames {
-        name: node.get("name").or(node.get("ring0_addr")).unwrap_or_default().to_owned(),
-        addresses: node
-            .pairs()
-            .filter(|(key, _)| key.starts_with("ring") && key.ends_with("_addr"))
-            .map(|(_, address)| address.to_owned())
-            .collect(),
-    };
-    conf.root()
-        .sections("nodelist")
-        .flat_map(|list| list.sections("node").map(names).collect::<Vec<_>>())
-        .collect()
+fn corosync_nodes() -> Vec<NodeNames> {
+    match target_conf::of_this_host() {
+        Ok(Some(conf)) => target_conf::node_names(&conf),
+        Ok(None) | Err(_) => Vec::new(),
+    }
 }

@@ -17,6 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(20 * 60);
 /// The most that `--wait` adds to [`TIMEOUT`].
 const WAIT_MAX_S: u64 = 24 * 3600;
 
+/// The pcsd that runs a command, with the timeouts from the command line.
 pub struct LiveTarget {
     /// The value of `--host`, which selects another cluster.
     host: Option<String>,
@@ -25,31 +26,29 @@ pub struct LiveTarget {
     /// The value of `--request-timeout`, which applies to the requests that pcsd makes.
     request_timeout: Option<u64>,
     /// The client, which is created for the first request.
-    live: Option<Live>,
+    client: Option<Live>,
 }
 
 impl LiveTarget {
     /// Does not connect yet, so that invalid arguments are reported even if no daemon runs.
     pub fn new(options: &Options) -> Result<Self, Failure> {
         // `--wait=n` extends the timeout.
-        let wait = options.wait_seconds().map_err(Failure::Message)?.unwrap_or(0);
-        let timeout = TIMEOUT + Duration::from_secs(wait.min(WAIT_MAX_S));
+        let wait_s = options.wait_seconds().map_err(Failure::Message)?.unwrap_or(0);
+        let timeout = TIMEOUT + Duration::from_secs(wait_s.min(WAIT_MAX_S));
         let request_timeout = options.request_timeout().map_err(Failure::Message)?;
         let host = options.value("--host").map(str::to_owned);
-        Ok(LiveTarget { host, timeout, request_timeout, live: None })
+        Ok(LiveTarget { host, timeout, request_timeout, client: None })
     }
 
     fn client(&mut self) -> Result<&Live, Failure> {
-        if self.live.is_none() {
-            let live = match &self.host {
-                Some(host) => Live::host(host),
-                None => Live::local(),
-            };
-            self.live = Some(live.map_err(|e| Failure::Message(e.to_string()))?);
-        }
-        self.live.as_ref().ok_or_else(|| Failure::message("no target"))
+        let client = match self.client.take() {
+            Some(client) => client,
+            None => Live::host_or_local(self.host.as_deref())?,
+        };
+        Ok(self.client.insert(client))
     }
 
+    /// Like [`LiveTarget::run_command`], with a typed request.
     pub fn run_raw<R: Serialize, T>(&mut self, call: Call<R, T>, request: &R) -> Result<Response, Failure> {
         self.run_command(call.name, call.params(request))
     }
@@ -61,10 +60,9 @@ impl LiveTarget {
         let awaited = rhapsody_rest::declaration(name)
             .and_then(|command| progress::Awaited::declared(command.waits, &params));
         let host = self.host.clone();
-        let live = self.client()?;
-        let task =
-            progress::during(awaited, host.as_deref(), || live.run_with(name, params, options, timeout));
-        let task = task.map_err(|e| Failure::Message(e.to_string()))?;
+        let client = self.client()?;
+        let request = || client.run_named(name, params, options, timeout);
+        let task = progress::show_during(awaited, host.as_deref(), request)?;
         let succeeded = task.task_finish_type == TaskFinish::Success;
         if !succeeded && task.reports.iter().all(|report| !report.is_error()) {
             // A failed task without an error report must still print an error.

@@ -22,7 +22,7 @@ fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let text = input::stdin(Kind::Commands)
         .map_err(|error| Failure::Message(format!("unable to read the commands: {error}")))?;
-    let lines = shell::commands(&text).map_err(|(number, problem)| line_error(number, &problem))?;
+    let lines = shell::commands(&text).map_err(|error| line_error(error.line_number, &error.problem))?;
     context.hold()?;
     // For each change of the held copy, the line that made it.
     let mut origins: Vec<&shell::Line> = Vec::new();

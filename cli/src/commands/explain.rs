@@ -37,19 +37,19 @@ fn run(context: &mut Context, words: &[String]) -> Done {
 }
 
 fn to_json(explanation: &Explanation) -> Value {
-    let Explanation { code, what, why, todo } = explanation;
-    json!({"code": code, "what": what, "why": why, "do": todo})
+    let Explanation { code, what, why, remedy } = explanation;
+    json!({"code": code, "what": what, "why": why, "do": remedy})
 }
 
 fn print_in_full(context: &mut Context, explanations: &[Explanation]) {
-    for (index, Explanation { code, what, why, todo }) in explanations.iter().enumerate() {
+    for (index, Explanation { code, what, why, remedy }) in explanations.iter().enumerate() {
         if index > 0 {
             context.line("");
         }
         context.line(code);
         context.line(format!("  What  {what}"));
         context.line(format!("  Why   {why}"));
-        context.line(format!("  Do    {todo}"));
+        context.line(format!("  Do    {remedy}"));
     }
 }
 

@@ -53,16 +53,16 @@ fn show(context: &mut Context, words: &[String]) -> Done {
     let changed = context.has_changed();
     if is_json {
         let summary = summarize(context, commands);
-        context.warn_of_held();
+        context.warn_about_held_changes();
         print_json(context, &summary);
     } else if changed {
         let consequences = dry_run::consequences(context);
-        context.warn_of_held();
+        context.warn_about_held_changes();
         commands.iter().for_each(|command| context.line(command));
         context.line("");
         consequences.iter().for_each(|line| context.line(line));
     } else {
-        context.warn_of_held();
+        context.warn_about_held_changes();
         context.line(NO_CHANGE);
     }
     if changed && context.options.has("--exit-code") { Err(Failure::Code(DRIFT)) } else { Ok(()) }

@@ -1,6 +1,6 @@
 //! A command line split into words and options, including the options that only older versions had.
 
-use crate::options::{LETTERS, OPTIONS, Takes};
+use crate::options::{LETTERS, OPTIONS, Takes, is_option};
 
 /// Former options that take a value. Any other unknown option counts as a flag.
 const FORMER_WITH_VALUE: &[&str] = &[
@@ -30,12 +30,15 @@ struct GivenOption {
     raw: Vec<String>,
 }
 
+/// A command line that is being rewritten. Unlike [`crate::options::Options`], it accepts unknown and repeated options.
 pub struct Line {
+    /// The command and its arguments, without options.
     pub words: Vec<String>,
     options: Vec<GivenOption>,
 }
 
 impl Line {
+    /// Separates the options from the words. Everything after `--` is a word.
     pub fn split(arguments: &[String]) -> Line {
         let mut line = Line { words: Vec::new(), options: Vec::new() };
         let mut arguments = arguments.iter().cloned();
@@ -82,12 +85,18 @@ impl Line {
         })
     }
 
+    /// Like [`Line::after`], for editing the words in place.
+    pub fn after_mut(&mut self, command: &str) -> Option<&mut [String]> {
+        let start = self.words.len() - self.after(command)?.len();
+        Some(&mut self.words[start..])
+    }
+
     /// The first of `commands` that the line begins with, and the words after it.
     pub fn after_any(&self, commands: &[&'static str]) -> Option<(&'static str, Vec<String>)> {
         commands.iter().find_map(|command| Some((*command, self.after(command)?.to_vec())))
     }
 
-    /// Replaces `old`, which the line begins with.
+    /// Replaces the command `old`, which the line must begin with.
     pub fn rename(&mut self, old: &str, new: &str) {
         self.words.splice(..old.split(' ').count(), new.split(' ').map(str::to_owned));
     }
@@ -97,20 +106,21 @@ impl Line {
         self.words = command.split(' ').map(str::to_owned).chain(arguments).collect();
     }
 
+    /// Returns whether the option `name` is present.
     pub fn has(&self, name: &str) -> bool {
         self.options.iter().any(|option| option.name == name)
     }
 
     /// Removes a flag, and returns how many words stood before it.
     pub fn take_flag(&mut self, name: &str) -> Option<usize> {
-        let at = self.options.iter().position(|option| option.name == name)?;
-        Some(self.options.remove(at).position.min(self.words.len()))
+        let index = self.options.iter().position(|option| option.name == name)?;
+        Some(self.options.remove(index).position.min(self.words.len()))
     }
 
     /// Removes an option that has its value, and returns that value.
     pub fn take_value(&mut self, name: &str) -> Option<String> {
-        let at = self.options.iter().position(|option| option.name == name && option.value.is_some())?;
-        self.options.remove(at).value
+        let index = self.options.iter().position(|option| option.name == name && option.value.is_some())?;
+        self.options.remove(index).value
     }
 
     /// Removes all occurrences of an option, and returns their values.
@@ -118,35 +128,35 @@ impl Line {
         std::iter::from_fn(|| self.take_value(name)).collect()
     }
 
-    /// Adds an option unless it is already present.
-    pub fn add(&mut self, name: &str, value: Option<&str>) {
+    /// Adds a flag unless it is already present.
+    pub fn add_flag(&mut self, name: &str) {
+        self.add(name, None);
+    }
+
+    /// Adds an option with a value, unless the option is already present.
+    pub fn add_option(&mut self, name: &str, value: &str) {
+        self.add(name, Some(value));
+    }
+
+    fn add(&mut self, name: &str, value: Option<&str>) {
         if !self.has(name) {
             let raw = [name].into_iter().chain(value).map(str::to_owned).collect();
-            self.options.push(GivenOption {
-                name: name.to_owned(),
-                value: value.map(str::to_owned),
-                position: 0,
-                raw,
-            });
+            let value = value.map(str::to_owned);
+            self.options.push(GivenOption { name: name.to_owned(), value, position: 0, raw });
         }
     }
 }
 
-/// Returns whether the argument is an option. Negative numbers and scores are not.
-fn is_option(argument: &str) -> bool {
-    argument.strip_prefix('-').is_some_and(|rest| {
-        rest.starts_with(|first: char| !first.is_ascii_digit())
-            && !rest.to_ascii_lowercase().starts_with("inf")
-    })
-}
-
+/// Returns whether a current or former option needs a value. A current long option may be abbreviated.
 fn takes_value(name: &str) -> bool {
     if !name.starts_with("--") {
         return LETTERS
             .iter()
             .any(|(letter, takes)| *takes == Takes::Value && name[1..].chars().eq([*letter]));
     }
-    let exact = OPTIONS.iter().find(|(known, ..)| *known == name);
-    let known = exact.or_else(|| OPTIONS.iter().find(|(known, ..)| known.starts_with(name)));
-    FORMER_WITH_VALUE.contains(&name) || known.is_some_and(|(_, _, takes)| *takes == Takes::Value)
+    let current = OPTIONS
+        .iter()
+        .find(|(full_name, ..)| *full_name == name)
+        .or_else(|| OPTIONS.iter().find(|(full_name, ..)| full_name.starts_with(name)));
+    FORMER_WITH_VALUE.contains(&name) || current.is_some_and(|(_, _, takes)| *takes == Takes::Value)
 }

@@ -2,14 +2,24 @@
 
 use super::source::Term;
 use super::text::example_lines;
-use super::{Topic, about, first_words, global_options, others, programs, topics};
+use super::{Topic, about, first_words, global_options, programs, self_parsing_commands, topics};
 use crate::commands::{NOUNS, Noun};
+use crate::failure::Failure;
 use std::fmt::Write;
 use std::path::Path;
 
+/// The manual's section for file formats.
+const FILES_SECTION: u8 = 5;
+/// The manual's section for administration commands and daemons.
+const COMMANDS_SECTION: u8 = 8;
+/// The width of an example, which leaves room for the page's indentation on a terminal.
+const EXAMPLE_WIDTH: usize = 64;
+
+/// One manual page.
 pub struct Page {
     pub name: String,
     pub section: u8,
+    /// The page's source, in roff.
     pub text: String,
 }
 
@@ -26,17 +36,18 @@ pub fn run(words: &[String]) -> u8 {
         [name] => print(name),
         _ => Err("give one page, or --install and a directory".to_owned()),
     };
-    result.map_or_else(|problem| crate::failure::Failure::Message(problem).report(), |()| 0)
+    result.map_or_else(|problem| Failure::Message(problem).report(), |()| 0)
 }
 
+/// Prints the source of a page. The prefix `rhapsody-` of its name is optional.
 fn print(name: &str) -> Result<(), String> {
     let is_named = |page: &Page| page.name == name || page.name.strip_prefix("rhapsody-") == Some(name);
-    // `rhapsody man pcsd` is the noun and `rhapsody man rhapsody-pcsd` the daemon; they share a page.
     let page = pages().into_iter().find(is_named).ok_or(format!("there is no manual page '{name}'"))?;
     say_part!("{}", page.text);
     Ok(())
 }
 
+/// Writes all pages to the `manN` subdirectories of `directory`.
 fn install(directory: &Path) -> Result<(), String> {
     for page in pages() {
         let section = directory.join(format!("man{}", page.section));
@@ -48,6 +59,7 @@ fn install(directory: &Path) -> Result<(), String> {
     Ok(())
 }
 
+/// Returns all pages, beginning with rhapsody(8).
 pub fn pages() -> Vec<Page> {
     let mut pages: Vec<Page> = programs().iter().map(|(name, topic)| program_page(name, topic)).collect();
     for noun in NOUNS {
@@ -55,92 +67,100 @@ pub fn pages() -> Vec<Page> {
         // The daemon rhapsody-pcsd and the noun `pcsd` have one name, and so one page.
         let mut page = match pages.iter().position(|page| page.name == name) {
             Some(daemon) => pages.remove(daemon),
-            None => Page::new(&name, 8, about(noun)),
+            None => Page::new(&name, COMMANDS_SECTION, about(noun)),
         };
-        page.commands(noun);
+        page.add_commands(noun);
         pages.push(page);
     }
-    pages.extend(others().iter().map(|(name, topic)| program_page(&format!("rhapsody-{name}"), topic)));
+    for (name, topic) in self_parsing_commands() {
+        pages.push(program_page(&format!("rhapsody-{name}"), &topic));
+    }
     let main = main_page(&pages);
     pages.iter_mut().for_each(|page| page.text.push_str(".SH SEE ALSO\n.BR rhapsody (8)\n"));
     pages.insert(0, main);
     pages
 }
 
-fn main_page(all: &[Page]) -> Page {
-    let mut page = Page::new("rhapsody", 8, "Configure and watch a high-availability cluster");
+fn main_page(other_pages: &[Page]) -> Page {
+    let mut page = Page::new("rhapsody", COMMANDS_SECTION, "Configure and watch a high-availability cluster");
     page.text.push_str(DESCRIPTION);
     page.text.push_str(".SH COMMANDS\n");
-    page.terms(&first_words());
+    page.add_terms(&first_words());
     page.text.push_str(".SH OPTIONS\n");
-    page.terms(&global_options());
+    page.add_terms(&global_options());
     page.text.push_str(EXIT_STATUS);
-    let others: Vec<String> =
-        all.iter().map(|other| format!(".BR {} ({})", roff(&other.name), other.section)).collect();
-    let _ = writeln!(page.text, ".SH SEE ALSO\n{}", others.join(",\n"));
+    let references: Vec<String> =
+        other_pages.iter().map(|other| format!(".BR {} ({})", escape(&other.name), other.section)).collect();
+    let _ = writeln!(page.text, ".SH SEE ALSO\n{}", references.join(",\n"));
     page
 }
 
+/// Returns the page of a single topic: a program, or a file such as pcsd.toml.
 fn program_page(name: &str, topic: &Topic) -> Page {
     let is_file = name.contains('.');
-    let mut page = Page::new(name, if is_file { 5 } else { 8 }, topic.summary().trim_end_matches('.'));
+    let section = if is_file { FILES_SECTION } else { COMMANDS_SECTION };
+    let mut page = Page::new(name, section, topic.summary().trim_end_matches('.'));
     if !is_file {
-        let _ = writeln!(page.text, ".SH SYNOPSIS\n{}", roff(&topic.usage()));
+        let _ = writeln!(page.text, ".SH SYNOPSIS\n{}", escape(&topic.usage()));
     }
     page.text.push_str(".SH DESCRIPTION\n");
-    page.body(topic);
+    page.add_description(topic);
     page
 }
 
 impl Page {
     fn new(name: &str, section: u8, about: &str) -> Page {
-        let (title, roff_name, about) = (roff(&name.to_uppercase()), roff(name), roff(about));
-        // Justified and hyphenated text would distort commands and names.
+        let (title, escaped_name, about) = (escape(&name.to_uppercase()), escape(name), escape(about));
+        // `.ad l` and `.nh` turn off justification and hyphenation, which would distort commands and names.
         let text = format!(
-            ".\\\" Generated by `rhapsody man`; do not edit.\n.TH {title} {section} \"\" Rhapsody \"High availability\"\n\
-             .ad l\n.nh\n.SH NAME\n{roff_name} \\- {about}\n"
+            ".\\\" Generated by `rhapsody man`; do not edit.\n\
+             .TH {title} {section} \"\" Rhapsody \"High availability\"\n\
+             .ad l\n\
+             .nh\n\
+             .SH NAME\n\
+             {escaped_name} \\- {about}\n"
         );
         Page { name: name.to_owned(), section, text }
     }
 
-    fn commands(&mut self, noun: &Noun) {
+    fn add_commands(&mut self, noun: &Noun) {
         self.text.push_str(".SH COMMANDS\n");
-        topics(noun).iter().for_each(|topic| self.topic(topic));
+        topics(noun).iter().for_each(|topic| self.add_command(topic));
     }
 
-    fn topic(&mut self, topic: &Topic) {
-        let _ = writeln!(self.text, ".SS {}", roff(&topic.command));
+    fn add_command(&mut self, topic: &Topic) {
+        let _ = writeln!(self.text, ".SS {}", escape(&topic.command));
         if let Some(other) = &topic.same_as {
-            let _ = writeln!(self.text, "The same as\n.BR \"{}\" .", roff(other));
+            let _ = writeln!(self.text, "The same as\n.BR \"{}\" .", escape(other));
             return;
         }
-        let _ = writeln!(self.text, "\\fB{}\\fR", roff(&topic.usage()));
-        self.body(topic);
+        let _ = writeln!(self.text, "\\fB{}\\fR", escape(&topic.usage()));
+        self.add_description(topic);
     }
 
-    fn body(&mut self, topic: &Topic) {
+    fn add_description(&mut self, topic: &Topic) {
         for paragraph in &topic.paragraphs {
-            let _ = writeln!(self.text, ".PP\n{}", roff(paragraph));
+            let _ = writeln!(self.text, ".PP\n{}", escape(paragraph));
         }
-        self.terms(&topic.arguments);
-        self.terms(&topic.options);
+        self.add_terms(&topic.arguments);
+        self.add_terms(&topic.options);
         self.text.push_str(".PP\nExamples:\n.RS\n.nf\n");
-        for line in topic.examples.iter().flat_map(|example| example_lines(example, 64)) {
-            let _ = writeln!(self.text, "{}", roff(&line));
+        for line in topic.examples.iter().flat_map(|example| example_lines(example, EXAMPLE_WIDTH)) {
+            let _ = writeln!(self.text, "{}", escape(&line));
         }
         self.text.push_str(".fi\n.RE\n");
     }
 
-    fn terms(&mut self, terms: &[Term]) {
+    fn add_terms(&mut self, terms: &[Term]) {
         for (term, description) in terms {
-            let _ = writeln!(self.text, ".TP\n\\fB{}\\fR\n{}", roff(term), roff(description));
+            let _ = writeln!(self.text, ".TP\n\\fB{}\\fR\n{}", escape(term), escape(description));
         }
     }
 }
 
 /// Escapes text, so that no line is read as a roff request, and dashes and quotes can be pasted into a shell. A long
 /// list of alternatives may break after a `|`.
-fn roff(text: &str) -> String {
+fn escape(text: &str) -> String {
     let text = text.replace('\\', "\\e").replace('-', "\\-").replace('"', "\\(dq").replace('\'', "\\(aq");
     let text = text.replace('|', "|\\:");
     if text.starts_with('.') { format!("\\&{text}") } else { text }

@@ -24,6 +24,7 @@ pub struct Topic {
     pub synopsis: &'static str,
     /// The command that this one is an alias of.
     pub same_as: Option<String>,
+    /// The description. Its first paragraph is the summary.
     pub paragraphs: Vec<&'static str>,
     pub arguments: Vec<Term>,
     pub options: Vec<Term>,
@@ -33,52 +34,40 @@ pub struct Topic {
 impl Topic {
     /// Returns the help of a verb. An alias gets the text of its command, with its own name in the examples.
     pub fn of(noun: &Noun, verb: &Verb) -> Topic {
-        let mut file = File::of(noun.name);
-        let command = command_of(noun.name, verb.words);
-        let mut entry = file.entry(verb.words).cloned().unwrap_or_default();
-        let same_as = entry.same_as.map(|other| {
-            let (name, words) = match other.strip_prefix('/') {
-                Some(other) => other.split_once(' ').unwrap_or((other, "")),
-                None => (noun.name, other),
-            };
-            file = File::of(name);
-            entry = file.entry(words).cloned().unwrap_or_default();
-            first_spelling(&command_of(name, words)).to_owned()
-        });
-        let mut topic = Topic::new(command, &entry, file, verb.options);
-        if let Some(other) = &same_as {
-            let alias = first_spelling(&topic.command);
-            topic.examples = topic.examples.iter().map(|line| line.replace(other, alias)).collect();
+        let command = full_command(noun.name, verb.words);
+        let file = File::named(noun.name);
+        let entry = file.entry(verb.words).cloned().unwrap_or_default();
+        match entry.same_as {
+            Some(reference) => Topic::alias(command, noun, reference, verb.options),
+            None => Topic::new(command, &entry, file, verb.options),
         }
-        Topic { same_as, ..topic }
+    }
+
+    /// `reference` names the original command: `WORDS` of the same noun, or `/NOUN WORDS`.
+    fn alias(command: String, noun: &Noun, reference: &str, options: &[&'static str]) -> Topic {
+        let (noun_name, words) = match reference.strip_prefix('/') {
+            Some(absolute) => absolute.split_once(' ').unwrap_or((absolute, "")),
+            None => (noun.name, reference),
+        };
+        let file = File::named(noun_name);
+        let entry = file.entry(words).cloned().unwrap_or_default();
+        let topic = Topic::new(command, &entry, file, options);
+
+        let original = first_spelling(&full_command(noun_name, words)).to_owned();
+        let alias = first_spelling(&topic.command);
+        let examples = topic.examples.iter().map(|example| example.replace(&original, alias)).collect();
+        Topic { same_as: Some(original), examples, ..topic }
     }
 
     fn new(command: String, entry: &Entry, file: &File, options: &[&'static str]) -> Topic {
-        let common = File::of("common");
-        let described = |name: &str| {
-            let mut terms = entry.terms.iter().chain(&file.terms).chain(&common.terms);
-            terms.find(|(term, _)| name_of(term) == name).map_or("", |(_, text)| text)
-        };
-        let mut arguments = entry.other_terms.clone();
-        if arguments.is_empty() {
-            for name in placeholders(entry.synopsis) {
-                if arguments.iter().all(|(known, _)| *known != name) {
-                    arguments.push((name, described(name)));
-                }
-            }
-        }
-        let written = |name| common.terms.iter().map(|(term, _)| *term).find(|term| name_of(term) == name);
-        let mut options: Vec<Term> =
-            options.iter().map(|name| (written(*name).unwrap_or(name), described(name))).collect();
-        options.sort_by_key(|(name, _)| (name.starts_with("--"), *name));
         Topic {
             command,
             synopsis: entry.synopsis,
             same_as: None,
             paragraphs: entry.paragraphs.clone(),
-            arguments,
-            options,
-            examples: entry.examples.iter().map(|line| (*line).to_owned()).collect(),
+            arguments: argument_terms(entry, file),
+            options: option_terms(options, entry, file),
+            examples: entry.examples.iter().map(|example| (*example).to_owned()).collect(),
         }
     }
 
@@ -94,47 +83,81 @@ impl Topic {
     }
 }
 
+/// Describes each placeholder of the synopsis once, unless the entry lists its own terms.
+fn argument_terms(entry: &Entry, file: &File) -> Vec<Term> {
+    if !entry.other_terms.is_empty() {
+        return entry.other_terms.clone();
+    }
+    let mut terms: Vec<Term> = Vec::new();
+    for placeholder in placeholders(entry.synopsis) {
+        if terms.iter().all(|(term, _)| *term != placeholder) {
+            terms.push((placeholder, description(placeholder, entry, file)));
+        }
+    }
+    terms
+}
+
+/// Describes the options, with the placeholders of their values. One-letter options come first.
+fn option_terms(names: &[&'static str], entry: &Entry, file: &File) -> Vec<Term> {
+    let mut terms: Vec<Term> = Vec::new();
+    for &name in names {
+        let spelling = option(name).map_or(name, |(spelling, _)| spelling);
+        terms.push((spelling, description(name, entry, file)));
+    }
+    terms.sort_by_key(|(spelling, _)| (spelling.starts_with("--"), *spelling));
+    terms
+}
+
+/// Looks up an argument or option in the entry, then in its file, and then in the common file.
+fn description(name: &str, entry: &Entry, file: &File) -> &'static str {
+    let mut terms = entry.terms.iter().chain(&file.terms).chain(&File::common().terms);
+    terms.find(|(term, _)| name_of(term) == name).map_or("", |&(_, text)| text)
+}
+
 /// Returns the arguments that follow a command, without options.
 #[cfg(test)]
-pub fn synopsis(noun: &str, verb: &Verb) -> &'static str {
-    NOUNS.iter().find(|known| known.name == noun).map_or("", |noun| Topic::of(noun, verb).synopsis)
+pub fn synopsis(noun_name: &str, verb: &Verb) -> &'static str {
+    NOUNS.iter().find(|noun| noun.name == noun_name).map_or("", |noun| Topic::of(noun, verb).synopsis)
 }
 
 /// Returns the one-line description of a noun.
 pub fn about(noun: &Noun) -> &'static str {
-    File::of(noun.name).about
+    File::named(noun.name).about
 }
 
 /// The commands of a noun, in the order of its help file.
 pub fn topics(noun: &Noun) -> Vec<Topic> {
-    let verb = |entry: &Entry| noun.verbs.iter().find(|verb| verb.words == entry.words);
-    File::of(noun.name).entries.iter().filter_map(verb).map(|verb| Topic::of(noun, verb)).collect()
+    let verb_of = |entry: &Entry| noun.verbs.iter().find(|verb| verb.words == entry.words);
+    File::named(noun.name).entries.iter().filter_map(verb_of).map(|verb| Topic::of(noun, verb)).collect()
 }
 
-/// The commands that are in no table, because they parse their own options.
-pub fn others() -> Vec<(&'static str, Topic)> {
-    standalone("others", |words| command_of(words, ""))
+/// The name and the help of each command that is in no table, because it parses its own options.
+pub fn self_parsing_commands() -> Vec<(&'static str, Topic)> {
+    topics_of_file("others", |words| full_command(words, ""))
 }
 
-/// The topics of the daemons and their settings.
+/// The name and the help of each daemon, and of the file of settings.
 pub fn programs() -> Vec<(&'static str, Topic)> {
-    standalone("programs", str::to_owned)
+    topics_of_file("programs", str::to_owned)
 }
 
-fn standalone(name: &str, command: fn(&str) -> String) -> Vec<(&'static str, Topic)> {
-    let file = File::of(name);
+/// Returns the words and the help of each entry of a file that belongs to no noun.
+fn topics_of_file(name: &str, command_name: fn(&str) -> String) -> Vec<(&'static str, Topic)> {
+    let file = File::named(name);
     file.entries
         .iter()
-        .map(|entry| (entry.words, Topic::new(command(entry.words), entry, file, &[])))
+        .map(|entry| (entry.words, Topic::new(command_name(entry.words), entry, file, &[])))
         .collect()
 }
 
 /// Returns every word that can begin a command line, with its description, in alphabetical order.
 pub fn first_words() -> Vec<Term> {
-    let others = others().into_iter().map(|(name, topic)| (name, topic.summary().trim_end_matches('.')));
-    let mut all: Vec<Term> = NOUNS.iter().map(|noun| (noun.name, about(noun))).chain(others).collect();
-    all.sort_unstable();
-    all
+    let mut terms: Vec<Term> = NOUNS.iter().map(|noun| (noun.name, about(noun))).collect();
+    for (name, topic) in self_parsing_commands() {
+        terms.push((name, topic.summary().trim_end_matches('.')));
+    }
+    terms.sort_unstable();
+    terms
 }
 
 /// The options that are not specific to one noun.
@@ -162,7 +185,7 @@ pub fn global_options() -> Vec<Term> {
 
 /// Returns an option's spelling and its general description, which a command may override.
 pub fn option(name: &str) -> Option<Term> {
-    File::of("common").terms.iter().copied().find(|(term, _)| name_of(term) == name)
+    File::common().terms.iter().copied().find(|(term, _)| name_of(term) == name)
 }
 
 /// Returns the `<...>` placeholders of a synopsis.
@@ -178,10 +201,11 @@ pub fn name_of(term: &str) -> &str {
     if term.starts_with('-') { term.split([' ', '[']).next().unwrap_or(term) } else { term }
 }
 
-fn command_of(noun: &str, words: &str) -> String {
+fn full_command(noun: &str, words: &str) -> String {
     format!("rhapsody {noun} {words}").trim_end().to_owned()
 }
 
+/// Turns `rhapsody resource delete|remove` into `rhapsody resource delete`.
 fn first_spelling(command: &str) -> &str {
     command.split('|').next().unwrap_or(command)
 }

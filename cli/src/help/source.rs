@@ -14,43 +14,61 @@
 
 use std::sync::OnceLock;
 
+/// Makes a table of the name and the text of each help file.
 macro_rules! files {
     ($($name:literal)*) => { &[$(($name, include_str!(concat!("../../help/", $name, ".txt")))),*] };
 }
 
 const FILES: &[(&str, &str)] = files!(
-    "acl" "alert" "apply" "batch" "booth" "cib" "client" "cluster" "common" "config" "constraint" "dr" "explain"
-    "host" "log" "node" "others" "pcsd" "permission" "plan" "programs" "property" "qdevice" "quorum" "resource"
-    "status" "stonith" "tag" "token"
+    "acl" "alert" "apply" "batch" "booth" "cib" "client" "cluster" "common" "config" "constraint" "dr"
+    "explain" "host" "log" "node" "others" "pcsd" "permission" "plan" "programs" "property" "qdevice"
+    "quorum" "resource" "status" "stonith" "tag" "token"
 );
 
 /// A term and its description.
 pub type Term = (&'static str, &'static str);
 
+/// One parsed help file.
 #[derive(Debug, Default)]
 pub struct File {
+    /// The one-line description of the noun.
     pub about: &'static str,
+    /// The descriptions of arguments and options that apply to all entries.
     pub terms: Vec<Term>,
     pub entries: Vec<Entry>,
 }
 
+/// The text of one command.
 #[derive(Debug, Default, Clone)]
 pub struct Entry {
+    /// The words after `##`.
     pub words: &'static str,
+    /// For an alias, the text after `=`.
     pub same_as: Option<&'static str>,
     pub synopsis: &'static str,
     pub paragraphs: Vec<&'static str>,
+    /// The descriptions of arguments and options, which override those of the file.
     pub terms: Vec<Term>,
+    /// The terms after `*`. If there are any, they are listed instead of the placeholders of the synopsis.
     pub other_terms: Vec<Term>,
     pub examples: Vec<&'static str>,
 }
 
 impl File {
-    /// Returns the parsed help file. An unknown name gives an empty one, and a test checks that every command has help.
-    pub fn of(name: &str) -> &'static File {
-        static PARSED: [OnceLock<File>; FILES.len() + 1] = [const { OnceLock::new() }; FILES.len() + 1];
-        let at = FILES.iter().position(|(known, _)| *known == name).unwrap_or(FILES.len());
-        PARSED[at].get_or_init(|| File::parse(FILES.get(at).map_or("", |(_, text)| text)))
+    /// Returns a help file, which is parsed on first use. An unknown name gives an empty file; a test checks that every
+    /// command has help.
+    pub fn named(name: &str) -> &'static File {
+        static EMPTY: File = File { about: "", terms: Vec::new(), entries: Vec::new() };
+        static PARSED: [OnceLock<File>; FILES.len()] = [const { OnceLock::new() }; FILES.len()];
+
+        let Some(index) = FILES.iter().position(|(file_name, _)| *file_name == name) else { return &EMPTY };
+        let (_, text) = FILES[index];
+        PARSED[index].get_or_init(|| File::parse(text))
+    }
+
+    /// Returns the file that describes the options and arguments that many commands share.
+    pub fn common() -> &'static File {
+        File::named("common")
     }
 
     fn parse(text: &'static str) -> File {
@@ -60,7 +78,7 @@ impl File {
             if let Some(words) = line.strip_prefix("##") {
                 file.entries.push(Entry { words: words.trim(), ..Entry::default() });
             } else if let Some(entry) = file.entries.last_mut() {
-                entry.read(line);
+                entry.add_line(line);
             } else {
                 file.terms.extend(line.split_once(": "));
             }
@@ -68,13 +86,14 @@ impl File {
         file
     }
 
+    /// Finds an entry by the words of its table row.
     pub fn entry(&self, words: &str) -> Option<&Entry> {
         self.entries.iter().find(|entry| entry.words == words)
     }
 }
 
 impl Entry {
-    fn read(&mut self, line: &'static str) {
+    fn add_line(&mut self, line: &'static str) {
         match line.split_once(' ') {
             Some((":", synopsis)) => self.synopsis = synopsis,
             Some(("=", words)) => self.same_as = Some(words),

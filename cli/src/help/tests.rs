@@ -2,8 +2,10 @@
 
 use super::*;
 use crate::options::{OPTIONS, Options};
+use std::io::Write;
 use std::process::{Command, Stdio};
 
+/// Returns every command of the tables with its help.
 fn commands() -> impl Iterator<Item = (&'static Noun, &'static Verb, Topic)> {
     NOUNS.iter().flat_map(|noun| noun.verbs.iter().map(move |verb| (noun, verb, Topic::of(noun, verb))))
 }
@@ -14,63 +16,65 @@ fn is_sentence(text: &str) -> bool {
 
 #[test]
 fn every_command_has_a_summary_described_terms_and_an_example() {
-    let standalone = others().into_iter().chain(programs()).map(|(_, topic)| topic);
-    let mut wrong = Vec::new();
+    let standalone = self_parsing_commands().into_iter().chain(programs()).map(|(_, topic)| topic);
+    let mut problems = Vec::new();
     for topic in commands().map(|(_, _, topic)| topic).chain(standalone) {
         if !is_sentence(topic.summary()) {
-            wrong.push(format!("{}: the summary is not one sentence", topic.command));
+            problems.push(format!("{}: the summary is not one sentence", topic.command));
         }
         if topic.examples.is_empty() {
-            wrong.push(format!("{}: no example", topic.command));
+            problems.push(format!("{}: no example", topic.command));
         }
         for (term, _) in topic.arguments.iter().chain(&topic.options).filter(|(_, text)| text.is_empty()) {
-            wrong.push(format!("{}: {term} is not described", topic.command));
+            problems.push(format!("{}: {term} is not described", topic.command));
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
 #[test]
 fn help_describes_nothing_that_does_not_exist() {
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     for noun in NOUNS {
-        for entry in &File::of(noun.name).entries {
+        for entry in &File::named(noun.name).entries {
             let Some(verb) = noun.verbs.iter().find(|verb| verb.words == entry.words) else {
-                wrong.push(format!("{} {}: no such command", noun.name, entry.words));
+                problems.push(format!("{} {}: no such command", noun.name, entry.words));
                 continue;
             };
             for (term, _) in &entry.terms {
                 if !verb.options.contains(term) && !entry.synopsis.contains(term) {
-                    wrong.push(format!("{} {}: does not take {term}", noun.name, entry.words));
+                    problems.push(format!("{} {}: does not take {term}", noun.name, entry.words));
                 }
             }
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
 #[test]
 fn every_option_is_described() {
-    let missing: Vec<&str> = OPTIONS.iter().map(|row| row.0).filter(|name| option(name).is_none()).collect();
-    assert_eq!(missing, [""; 0]);
+    let missing: Vec<&str> =
+        OPTIONS.iter().map(|(name, ..)| *name).filter(|name| option(name).is_none()).collect();
+    assert!(missing.is_empty(), "not in cli/help/common.txt: {missing:?}");
 }
 
 /// This also covers the examples that need a cluster, which no test runs.
 #[test]
 fn every_example_calls_its_command_with_options_that_it_takes() {
-    let mut wrong = Vec::new();
+    let mut problems = Vec::new();
     for (_, verb, topic) in commands().filter(|(_, _, topic)| topic.same_as.is_none()) {
         for example in &topic.examples {
+            // An example may begin with other commands of a pipeline.
             let call = example.rsplit_once("rhapsody ").map_or("", |(_, call)| call);
             let words = crate::shell::commands(call).unwrap().remove(0).words;
             let (options, words) = Options::parse(words).unwrap();
-            let found = crate::commands::find(&words).map(|found| found.words);
-            if found != Some(verb.words) || options.unsupported(verb.options).next().is_some() {
-                wrong.push(format!("{}: {example}", topic.command));
+            let is_same_verb = crate::commands::find(&words).is_some_and(|called| called.words == verb.words);
+            if !is_same_verb || options.unsupported(verb.options).next().is_some() {
+                problems.push(format!("{}: {example}", topic.command));
             }
         }
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
 #[test]
@@ -82,13 +86,13 @@ fn help_fits_a_terminal() {
         assert!(help.contains(&format!("Usage: {}", topic.command)), "{help}");
         texts.extend([help, text::usage(&topic), text::help(&[noun.name])]);
     }
-    let long: Vec<&str> =
+    let too_long: Vec<&str> =
         texts.iter().flat_map(|text| text.lines()).filter(|line| line.len() > text::WIDTH).collect();
-    assert_eq!(long, [""; 0]);
+    assert!(too_long.is_empty(), "{too_long:#?}");
 }
 
 #[test]
-fn the_overview_lists_every_first_word_with_a_capital() {
+fn the_overview_lists_every_first_word_once_with_a_sentence() {
     let overview = text::help(&[]);
     for (name, about) in first_words() {
         assert_eq!(overview.matches(&format!("\n  {name}  ")).count(), 1, "{name}");
@@ -107,25 +111,29 @@ fn a_wrapped_example_is_the_same_command() {
 }
 
 #[test]
-fn there_is_a_manual_page_for_each_noun_and_daemon_and_groff_accepts_it() {
-    let pages = man::pages();
-    let names: Vec<String> = pages.iter().map(|page| format!("{}.{}", page.name, page.section)).collect();
-    let nouns = NOUNS.iter().map(|noun| format!("rhapsody-{}.8", noun.name));
-    for name in
-        nouns.chain(["rhapsody.8", "rhapsody-core.8", "rhapsody-lab.8", "pcsd.toml.5"].map(str::to_owned))
-    {
-        assert_eq!(names.iter().filter(|known| **known == name).count(), 1, "{name}");
+fn there_is_one_manual_page_for_each_noun_and_daemon() {
+    let names: Vec<String> =
+        man::pages().iter().map(|page| format!("{}.{}", page.name, page.section)).collect();
+    let noun_pages = NOUNS.iter().map(|noun| format!("rhapsody-{}.8", noun.name));
+    let other_pages = ["rhapsody.8", "rhapsody-core.8", "rhapsody-lab.8", "pcsd.toml.5"].map(str::to_owned);
+    for expected in noun_pages.chain(other_pages) {
+        assert_eq!(names.iter().filter(|name| **name == expected).count(), 1, "{expected}");
     }
-    for page in pages {
+}
+
+#[test]
+fn groff_accepts_every_manual_page() {
+    for page in man::pages() {
+        // `-ww` enables all warnings, and `-z` discards the formatted page.
         let groff = Command::new("groff")
             .args(["-man", "-Tutf8", "-ww", "-z"])
             .stdin(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn();
         let Ok(mut groff) = groff else { return rhapsody_needs::missing("groff") };
-        std::io::Write::write_all(&mut groff.stdin.take().unwrap(), page.text.as_bytes()).unwrap();
-        let out = groff.wait_with_output().unwrap();
-        assert_eq!(String::from_utf8_lossy(&out.stderr), "", "{}", page.name);
-        assert!(out.status.success());
+        groff.stdin.take().unwrap().write_all(page.text.as_bytes()).unwrap();
+        let output = groff.wait_with_output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{}", page.name);
+        assert!(output.status.success());
     }
 }

@@ -1,13 +1,17 @@
 //! Help as plain text, wrapped for a terminal.
 
-use super::{Topic, about, first_words, global_options, others, topics};
+use super::{Topic, about, first_words, global_options, self_parsing_commands, topics};
 use crate::commands::{self, NOUNS, Noun};
 use std::fmt::Write;
 use textwrap::{Options, WordSeparator, WordSplitter};
 
+/// The longest line of any help text.
 pub const WIDTH: usize = 80;
 /// A longer term has its description on the next line.
 const TERM_WIDTH_MAX: usize = 26;
+/// The indentation of terms and examples.
+const INDENT: &str = "  ";
+const NO_BREAK_SPACE: char = '\u{a0}';
 
 const FIRST_STEPS: &str = "  rhapsody host auth n1 n2 n3 -u hacluster
   rhapsody cluster setup web n1 n2 n3 --start --enable --wait
@@ -27,146 +31,165 @@ const TASKS: &[(&str, &str)] = &[
     ("Other tools", "crm tools lab completion man help"),
 ];
 
-/// Help for a command, for all commands that begin with the words, or for the whole program.
+/// Returns the help for a command, for all commands that begin with the words, or for the whole program.
 pub fn help(words: &[&str]) -> String {
-    let Some(name) = words.first() else { return overview() };
-    if let Some((_, topic)) = others().into_iter().find(|(other, _)| other == name) {
-        return command(&topic);
+    let Some(first_word) = words.first() else { return overview() };
+    if let Some((_, topic)) = self_parsing_commands().into_iter().find(|(name, _)| name == first_word) {
+        return command_help(&topic);
     }
-    let Some(noun) = NOUNS.iter().find(|noun| noun.name == *name) else { return overview() };
-    let owned: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-    match commands::find(&owned).filter(|verb| !verb.words.is_empty() || noun.verbs.len() == 1) {
+    let Some(noun) = NOUNS.iter().find(|noun| noun.name == *first_word) else { return overview() };
+    let command_line: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+    // A noun alone gets the list of its commands, unless it has no others.
+    match commands::find(&command_line).filter(|verb| !verb.words.is_empty() || noun.verbs.len() == 1) {
         Some(verb) => {
             let topic = Topic::of(noun, verb);
-            let mut text = command(&topic);
-            section(&mut text, "Related commands", &subcommands(noun, &topic.command));
+            let mut text = command_help(&topic);
+            add_section(&mut text, "Related commands", &subcommands(noun, &topic.command));
             text
         }
-        None => list(noun, words),
+        None => command_list(noun, words),
     }
 }
 
 /// Returns the text that follows an error in a command's arguments.
 pub fn usage(topic: &Topic) -> String {
     let command = super::first_spelling(&topic.command);
-    let hint = fill(&format!("'{command} --help' describes the arguments, with examples."), "", "");
-    format!("{}{}{hint}", usage_line(&topic.usage()), fill(topic.summary(), "    ", "    "))
+    let summary = indented(topic.summary(), "    ", "    ");
+    let hint = paragraph(&format!("'{command} --help' describes the arguments, with examples."));
+    format!("{}{summary}{hint}", usage_line(&topic.usage()))
+}
+
+/// Wraps an example with backslashes, so that a shell reads it as one command.
+pub fn example_lines(example: &str, width: usize) -> Vec<String> {
+    const CONTINUATION: &str = " \\";
+
+    let mut lines = wrap(&protect_spaces(example, '\'', '\''), width - CONTINUATION.len(), "", "    ");
+    let last = lines.len().saturating_sub(1);
+    lines[..last].iter_mut().for_each(|line| line.push_str(CONTINUATION));
+    lines
 }
 
 fn overview() -> String {
     let mut text = usage_line("rhapsody [-f FILE] [-h] [options] <command> ...");
     text.push_str("\nConfigure and watch a high-availability cluster.\n");
     let _ = write!(text, "\nFirst steps:\n{FIRST_STEPS}");
-    let all = first_words();
+    let described_words = first_words();
+    let find_term = |name: &str| described_words.iter().copied().find(|(word, _)| *word == name);
     for (task, names) in TASKS {
-        let terms = names.split(' ').filter_map(|name| all.iter().copied().find(|(word, _)| *word == name));
-        section(&mut text, task, &Vec::from_iter(terms));
+        let terms: Vec<_> = names.split(' ').filter_map(find_term).collect();
+        add_section(&mut text, task, &terms);
     }
-    section(&mut text, "Common options", &global_options());
+    add_section(&mut text, "Common options", &global_options());
     text.push_str("\n'rhapsody <command> --help' shows the arguments and options of a command.\n");
     text.push_str("The manual is in /usr/share/doc/rhapsody/docs; begin with first-cluster.md.\n");
     text
 }
 
-fn list(noun: &Noun, words: &[&str]) -> String {
+/// Lists the commands that begin with `words`, or all commands of the noun if none does.
+fn command_list(noun: &Noun, words: &[&str]) -> String {
     let mut prefix = format!("rhapsody {}", words.join(" "));
     if subcommands(noun, &prefix).is_empty() {
         prefix = format!("rhapsody {}", noun.name);
     }
     let mut text = usage_line(&format!("{prefix} <command> ..."));
-    let _ = write!(text, "\n{}", fill(&format!("{}.", about(noun)), "", ""));
-    section(&mut text, "Commands", &subcommands(noun, &prefix));
-    let _ = write!(
-        text,
-        "\n{}",
-        fill(&format!("'{prefix} <command> --help' shows the arguments and examples."), "", "")
-    );
-    if let Some(bare) = topics(noun).into_iter().find(|topic| topic.command == prefix) {
-        let _ = write!(text, "\nWithout a command:\n\n{}", command(&bare));
+    add_paragraph(&mut text, &format!("{}.", about(noun)));
+    add_section(&mut text, "Commands", &subcommands(noun, &prefix));
+    add_paragraph(&mut text, &format!("'{prefix} <command> --help' shows the arguments and examples."));
+    if let Some(topic) = topics(noun).into_iter().find(|topic| topic.command == prefix) {
+        let _ = write!(text, "\nWithout a command:\n\n{}", command_help(&topic));
     }
     text
 }
 
-/// The commands that continue a prefix, with their summaries.
+/// Returns the remaining words and the summary of each command that continues `prefix`.
 fn subcommands(noun: &Noun, prefix: &str) -> Vec<(String, String)> {
     let row = |topic: Topic| {
         let words = topic.command.strip_prefix(prefix)?.strip_prefix(' ')?.to_owned();
-        let same = topic.same_as.as_deref().map(|other| other.trim_start_matches("rhapsody "));
-        Some((words, same.map_or(topic.summary().to_owned(), |other| format!("The same as '{other}'."))))
+        let summary = match &topic.same_as {
+            Some(original) => format!("The same as '{}'.", original.trim_start_matches("rhapsody ")),
+            None => topic.summary().to_owned(),
+        };
+        Some((words, summary))
     };
     topics(noun).into_iter().filter_map(row).collect()
 }
 
-fn command(topic: &Topic) -> String {
+fn command_help(topic: &Topic) -> String {
     let mut text = usage_line(&topic.usage());
-    for paragraph in &topic.paragraphs {
-        let _ = write!(text, "\n{}", fill(paragraph, "", ""));
+    for content in &topic.paragraphs {
+        add_paragraph(&mut text, content);
     }
-    section(&mut text, "Arguments", &topic.arguments);
-    section(&mut text, "Options", &topic.options);
+    add_section(&mut text, "Arguments", &topic.arguments);
+    add_section(&mut text, "Options", &topic.options);
     text.push_str("\nExamples:\n");
     for example in &topic.examples {
-        for line in example_lines(example, WIDTH - 2) {
-            let _ = writeln!(text, "  {line}");
+        for line in example_lines(example, WIDTH - INDENT.len()) {
+            let _ = writeln!(text, "{INDENT}{line}");
         }
     }
     text
 }
 
+/// Wraps a usage line, but not inside a placeholder such as `<resource id>`.
 fn usage_line(usage: &str) -> String {
-    let lines = wrap(usage, WIDTH, "Usage: ", "           ", &[('<', '>')]);
-    lines.join("\n") + "\n"
+    indented(&protect_spaces(usage, '<', '>'), "Usage: ", "           ")
 }
 
-/// Wraps an example with backslashes, so that a shell reads it as one command.
-pub fn example_lines(example: &str, width: usize) -> Vec<String> {
-    let mut lines = wrap(example, width - 2, "", "    ", &[('\'', '\'')]);
-    let continued = lines.len().saturating_sub(1);
-    lines[..continued].iter_mut().for_each(|line| line.push_str(" \\"));
-    lines
-}
-
-fn section<S: AsRef<str>>(text: &mut String, title: &str, terms: &[(S, S)]) {
+/// Adds a title and a table of terms with their descriptions, unless there are no terms.
+fn add_section<S: AsRef<str>>(text: &mut String, title: &str, terms: &[(S, S)]) {
     if terms.is_empty() {
         return;
     }
     let _ = writeln!(text, "\n{title}:");
     let widths = terms.iter().map(|(term, _)| term.as_ref().len());
     let width = widths.filter(|width| *width <= TERM_WIDTH_MAX).max().unwrap_or(TERM_WIDTH_MAX);
-    let indent = " ".repeat(width + 4);
+    let term_column = |term: &str| format!("{INDENT}{term:width$}  ");
+    let blank_column = term_column("");
     for (term, description) in terms {
         let (term, description) = (term.as_ref(), description.as_ref());
         if term.len() > width {
-            let _ = write!(text, "  {term}\n{}", fill(description, &indent, &indent));
+            let _ = write!(text, "{INDENT}{term}\n{}", indented(description, &blank_column, &blank_column));
         } else {
-            text.push_str(&fill(description, &format!("  {term:width$}  "), &indent));
+            text.push_str(&indented(description, &term_column(term), &blank_column));
         }
     }
 }
 
-fn fill(text: &str, first: &str, rest: &str) -> String {
-    wrap(text, WIDTH, first, rest, &[]).join("\n") + "\n"
+/// Adds an empty line and a paragraph.
+fn add_paragraph(text: &mut String, content: &str) {
+    text.push('\n');
+    text.push_str(&paragraph(content));
 }
 
-/// Wraps at spaces only, and not between a pair of `brackets`.
-fn wrap(text: &str, width: usize, first: &str, rest: &str, brackets: &[(char, char)]) -> Vec<String> {
-    const NO_BREAK_SPACE: char = '\u{a0}';
-    let mut closing = None;
-    let mut joined = String::new();
-    for (at, letter) in text.char_indices() {
-        joined.push(if letter == ' ' && closing.is_some() { NO_BREAK_SPACE } else { letter });
-        closing = match closing {
-            Some(end) => (letter != end).then_some(end),
-            // `< <file>` has a redirection before its placeholder.
-            None if text[at..].starts_with("< ") => None,
-            None => brackets.iter().find(|(open, _)| *open == letter).map(|(_, end)| *end),
-        };
+fn paragraph(content: &str) -> String {
+    indented(content, "", "")
+}
+
+/// Wraps `content` to [`WIDTH`], and ends each line with a newline.
+fn indented(content: &str, first_indent: &str, later_indent: &str) -> String {
+    wrap(content, WIDTH, first_indent, later_indent).join("\n") + "\n"
+}
+
+/// Replaces the spaces between `open` and `close`, so that [`wrap`] does not break there.
+fn protect_spaces(text: &str, open: char, close: char) -> String {
+    let mut protected = String::new();
+    let mut is_inside = false;
+    for (offset, ch) in text.char_indices() {
+        protected.push(if is_inside && ch == ' ' { NO_BREAK_SPACE } else { ch });
+        // In `< <file>`, the first `<` is a redirection and opens no placeholder.
+        let is_redirection = text[offset..].starts_with("< ");
+        is_inside = if is_inside { ch != close } else { ch == open && !is_redirection };
     }
+    protected
+}
+
+/// Wraps at spaces only, and restores the spaces that [`protect_spaces`] has replaced.
+fn wrap(text: &str, width: usize, first_indent: &str, later_indent: &str) -> Vec<String> {
     let options = Options::new(width)
-        .initial_indent(first)
-        .subsequent_indent(rest)
+        .initial_indent(first_indent)
+        .subsequent_indent(later_indent)
         .break_words(false)
         .word_separator(WordSeparator::AsciiSpace)
         .word_splitter(WordSplitter::NoHyphenation);
-    textwrap::wrap(&joined, options).iter().map(|line| line.replace(NO_BREAK_SPACE, " ")).collect()
+    textwrap::wrap(text, options).iter().map(|line| line.replace(NO_BREAK_SPACE, " ")).collect()
 }

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+/// Why a request or a login has produced no result. A command that pcsd refuses has a result, with error reports.
 #[derive(Debug, thiserror::Error)]
 pub enum LiveError {
     #[error(
@@ -28,7 +29,9 @@ pub enum LiveError {
     )]
     NotAuthenticated { host: String },
 
-    #[error("host '{host}' does not permit this command to you; ask for it with an account that may do it")]
+    #[error(
+        "host '{host}' does not permit this command for your user; use an account that has the permission"
+    )]
     NotPermitted { host: String },
 
     #[error(
@@ -40,23 +43,32 @@ pub enum LiveError {
     #[error("no answer from {host} within {seconds} s; the command may still be running there")]
     TimedOut { host: String, seconds: u64 },
 
+    /// `pinned` and `presented` are SHA-256 fingerprints.
     #[error(
-        "{host} has changed its certificate since `host auth`, so nothing was sent\n  before: {known}\n  \
-         now:    {shown}\nIf rhapsody-pcsd made a new one there (`openssl x509 -noout -fingerprint \
-         -sha256 -in /var/lib/rhapsody/pcsd/pcsd.crt` shows it), type `rhapsody host auth {host} \
-         --force`; if not, another machine may be intercepting the connection to that machine"
+        "{host} has changed its certificate since `host auth`, so nothing was sent\n  \
+         before: {pinned}\n  \
+         now:    {presented}\n\
+         If rhapsody-pcsd made a new one there \
+         (`openssl x509 -noout -fingerprint -sha256 -in /var/lib/rhapsody/pcsd/pcsd.crt` shows it), \
+         type `rhapsody host auth {host} --force`; \
+         if not, another machine may be intercepting the connection to that machine"
     )]
-    WrongCertificate { host: String, known: String, shown: String },
+    WrongCertificate { host: String, pinned: String, presented: String },
 
     #[error("Username and/or password is incorrect")]
     WrongPassword { host: String },
 
+    /// An unexpected HTTP status.
     #[error("{host} answered {status}: {text}")]
     Refused { host: String, status: u16, text: String },
 
-    #[error("an answer of rhapsody-pcsd could not be read: {text}")]
+    #[error("the response of rhapsody-pcsd could not be read: {text}")]
     BadResponse { text: String },
 
+    #[error("nothing was sent to {host}: {reason}")]
+    UntrustedCertificate { host: String, reason: String },
+
+    /// The known-hosts file cannot be found, read or written.
     #[error("{text}")]
     KnownHosts { text: String },
 }

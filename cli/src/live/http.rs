@@ -15,6 +15,16 @@ use ureq::{Agent, Error};
 /// pcsd never sends a longer response, so a longer one comes from some other server.
 const BODY_BYTES_MAX: u64 = 256 << 20;
 
+/// The fields in which pcsd's routes put an error message, in order of preference.
+const MESSAGE_FIELDS: [&str; 3] = ["error_message", "http_error", "status_msg"];
+
+/// How much of any other body is shown as an error message.
+const MESSAGE_CHARS_MAX: usize = 500;
+
+pub const OK: u16 = 200;
+pub const UNAUTHORIZED: u16 = 401;
+pub const FORBIDDEN: u16 = 403;
+
 #[derive(Debug)]
 pub struct Response {
     pub status: u16,
@@ -24,16 +34,14 @@ pub struct Response {
 impl Response {
     /// Returns the server's error message from a JSON body, or else the beginning of the body.
     pub fn message(&self) -> String {
-        if let Ok(value) = serde_json::from_slice::<serde_json::Value>(&self.body) {
-            for key in ["error_message", "http_error", "status_msg"] {
-                if let Some(text) = value.get(key).and_then(|v| v.as_str()) {
-                    return text.to_owned();
-                }
-            }
+        if let Ok(json) = serde_json::from_slice::<serde_json::Value>(&self.body)
+            && let Some(text) = MESSAGE_FIELDS.into_iter().find_map(|field| json[field].as_str())
+        {
+            return text.to_owned();
         }
         let text = String::from_utf8_lossy(&self.body);
         let text = text.trim();
-        if text.is_empty() { "no text".to_owned() } else { text.chars().take(500).collect() }
+        if text.is_empty() { "no text".to_owned() } else { text.chars().take(MESSAGE_CHARS_MAX).collect() }
     }
 }
 
@@ -42,6 +50,7 @@ pub struct Post<'a> {
     pub path: &'a str,
     /// `application/json`, or a form.
     pub content_type: &'a str,
+    /// The token of a login, which is sent as a cookie.
     pub token: Option<&'a str>,
     pub body: &'a [u8],
 }
@@ -52,6 +61,7 @@ impl<'a> Post<'a> {
     }
 }
 
+/// A connected stream, with the bounds that `ureq` requires of a transport.
 pub trait Stream: Read + Write + Debug + Send + Sync + 'static {}
 
 impl<S: Read + Write + Debug + Send + Sync + 'static> Stream for S {}
@@ -67,6 +77,7 @@ pub fn post(stream: impl Stream, post: &Post) -> io::Result<Response> {
 fn exchange(stream: Box<dyn Stream>, post: &Post) -> Result<Response, Error> {
     let config = Config::builder().http_status_as_error(false).max_redirects(0).proxy(None).build();
     let agent = Agent::with_parts(config, Connected(Mutex::new(Some(stream))), NoLookup);
+    // The host in the URL is never looked up, because the stream is already connected.
     let mut request = agent
         .post(format!("http://localhost{}", post.path))
         .content_type(post.content_type)
@@ -79,6 +90,7 @@ fn exchange(stream: Box<dyn Stream>, post: &Post) -> Result<Response, Error> {
     Ok(Response { status: response.status().as_u16(), body })
 }
 
+/// A resolver that returns no addresses, because [`Connected`] needs none.
 #[derive(Debug)]
 struct NoLookup;
 
@@ -103,6 +115,7 @@ impl Connector for Connected {
     }
 }
 
+/// Adapts a [`Stream`] to `ureq`'s transport interface.
 #[derive(Debug)]
 struct Connection {
     stream: Box<dyn Stream>,
@@ -130,6 +143,7 @@ impl Transport for Connection {
         Ok(amount > 0)
     }
 
+    /// The connection is never reused for another request.
     fn is_open(&mut self) -> bool {
         false
     }
@@ -139,6 +153,7 @@ impl Transport for Connection {
 mod tests {
     use super::*;
 
+    /// Sends a request to a server that responds with `text`.
     fn parse(text: &str) -> io::Result<Response> {
         let (client, mut server) = std::os::unix::net::UnixStream::pair()?;
         server.write_all(text.as_bytes())?;
@@ -148,15 +163,17 @@ mod tests {
 
     #[test]
     fn a_body_is_delimited_by_length_chunks_or_end_of_stream() {
-        let a = parse("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nokXX").unwrap();
-        assert_eq!((a.status, a.body.as_slice()), (200, b"ok".as_slice()));
-        let a = parse(
+        let with_length = parse("HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nokXX").unwrap();
+        assert_eq!((with_length.status, with_length.body.as_slice()), (200, b"ok".as_slice()));
+
+        let chunked = parse(
             "HTTP/1.1 404 Not Found\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n",
         )
         .unwrap();
-        assert_eq!((a.status, a.body.as_slice()), (404, b"abcde".as_slice()));
-        let a = parse("HTTP/1.0 500 X\r\n\r\nrest").unwrap();
-        assert_eq!((a.status, a.body.as_slice()), (500, b"rest".as_slice()));
+        assert_eq!((chunked.status, chunked.body.as_slice()), (404, b"abcde".as_slice()));
+
+        let until_closed = parse("HTTP/1.0 500 X\r\n\r\nrest").unwrap();
+        assert_eq!((until_closed.status, until_closed.body.as_slice()), (500, b"rest".as_slice()));
     }
 
     #[test]
@@ -176,9 +193,9 @@ mod tests {
 
     #[test]
     fn the_error_message_comes_from_the_json_body() {
-        let a =
+        let response =
             parse("HTTP/1.1 400 Bad\r\n\r\n{\"http_code\":400,\"error_message\":\"Malformed JSON data.\"}")
                 .unwrap();
-        assert_eq!(a.message(), "Malformed JSON data.");
+        assert_eq!(response.message(), "Malformed JSON data.");
     }
 }

@@ -3,20 +3,25 @@
 use super::http::{self, Post, Response};
 use super::known_hosts::{Destination, Host};
 use super::{LiveError, PORT};
+use rhapsody_host::Paths;
+use rhapsody_tls::{Seen, Trust};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, StreamOwned};
+use std::fmt::Display;
 use std::io;
 use std::net::{TcpStream, ToSocketAddrs};
 use std::sync::Arc;
 use std::time::Duration;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A host we hold a token for.
+/// A host for which this user has a token.
 pub struct Peer {
     pub name: String,
     destinations: Vec<Destination>,
     token: String,
+    /// The SHA-256 fingerprint that the host's certificate must have.
     pin: String,
 }
 
@@ -33,24 +38,24 @@ impl Peer {
         Ok(Peer { name: name.to_owned(), destinations, token: host.token.clone(), pin })
     }
 
+    /// Posts a JSON body over a new connection.
     pub fn post(&self, path: &str, body: &[u8], timeout: Duration) -> Result<Response, LiveError> {
-        let (stream, _) = connect(&self.name, &self.destinations, Some(&self.pin), timeout)?;
+        let connection = connect(&self.name, &self.destinations, Some(&self.pin), timeout)?;
         let request = Post { token: Some(&self.token), ..Post::json(path, body) };
-        http::post(stream, &request).map_err(|e| request_error(&self.name, timeout, &e))
+        http::post(connection.stream, &request).map_err(|error| request_error(&self.name, timeout, &error))
     }
 }
 
-/// Logs in with a password. Returns the token, and the SHA-256 fingerprint of the server's certificate. With a `pin`,
-/// the password is sent only to that certificate.
+/// Logs in with a password, and returns the host's entry for known-hosts. With a `pin`, the password is sent only to a
+/// server whose certificate has that fingerprint.
 pub fn login(
     name: &str,
     destinations: &[Destination],
     pin: Option<&str>,
     user: &str,
     password: &str,
-) -> Result<(String, Option<String>), LiveError> {
-    let timeout = Duration::from_secs(60);
-    let (stream, fingerprint) = connect(name, destinations, pin, timeout)?;
+) -> Result<Host, LiveError> {
+    let Connection { stream, fingerprint } = connect(name, destinations, pin, LOGIN_TIMEOUT)?;
     let form = login_form(user, password);
     let request = Post {
         path: "/remote/auth",
@@ -58,75 +63,102 @@ pub fn login(
         token: None,
         body: form.as_bytes(),
     };
-    let response = http::post(stream, &request).map_err(|e| request_error(name, timeout, &e))?;
-    if response.status != 200 {
+    let response =
+        http::post(stream, &request).map_err(|error| request_error(name, LOGIN_TIMEOUT, &error))?;
+    if response.status != http::OK {
         let text = response.message();
         return Err(LiveError::Refused { host: name.to_owned(), status: response.status, text });
     }
+    // This route reports a wrong password as a success with an empty body.
     let token = String::from_utf8_lossy(&response.body).trim().to_owned();
     if token.is_empty() {
         return Err(LiveError::WrongPassword { host: name.to_owned() });
     }
-    Ok((token, fingerprint))
+    Ok(Host { dest_list: destinations.to_vec(), token, cert_sha256: fingerprint })
 }
 
-type Stream = StreamOwned<ClientConnection, TcpStream>;
+type TlsStream = StreamOwned<ClientConnection, TcpStream>;
 
-/// Connects to the first of the host's addresses that completes a TLS handshake, and sends nothing else. Also returns
-/// the fingerprint of the server's certificate.
+/// A connection on which nothing but the TLS handshake has been sent.
+struct Connection {
+    stream: TlsStream,
+    /// The SHA-256 fingerprint of the server's certificate.
+    fingerprint: Option<String>,
+}
+
+/// Connects to the first of the host's addresses that is reachable. A certificate that is not trusted ends the search.
 fn connect(
     name: &str,
     destinations: &[Destination],
     pin: Option<&str>,
     timeout: Duration,
-) -> Result<(Stream, Option<String>), LiveError> {
-    let setup_error =
-        |e: &dyn std::fmt::Display| LiveError::BadResponse { text: format!("TLS cannot be set up: {e}") };
+) -> Result<Connection, LiveError> {
     let mut last_error = LiveError::NotAuthenticated { host: name.to_owned() };
     for destination in destinations {
-        let authorities = rhapsody_host::Paths::from_env().site_authorities();
-        let trust = rhapsody_tls::Trust::new(pin, authorities, name, &destination.addr);
-        let (config, seen) = trust.client_config().map_err(|e| setup_error(&e))?;
-        // The verifier has its own list of names, so the server name does not matter here.
-        let server = ServerName::try_from(destination.addr.clone())
-            .or_else(|_| ServerName::try_from("localhost"))
-            .map_err(|e| setup_error(&e))?;
-        let tls = ClientConnection::new(Arc::new(config), server).map_err(|e| setup_error(&e))?;
-        let handshake = tcp(destination, timeout).and_then(|stream| {
-            let mut stream = StreamOwned::new(tls, stream);
-            while stream.conn.is_handshaking() {
-                stream.conn.complete_io(&mut stream.sock)?;
-            }
-            Ok(stream)
-        });
-        match handshake {
-            Ok(stream) => return Ok((stream, seen.take())),
-            Err(e) if rhapsody_tls::is_wrong_pin(&e) => {
-                let (known, fingerprint) =
-                    (pin.unwrap_or_default().to_owned(), seen.take().unwrap_or_default());
-                return Err(LiveError::WrongCertificate { host: name.to_owned(), known, shown: fingerprint });
-            }
-            Err(e) => {
-                if let Some(reason) = rhapsody_tls::untrusted(&e) {
-                    return Err(LiveError::KnownHosts {
-                        text: format!("nothing was sent to {name}: {reason}"),
-                    });
-                }
-                last_error = LiveError::Unreachable {
-                    host: name.to_owned(),
-                    address: format!("{}:{}", destination.addr, destination.port),
-                    port: destination.port,
-                    text: e.to_string(),
-                }
-            }
+        match connect_to(name, destination, pin, timeout) {
+            Err(error @ LiveError::Unreachable { .. }) => last_error = error,
+            result => return result,
         }
     }
     Err(last_error)
 }
 
-fn tcp(destination: &Destination, timeout: Duration) -> io::Result<TcpStream> {
+fn connect_to(
+    name: &str,
+    destination: &Destination,
+    pin: Option<&str>,
+    timeout: Duration,
+) -> Result<Connection, LiveError> {
+    let (client, fingerprint) = tls_client(name, destination, pin)?;
+    let error = match connect_tcp(destination, timeout).and_then(|socket| handshake(client, socket)) {
+        Ok(stream) => return Ok(Connection { stream, fingerprint: fingerprint.take() }),
+        Err(error) => error,
+    };
+    let host = name.to_owned();
+    Err(if rhapsody_tls::is_wrong_pin(&error) {
+        let pinned = pin.unwrap_or_default().to_owned();
+        LiveError::WrongCertificate { host, pinned, presented: fingerprint.take().unwrap_or_default() }
+    } else if let Some(reason) = rhapsody_tls::untrusted(&error) {
+        LiveError::UntrustedCertificate { host, reason }
+    } else {
+        let address = format!("{}:{}", destination.addr, destination.port);
+        LiveError::Unreachable { host, address, port: destination.port, text: error.to_string() }
+    })
+}
+
+/// Returns a TLS client, and the slot in which its verifier records the server's fingerprint.
+fn tls_client(
+    name: &str,
+    destination: &Destination,
+    pin: Option<&str>,
+) -> Result<(ClientConnection, Seen), LiveError> {
+    let trust = Trust::new(pin, Paths::from_env().site_authorities(), name, &destination.addr);
+    let (config, fingerprint) = trust.client_config().map_err(setup_error)?;
+    // The verifier has its own list of names, so the server name does not matter here.
+    let server_name = ServerName::try_from(destination.addr.clone())
+        .or_else(|_| ServerName::try_from("localhost"))
+        .map_err(setup_error)?;
+    let client = ClientConnection::new(Arc::new(config), server_name).map_err(setup_error)?;
+    Ok((client, fingerprint))
+}
+
+fn setup_error(error: impl Display) -> LiveError {
+    LiveError::BadResponse { text: format!("TLS cannot be set up: {error}") }
+}
+
+fn handshake(client: ClientConnection, socket: TcpStream) -> io::Result<TlsStream> {
+    let mut stream = StreamOwned::new(client, socket);
+    while stream.conn.is_handshaking() {
+        stream.conn.complete_io(&mut stream.sock)?;
+    }
+    Ok(stream)
+}
+
+/// Tries each address that the destination resolves to. `timeout` applies to later reads and writes.
+fn connect_tcp(destination: &Destination, timeout: Duration) -> io::Result<TcpStream> {
+    // An IPv6 address may be written in brackets.
     let host = destination.addr.trim_matches(['[', ']']);
-    let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
+    let mut last_error = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
     for address in (host, destination.port).to_socket_addrs()? {
         match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
             Ok(stream) => {
@@ -135,10 +167,10 @@ fn tcp(destination: &Destination, timeout: Duration) -> io::Result<TcpStream> {
                 stream.set_write_timeout(Some(timeout))?;
                 return Ok(stream);
             }
-            Err(e) => last = e,
+            Err(error) => last_error = error,
         }
     }
-    Err(last)
+    Err(last_error)
 }
 
 /// Converts an error that occurred during a request. The request may have arrived, so it is not retried.
@@ -171,8 +203,8 @@ mod tests {
         // The listener is dropped at once, so the port is closed.
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let destinations = [Destination { addr: "127.0.0.1".into(), port }];
-        let e = login("n1", &destinations, None, "u", "p").unwrap_err();
-        assert!(matches!(e, LiveError::Unreachable { .. }), "{e}");
-        assert!(e.to_string().contains("rhapsody-pcsd runs there"), "{e}");
+        let Err(error) = login("n1", &destinations, None, "u", "p") else { panic!("the login succeeded") };
+        assert!(matches!(error, LiveError::Unreachable { .. }), "{error}");
+        assert!(error.to_string().contains("rhapsody-pcsd runs there"), "{error}");
     }
 }

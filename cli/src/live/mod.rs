@@ -4,11 +4,11 @@
 //! It only carries `POST /api/v2/task/run` and logins. pcsd implements the commands, and `output/reports.rs` formats
 //! their reports.
 
+mod child;
 mod error;
 mod http;
 mod https;
 pub mod known_hosts;
-mod private;
 mod unix;
 
 pub use error::LiveError;
@@ -24,6 +24,9 @@ use std::time::Duration;
 
 /// The default port of pcsd.
 pub use rhapsody_host::known_hosts::DEFAULT_PORT as PORT;
+
+const TASK_RUN_PATH: &str = "/api/v2/task/run";
+
 pub fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
@@ -32,6 +35,7 @@ pub fn is_root() -> bool {
 pub enum Live {
     /// The local pcsd. The permissions of the socket's path guarantee its identity.
     Socket(PathBuf),
+    /// The pcsd of a host for which this user has a token.
     Https(https::Peer),
 }
 
@@ -44,13 +48,9 @@ impl Live {
         if is_root() || std::env::var_os("RHAPSODY_USE_SOCKET").is_some() {
             return Ok(Live::Socket(socket));
         }
-        let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
-        let logged_in = known_hosts::load().map(|known| {
-            [name.as_str(), "localhost"].into_iter().find(|host| known.known_hosts.contains_key(*host))
-        });
-        match logged_in {
-            Ok(Some(host)) => Live::host(host),
-            // A system account may have no home directory.
+        match authenticated_local_name() {
+            Ok(Some(host)) => Live::host(&host),
+            // This includes errors of known-hosts, because a system account may have no home directory.
             _ if rustix::fs::access(&socket, rustix::fs::Access::WRITE_OK).is_ok() => {
                 Ok(Live::Socket(socket))
             }
@@ -61,9 +61,14 @@ impl Live {
 
     /// The pcsd of a host in known-hosts, given by its name or by the address that it was authenticated with.
     pub fn host(name: &str) -> Result<Live, LiveError> {
-        let known = known_hosts::load()?;
-        let entry = known.find(name).ok_or_else(|| LiveError::NotAuthenticated { host: name.to_owned() })?;
+        let hosts = known_hosts::load()?;
+        let entry = hosts.find(name).ok_or_else(|| LiveError::NotAuthenticated { host: name.to_owned() })?;
         Ok(Live::Https(https::Peer::new(name, entry)?))
+    }
+
+    /// The pcsd of the host that `--host` names, or else the local one.
+    pub fn host_or_local(host: Option<&str>) -> Result<Live, LiveError> {
+        host.map_or_else(Live::local, Live::host)
     }
 
     /// Runs one command with a timeout, and returns its reports and result.
@@ -73,10 +78,11 @@ impl Live {
         request: &R,
         timeout: Duration,
     ) -> Result<TaskResult, LiveError> {
-        self.run_with(call.name, call.params(request), CommandOptions::default(), timeout)
+        self.run_named(call.name, call.params(request), CommandOptions::default(), timeout)
     }
 
-    pub fn run_with(
+    /// Like [`Live::run_for`], with the name and the parameters of a command, and with options.
+    pub fn run_named(
         &self,
         command: &str,
         params: Value,
@@ -84,17 +90,17 @@ impl Live {
         timeout: Duration,
     ) -> Result<TaskResult, LiveError> {
         let envelope = Command { command_name: command.to_owned(), params, options };
-        let body =
-            serde_json::to_vec(&envelope).map_err(|e| LiveError::BadResponse { text: e.to_string() })?;
+        let body = serde_json::to_vec(&envelope)
+            .map_err(|error| LiveError::BadResponse { text: error.to_string() })?;
         let response = match self {
-            Live::Socket(path) => unix::post(path, "/api/v2/task/run", &body, timeout)?,
-            Live::Https(peer) => peer.post("/api/v2/task/run", &body, timeout)?,
+            Live::Socket(path) => unix::post(path, TASK_RUN_PATH, &body, timeout)?,
+            Live::Https(peer) => peer.post(TASK_RUN_PATH, &body, timeout)?,
         };
         match response.status {
-            200 => serde_json::from_slice(&response.body)
-                .map_err(|e| LiveError::BadResponse { text: format!("not a task result: {e}") }),
-            401 => Err(LiveError::NotAuthenticated { host: self.name() }),
-            403 => Err(LiveError::NotPermitted { host: self.name() }),
+            http::OK => serde_json::from_slice(&response.body)
+                .map_err(|error| LiveError::BadResponse { text: format!("not a task result: {error}") }),
+            http::UNAUTHORIZED => Err(LiveError::NotAuthenticated { host: self.name() }),
+            http::FORBIDDEN => Err(LiveError::NotPermitted { host: self.name() }),
             status => Err(LiveError::Refused { host: self.name(), status, text: response.message() }),
         }
     }
@@ -106,4 +112,11 @@ impl Live {
             Live::Https(peer) => peer.name.clone(),
         }
     }
+}
+
+/// Returns the name under which this user has logged in to this machine: its host name or `localhost`.
+fn authenticated_local_name() -> Result<Option<String>, LiveError> {
+    let host_name = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let hosts = known_hosts::load()?.known_hosts;
+    Ok([host_name, "localhost".to_owned()].into_iter().find(|name| hosts.contains_key(name)))
 }

@@ -2,10 +2,26 @@
 
 use rhapsody_text::printable::is_unprintable;
 
+/// The commands that create a part of the configuration.
+#[derive(Default)]
+pub struct Commands {
+    /// Each command as a list of its lines.
+    pub commands: Vec<Vec<String>>,
+    /// Warnings about configuration that no command can express.
+    pub warnings: Vec<String>,
+}
+
+impl Commands {
+    pub fn extend(&mut self, other: Commands) {
+        self.commands.extend(other.commands);
+        self.warnings.extend(other.warnings);
+    }
+}
+
 /// Quotes a word for a shell if necessary.
 pub fn quote(word: &str) -> String {
-    let safe = |c: char| c.is_ascii_alphanumeric() || "@%+=:,./-_".contains(c);
-    if !word.is_empty() && word.chars().all(safe) {
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || "@%+=:,./-_".contains(c);
+    if !word.is_empty() && word.chars().all(is_safe) {
         return word.to_owned();
     }
     if word.contains(|c| is_unprintable(c) && c != '\n') {
@@ -13,6 +29,11 @@ pub fn quote(word: &str) -> String {
         return format!("$'{}'", word.as_bytes().escape_ascii());
     }
     format!("'{}'", word.replace('\'', "'\"'\"'"))
+}
+
+/// Quotes the words, and joins them with spaces.
+pub fn quote_all(words: &[String]) -> String {
+    words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
 }
 
 /// Like [`quote`], but leaves `*`, `?`, `^` and brackets unquoted, as pcs does. No file is likely to match such a
@@ -39,13 +60,19 @@ pub fn join_commands(commands: &[Vec<String>]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+
     #[test]
-    fn words_survive_a_shell() {
-        assert_eq!(super::quote("a=b"), "a=b");
-        assert_eq!(super::quote("it's"), "'it'\"'\"'s'");
-        assert_eq!(super::quote(""), "''");
-        assert_eq!(super::quote("R*"), "'R*'");
-        assert_eq!(super::quote_but_patterns("regexp%n[1-3].*"), "regexp%n[1-3].*");
-        assert_eq!(super::quote_but_patterns("regexp%(a|b)"), "'regexp%(a|b)'");
+    fn a_word_is_quoted_only_if_a_shell_would_change_it() {
+        assert_eq!(quote("a=b"), "a=b");
+        assert_eq!(quote("it's"), "'it'\"'\"'s'");
+        assert_eq!(quote(""), "''");
+        assert_eq!(quote("R*"), "'R*'");
+    }
+
+    #[test]
+    fn a_pattern_is_quoted_only_for_characters_other_than_wildcards() {
+        assert_eq!(quote_but_patterns("regexp%n[1-3].*"), "regexp%n[1-3].*");
+        assert_eq!(quote_but_patterns("regexp%(a|b)"), "'regexp%(a|b)'");
     }
 }

@@ -1,15 +1,17 @@
 //! Formats constraints as the commands that create them.
 
-use super::cmd::{pair, quote};
-use super::constraints_text::{Options, order_options, push, set_options};
-use super::resources_cmd::Commands;
-use rhapsody_ops::dto::constraints::{Constraints, Set};
+use super::cmd::{Commands, pair, quote, quote_all};
+use super::option_list::{self, OptionList};
+use rhapsody_ops::dto::constraints::{
+    Colocation, ColocationAttributes, ColocationSet, Constraints, Location, LocationAttributes, Order,
+    OrderAttributes, OrderSet, Set, Ticket, TicketAttributes, TicketSet,
+};
 
 /// Returns the commands for all constraints. A constraint that no command can express is left out with a warning.
 pub fn all(constraints: &Constraints) -> Commands {
     let mut out = Commands::default();
     for constraint in &constraints.location {
-        location(&mut out, constraint);
+        add_location(&mut out, constraint);
     }
     for constraint in &constraints.location_set {
         let id = &constraint.attributes.constraint_id;
@@ -18,180 +20,177 @@ pub fn all(constraints: &Constraints) -> Commands {
         ));
     }
     for constraint in &constraints.colocation {
-        colocation(&mut out, constraint);
+        add_colocation(&mut out, constraint);
     }
     for constraint in &constraints.colocation_set {
-        let id = &constraint.attributes.constraint_id;
-        let mut options: Options = Vec::new();
-        push(&mut options, "id", Some(id.clone()));
-        push(&mut options, "score", constraint.attributes.score.clone());
-        if constraint.attributes.influence.is_some() {
-            warn_unsupported(&mut out, "Option 'influence'", id);
-            continue;
-        }
-        if !constraint.attributes.lifetime.is_empty() {
-            warn_unsupported(&mut out, "Lifetime configuration", id);
-            continue;
-        }
-        sets(&mut out, "rhapsody -- constraint colocation", &constraint.resource_sets, options);
+        add_colocation_set(&mut out, constraint);
     }
     for constraint in &constraints.order {
-        order(&mut out, constraint);
+        add_order(&mut out, constraint);
     }
     for constraint in &constraints.order_set {
-        let mut options: Options = Vec::new();
-        push(&mut options, "id", Some(constraint.attributes.constraint_id.clone()));
-        options.extend(order_options(&constraint.attributes));
-        if constraint.attributes.require_all.is_some() {
-            warn_unsupported(&mut out, "Option 'require-all'", &constraint.attributes.constraint_id);
-            continue;
-        }
-        sets(&mut out, "rhapsody -- constraint order", &constraint.resource_sets, options);
+        add_order_set(&mut out, constraint);
     }
     for constraint in &constraints.ticket {
-        let role = constraint.role.as_ref().map(|role| format!("{} ", quote(role))).unwrap_or_default();
-        let mut options: Options = Vec::new();
-        push(&mut options, "id", Some(constraint.attributes.constraint_id.clone()));
-        push(&mut options, "loss-policy", constraint.attributes.loss_policy.clone());
-        out.commands.push(vec![
-            format!(
-                "rhapsody -- constraint ticket add {} {role}{}",
-                quote(&constraint.attributes.ticket),
-                quote(&constraint.resource_id)
-            ),
-            format!("  {}", options_line(&options)),
-        ]);
+        add_ticket(&mut out, constraint);
     }
     for constraint in &constraints.ticket_set {
-        let mut options: Options = Vec::new();
-        push(&mut options, "id", Some(constraint.attributes.constraint_id.clone()));
-        push(&mut options, "loss-policy", constraint.attributes.loss_policy.clone());
-        push(&mut options, "ticket", Some(constraint.attributes.ticket.clone()));
-        sets(&mut out, "rhapsody -- constraint ticket", &constraint.resource_sets, options);
+        add_ticket_set(&mut out, constraint);
     }
     out
 }
 
-fn options_line(options: &Options) -> String {
-    options.iter().map(|(name, value)| pair(name, value)).collect::<Vec<_>>().join(" ")
-}
-
-fn warn_unsupported(out: &mut Commands, what: &str, id: &str) {
-    out.warnings
-        .push(format!("Constraint '{id}' is left out, because no command sets this part of it: {what}"));
-}
-
-fn location(out: &mut Commands, constraint: &rhapsody_ops::dto::constraints::Location) {
+fn add_location(out: &mut Commands, constraint: &Location) {
     let attributes = &constraint.attributes;
     let id = &attributes.constraint_id;
-    let target = match (&constraint.resource_id, &constraint.resource_pattern) {
-        (Some(id), _) => format!("resource%{id}"),
-        (None, pattern) => format!("regexp%{}", pattern.as_deref().unwrap_or("")),
-    };
     if !attributes.lifetime.is_empty() {
-        return warn_unsupported(out, "Lifetime configuration", id);
+        return warn_unsupported(out, id, "Lifetime configuration");
     }
     if constraint.role.is_some() {
-        return warn_unsupported(out, "Option 'role'", id);
+        return warn_unsupported(out, id, "Option 'role'");
     }
-    if let Some(node) = &attributes.node {
-        let score = attributes.score.as_deref().unwrap_or("INFINITY");
-        let mut lines = vec![format!(
-            "rhapsody -- constraint location add {} {} {} {}",
-            quote(id),
-            quote(&target),
-            quote(node),
-            pair("score", score)
-        )];
-        if let Some(discovery) = &attributes.resource_discovery {
-            lines.push(format!("  {}", pair("resource-discovery", discovery)));
-        }
-        out.commands.push(lines);
-        return;
+    let resource = match (&constraint.resource_id, &constraint.resource_pattern) {
+        (Some(resource_id), _) => format!("resource%{resource_id}"),
+        (None, pattern) => format!("regexp%{}", pattern.as_deref().unwrap_or("")),
+    };
+    match &attributes.node {
+        Some(node) => add_node_location(out, &resource, node, attributes),
+        None => add_rule_locations(out, &resource, attributes),
     }
+}
+
+fn add_node_location(out: &mut Commands, resource: &str, node: &str, attributes: &LocationAttributes) {
+    let mut lines = vec![format!(
+        "rhapsody -- constraint location add {} {} {} {}",
+        quote(&attributes.constraint_id),
+        quote(resource),
+        quote(node),
+        pair("score", attributes.score.as_deref().unwrap_or("INFINITY"))
+    )];
+    if let Some(discovery) = &attributes.resource_discovery {
+        lines.push(format!("  {}", pair("resource-discovery", discovery)));
+    }
+    out.commands.push(lines);
+}
+
+/// Adds a command for each rule of a location constraint.
+fn add_rule_locations(out: &mut Commands, resource: &str, attributes: &LocationAttributes) {
+    let id = &attributes.constraint_id;
     if attributes.rules.len() > 1 {
         out.warnings.push(format!(
             "Constraint '{id}' has several rules; the commands create one constraint for each"
         ));
     }
-    for (position, rule) in attributes.rules.iter().enumerate() {
-        let mut options: Vec<String> = vec![pair("id", &rule.id)];
+    for (index, rule) in attributes.rules.iter().enumerate() {
+        let mut options = vec![pair("id", &rule.id)];
         // Only the first rule's constraint can use the original id.
-        if position == 0 {
+        if index == 0 {
             options.push(pair("constraint-id", id));
         }
         if let Some(discovery) = &attributes.resource_discovery {
             options.push(pair("resource-discovery", discovery));
         }
+        // The rule's text already has the operator, as `and` or `or`.
         let mut rule_options: Vec<_> =
             rule.options.iter().filter(|(name, _)| *name != "boolean-op").collect();
         rule_options.sort();
         options.extend(rule_options.iter().map(|(name, value)| pair(name, value)));
         out.commands.push(vec![
-            format!("rhapsody -- constraint location {} rule", quote(&target)),
+            format!("rhapsody -- constraint location {} rule", quote(resource)),
             format!("  {}", options.join(" ")),
             format!("  {}", quote(&rule.as_string)),
         ]);
     }
 }
 
-fn colocation(out: &mut Commands, constraint: &rhapsody_ops::dto::constraints::Colocation) {
+fn add_colocation(out: &mut Commands, constraint: &Colocation) {
     let id = &constraint.attributes.constraint_id;
-    if constraint.attributes.influence.is_some() {
-        return warn_unsupported(out, "Option 'influence'", id);
-    }
-    if !constraint.attributes.lifetime.is_empty() {
-        return warn_unsupported(out, "Lifetime configuration", id);
+    if let Some(part) = unsupported_colocation_attribute(&constraint.attributes) {
+        return warn_unsupported(out, id, part);
     }
     if constraint.node_attribute.is_some() {
-        return warn_unsupported(out, "Option 'node-attribute'", id);
+        return warn_unsupported(out, id, "Option 'node-attribute'");
     }
     if constraint.resource_instance.is_some() || constraint.with_resource_instance.is_some() {
-        return warn_unsupported(out, "Resource instance", id);
+        return warn_unsupported(out, id, "Resource instance");
     }
-    let side = |role: &Option<String>, id: &str| match role {
-        Some(role) => format!("{} {}", quote(role), quote(id)),
-        None => quote(id),
-    };
-    let mut options: Options = Vec::new();
-    push(&mut options, "id", Some(id.clone()));
-    push(&mut options, "score", constraint.attributes.score.clone());
+    let resource = qualified(constraint.resource_role.as_deref(), &constraint.resource_id);
+    let with_resource = qualified(constraint.with_resource_role.as_deref(), &constraint.with_resource_id);
     out.commands.push(vec![
-        format!(
-            "rhapsody -- constraint colocation add {} with {}",
-            side(&constraint.resource_role, &constraint.resource_id),
-            side(&constraint.with_resource_role, &constraint.with_resource_id)
-        ),
-        format!("  {}", options_line(&options)),
+        format!("rhapsody -- constraint colocation add {resource} with {with_resource}"),
+        format!("  {}", colocation_options(&constraint.attributes).to_arguments()),
     ]);
 }
 
-fn order(out: &mut Commands, constraint: &rhapsody_ops::dto::constraints::Order) {
-    let id = &constraint.attributes.constraint_id;
+fn add_colocation_set(out: &mut Commands, constraint: &ColocationSet) {
+    let attributes = &constraint.attributes;
+    if let Some(part) = unsupported_colocation_attribute(attributes) {
+        return warn_unsupported(out, &attributes.constraint_id, part);
+    }
+    add_set_constraint(out, "colocation", &constraint.resource_sets, &colocation_options(attributes));
+}
+
+/// Names the first attribute that is set, but that no command can set.
+fn unsupported_colocation_attribute(attributes: &ColocationAttributes) -> Option<&'static str> {
+    if attributes.influence.is_some() {
+        Some("Option 'influence'")
+    } else if !attributes.lifetime.is_empty() {
+        Some("Lifetime configuration")
+    } else {
+        None
+    }
+}
+
+fn colocation_options(attributes: &ColocationAttributes) -> OptionList {
+    id_option(&attributes.constraint_id).with("score", attributes.score.as_ref())
+}
+
+fn add_order(out: &mut Commands, constraint: &Order) {
     if constraint.first_resource_instance.is_some() || constraint.then_resource_instance.is_some() {
-        return warn_unsupported(out, "Resource instance", id);
+        return warn_unsupported(out, &constraint.attributes.constraint_id, "Resource instance");
     }
-    let side = |action: &Option<String>, id: &str| match action {
-        Some(action) => format!("{} {}", quote(action), quote(id)),
-        None => quote(id),
-    };
-    let mut options: Options = Vec::new();
-    push(&mut options, "id", Some(id.clone()));
-    options.extend(order_options(&constraint.attributes));
+    let first_action = constraint.first_action.as_deref();
+    // In the CIB, `then-action` defaults to `first-action`.
+    let then_action = constraint.then_action.as_deref().or(first_action);
+    let first = qualified(first_action, &constraint.first_resource_id);
+    let then = qualified(then_action, &constraint.then_resource_id);
     out.commands.push(vec![
-        format!(
-            "rhapsody -- constraint order {} then {}",
-            side(&constraint.first_action, &constraint.first_resource_id),
-            side(
-                &constraint.then_action.clone().or(constraint.first_action.clone()),
-                &constraint.then_resource_id
-            )
-        ),
-        format!("  {}", options_line(&options)),
+        format!("rhapsody -- constraint order {first} then {then}"),
+        format!("  {}", order_options(&constraint.attributes).to_arguments()),
     ]);
 }
 
-fn sets(out: &mut Commands, head: &str, sets: &[Set], options: Options) {
+fn add_order_set(out: &mut Commands, constraint: &OrderSet) {
+    let attributes = &constraint.attributes;
+    if attributes.require_all.is_some() {
+        return warn_unsupported(out, &attributes.constraint_id, "Option 'require-all'");
+    }
+    add_set_constraint(out, "order", &constraint.resource_sets, &order_options(attributes));
+}
+
+fn order_options(attributes: &OrderAttributes) -> OptionList {
+    id_option(&attributes.constraint_id).with_all(option_list::order(attributes))
+}
+
+fn add_ticket(out: &mut Commands, constraint: &Ticket) {
+    let resource = qualified(constraint.role.as_deref(), &constraint.resource_id);
+    out.commands.push(vec![
+        format!("rhapsody -- constraint ticket add {} {resource}", quote(&constraint.attributes.ticket)),
+        format!("  {}", ticket_options(&constraint.attributes).to_arguments()),
+    ]);
+}
+
+fn add_ticket_set(out: &mut Commands, constraint: &TicketSet) {
+    let options = ticket_options(&constraint.attributes).with("ticket", Some(&constraint.attributes.ticket));
+    add_set_constraint(out, "ticket", &constraint.resource_sets, &options);
+}
+
+fn ticket_options(attributes: &TicketAttributes) -> OptionList {
+    id_option(&attributes.constraint_id).with("loss-policy", attributes.loss_policy.as_ref())
+}
+
+/// Adds the command `constraint KIND set ...`. `options` are those of the constraint, and include its id.
+fn add_set_constraint(out: &mut Commands, kind: &str, sets: &[Set], options: &OptionList) {
     if let Some(set) = sets.iter().find(|set| set.ordering.is_some()) {
         out.warnings.push(format!(
             "A constraint is left out, because no command sets the option 'ordering' of its resource set \
@@ -200,14 +199,30 @@ fn sets(out: &mut Commands, head: &str, sets: &[Set], options: Options) {
         ));
         return;
     }
-    let mut lines = vec![head.to_owned()];
+    let mut lines = vec![format!("rhapsody -- constraint {kind}")];
     for set in sets {
-        let mut words: Vec<String> = set.resources_ids.iter().map(|id| quote(id)).collect();
-        words.extend(set_options(set).iter().map(|(name, value)| pair(name, value)));
-        lines.push(format!("  set {}", words.join(" ")));
+        let mut arguments =
+            vec![quote_all(&set.resources_ids), option_list::resource_set(set).to_arguments()];
+        arguments.retain(|words| !words.is_empty());
+        lines.push(format!("  set {}", arguments.join(" ")));
     }
-    if !options.is_empty() {
-        lines.push(format!("  setoptions {}", options_line(&options)));
-    }
+    lines.push(format!("  setoptions {}", options.to_arguments()));
     out.commands.push(lines);
+}
+
+fn id_option(constraint_id: &str) -> OptionList {
+    OptionList::new().with("id", Some(constraint_id))
+}
+
+/// Formats `[ROLE] RESOURCE` or `[ACTION] RESOURCE`.
+fn qualified(qualifier: Option<&str>, resource_id: &str) -> String {
+    match qualifier {
+        Some(qualifier) => format!("{} {}", quote(qualifier), quote(resource_id)),
+        None => quote(resource_id),
+    }
+}
+
+fn warn_unsupported(out: &mut Commands, id: &str, part: &str) {
+    out.warnings
+        .push(format!("Constraint '{id}' is left out, because no command sets this part of it: {part}"));
 }

@@ -1,12 +1,13 @@
 //! JSON as pcs prints it: on one line, with spaces after `,` and `:`, and with non-ASCII characters escaped.
 
 use serde::Serialize;
-use serde_json::ser::{CharEscape, Formatter, Serializer};
+use serde_json::ser::{Formatter, Serializer};
 use std::io::{self, Write};
 
-struct Spaced;
+/// Formats like Python's `json.dumps` with its default settings.
+struct PythonStyle;
 
-impl Formatter for Spaced {
+impl Formatter for PythonStyle {
     fn begin_array_value<W: ?Sized + Write>(&mut self, out: &mut W, first: bool) -> io::Result<()> {
         if first { Ok(()) } else { out.write_all(b", ") }
     }
@@ -34,26 +35,12 @@ impl Formatter for Spaced {
         }
         Ok(())
     }
-
-    fn write_char_escape<W: ?Sized + Write>(&mut self, out: &mut W, escape: CharEscape) -> io::Result<()> {
-        match escape {
-            CharEscape::Quote => out.write_all(b"\\\""),
-            CharEscape::ReverseSolidus => out.write_all(b"\\\\"),
-            CharEscape::Solidus => out.write_all(b"/"),
-            CharEscape::Backspace => out.write_all(b"\\b"),
-            CharEscape::FormFeed => out.write_all(b"\\f"),
-            CharEscape::LineFeed => out.write_all(b"\\n"),
-            CharEscape::CarriageReturn => out.write_all(b"\\r"),
-            CharEscape::Tab => out.write_all(b"\\t"),
-            CharEscape::AsciiControl(byte) => write!(out, "\\u{byte:04x}"),
-        }
-    }
 }
 
 /// One line of JSON.
 pub fn line(value: &impl Serialize) -> String {
     let mut out = Vec::new();
-    let mut serializer = Serializer::with_formatter(&mut out, Spaced);
+    let mut serializer = Serializer::with_formatter(&mut out, PythonStyle);
     // All our maps have string keys, so serializing to memory cannot fail.
     let _ = value.serialize(&mut serializer);
     String::from_utf8(out).unwrap_or_default()

@@ -1,10 +1,15 @@
 //! Formats results as text, JSON or commands, and reports as lines on stderr.
+//!
+//! A module named `*_text` produces the text format, and one named `*_cmd` the commands of `--output-format cmd`.
 
 pub mod cmd;
+mod command_line;
 pub mod constraints_cmd;
 pub mod constraints_text;
 pub mod json;
+pub mod locations_text;
 pub mod nvset_text;
+mod option_list;
 pub mod reports;
 pub mod resources_cmd;
 pub mod resources_text;

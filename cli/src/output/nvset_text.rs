@@ -5,9 +5,46 @@ use rhapsody_ops::dto::nvset::{Nvpair, Nvset};
 use rhapsody_ops::dto::rule::{DatePart, Expression, Options};
 use rhapsody_ops::values::quoted_word;
 
+/// Whether the ids of elements are shown, as with `--full`.
+#[derive(Clone, Copy)]
+pub enum Ids {
+    Shown,
+    Hidden,
+}
+
+impl Ids {
+    pub fn shown_if(condition: bool) -> Ids {
+        if condition { Ids::Shown } else { Ids::Hidden }
+    }
+
+    /// Returns ` (id: ID)` for the end of a line, or an empty string.
+    pub fn suffix(self, id: &str) -> String {
+        match self {
+            Ids::Shown => format!(" (id: {id})"),
+            Ids::Hidden => String::new(),
+        }
+    }
+
+    /// Returns `TITLE: ID`, or only `TITLE:`.
+    pub fn heading(self, title: &str, id: &str) -> String {
+        match self {
+            Ids::Shown => format!("{title}: {id}"),
+            Ids::Hidden => format!("{title}:"),
+        }
+    }
+}
+
 /// Indents the non-empty lines by two spaces.
 pub fn indent(lines: Vec<String>) -> Vec<String> {
     lines.into_iter().map(|line| if line.is_empty() { line } else { format!("  {line}") }).collect()
+}
+
+/// Indents the lines below a title. Without lines there is no title either.
+pub fn titled(title: &str, lines: Vec<String>) -> Vec<String> {
+    if lines.is_empty() {
+        return lines;
+    }
+    std::iter::once(title.to_owned()).chain(indent(lines)).collect()
 }
 
 /// Formats `name=value`, with quotes where it would otherwise be ambiguous.
@@ -20,35 +57,32 @@ pub fn options_line(options: &Options) -> String {
     options.iter().map(|(name, value)| pair(name, value)).collect::<Vec<_>>().join(" ")
 }
 
-/// One block below a title.
-pub fn block(title: &str, block: &Nvset) -> Vec<String> {
-    let mut head = format!("{title}: {}", block.id).trim_end().to_owned();
-    if !block.options.is_empty() {
-        head.push(' ');
-        head.push_str(&options_line(&block.options));
+/// Formats one block below a title. Secrets are listed separately, by their names alone.
+pub fn block(title: &str, set: &Nvset) -> Vec<String> {
+    // A block may have no id.
+    let mut heading = format!("{title}: {}", set.id).trim_end().to_owned();
+    if !set.options.is_empty() {
+        heading.push(' ');
+        heading.push_str(&options_line(&set.options));
     }
-    let mut lines = vec![head];
-    let (secret, mut plain): (Vec<_>, Vec<_>) =
-        block.nvpairs.iter().partition(|pair| pair.value == PLACEHOLDER);
+    let (secrets, plain): (Vec<&Nvpair>, Vec<&Nvpair>) =
+        set.nvpairs.iter().partition(|nvpair| nvpair.value == PLACEHOLDER);
+    let mut secret_names: Vec<String> = secrets.iter().map(|nvpair| quoted_word(&nvpair.name)).collect();
+    secret_names.sort();
 
-    plain.sort_by(|left, right| left.name.cmp(&right.name));
-    lines.extend(indent(plain.iter().map(|item| pair(&item.name, &item.value)).collect()));
-    if !secret.is_empty() {
-        let mut names: Vec<String> = secret.iter().map(|item| quoted_word(&item.name)).collect();
-        names.sort();
-        lines.push(format!("  Secret {title}:"));
-        lines.extend(indent(indent(names)));
+    let mut body: Vec<String> =
+        sorted_by_name(plain).iter().map(|nvpair| pair(&nvpair.name, &nvpair.value)).collect();
+    body.extend(titled(&format!("Secret {title}:"), secret_names));
+    if let Some(condition) = &set.rule {
+        body.extend(rule(condition, Ids::Shown));
     }
-    if let Some(item) = &block.rule {
-        lines.extend(indent(rule(item, true)));
-    }
-    lines
+    std::iter::once(heading).chain(indent(body)).collect()
 }
 
 /// Formats each block that has attributes or a rule below a title.
 pub fn blocks(title: &str, sets: &[Nvset]) -> Vec<String> {
-    let shown = |set: &&Nvset| !set.nvpairs.is_empty() || set.rule.is_some();
-    sets.iter().filter(shown).flat_map(|set| block(title, set)).collect()
+    let has_content = |set: &&Nvset| !set.nvpairs.is_empty() || set.rule.is_some();
+    sets.iter().filter(has_content).flat_map(|set| block(title, set)).collect()
 }
 
 /// Returns the pairs sorted by name.
@@ -67,43 +101,37 @@ pub fn effect_suffix(rule: &Expression) -> &'static str {
     }
 }
 
-/// Formats a rule, with its ids if `ids` is true.
-pub fn rule(rule: &Expression, ids: bool) -> Vec<String> {
-    let mut head = format!("Rule{}:", effect_suffix(rule));
-    let mut options: Vec<_> = rule.options.iter().collect();
-    options.sort();
-    for (name, value) in options {
-        head.push_str(&format!(" {}", pair(name, value)));
-    }
-    if ids {
-        head.push_str(&format!(" (id: {})", rule.id));
-    }
-    let mut lines = vec![head];
-    for part in &rule.expressions {
-        lines.extend(indent(if part.kind == "RULE" { self::rule(part, ids) } else { expression(part, ids) }));
+/// Formats a rule, with its expressions and nested rules below it.
+pub fn rule(element: &Expression, ids: Ids) -> Vec<String> {
+    let mut heading = vec![format!("Rule{}:", effect_suffix(element))];
+    heading.extend(sorted_pairs(&element.options));
+    let mut lines = vec![heading.join(" ") + &ids.suffix(&element.id)];
+    for child in &element.expressions {
+        lines.extend(indent(if child.kind == "RULE" { rule(child, ids) } else { expression(child, ids) }));
     }
     lines
 }
 
-fn expression(part: &Expression, ids: bool) -> Vec<String> {
-    let id = if ids { format!(" (id: {})", part.id) } else { String::new() };
-    let date_part = |title: &str, date: &DatePart| {
-        let mut options: Vec<_> = date.options.iter().collect();
-        options.sort();
-        let options: Vec<String> = options.iter().map(|(name, value)| pair(name, value)).collect();
-        let id = if ids { format!(" (id: {})", date.id) } else { String::new() };
-        format!("  {title}: {}{id}", options.join(" "))
-    };
-    if let Some(spec) = &part.date_spec {
-        return vec![format!("Expression:{id}"), date_part("Date Spec", spec)];
+fn expression(element: &Expression, ids: Ids) -> Vec<String> {
+    let id = ids.suffix(&element.id);
+    match (&element.date_spec, &element.duration) {
+        (Some(spec), _) => vec![format!("Expression:{id}"), date_line("Date Spec", spec, ids)],
+        (None, Some(duration)) => {
+            // The values of the duration move from the expression's text to a line of their own.
+            let range = element.as_string.split(" duration").next().unwrap_or("");
+            vec![format!("Expression: {range} duration{id}"), date_line("Duration", duration, ids)]
+        }
+        (None, None) => vec![format!("Expression: {}{id}", element.as_string)],
     }
-    let text = match &part.duration {
-        Some(_) => part.as_string.split(" duration").next().unwrap_or("").to_owned() + " duration",
-        None => part.as_string.clone(),
-    };
-    let mut lines = vec![format!("Expression: {text}{id}")];
-    if let Some(duration) = &part.duration {
-        lines.push(date_part("Duration", duration));
-    }
-    lines
+}
+
+fn date_line(title: &str, date: &DatePart, ids: Ids) -> String {
+    format!("  {title}: {}{}", sorted_pairs(&date.options).join(" "), ids.suffix(&date.id))
+}
+
+/// Formats each option as `name=value`, in the order of the names.
+fn sorted_pairs(options: &Options) -> Vec<String> {
+    let mut options: Vec<_> = options.iter().collect();
+    options.sort();
+    options.into_iter().map(|(name, value)| pair(name, value)).collect()
 }

@@ -1,5 +1,6 @@
 //! Reports on stderr, one line each.
 
+use crate::version::is_called_pcs;
 use rhapsody_api::report::Level;
 use rhapsody_api::{Report, messages};
 use rhapsody_cib::Cib;
@@ -7,44 +8,54 @@ use rhapsody_engine::link_addresses::ServiceAddresses;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
+/// The codes of the reports that meta attributes were not validated.
+const UNCHECKED_META_CODES: &[&str] =
+    &["META_ATTRS_NOT_VALIDATED_BY_COMMAND", "META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE"];
+
 /// Prints a command's reports. Debug reports are printed only if `debug` is true.
 pub fn print(reports: &[Report], debug: bool) {
     for report in reports {
-        if (report.severity.level != Level::Debug || debug)
-            && !is_only_for_pcs(report)
-            && !is_repeated(report)
-        {
+        let is_hidden = (report.severity.level == Level::Debug && !debug)
+            || (applies_only_to_pcs(report) && !is_called_pcs());
+        if is_hidden {
+            continue;
+        }
+        if repetition_key(report).is_none_or(mark_as_printed) {
             eprintln!("{}", line(report));
         }
     }
 }
 
-/// Returns whether to hide a report that applies only under the name `pcs`. In Rhapsody the old role names stay valid,
-/// and every command checks meta attributes.
-fn is_only_for_pcs(report: &Report) -> bool {
+/// Returns whether the report is true of pcs but not of Rhapsody, where the old role names stay valid and every command
+/// checks meta attributes.
+fn applies_only_to_pcs(report: &Report) -> bool {
     let message = &report.message;
-    let is_old_role = report.severity.level == Level::Deprecation
+    let deprecates_role = report.severity.level == Level::Deprecation
         && message.payload.get("option_name").is_some_and(|name| name == "role");
-    let is_checked_here =
-        ["META_ATTRS_NOT_VALIDATED_BY_COMMAND", "META_ATTRS_NOT_VALIDATED_UNSUPPORTED_TYPE"]
-            .contains(&&*message.code);
-    (is_old_role || is_checked_here) && !crate::version::is_called_pcs()
+    deprecates_role || UNCHECKED_META_CODES.contains(&message.code.as_str())
 }
 
-/// Returns whether this warning has already been printed. A command such as `config` makes many reads, and each of them
-/// warns. A held change is checked on its copy, and again by pcsd.
-fn is_repeated(report: &Report) -> bool {
-    static WARNED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+/// Returns a key for a warning that is printed only once, or `None` for any other report.
+///
+/// These warnings recur because a command such as `config` makes many reads, and because a held change is checked on
+/// its copy and again by pcsd.
+fn repetition_key(report: &Report) -> Option<String> {
     let message = &report.message;
-    let key = match message.code.as_str() {
-        "SETTING_MISREAD" => message.payload.get("reason").map(ToString::to_string).unwrap_or_default(),
-        code if code == messages::read_without_quorum().code => code.to_owned(),
-        _ => return false,
-    };
-    !WARNED.lock().unwrap_or_else(PoisonError::into_inner).insert(key)
+    match message.code.as_str() {
+        "SETTING_MISREAD" => Some(message.payload.get("reason").map(ToString::to_string).unwrap_or_default()),
+        code if code == messages::read_without_quorum().code => Some(code.to_owned()),
+        _ => None,
+    }
 }
 
-/// Warns of conflicts of newly added service addresses, for a change of this host's cluster that pcsd does not check.
+/// Records that the warning with this key is printed. Returns false if it has been printed before.
+fn mark_as_printed(key: String) -> bool {
+    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    PRINTED.lock().unwrap_or_else(PoisonError::into_inner).insert(key)
+}
+
+/// Warns if a service address that `new` adds conflicts with another address. It is for changes to this host's cluster
+/// that do not pass through pcsd, which makes the same check.
 pub fn warn_of_addresses(old: &Cib, new: &Cib) {
     let conflicts = ServiceAddresses::only_in(new, old).conflicts(&rhapsody_host::Paths::from_env());
     print(&Vec::from_iter(conflicts.into_iter().map(Report::warning)), false);
@@ -103,9 +114,17 @@ mod tests {
     fn a_line_has_the_severity_the_node_and_the_force_hint() {
         let report = Report::error(messages::id_already_exists("x")).forceable("FORCE").on_node("n1");
         assert_eq!(line(&report), "Error: n1: 'x' already exists, use --force to override");
-        let named = messages::cluster_request_failed("n1: it is wrong");
-        assert_eq!(line(&Report::info(named).on_node("n1")), "n1: it is wrong");
-        let old = messages::deprecated_option("", "a", &["b"]);
-        assert!(line(&Report::deprecation(old)).starts_with("Deprecation Warning: option 'a' is deprecated"));
+    }
+
+    #[test]
+    fn the_node_is_not_named_twice() {
+        let message = messages::cluster_request_failed("n1: it is wrong");
+        assert_eq!(line(&Report::info(message).on_node("n1")), "n1: it is wrong");
+    }
+
+    #[test]
+    fn a_deprecation_has_its_own_prefix() {
+        let report = Report::deprecation(messages::deprecated_option("", "a", &["b"]));
+        assert!(line(&report).starts_with("Deprecation Warning: option 'a' is deprecated"));
     }
 }

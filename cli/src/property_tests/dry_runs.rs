@@ -2,7 +2,7 @@
 
 use crate::commands::{NOUNS, Verb};
 
-/// The commands that change nothing.
+/// The verbs of each noun that change nothing. An empty verb is the noun alone.
 const READ_ONLY: &[(&str, &[&str])] = &[
     ("acl", &["", "config", "list"]),
     ("alert", &["", "config", "show"]),
@@ -124,77 +124,77 @@ const READ_ONLY: &[(&str, &[&str])] = &[
 /// The commands that change something and have no `--dry-run`, each with the reason.
 const WITHOUT_DRY_RUN: &[(&str, &str)] = &[
     ("booth destroy", "removes files that 'booth config' shows"),
-    ("booth enable", DAEMONS),
-    ("booth disable", DAEMONS),
-    ("booth start", DAEMONS),
-    ("booth stop", DAEMONS),
-    ("booth restart", DAEMONS),
-    ("booth pull", "the files are those of another host"),
+    ("booth enable", ACTS_ON_DAEMONS),
+    ("booth disable", ACTS_ON_DAEMONS),
+    ("booth start", ACTS_ON_DAEMONS),
+    ("booth stop", ACTS_ON_DAEMONS),
+    ("booth restart", ACTS_ON_DAEMONS),
+    ("booth pull", "copies the files of another host"),
     ("booth sync", COPIES_A_FILE),
     ("booth ticket standby", TICKET_STATE),
     ("booth ticket unstandby", TICKET_STATE),
     ("booth ticket cleanup", TICKET_STATE),
-    ("booth ticket grant", TICKET),
-    ("booth ticket revoke", TICKET),
-    ("client local-auth", TOKEN),
-    ("cluster auth", TOKEN),
-    ("cluster report", ONLY_A_FILE),
-    ("config backup", ONLY_A_FILE),
+    ("booth ticket grant", BOOTH_DECIDES),
+    ("booth ticket revoke", BOOTH_DECIDES),
+    ("client local-auth", ACCESS_CONTROL),
+    ("cluster auth", ACCESS_CONTROL),
+    ("cluster report", WRITES_A_LOCAL_FILE),
+    ("config backup", WRITES_A_LOCAL_FILE),
     ("config restore", "takes the files of a whole cluster, 'config checkpoint restore' has --dry-run"),
-    ("dr destroy", SITES),
-    ("dr set-recovery-site", SITES),
-    ("pcsd accept_token", TOKEN),
-    ("pcsd certkey", "replaces a certificate by the one that is named"),
-    ("pcsd deauth", TOKEN),
+    ("dr destroy", RECORDS_A_SITE),
+    ("dr set-recovery-site", RECORDS_A_SITE),
+    ("pcsd accept_token", ACCESS_CONTROL),
+    ("pcsd certkey", "installs the given certificate unchanged"),
+    ("pcsd deauth", ACCESS_CONTROL),
     ("pcsd sync-certificates", COPIES_A_FILE),
-    ("stonith history cleanup", HISTORY),
-    ("stonith history update", HISTORY),
-    ("stonith sbd enable", DAEMONS),
-    ("stonith sbd disable", DAEMONS),
+    ("stonith history cleanup", CLEARS_HISTORY),
+    ("stonith history update", CLEARS_HISTORY),
+    ("stonith sbd enable", ACTS_ON_DAEMONS),
+    ("stonith sbd disable", ACTS_ON_DAEMONS),
     ("stonith sbd device setup", "writes a disk, and needs --force or --yes"),
     ("stonith sbd device message", "sends a message to another machine"),
-    ("stonith sbd watchdog test", "this machine is reset"),
-    ("stonith update-scsi-devices", "is refused in any case"),
+    ("stonith sbd watchdog test", "resets this machine"),
+    ("stonith update-scsi-devices", "is always refused"),
     ("cluster setup", "creates a new configuration, so there is nothing to compare with"),
-    ("cluster start", DAEMONS),
-    ("cluster enable", DAEMONS),
-    ("cluster disable", DAEMONS),
+    ("cluster start", ACTS_ON_DAEMONS),
+    ("cluster enable", ACTS_ON_DAEMONS),
+    ("cluster disable", ACTS_ON_DAEMONS),
     ("cluster config write", "'cluster config' shows what it writes"),
     ("cluster destroy", "asks for confirmation"),
-    ("cluster kill", DAEMONS),
+    ("cluster kill", ACTS_ON_DAEMONS),
     ("cluster node clear", "only removes what is left of a node that is gone"),
-    ("cluster reload corosync", DAEMONS),
+    ("cluster reload corosync", ACTS_ON_DAEMONS),
     ("cluster sync", COPIES_A_FILE),
     ("cluster sync corosync", COPIES_A_FILE),
     ("cluster authkey corosync", "the new key is random"),
-    ("qdevice setup", DAEMONS),
-    ("qdevice destroy", DAEMONS),
-    ("qdevice start", DAEMONS),
-    ("qdevice stop", DAEMONS),
-    ("qdevice kill", DAEMONS),
-    ("qdevice enable", DAEMONS),
-    ("qdevice disable", DAEMONS),
-    ("qdevice net-client setup", DAEMONS),
-    ("qdevice net-client import-certificate", DAEMONS),
-    ("qdevice net-client destroy", DAEMONS),
-    ("quorum expected-votes", DAEMONS),
-    ("quorum unblock", DAEMONS),
-    ("permission set", TOKEN),
-    ("permission remove", TOKEN),
-    ("token create", TOKEN),
-    ("token revoke", TOKEN),
-    ("host auth", TOKEN),
-    ("host deauth", TOKEN),
+    ("qdevice setup", ACTS_ON_DAEMONS),
+    ("qdevice destroy", ACTS_ON_DAEMONS),
+    ("qdevice start", ACTS_ON_DAEMONS),
+    ("qdevice stop", ACTS_ON_DAEMONS),
+    ("qdevice kill", ACTS_ON_DAEMONS),
+    ("qdevice enable", ACTS_ON_DAEMONS),
+    ("qdevice disable", ACTS_ON_DAEMONS),
+    ("qdevice net-client setup", ACTS_ON_DAEMONS),
+    ("qdevice net-client import-certificate", ACTS_ON_DAEMONS),
+    ("qdevice net-client destroy", ACTS_ON_DAEMONS),
+    ("quorum expected-votes", ACTS_ON_DAEMONS),
+    ("quorum unblock", ACTS_ON_DAEMONS),
+    ("permission set", ACCESS_CONTROL),
+    ("permission remove", ACCESS_CONTROL),
+    ("token create", ACCESS_CONTROL),
+    ("token revoke", ACCESS_CONTROL),
+    ("host auth", ACCESS_CONTROL),
+    ("host deauth", ACCESS_CONTROL),
     ("resource safe-disable", "has --simulate"),
     ("resource relocate run", "'resource relocate dry-run' shows it"),
     ("resource relocate clear", "only removes what 'resource relocate run' has left behind"),
-    ("resource debug-start", AGENT),
-    ("resource debug-stop", AGENT),
-    ("resource debug-monitor", AGENT),
-    ("resource debug-promote", AGENT),
-    ("resource debug-demote", AGENT),
-    ("resource refresh", HISTORY),
-    ("stonith refresh", HISTORY),
+    ("resource debug-start", RUNS_AN_AGENT),
+    ("resource debug-stop", RUNS_AN_AGENT),
+    ("resource debug-monitor", RUNS_AN_AGENT),
+    ("resource debug-promote", RUNS_AN_AGENT),
+    ("resource debug-demote", RUNS_AN_AGENT),
+    ("resource refresh", CLEARS_HISTORY),
+    ("stonith refresh", CLEARS_HISTORY),
     ("stonith test", "without --really it changes nothing"),
     ("stonith confirm", "asks for confirmation"),
     ("alert test", "only sends a message"),
@@ -204,47 +204,56 @@ const WITHOUT_DRY_RUN: &[(&str, &str)] = &[
     ("node return", "'node unstandby --dry-run' shows what would move"),
 ];
 
-const TOKEN: &str = "tokens and permissions are not part of the cluster's configuration";
+const ACCESS_CONTROL: &str = "tokens and permissions are not part of the cluster's configuration";
 const TICKET_STATE: &str = "the state of a ticket is status, not configuration";
-const TICKET: &str = "booth decides";
-const SITES: &str = "only records the other site; neither cluster's configuration changes";
-const ONLY_A_FILE: &str = "only writes a local file";
-const DAEMONS: &str = "acts on the daemons, not on a configuration";
-const COPIES_A_FILE: &str = "the other nodes get the file that is here; 'cluster config' shows it";
-const AGENT: &str = "runs an agent on this host";
-const HISTORY: &str = "clears history, and changes no configuration";
+const BOOTH_DECIDES: &str = "booth, not this cluster, decides whether a ticket is granted";
+const RECORDS_A_SITE: &str = "only records the other site; neither cluster's configuration changes";
+const WRITES_A_LOCAL_FILE: &str = "only writes a local file";
+const ACTS_ON_DAEMONS: &str = "acts on the daemons, not on a configuration";
+const COPIES_A_FILE: &str = "copies this node's file to the other nodes unchanged";
+const RUNS_AN_AGENT: &str = "runs an agent on this host";
+const CLEARS_HISTORY: &str = "clears history, and changes no configuration";
+
+/// Returns each spelling of each command, as `NOUN VERB`.
+fn all_commands() -> Vec<(String, &'static Verb)> {
+    let mut commands = Vec::new();
+    for noun in NOUNS {
+        for verb in noun.verbs {
+            commands
+                .extend(verb.spellings().map(|words| (format!("{} {}", noun.name, words.join(" ")), verb)));
+        }
+    }
+    commands
+}
+
+fn read_only_commands() -> Vec<String> {
+    READ_ONLY
+        .iter()
+        .flat_map(|(noun, verbs)| verbs.iter().map(move |verb| format!("{noun} {verb}")))
+        .collect()
+}
 
 #[test]
 fn every_changing_command_has_a_dry_run_or_a_reason() {
-    let is_read_only =
-        |noun: &str, verb: &str| READ_ONLY.iter().any(|(name, verbs)| *name == noun && verbs.contains(&verb));
-    let is_exempt = |line: &str| WITHOUT_DRY_RUN.iter().any(|(name, _)| *name == line);
-    let mut wrong = Vec::new();
-    for noun in NOUNS {
-        for (verb, words) in
-            noun.verbs.iter().flat_map(|verb| verb.spellings().map(move |words| (verb, words)))
-        {
-            let words = words.join(" ");
-            let line = format!("{} {words}", noun.name);
-            let kinds =
-                [verb.options.contains(&"--dry-run"), is_read_only(noun.name, &words), is_exempt(&line)];
-            if kinds.iter().filter(|applies| **applies).count() != 1 {
-                wrong.push(line);
-            }
+    let read_only = read_only_commands();
+    let mut misclassified = Vec::new();
+    for (command, verb) in all_commands() {
+        let has_dry_run = verb.options.contains(&"--dry-run");
+        let is_read_only = read_only.contains(&command);
+        let has_reason =
+            WITHOUT_DRY_RUN.iter().any(|(listed, reason)| *listed == command && !reason.is_empty());
+        if [has_dry_run, is_read_only, has_reason].into_iter().filter(|applies| *applies).count() != 1 {
+            misclassified.push(command);
         }
     }
-    assert!(wrong.is_empty(), "in no list, or in two: {wrong:#?}");
-    // Every listed command exists.
-    let exists = |noun: &str, verb: &str| {
-        NOUNS.iter().any(|n| {
-            n.name == noun && n.verbs.iter().flat_map(Verb::spellings).any(|words| words.join(" ") == verb)
-        })
-    };
-    for (noun, verbs) in READ_ONLY {
-        verbs.iter().for_each(|verb| assert!(exists(noun, verb), "there is no '{noun} {verb}'"));
-    }
-    for (line, why) in WITHOUT_DRY_RUN {
-        let (noun, verb) = line.split_once(' ').expect("a noun and a verb");
-        assert!(exists(noun, verb) && !why.is_empty(), "there is no '{line}'");
+    assert!(misclassified.is_empty(), "in no list, or in two: {misclassified:#?}");
+}
+
+#[test]
+fn every_listed_command_exists() {
+    let commands = all_commands();
+    let without_dry_run = WITHOUT_DRY_RUN.iter().map(|(command, _)| (*command).to_owned());
+    for listed in read_only_commands().into_iter().chain(without_dry_run) {
+        assert!(commands.iter().any(|(command, _)| *command == listed), "there is no '{listed}'");
     }
 }

@@ -2,21 +2,70 @@
 
 mod cluster_file;
 mod dry_runs;
-mod keeps;
+mod formatting;
+mod json_diff;
 mod random;
 mod round_trip;
 
 use crate::agents_dir::RecordedAgents;
-use crate::commands::batch;
+use crate::commands::{batch, plan};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::options::Options;
 use crate::target::Target;
 use crate::target_file::FileTarget;
 use rhapsody_cib::Cib;
+use rhapsody_ops::plan::Wanted;
+use std::path::Path;
 
 /// A CIB that contains every kind of object.
 const RICH: &str = include_str!("rich.xml");
+
+/// The sections of the CIB that commands create objects in, apart from `<nodes>`.
+const ALL_SECTIONS: &[&str] = &[
+    "crm_config",
+    "resources",
+    "constraints",
+    "rsc_defaults",
+    "op_defaults",
+    "fencing-topology",
+    "tags",
+    "acls",
+    "alerts",
+];
+
+/// Returns the rich CIB without the objects that the commands of `noun` create.
+fn rich_cib_without(noun: &str) -> Cib {
+    let sections: &[&str] = match noun {
+        "acl" => &["acls"],
+        "alert" => &["alerts"],
+        "config" => ALL_SECTIONS,
+        "constraint" => &["constraints"],
+        "node" => &[],
+        "property" => &["crm_config"],
+        // Sections that refer to resources must be cleared together with them.
+        "resource" => {
+            &["resources", "constraints", "rsc_defaults", "op_defaults", "fencing-topology", "tags"]
+        }
+        "stonith" => &["resources", "constraints", "fencing-topology", "tags"],
+        "tag" => &["tags"],
+        _ => panic!("the sections of '{noun}' are not listed"),
+    };
+    let mut cib = Cib::parse(RICH).unwrap();
+    for name in sections {
+        if let Some(section) = cib.section(name) {
+            cib.clear(section);
+        }
+    }
+    // The nodes remain, but without their attributes and utilization.
+    if matches!(noun, "node" | "config")
+        && let Some(nodes) = cib.nodes()
+    {
+        let nodes: Vec<_> = cib.children(nodes).collect();
+        nodes.into_iter().for_each(|node| cib.clear(node));
+    }
+    cib
+}
 
 /// Runs commands on a CIB that is never written.
 struct Runner {
@@ -38,19 +87,23 @@ impl Runner {
         Runner::new(Cib::parse(RICH).unwrap())
     }
 
+    /// Starts from a CIB that has the nodes of the rich CIB, and nothing else.
+    fn empty() -> Runner {
+        Runner::new(rich_cib_without("config"))
+    }
+
     /// Runs a command and returns its output. A failure is printed on stderr.
     fn run(&mut self, words: &[String]) -> Result<String, ()> {
         let before = self.cib().clone();
-        let result = batch::command(&mut self.context, words.to_vec());
+        let mut result = batch::command(&mut self.context, words.to_vec());
         // Each command is a batch of its own: one that leaves the CIB invalid is not committed.
-        let is_valid = self.context.verify_held().is_ok();
-        let printed = self.context.take_out();
-        if !is_valid {
+        if self.context.verify_held().is_err() {
             *self = Runner::new(before);
+            result = result.and(Err(Failure::Reported));
         }
-        let result = result.and(if is_valid { Ok(()) } else { Err(Failure::Reported) });
+        let output = self.context.take_out();
         match result {
-            Ok(()) => Ok(printed),
+            Ok(()) => Ok(output),
             Err(failure) => {
                 failure.report();
                 Err(())
@@ -59,14 +112,15 @@ impl Runner {
     }
 
     /// Runs a command line that has no quotes.
-    fn line(&mut self, line: &str) -> Result<String, ()> {
+    fn run_line(&mut self, line: &str) -> Result<String, ()> {
         self.run(&line.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
     }
 
     /// Runs `apply --force` on a file with this text, and returns the plan's commands.
     fn apply(&mut self, text: &str) -> Result<Vec<String>, Failure> {
-        let wanted = rhapsody_ops::plan::Wanted::parse(text).map_err(Failure::Message)?;
-        crate::commands::plan::apply_to_copy(&mut self.context, &wanted, "".as_ref(), true)
+        let wanted = Wanted::parse(text).map_err(Failure::Message)?;
+        let force = true;
+        plan::apply_to_copy(&mut self.context, &wanted, Path::new(""), force)
     }
 
     fn cib(&self) -> &Cib {
@@ -74,21 +128,7 @@ impl Runner {
         current
     }
 
-    fn text(&self) -> String {
+    fn xml(&self) -> String {
         self.cib().to_xml()
     }
-}
-
-/// Validates the CIB's schema with Pacemaker's `crm_verify`. Returns `None` if that is not installed.
-fn crm_verify(cib: &Cib) -> Option<Result<(), String>> {
-    let temp = tempfile::tempdir().unwrap();
-    let file = temp.path().join("cib.xml");
-    std::fs::write(&file, cib.to_xml()).unwrap();
-    let out = std::process::Command::new("crm_verify").arg("-V").arg("-x").arg(&file).output();
-    let stderr = String::from_utf8_lossy(&out.ok()?.stderr).into_owned();
-    // Its other messages concern the meaning of the configuration, not its schema.
-    let bad = stderr.contains("schema validation")
-        || stderr.contains("validity error")
-        || stderr.contains("parser error");
-    Some(if bad { Err(stderr) } else { Ok(()) })
 }

@@ -7,8 +7,8 @@ use crate::commands::resource::defaults::{self, Kind};
 use crate::commands::{acl, alert, node, property, stonith, tag, usage};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::resources_cmd::{self, Commands};
-use crate::output::{constraints_cmd, json};
+use crate::output::cmd::Commands;
+use crate::output::{constraints_cmd, json, resources_cmd};
 use crate::target::Target;
 use rhapsody_ops::configuration::{self, Configuration};
 use rhapsody_ops::plan::omissions;
@@ -75,7 +75,7 @@ pub fn commands(config: &Configuration) -> Commands {
         let devices =
             section.primitives.iter().filter(|primitive| primitive.agent_name.standard == "stonith");
         for device in devices {
-            out.primitive(device, None);
+            resources_cmd::add_primitive(&mut out, device, None);
         }
         out.extend(resources_cmd::all(section));
     }

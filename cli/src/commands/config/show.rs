@@ -5,8 +5,8 @@ use crate::commands::resource::defaults;
 use crate::commands::{alert, property, resource, stonith, tag};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::constraints_text::{self, Full};
-use crate::output::nvset_text::indent;
+use crate::output::constraints_text;
+use crate::output::nvset_text::{Ids, titled};
 use crate::target_conf;
 use rhapsody_conf::Conf;
 use rhapsody_ops::configuration::Configuration;
@@ -50,7 +50,7 @@ pub fn cib_sections(context: &mut Context, config: Configuration) -> Result<Vec<
         titled("Resources:", resource::config::text(&services, &resources, &[])),
         titled("Stonith Devices:", resource::config::text(&devices, &resources, &[])),
         titled("Fencing Levels:", stonith::level::text(&config.fencing_levels.unwrap_or_default())),
-        constraints_text::all(&config.constraints.unwrap_or_default(), Full(true)),
+        constraints_text::all(&config.constraints.unwrap_or_default(), Ids::Shown),
         titled("Alerts:", alert::config::lines(&config.alerts.unwrap_or_default())),
         [
             titled("Resources Defaults:", resource_defaults),
@@ -77,14 +77,6 @@ fn tags_section(lines: Vec<String>) -> Vec<String> {
         return lines;
     }
     std::iter::once("Tags:".to_owned()).chain(lines.iter().map(|line| format!(" {line}"))).collect()
-}
-
-/// Indents the lines below a title. Without lines there is no title either.
-fn titled(title: &str, lines: Vec<String>) -> Vec<String> {
-    if lines.is_empty() {
-        return lines;
-    }
-    std::iter::once(title.to_owned()).chain(indent(lines)).collect()
 }
 
 /// Reads the cluster's corosync.conf. When files are used, reads the `--corosync_conf` file, or else this machine's.

@@ -4,8 +4,8 @@ use crate::Done;
 use crate::commands::no_arguments;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::constraints_text::{self, Full};
-use crate::output::{cmd, constraints_cmd, json};
+use crate::output::nvset_text::Ids;
+use crate::output::{cmd, constraints_cmd, constraints_text, json, locations_text};
 use crate::settings;
 use rhapsody_ops::constraint::config::Request;
 use rhapsody_ops::dto::constraints::Constraints;
@@ -81,7 +81,7 @@ fn print_selected(context: &mut Context, words: &[String], select: fn(Constraint
 /// Prints the location constraints of the given resources, or of all, grouped by resource.
 fn print_by_resource(context: &mut Context, ids: &[String]) -> Done {
     let constraints = read(context)?;
-    let lines = constraints_text::by_resource(&constraints, ids, full_option(context));
+    let lines = locations_text::by_resource(&constraints.location, ids, full_option(context));
     lines.iter().for_each(|line| context.line(line));
     Ok(())
 }
@@ -89,8 +89,8 @@ fn print_by_resource(context: &mut Context, ids: &[String]) -> Done {
 /// Prints the location constraints on the given nodes, or on all, grouped by node.
 fn print_by_node(context: &mut Context, names: &[String]) -> Done {
     let constraints = read(context)?;
-    let (lines, omits_rules) = constraints_text::by_node(&constraints, names, full_option(context));
-    if omits_rules {
+    let lines = locations_text::by_node(&constraints.location, names, full_option(context));
+    if constraints.location.iter().any(|constraint| !constraint.attributes.rules.is_empty()) {
         eprintln!("Warning: Constraints with rules are not displayed.");
     }
     lines.iter().for_each(|line| context.line(line));
@@ -99,7 +99,7 @@ fn print_by_node(context: &mut Context, names: &[String]) -> Done {
 
 /// Reads the constraints. Without `--all`, those whose rules have all expired are left out.
 fn read(context: &mut Context) -> Result<Constraints, Failure> {
-    let request = Request { evaluate_rules: settings::rules_are_evaluated() };
+    let request = Request { evaluate_rules: settings::can_evaluate_rules_or_warn() };
     let mut constraints: Constraints = context.run_for_display(table::CONSTRAINT_GET_CONFIG, &request)?;
     if !context.options.has("--all") {
         constraints.location.retain(|location| {
@@ -110,6 +110,6 @@ fn read(context: &mut Context) -> Result<Constraints, Failure> {
     Ok(constraints)
 }
 
-fn full_option(context: &Context) -> Full {
-    Full(context.options.has("--full"))
+fn full_option(context: &Context) -> Ids {
+    Ids::shown_if(context.options.has("--full"))
 }

@@ -1,13 +1,13 @@
 //! `host auth`: logs in to hosts with a password, and stores their tokens.
 
 use super::login::Login;
-use super::{acts_for_machine, address, known_hosts_failure};
+use super::{acts_for_machine, address};
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::live;
-use crate::live::known_hosts::{self, Destination, Host};
+use crate::live::known_hosts::{self, Destination};
 use indexmap::IndexMap;
 use rhapsody_rest as rest;
 use rhapsody_rest::hosts::{Addresses, Auth, AuthToken};
@@ -46,13 +46,12 @@ fn store_token(context: &mut Context, hosts: &Hosts, token: &str) -> Done {
 /// Logs in from this process, and stores the tokens in the calling user's own known-hosts file. With `force`, a host may
 /// present another certificate than the pinned one.
 pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
-    let mut file = known_hosts::load().map_err(known_hosts_failure)?;
+    let mut file = known_hosts::load()?;
     let mut failed = false;
     for (name, destinations) in hosts {
         let pin = file.known_hosts.get(name).and_then(|host| host.cert_sha256.clone()).filter(|_| !force);
         match live::login(name, destinations, pin.as_deref(), &login.username, &login.password) {
-            Ok((token, cert_sha256)) => {
-                let host = Host { dest_list: destinations.clone(), token, cert_sha256 };
+            Ok(host) => {
                 file.known_hosts.insert(name.clone(), host);
                 eprintln!("{name}: Authorized");
             }
@@ -62,7 +61,7 @@ pub fn log_in_as_user(hosts: &Hosts, login: &Login, force: bool) -> Done {
             }
         }
     }
-    known_hosts::save(file).map_err(known_hosts_failure)?;
+    known_hosts::save(file)?;
     if failed { Err(Failure::Reported) } else { Ok(()) }
 }
 

@@ -1,6 +1,6 @@
 //! `host deauth`: deletes the stored tokens of hosts.
 
-use super::{acts_for_machine, known_hosts_failure};
+use super::acts_for_machine;
 use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
@@ -22,7 +22,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
 
 /// Removes the named hosts, or without names all hosts, from the calling user's known-hosts file.
 fn remove_from_users_file(names: &[String]) -> Done {
-    let mut file = known_hosts::load().map_err(known_hosts_failure)?;
+    let mut file = known_hosts::load()?;
     let hosts = &mut file.known_hosts;
     let unknown: Vec<&str> =
         names.iter().map(String::as_str).filter(|name| !hosts.contains_key(*name)).collect();
@@ -40,5 +40,5 @@ fn remove_from_users_file(names: &[String]) -> Done {
     for name in names {
         hosts.remove(name);
     }
-    known_hosts::save(file).map_err(known_hosts_failure)
+    Ok(known_hosts::save(file)?)
 }

@@ -7,8 +7,7 @@ pub mod login;
 
 use super::{Noun, Verb};
 use crate::context::Context;
-use crate::failure::Failure;
-use crate::live::{self, LiveError};
+use crate::live;
 
 pub const NOUN: Noun = Noun {
     name: "host",
@@ -22,8 +21,4 @@ pub const NOUN: Noun = Noun {
 /// it manages the calling user's own known-hosts file.
 fn acts_for_machine(context: &Context) -> bool {
     live::is_root() && context.options.value("--host").is_none()
-}
-
-fn known_hosts_failure(error: LiveError) -> Failure {
-    Failure::Message(error.to_string())
 }

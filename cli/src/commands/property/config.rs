@@ -4,7 +4,7 @@ use super::describe::{print_defaults, read_metadata};
 use crate::Done;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::nvset_text::{self, pair};
+use crate::output::nvset_text::{self, Ids, pair};
 use crate::output::{cmd, json};
 use rhapsody_ops::dto::nvset::Nvset;
 use rhapsody_ops::property::config::{Properties, READONLY, Request};
@@ -84,7 +84,7 @@ fn print_text(context: &mut Context, set: Option<&Nvset>, names: &[String]) -> D
         context.line(format!("  {}", row.text));
     }
     if let Some(rule) = set.and_then(|set| set.rule.as_ref()) {
-        for line in nvset_text::rule(rule, false) {
+        for line in nvset_text::rule(rule, Ids::Hidden) {
             context.line(format!("  {line}"));
         }
     }

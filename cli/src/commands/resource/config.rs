@@ -92,7 +92,7 @@ pub fn text(selected: &Resources, resources: &Resources, requested_ids: &[String
             bundle.id
         );
     }
-    let printer = Printer { all: resources };
+    let printer = Printer { resources };
     if requested_ids.is_empty() {
         top_level_lines(&printer, selected)
     } else {
@@ -111,7 +111,7 @@ fn top_level_lines(printer: &Printer<'_>, selected: &Resources) -> Vec<String> {
         lines.extend(printer.group(group));
     }
     for clone in selected.clones.iter().filter(|clone| !members.contains(&clone.id)) {
-        lines.extend(printer.clone(clone));
+        lines.extend(printer.clone_resource(clone));
     }
     for bundle in selected.bundles.iter().filter(|bundle| !members.contains(&bundle.id)) {
         lines.extend(printer.bundle(bundle));

@@ -8,7 +8,7 @@ use crate::failure::Failure;
 use crate::grammar::{self, Groups};
 use crate::output::cmd::{pair, quote};
 use crate::output::json;
-use crate::output::nvset_text::{self, indent, sorted_by_name};
+use crate::output::nvset_text::{self, Ids, indent, sorted_by_name};
 use crate::settings;
 use rhapsody_ops::defaults::{ConfigRequest, CreateRequest, Defaults, RemoveRequest, UpdateRequest};
 use rhapsody_ops::dto::nvset::Nvset;
@@ -48,7 +48,8 @@ pub fn config(context: &mut Context, words: &[String], kind: Kind) -> Done {
             "option '--full' is not compatible with '{format}' output format."
         )));
     }
-    let evaluate_expired = !context.options.has("--no-expire-check") && settings::rules_are_evaluated();
+    let evaluate_expired =
+        !context.options.has("--no-expire-check") && settings::can_evaluate_rules_or_warn();
     let operation =
         kind.pick(table::CIB_OPTIONS_RESOURCE_DEFAULTS_CONFIG, table::CIB_OPTIONS_OPERATION_DEFAULTS_CONFIG);
     let mut defaults = context.run_for_display(operation, &ConfigRequest { evaluate_expired })?;
@@ -81,13 +82,14 @@ fn set_lines(title: &str, set: &Nvset, show_ids: bool) -> Vec<String> {
     if !set.options.is_empty() {
         heading.push_str(&format!(" {}", nvset_text::options_line(&set.options)));
     }
+    let ids = Ids::shown_if(show_ids);
     let mut body = Vec::new();
     for nvpair in sorted_by_name(&set.nvpairs) {
-        let id = if show_ids { format!(" (id: {})", nvpair.id) } else { String::new() };
+        let id = ids.suffix(&nvpair.id);
         body.push(format!("{}{id}", nvset_text::pair(&nvpair.name, &nvpair.value)));
     }
     if let Some(rule) = &set.rule {
-        body.extend(nvset_text::rule(rule, show_ids));
+        body.extend(nvset_text::rule(rule, ids));
     }
     [vec![heading], indent(body)].concat()
 }

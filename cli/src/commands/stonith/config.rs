@@ -4,7 +4,8 @@ use super::level;
 use crate::Done;
 use crate::commands::resource::{self, configured, selection};
 use crate::context::Context;
-use crate::output::resources_cmd::Commands;
+use crate::output::cmd::Commands;
+use crate::output::resources_cmd;
 use rhapsody_ops::dto::resources::Resources;
 
 pub fn run(context: &mut Context, ids: &[String]) -> Done {
@@ -35,7 +36,7 @@ pub fn run(context: &mut Context, ids: &[String]) -> Done {
 fn print_commands(context: &mut Context, devices: &Resources, requested_ids: &[String]) -> Done {
     let mut export = Commands::default();
     for device in &devices.primitives {
-        export.primitive(device, None);
+        resources_cmd::add_primitive(&mut export, device, None);
     }
     if requested_ids.is_empty() {
         export.commands.extend(level::commands(&level::read(context)?));

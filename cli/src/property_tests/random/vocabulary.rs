@@ -1,11 +1,6 @@
-//! Generates random command lines from valid, plausible and unusual words.
+//! The words that random command lines are made of.
 
-use super::Random;
-use crate::commands::{NOUNS, Verb};
-
-/// Nouns that are excluded, because their commands access other files or start programs.
-const EXCLUDED_NOUNS: &[&str] = &["cluster", "config", "booth", "qdevice", "quorum", "status"];
-
+/// Ids of objects and nodes in the rich CIB, and a few that are not in use.
 pub const IDS: &[&str] = &[
     "vip",
     "web",
@@ -38,7 +33,12 @@ pub const IDS: &[&str] = &[
     "n3",
     "T1",
 ];
-const PAIRS: &[&str] = &[
+
+/// The nodes of the rich CIB.
+pub const NODES: &[&str] = &["n1", "n2", "n3"];
+
+/// `name=value` arguments, including malformed ones.
+pub const PAIRS: &[&str] = &[
     "score=10",
     "score=-INFINITY",
     "id=chosen",
@@ -77,7 +77,9 @@ const PAIRS: &[&str] = &[
     "score=1.5",
     "score=99999999999999999999",
 ];
-const WORDS: &[&str] = &[
+
+/// Keywords of commands, and arguments other than ids and pairs: agents, scores, roles and rules.
+pub const KEYWORDS: &[&str] = &[
     "then",
     "with",
     "to",
@@ -131,7 +133,9 @@ const WORDS: &[&str] = &[
     "stonith",
     "attrib%rack=a",
 ];
-const ODD: &[&str] = &[
+
+/// Words that test quoting, escaping and the handling of numbers.
+pub const UNUSUAL_WORDS: &[&str] = &[
     "",
     " ",
     "\u{1F600}",
@@ -161,7 +165,9 @@ const ODD: &[&str] = &[
     "n1=",
     "n1=INFINITY",
 ];
-const OPTIONS: &[&str] = &[
+
+/// Options, including unknown ones.
+pub const OPTIONS: &[&str] = &[
     "--force",
     "--full",
     "--all",
@@ -184,7 +190,7 @@ const OPTIONS: &[&str] = &[
 ];
 
 /// Templates of commands that mostly succeed. `@id`, `@pair` and `@node` are replaced at random.
-const LIKELY: &[&str] = &[
+pub const TEMPLATES: &[&str] = &[
     "acl role create new read xpath //cib",
     "acl user create bob ops",
     "acl permission add ops deny id @id",
@@ -227,7 +233,8 @@ const LIKELY: &[&str] = &[
     "resource clone @id @pair",
     "resource promotable @id",
     "resource unclone @id",
-    "resource bundle create new-box container podman image=i @pair port-map port=1 storage-map source-dir=/a target-dir=/b",
+    "resource bundle create new-box container podman image=i @pair port-map port=1 \
+     storage-map source-dir=/a target-dir=/b",
     "resource bundle update box container @pair meta @pair",
     "resource bundle reset box container image=j network control-port=1 meta @pair",
     "resource enable @id",
@@ -246,82 +253,3 @@ const LIKELY: &[&str] = &[
     "tag update all-web remove @id",
     "tag delete @id",
 ];
-
-pub fn likely(random: &mut Random) -> Vec<String> {
-    let line = random.pick(LIKELY).split_whitespace().map(|word| {
-        let nodes = ["n1", "n2", "n3"];
-        let word = word.replace("@pair", random.pick(PAIRS)).replace("@node", random.pick(&nodes));
-        word.replace("@id", random.pick(IDS))
-    });
-    line.collect()
-}
-
-/// Generates a command line that either roughly follows the command's synopsis or is arbitrary.
-pub fn words(random: &mut Random, noun: &str, verb: &Verb) -> Vec<String> {
-    if random.one_in(2) {
-        return likely(random);
-    }
-    let mut words: Vec<String> =
-        std::iter::once(noun).chain(verb.spellings().next().unwrap_or_default()).map(str::to_owned).collect();
-    let usage: Vec<&str> = crate::help::synopsis(noun, verb).split_whitespace().collect();
-    let is_arbitrary = random.one_in(4);
-    if !is_arbitrary {
-        for part in usage {
-            if part.starts_with('[') && random.one_in(2) {
-                continue;
-            }
-            let bare = part.trim_matches(['[', ']', '(', ')', '.', '|']);
-            if bare.starts_with('<') || bare.ends_with('>') {
-                // `<resource id>` is split into two parts, and only the first produces a word.
-                if bare.starts_with('<') {
-                    words.push(
-                        if bare.contains('=') { random.pick(PAIRS) } else { random.pick(IDS) }.to_owned(),
-                    );
-                }
-            } else if !bare.is_empty() && !bare.starts_with('-') {
-                words.push(bare.split('|').next().unwrap_or(bare).to_owned());
-            }
-        }
-    }
-    let extra_words = match (is_arbitrary, random.one_in(3)) {
-        (true, _) => random.below(9),
-        (false, true) => 1 + random.below(3),
-        (false, false) => 0,
-    };
-    for _ in 0..extra_words {
-        let list = match random.below(10) {
-            0..=3 => IDS,
-            4..=6 => PAIRS,
-            7..=8 => WORDS,
-            _ => ODD,
-        };
-        words.push(random.pick(list).to_owned());
-    }
-    if random.one_in(60) {
-        words.push("x".repeat(10_000));
-    }
-    for _ in 0..random.below(3) {
-        let accepted: Vec<&str> =
-            verb.options.iter().copied().filter(|name| OPTIONS.contains(name)).collect();
-        let option = if accepted.is_empty() || random.one_in(6) {
-            random.pick(OPTIONS)
-        } else {
-            random.pick(&accepted)
-        };
-        if !words.iter().any(|word| word == option) || random.one_in(9) {
-            words.push(option.to_owned());
-        }
-    }
-    if random.one_in(6) && words.len() > 2 {
-        let (a, b) = (1 + random.below(words.len() - 1), 1 + random.below(words.len() - 1));
-        words.swap(a, b);
-    }
-    words
-}
-
-/// Returns every command that only reads or changes a CIB.
-pub fn commands() -> Vec<(&'static str, &'static Verb)> {
-    let nouns = NOUNS.iter().filter(|noun| !EXCLUDED_NOUNS.contains(&noun.name));
-    let all = nouns.flat_map(|noun| noun.verbs.iter().map(|verb| (noun.name, verb)));
-    all.filter(|(_, verb)| verb.options.contains(&"-f")).collect()
-}
