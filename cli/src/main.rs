@@ -102,7 +102,7 @@ fn run(words: Vec<String>) -> u8 {
 /// Runs a command line in the syntax of pcs, and writes its output even if it fails.
 fn run_pcs_command(words: Vec<String>) -> Done {
     let (options, words) = Options::parse(dialect::modernize(words)).map_err(|problem| {
-        Failure::Message(format!("{problem}\nHint: 'rhapsody --help' shows the options there are"))
+        Failure::Message(format!("{problem}\nHint: 'rhapsody --help' lists the options"))
     })?;
     let mut context = Context::new(options);
     let result = commands::dispatch(&mut context, &words);

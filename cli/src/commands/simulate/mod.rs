@@ -31,7 +31,7 @@ pub fn run(words: &[String]) -> u8 {
             return 0;
         }
         Err(text) => {
-            eprintln!("Error: {text}\nHint: 'rhapsody simulate --help' shows the options there are");
+            eprintln!("Error: {text}\nHint: 'rhapsody simulate --help' lists the options");
             return 1;
         }
     };
