@@ -41,7 +41,7 @@ pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -> Done<boo
 pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -> Done<bool> {
     crate::auth::changes::authorize(&ctx.app.paths, &ctx.user, old, &new)
         .map_err(|denied| ctx.stop(denied))?;
-    super::sbd::safety::check_timeout(ctx, old, &new).await?;
+    super::sbd::timeout_property::check_change(ctx, old, &new).await?;
     ctx.reports.versions().check(old).map_err(|mismatch| ctx.stop(mismatch))?;
 
     let unsupported = newly_unsupported(ctx, old, &new);

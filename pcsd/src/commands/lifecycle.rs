@@ -2,8 +2,7 @@
 
 use super::hosts::unreachable_report;
 use super::quorum_view::{self, QuorumView};
-use super::start_progress::overdue;
-use super::wait::start_wait;
+use super::start_progress::until_overdue;
 use super::{Ctx, Done, readiness, sbd, stop_unless};
 use crate::peers::{self, PeerError, PeerRequest};
 use crate::{cluster_files, local_node};
@@ -99,12 +98,12 @@ async fn start_locally(ctx: &Ctx, wait: Wait) -> Done {
     ctx.info(messages::cluster_start_started(&[]));
     let started = tokio::select! {
         started = local_node::start(&ctx.app) => started,
-        units = overdue(ctx, None, wait, Duration::MAX) => {
+        units = until_overdue(ctx, None, wait, Duration::MAX) => {
             return Err(ctx.stop(messages::cluster_start_still_waiting(&units)));
         }
     };
     started.map_err(|error| ctx.stop(messages::cluster_start_failed(error)))?;
-    super::wait::local_start(ctx, wait).await
+    super::wait::local_node_online(ctx, wait).await
 }
 
 /// Starts the nodes, and waits for those that started.
@@ -122,7 +121,7 @@ pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
         }
         ctx.report(report);
     }
-    start_wait(ctx, &started, wait).await?;
+    super::wait::nodes_online(ctx, &started, wait).await?;
     stop_unless(started.len() == nodes.len())
 }
 
@@ -136,7 +135,7 @@ async fn start_node(
 ) -> Report {
     let response = tokio::select! {
         mut responses = peers::send_all(&ctx.app, std::slice::from_ref(node), request) => responses.pop(),
-        units = overdue(ctx, Some(node), wait, idle_timeout) => {
+        units = until_overdue(ctx, Some(node), wait, idle_timeout) => {
             if !units.is_empty() {
                 return Report::error(messages::cluster_start_still_waiting(&units)).on_node(node);
             }
@@ -172,7 +171,7 @@ async fn check_stop(ctx: &Ctx, nodes: &[String]) -> Done {
         let here = [cluster_files::own_name(&ctx.app)];
         readiness::preview::warn_of_stop(ctx, if nodes.is_empty() { &here[..] } else { nodes }).await;
     }
-    sbd::safety::check_stop(ctx, nodes).await
+    sbd::stopping::check(ctx, nodes).await
 }
 
 async fn stop_locally(ctx: &Ctx, params: &Where) -> Done {

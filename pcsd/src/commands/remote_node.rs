@@ -234,9 +234,7 @@ async fn set_up(ctx: &Ctx, hosts: &[String], skip_offline: bool) -> Done {
 async fn tear_down(ctx: &Ctx, hosts: &[String]) -> Done {
     let stopped = manage_service(ctx, hosts, [ServiceAction::Stop, ServiceAction::Disable]).await;
     let file = json!({KEY_LABEL: {"type": "pcmk_remote_authkey"}});
-    let success_codes = ["deleted", "not_found"];
-    let on_success = messages::file_remove_from_node_success;
-    stop_unless(setup::files(ctx, hosts, "remote/remove_file", &file, &success_codes, on_success).await)?;
+    stop_unless(setup::remove_files(ctx, hosts, &file).await)?;
     stopped
 }
 

@@ -13,47 +13,52 @@ use rhapsody_rest::{Nothing, SECRET_EXCHANGE};
 
 const PARAMETERS: &str = "instance_attributes";
 
+/// A method of the store that sets a secret, or deletes it with `None`.
+type Writer = fn(&mut Store, &SecretName, Option<String>) -> anyhow::Result<()>;
+
 fn or_secret_error<T>(ctx: &Ctx, result: anyhow::Result<T>) -> Done<T> {
     result.map_err(|error| ctx.stop(messages::secret_error(&format!("{error:#}"))))
 }
 
 fn refuse(ctx: &Ctx, name: &SecretName, problem: &str) -> Stop {
-    ctx.stop(messages::secret_error(&format!(
-        "parameter '{}' of '{}' {problem}",
-        name.parameter, name.resource
-    )))
+    let SecretName { resource, parameter } = name;
+    ctx.stop(messages::secret_error(&format!("parameter '{parameter}' of '{resource}' {problem}")))
 }
 
+/// Stores a secret on all nodes and, unless `files_only`, sets the parameter to the placeholder.
 pub async fn set(ctx: &Ctx, request: SetSecret) -> Done {
     let SetSecret { resource, parameter, value, files_only } = request;
     let name = SecretName { resource, parameter };
     or_secret_error(ctx, store::check_name(&name).and(store::check_value(&value)))?;
     if files_only {
-        return put(ctx, &name, Some(value)).await;
+        return write_on_all_nodes(ctx, &name, Some(value)).await;
     }
     let old = cib::current(ctx).await?;
-    let was_in_cib = configured(ctx, &old, &name)?.is_some_and(|value| value != PLACEHOLDER);
+    let was_in_cib = configured_value(ctx, &old, &name)?.is_some_and(|value| value != PLACEHOLDER);
+    // Check the change of the CIB first, so that a refusal leaves no files behind.
     resource::check_change(ctx, &old, &with_value(ctx, &old, &name, PLACEHOLDER)?).await?;
-    put(ctx, &name, Some(value)).await?;
-    configure(ctx, &name, PLACEHOLDER).await?;
+    write_on_all_nodes(ctx, &name, Some(value)).await?;
+    set_in_cib(ctx, &name, PLACEHOLDER).await?;
     if was_in_cib {
         ctx.warning(messages::secret_in_checkpoints());
     }
     Ok(())
 }
 
+/// Returns a secret's value from this node's files.
 pub async fn get(ctx: &Ctx, name: SecretName) -> Done<String> {
     cluster::check_acls(ctx).await?;
     or_secret_error(ctx, ctx.app.secrets.store().value(&name))
 }
 
+/// Fails unless this node has the secret and it matches its checksum.
 pub async fn check(ctx: &Ctx, name: SecretName) -> Done {
     or_secret_error(ctx, ctx.app.secrets.store().verified(&name)).map(drop)
 }
 
 /// Turns a parameter's value in the CIB into a secret.
 pub async fn stash(ctx: &Ctx, name: SecretName) -> Done {
-    let value = match configured(ctx, &cib::current(ctx).await?, &name)? {
+    let value = match configured_value(ctx, &cib::current(ctx).await?, &name)? {
         None => return Err(refuse(ctx, &name, "is not set")),
         Some(value) if value == PLACEHOLDER => return Err(refuse(ctx, &name, "is a secret already")),
         Some(value) => value,
@@ -66,9 +71,10 @@ pub async fn unstash(ctx: &Ctx, name: SecretName) -> Done {
     distribute(ctx).await?;
     let value = get(ctx, name.clone()).await?;
     replace_placeholder(ctx, &name, &value).await?;
-    put(ctx, &name, None).await
+    write_on_all_nodes(ctx, &name, None).await
 }
 
+/// Removes a secret from all nodes and, unless `files_only`, its parameter from the CIB.
 pub async fn delete(ctx: &Ctx, request: DeleteSecret) -> Done {
     let name = SecretName { resource: request.resource, parameter: request.parameter };
     or_secret_error(ctx, store::check_name(&name))?;
@@ -76,25 +82,29 @@ pub async fn delete(ctx: &Ctx, request: DeleteSecret) -> Done {
     if !request.files_only {
         replace_placeholder(ctx, &name, "").await?;
     }
-    put(ctx, &name, None).await
+    write_on_all_nodes(ctx, &name, None).await
 }
 
 /// Distributes this node's secret files to all nodes, including files that were written by other means.
 pub async fn sync(ctx: &Ctx, _: Nothing) -> Done {
     cluster::check_acls(ctx).await?;
     distribute(ctx).await?;
-    let put = writer(ctx).await?;
-    let adopt = || {
-        let mut store = ctx.app.secrets.store();
-        store
-            .names()
-            .iter()
-            .try_for_each(|name| store.value(name).and_then(|value| put(&mut store, name, Some(value))))
-    };
-    or_secret_error(ctx, adopt())?;
-    distribute(ctx).await.map(|absent| absent.into_iter().for_each(|report| ctx.report(report)))
+    let write = select_writer(ctx).await?;
+    or_secret_error(ctx, rewrite_all(&mut ctx.app.secrets.store(), write))?;
+    ctx.report_all(distribute(ctx).await?);
+    Ok(())
 }
 
+/// Writes each secret again with its current value. That gives it a new version, which replaces those of other nodes.
+fn rewrite_all(store: &mut Store, write: Writer) -> anyhow::Result<()> {
+    for name in store.names().iter() {
+        let value = store.value(name)?;
+        write(store, name, Some(value))?;
+    }
+    Ok(())
+}
+
+/// Handles another node's exchange: takes over its newer records, and returns this node's.
 pub async fn exchange(ctx: &Ctx, received: SecretRecords) -> Done<SecretRecords> {
     // Fail on a host that has left the cluster: it must not get the secrets back.
     ctx.nodes()?;
@@ -102,18 +112,19 @@ pub async fn exchange(ctx: &Ctx, received: SecretRecords) -> Done<SecretRecords>
 }
 
 /// Sets a secret's files on all nodes, or removes them if `value` is `None`.
-async fn put(ctx: &Ctx, name: &SecretName, value: Option<String>) -> Done {
+async fn write_on_all_nodes(ctx: &Ctx, name: &SecretName, value: Option<String>) -> Done {
     cluster::check_acls(ctx).await?;
     // Exchange first, to find the highest version, and to detect an unreachable member before anything changes.
     distribute(ctx).await?;
-    let put = writer(ctx).await?;
-    or_secret_error(ctx, put(&mut ctx.app.secrets.store(), name, value))?;
-    distribute(ctx).await.map(|absent| absent.into_iter().for_each(|report| ctx.report(report)))
+    let write = select_writer(ctx).await?;
+    or_secret_error(ctx, write(&mut ctx.app.secrets.store(), name, value))?;
+    ctx.report_all(distribute(ctx).await?);
+    Ok(())
 }
 
 /// Selects the function that writes a record. Records propagate automatically, so one written without quorum must not
 /// win when the partitions join.
-async fn writer(ctx: &Ctx) -> Done<fn(&mut Store, &SecretName, Option<String>) -> anyhow::Result<()>> {
+async fn select_writer(ctx: &Ctx) -> Done<Writer> {
     let lacks_quorum = ctx.app.engine().quorum().await.is_ok_and(|quorum| !quorum.quorate)
         && cib::whole(ctx).await?.property("no-quorum-policy") != Some("ignore");
     Ok(if lacks_quorum { Store::put_without_quorum } else { Store::put })
@@ -121,13 +132,11 @@ async fn writer(ctx: &Ctx) -> Done<fn(&mut Store, &SecretName, Option<String>) -
 
 /// Exchanges the secrets. Fails if an online node is not reached, and returns a warning for each unreached offline one.
 async fn distribute(ctx: &Ctx) -> Done<Vec<Report>> {
-    let missed = or_secret_error(
-        ctx,
-        secrets::exchange(&ctx.app, ctx.request_timeout(secrets::EXCHANGE_TIMEOUT)).await,
-    )?;
+    let timeout = ctx.request_timeout(secrets::EXCHANGE_TIMEOUT);
+    let unreached = or_secret_error(ctx, secrets::exchange(&ctx.app, timeout).await)?;
     let members = ctx.app.engine().members().await.map(|view| view.members).unwrap_or_default();
     let mut warnings = Vec::new();
-    for (node, error) in missed {
+    for (node, error) in unreached {
         if members.iter().any(|member| member.online && member.name == node) {
             return Err(ctx.fail(super::hosts::unreachable_report(&node, SECRET_EXCHANGE.name, &error)));
         }
@@ -136,11 +145,12 @@ async fn distribute(ctx: &Ctx) -> Done<Vec<Report>> {
     Ok(warnings)
 }
 
+/// Sets a secret parameter to a plain value, or removes it if that is empty, and waits for the cluster to react.
 async fn replace_placeholder(ctx: &Ctx, name: &SecretName, value: &str) -> Done {
-    if configured(ctx, &cib::current(ctx).await?, name)?.as_deref() != Some(PLACEHOLDER) {
+    if configured_value(ctx, &cib::current(ctx).await?, name)?.as_deref() != Some(PLACEHOLDER) {
         return Err(refuse(ctx, name, "is not a secret"));
     }
-    configure(ctx, name, value).await?;
+    set_in_cib(ctx, name, value).await?;
     // Wait before the files are removed: the resource is stopped with the parameters of its start, which need them.
     super::wait::idle_quietly(ctx, Wait::AsLongAsUsual).await
 }
@@ -159,8 +169,9 @@ fn locate(ctx: &Ctx, cib: &Cib, name: &SecretName) -> Done<(Element, Option<Elem
     }
 }
 
-fn configured(ctx: &Ctx, cib: &Cib, name: &SecretName) -> Done<Option<String>> {
-    Ok(locate(ctx, cib, name)?.1.and_then(|set| nvpair::get(cib, set, &name.parameter)).map(str::to_owned))
+fn configured_value(ctx: &Ctx, cib: &Cib, name: &SecretName) -> Done<Option<String>> {
+    let (_, set) = locate(ctx, cib, name)?;
+    Ok(set.and_then(|set| nvpair::get(cib, set, &name.parameter)).map(str::to_owned))
 }
 
 /// Returns a copy of the CIB with the parameter set. An empty value removes it.
@@ -172,7 +183,7 @@ fn with_value(ctx: &Ctx, old: &Cib, name: &SecretName, value: &str) -> Done<Cib>
     Ok(new)
 }
 
-async fn configure(ctx: &Ctx, name: &SecretName, value: &str) -> Done {
+async fn set_in_cib(ctx: &Ctx, name: &SecretName, value: &str) -> Done {
     for attempt in commit::attempts() {
         let old = cib::current(ctx).await?;
         if commit::apply(ctx, &old, with_value(ctx, &old, name, value)?, attempt).await? {

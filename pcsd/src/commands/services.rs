@@ -18,21 +18,17 @@ pub fn require(ctx: &Ctx, daemon: Daemon) -> Done {
     daemon.supported(&ctx.app).map_err(|refusal| ctx.stop(refusal))
 }
 
+/// The message that an action on a service has succeeded.
 pub fn succeeded(daemon: Daemon, action: ServiceAction) -> Message {
-    let (verb, done) = action.words();
-    messages::service_action_succeeded(daemon.name(), verb, done)
+    let (verb, participle) = action.words();
+    messages::service_action_succeeded(daemon.name(), verb, participle)
 }
 
 /// Runs an action on a service of this host.
 pub async fn control(ctx: &Ctx, daemon: Daemon, action: ServiceAction) -> Done {
-    let (name, verb) = (daemon.name(), action.words().0);
-    // Skip these, because the client's unit would also start Corosync.
-    let skipped = match (daemon, action) {
-        (Daemon::Qdevice, Enable) if !ctx.app.engine().is_enabled() => Some("corosync is not enabled"),
-        (Daemon::Qdevice, Start) if !ctx.app.engine().is_running() => Some("corosync is not running"),
-        _ => None,
-    };
-    if let Some(reason) = skipped {
+    let name = daemon.name();
+    let (verb, _) = action.words();
+    if let Some(reason) = reason_to_skip(ctx, daemon, action) {
         ctx.info(messages::service_action_skipped(name, verb, reason));
         return Ok(());
     }
@@ -41,12 +37,22 @@ pub async fn control(ctx: &Ctx, daemon: Daemon, action: ServiceAction) -> Done {
     {
         return Err(ctx.stop(messages::qdevice_not_defined()));
     }
-    let done = daemon.control(&ctx.app, action).await;
-    done.map_err(|error| ctx.stop(messages::service_action_failed(name, verb, error)))?;
+    let result = daemon.control(&ctx.app, action).await;
+    result.map_err(|error| ctx.stop(messages::service_action_failed(name, verb, error)))?;
     ctx.info(succeeded(daemon, action));
     Ok(())
 }
 
+/// The quorum device client is not enabled or started without the cluster, because its unit would also start Corosync.
+fn reason_to_skip(ctx: &Ctx, daemon: Daemon, action: ServiceAction) -> Option<&'static str> {
+    match (daemon, action) {
+        (Daemon::Qdevice, Enable) if !ctx.app.engine().is_enabled() => Some("corosync is not enabled"),
+        (Daemon::Qdevice, Start) if !ctx.app.engine().is_running() => Some("corosync is not running"),
+        _ => None,
+    }
+}
+
+/// Defines a command handler for each line, which runs the actions in order on that daemon of this host.
 macro_rules! local_commands {
     ($($name:ident: $daemon:ident $($action:ident)+;)*) => {$(
         pub async fn $name(ctx: &Ctx, _: Nothing) -> Done {
@@ -69,10 +75,10 @@ local_commands! {
 
 /// Runs an action on sbd or the quorum device client of other nodes.
 pub async fn control_on(ctx: &Ctx, nodes: &[String], daemon: Daemon, action: ServiceAction) -> Done {
-    let (prefix, verb) = (if daemon == Daemon::Sbd { "sbd" } else { "qdevice_client" }, action.words().0);
-    for (node, response) in
-        send_all(ctx, nodes, &PeerRequest::get(&format!("remote/{prefix}_{verb}"), &ctx.user)).await?
-    {
+    let (verb, _) = action.words();
+    let route_prefix = if daemon == Daemon::Sbd { "sbd" } else { "qdevice_client" };
+    let request = PeerRequest::get(&format!("remote/{route_prefix}_{verb}"), &ctx.user);
+    for (node, response) in send_all(ctx, nodes, &request).await? {
         let message = match response.strip_suffix(SKIPPING) {
             Some(reason) => messages::service_action_skipped(daemon.name(), verb, reason),
             None => succeeded(daemon, action),
@@ -89,12 +95,15 @@ pub async fn send_all(ctx: &Ctx, hosts: &[String], request: &PeerRequest) -> Don
 
 /// Reports each failed request, and returns the responses if there is none.
 pub fn all_succeeded(ctx: &Ctx, path: &str, responses: Responses<String>) -> Done<Vec<(String, String)>> {
-    let reported = responses.into_iter().map(|(host, response)| match response {
-        Ok(text) => Ok((host, text)),
-        Err(error) => Err(ctx.fail(unreachable_report(&host, path, &error))),
-    });
-    // Collected twice, so that every failure is reported and not only the first.
-    reported.collect::<Vec<_>>().into_iter().collect()
+    let mut texts = Vec::new();
+    let mut result = Ok(());
+    for (host, response) in responses {
+        match response {
+            Ok(text) => texts.push((host, text)),
+            Err(error) => result = Err(ctx.fail(unreachable_report(&host, path, &error))),
+        }
+    }
+    result.map(|()| texts)
 }
 
 /// Extracts a service's state from the response of `/remote/check_host`.

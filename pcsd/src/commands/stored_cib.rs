@@ -11,30 +11,37 @@ pub async fn remove_cluster_name(ctx: &Ctx, _: Nothing) -> Done {
     remove_properties(ctx, &["cluster-name"])
 }
 
+/// Removes cluster properties from the stored CIB, if there is one. Fails if the cluster runs on this node.
 pub fn remove_properties(ctx: &Ctx, names: &[&str]) -> Done {
-    let engine = ctx.app.engine();
-    if engine.is_running() {
+    if ctx.app.engine().is_running() {
         return Err(ctx.stop(messages::cluster_request_failed("the cluster must be stopped on this node")));
     }
-    let stored = engine.stored_cib().and_then(|xml| Ok(xml.as_deref().map(Cib::parse).transpose()?));
-    let Some(old) = stored.map_err(|error| ctx.stop(messages::cib_load_error(error)))? else { return Ok(()) };
-    let (mut new, mut changed) = (old.clone(), false);
+    let Some(old) = load(ctx)? else { return Ok(()) };
+    let mut new = old.clone();
+    let mut changed = false;
     for set in old.crm_config().into_iter().flat_map(|section| old.children(section)) {
         for name in names {
             changed |= nvpair::remove(&mut new, set, name);
         }
     }
-    if !changed {
-        return Ok(());
-    }
+    if changed { store(ctx, &old, new) } else { Ok(()) }
+}
+
+fn load(ctx: &Ctx) -> Done<Option<Cib>> {
+    let stored =
+        ctx.app.engine().stored_cib().and_then(|xml| Ok(xml.as_deref().map(Cib::parse).transpose()?));
+    stored.map_err(|error| ctx.stop(messages::cib_load_error(error)))
+}
+
+/// Checks the change against the ACLs, and stores `new` with the next epoch.
+fn store(ctx: &Ctx, old: &Cib, mut new: Cib) -> Done {
     if !ctx.user.is_superuser() {
-        acl_filter::may_change(&ctx.app, &ctx.user, &old, &old, &new)
+        acl_filter::may_change(&ctx.app, &ctx.user, old, old, &new)
             .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))?;
     }
     let mut version = old.version();
     version.epoch += 1;
     new.set_version(version);
-    engine
-        .store_cib(&new.to_xml())
-        .map_err(|error| ctx.stop(messages::cib_not_durable(&format!("{error:#}"))))
+    let stored = ctx.app.engine().store_cib(&new.to_xml());
+    stored.map_err(|error| ctx.stop(messages::cib_not_durable(&format!("{error:#}"))))
 }

@@ -6,10 +6,15 @@ use rhapsody_host::{Paths, files, unix_seconds};
 use rhapsody_rest::permissions::SyncOptions;
 use serde::{Deserialize, Serialize};
 
-pub const NAMES: [&str; 4] =
-    ["sync_thread_pause", "sync_thread_resume", "sync_thread_disable", "sync_thread_enable"];
+const PAUSE: &str = "sync_thread_pause";
+const RESUME: &str = "sync_thread_resume";
+const DISABLE: &str = "sync_thread_disable";
+const ENABLE: &str = "sync_thread_enable";
+/// The options of a request, as pcs names them.
+pub const NAMES: [&str; 4] = [PAUSE, RESUME, DISABLE, ENABLE];
 const FILE: &str = "sync-options";
 
+/// The contents of [`FILE`].
 #[derive(Default, Serialize, Deserialize)]
 struct Stored {
     disabled: bool,
@@ -23,27 +28,30 @@ fn load(paths: &Paths) -> Stored {
     serde_json::from_slice(&bytes).unwrap_or_default()
 }
 
+/// Whether the synchronization is neither disabled nor paused.
 pub fn is_on(paths: &Paths) -> bool {
     let stored = load(paths);
     !stored.disabled && stored.paused_until <= unix_seconds()
 }
 
+/// Applies a request, which must have exactly one option.
 pub async fn update(ctx: &Ctx, request: SyncOptions) -> Done {
     let mut stored = load(&ctx.app.paths);
-    let only = request.options.first().filter(|_| request.options.len() == 1);
-    match only.map(|(name, value)| (name.as_str(), value)) {
-        Some((name @ "sync_thread_pause", value)) => {
-            let invalid = |_| ctx.stop(messages::invalid_option_value(name, value, "a number of seconds"));
+    let only_option = request.options.first().filter(|_| request.options.len() == 1);
+    match only_option.map(|(name, value)| (name.as_str(), value)) {
+        Some((PAUSE, value)) => {
+            let invalid = |_| ctx.stop(messages::invalid_option_value(PAUSE, value, "a number of seconds"));
             stored.paused_until = unix_seconds().saturating_add(value.parse().map_err(invalid)?);
         }
-        Some(("sync_thread_resume", _)) => stored.paused_until = 0,
-        Some(("sync_thread_disable", _)) => stored.disabled = true,
-        Some(("sync_thread_enable", _)) => stored.disabled = false,
+        Some((RESUME, _)) => stored.paused_until = 0,
+        Some((DISABLE, _)) => stored.disabled = true,
+        Some((ENABLE, _)) => stored.disabled = false,
         _ => {
             let reason = format!("give exactly one of {}", messages::quoted(NAMES));
             return Err(ctx.stop(messages::command_invalid_payload(reason)));
         }
     }
-    files::write_whole(&ctx.app.paths.pcsd(FILE), serde_json::json!(stored).to_string().as_bytes(), 0o600)
+    let json = serde_json::json!(stored).to_string();
+    files::write_whole(&ctx.app.paths.pcsd(FILE), json.as_bytes(), 0o600)
         .map_err(|error| ctx.stop(messages::file_distribution_error(FILE, &error.to_string())))
 }

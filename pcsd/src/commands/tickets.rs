@@ -4,25 +4,32 @@ use super::{Ctx, Done, cib, cluster};
 use crate::booth;
 use rhapsody_api::messages;
 use rhapsody_engine::TicketValues;
+use rhapsody_ops::booth::DEFAULT_NAME;
 use rhapsody_rest::files::{BoothInstance, BoothTicket};
+use rhapsody_status::{Ticket, Warning};
 use std::collections::BTreeSet;
 
 pub async fn standby(ctx: &Ctx, request: BoothTicket) -> Done {
-    set(ctx, request, Some([("standby".to_owned(), Some("true".to_owned()))].into())).await
+    change_state(ctx, request, Some(standby_attribute("true"))).await
 }
 
 pub async fn unstandby(ctx: &Ctx, request: BoothTicket) -> Done {
-    set(ctx, request, Some([("standby".to_owned(), Some("false".to_owned()))].into())).await
+    change_state(ctx, request, Some(standby_attribute("false"))).await
 }
 
+fn standby_attribute(value: &str) -> TicketValues {
+    [("standby".to_owned(), Some(value.to_owned()))].into()
+}
+
+/// Removes a ticket's state from the CIB.
 pub async fn cleanup(ctx: &Ctx, request: BoothTicket) -> Done {
-    set(ctx, request, None).await
+    change_state(ctx, request, None).await
 }
 
 /// Removes the tickets that no booth instance on this host configures. Those of the other instances must stay, or their
 /// resources would stop.
 pub async fn cleanup_unconfigured(ctx: &Ctx, request: BoothInstance) -> Done {
-    let name = request.instance_name.as_deref().unwrap_or("booth");
+    let name = request.instance_name.as_deref().unwrap_or(DEFAULT_NAME);
     let by_instance = booth::tickets_by_instance(&ctx.app.paths)
         .map_err(|error| ctx.stop(messages::booth_config_read_error(error)))?;
     if !by_instance.contains_key(name) {
@@ -36,7 +43,7 @@ pub async fn cleanup_unconfigured(ctx: &Ctx, request: BoothInstance) -> Done {
 }
 
 /// Updates the attributes of a ticket in the CIB, or removes its state if `values` is `None`.
-async fn set(ctx: &Ctx, request: BoothTicket, values: Option<TicketValues>) -> Done {
+async fn change_state(ctx: &Ctx, request: BoothTicket, values: Option<TicketValues>) -> Done {
     cluster::check_acls(ctx).await?;
     super::engine::guard::check_status_change(ctx)?;
     let ticket = request.ticket_name;
@@ -46,6 +53,7 @@ async fn set(ctx: &Ctx, request: BoothTicket, values: Option<TicketValues>) -> D
     ctx.app.engine().set_ticket(ticket, values).await.map_err(|error| cluster::refused(ctx, &error))
 }
 
+/// The tickets that have a state in the CIB.
 async fn ticket_ids(ctx: &Ctx) -> Done<BTreeSet<String>> {
     let cib = cib::current(ctx).await?;
     let tickets = cib.status().and_then(|status| cib.child(status, "tickets"));
@@ -54,16 +62,19 @@ async fn ticket_ids(ctx: &Ctx) -> Done<BTreeSet<String>> {
 }
 
 /// Returns a status warning for each ticket that booth should have revoked.
-pub fn expired(
-    tickets: &[rhapsody_status::Ticket],
-    now: i64,
-) -> impl Iterator<Item = rhapsody_status::Warning> {
-    let expires = |ticket: &rhapsody_status::Ticket| ticket.attributes.get("expires")?.parse::<i64>().ok();
-    let late = tickets
-        .iter()
-        .filter(move |ticket| ticket.granted && expires(ticket).is_some_and(|at| (1..now).contains(&at)));
-    late.map(|ticket| rhapsody_status::Warning {
+pub fn expired(tickets: &[Ticket], now: i64) -> impl Iterator<Item = Warning> {
+    tickets.iter().filter(move |ticket| ticket.granted && has_expired(ticket, now)).map(|ticket| Warning {
         code: "TICKET_EXPIRED",
-        text: format!("Ticket '{}' is still granted after its lease has ended, and another site may hold it; see 'rhapsody booth status'", ticket.id),
+        text: format!(
+            "Ticket '{}' is still granted after its lease has ended, and another site may hold it; \
+             see 'rhapsody booth status'",
+            ticket.id
+        ),
     })
+}
+
+/// Whether the ticket's `expires` is in the past. A value of 0 is not a time.
+fn has_expired(ticket: &Ticket, now: i64) -> bool {
+    let expires = ticket.attributes.get("expires").and_then(|text| text.parse::<i64>().ok());
+    expires.is_some_and(|time| (1..now).contains(&time))
 }

@@ -11,7 +11,7 @@ use rhapsody_cib::Cib;
 use rhapsody_host::files;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
-use rhapsody_rest::journal::{InputOf, Kept};
+use rhapsody_rest::journal::{InputOf, Kept as StoredInputs};
 use std::fmt::Display;
 use std::io::Read;
 use std::path::Path;
@@ -20,35 +20,38 @@ use std::time::{Duration, UNIX_EPOCH};
 const NODE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Lists this node's inputs.
-pub async fn local_inputs(ctx: &Ctx, _: Nothing) -> Done<Kept> {
+pub async fn local_inputs(ctx: &Ctx, _: Nothing) -> Done<StoredInputs> {
     Ok(stored_inputs(&ctx.app.engine().transitions_directory()))
 }
 
-fn stored_inputs(directory: &Path) -> Kept {
+fn stored_inputs(directory: &Path) -> StoredInputs {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
-    let of_entry = |entry: std::fs::DirEntry| {
+    let name_and_time = |entry: std::fs::DirEntry| {
         let name = entry.file_name().into_string().ok().filter(|name| is_input(name))?;
         let modified = entry.metadata().ok()?.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
         Some((name, modified.as_millis() as u64))
     };
-    entries.filter_map(of_entry).collect()
+    entries.filter_map(name_and_time).collect()
 }
 
+/// Whether this is the name of an input. A `/` is refused, because the name in a request must not leave the directory.
 fn is_input(name: &str) -> bool {
     name.starts_with("pe-") && name.ends_with(".bz2") && !name.contains('/')
 }
 
 /// Lists the inputs of each node that responds.
-pub async fn list(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, Kept>> {
+pub async fn list(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, StoredInputs>> {
     let mut by_node = IndexMap::new();
     by_node.insert(cluster_files::own_name(&ctx.app), local_inputs(ctx, Nothing {}).await?);
     let others = cluster_files::other_names(&ctx.app);
     let timeout = ctx.request_timeout(NODE_TIMEOUT);
-    for (node, response) in
-        peers::call_all(&ctx.app, &others, rest::TRANSITIONS_PART, &Nothing {}, &ctx.user, timeout).await
-    {
+    let responses =
+        peers::call_all(&ctx.app, &others, rest::TRANSITIONS_PART, &Nothing {}, &ctx.user, timeout).await;
+    for (node, response) in responses {
         match response {
-            Ok(names) => _ = by_node.insert(node, names),
+            Ok(inputs) => {
+                by_node.insert(node, inputs);
+            }
             Err(error) => warn_unreachable(ctx, &node, rest::TRANSITIONS_PART.name, &error),
         }
     }
@@ -58,35 +61,41 @@ pub async fn list(ctx: &Ctx, _: Nothing) -> Done<IndexMap<String, Kept>> {
 /// Returns the CIB that a transition was computed from, filtered for the user.
 pub async fn input(ctx: &Ctx, params: InputOf) -> Done<String> {
     let InputOf { node, name } = params;
-    if let Some(node) = node.filter(|node| *node != cluster_files::own_name(&ctx.app)) {
-        let (forwarded, timeout) = (InputOf { node: None, name }, ctx.request_timeout(NODE_TIMEOUT));
-        for (node, response) in
-            peers::call_all(&ctx.app, &[node], rest::TRANSITION_INPUT, &forwarded, &ctx.user, timeout).await
-        {
-            match response {
-                Ok(xml) => return Ok(xml),
-                Err(error) => {
-                    ctx.report(unreachable_report(&node, rest::TRANSITION_INPUT.name, &error));
-                }
-            }
-        }
-        return Err(Stop);
+    match node.filter(|node| *node != cluster_files::own_name(&ctx.app)) {
+        Some(peer) => input_of_peer(ctx, peer, name).await,
+        None => local_input(ctx, &name).await,
     }
-    let path = ctx.app.engine().transitions_directory().join(&name);
-    let read = || {
-        let file = std::fs::File::open(&path)?;
-        std::io::read_to_string(bzip2::read::BzDecoder::new(file).take(files::FILE_BYTES_MAX))
-    };
-    let read = if is_input(&name) { read() } else { Err(std::io::ErrorKind::NotFound.into()) };
-    let failed = |error: &dyn Display| ctx.stop(messages::transition_input_not_read(&name, error));
-    let xml = read.map_err(|error| failed(&error))?;
+}
+
+async fn input_of_peer(ctx: &Ctx, peer: String, name: String) -> Done<String> {
+    let request = InputOf { node: None, name };
+    let timeout = ctx.request_timeout(NODE_TIMEOUT);
+    let mut responses =
+        peers::call_all(&ctx.app, &[peer], rest::TRANSITION_INPUT, &request, &ctx.user, timeout).await;
+    let (node, response) = responses.pop().ok_or(Stop)?;
+    response.map_err(|error| ctx.fail(unreachable_report(&node, rest::TRANSITION_INPUT.name, &error)))
+}
+
+async fn local_input(ctx: &Ctx, name: &str) -> Done<String> {
+    let not_read = |error: &dyn Display| ctx.stop(messages::transition_input_not_read(name, error));
+    let xml =
+        read_input(&ctx.app.engine().transitions_directory(), name).map_err(|error| not_read(&error))?;
     if ctx.user.is_superuser() {
         return Ok(xml);
     }
-    let cib = Cib::parse(&xml).map_err(|error| failed(&error))?;
+    let cib = Cib::parse(&xml).map_err(|error| not_read(&error))?;
     let current = newest(ctx).await?;
     let visible = acl_filter::earlier_for_user(&ctx.app, &ctx.user, &current, cib);
     Ok(visible.ok_or_else(|| cib::nothing_visible(ctx))?.to_xml())
+}
+
+/// Decompresses an input, up to the size limit for files.
+fn read_input(directory: &Path, name: &str) -> std::io::Result<String> {
+    if !is_input(name) {
+        return Err(std::io::ErrorKind::NotFound.into());
+    }
+    let file = std::fs::File::open(directory.join(name))?;
+    std::io::read_to_string(bzip2::read::BzDecoder::new(file).take(files::FILE_BYTES_MAX))
 }
 
 #[cfg(test)]

@@ -4,8 +4,10 @@ use rhapsody_api::core::ConfigVersion;
 use rhapsody_api::{Message, messages};
 use rhapsody_cib::Cib;
 
+/// A precondition on the CIB. Its error is the message for the user.
 pub type Condition = Box<dyn Fn(&Cib) -> Result<(), Message> + Send>;
 
+/// The preconditions of one command, and the version that it has produced.
 #[derive(Default)]
 pub struct Versions {
     /// The first change must be based on one of these versions.
@@ -15,7 +17,7 @@ pub struct Versions {
     /// The error of `condition`, once it has refused a change.
     pub unmet: Option<Message>,
     /// The hash of the configuration that had a required version.
-    matched: Option<String>,
+    matched_hash: Option<String>,
     /// The version after the last change, including one that turned out to be empty.
     pub produced: Option<String>,
     /// True once the command has changed the configuration.
@@ -23,33 +25,40 @@ pub struct Versions {
 }
 
 impl Versions {
-    /// Checks the preconditions against `base`. Once a version has matched, later ones with the same content do too,
-    /// because on Pacemaker, stopping a resource before its deletion raises the version.
+    /// Checks the preconditions against `base`, unless the command has already changed the configuration.
+    ///
+    /// Once a version has matched, later ones with the same content do too, because on Pacemaker, stopping a resource
+    /// before its deletion raises the version.
     pub fn check(&mut self, base: &Cib) -> Result<(), Message> {
-        if let Some(condition) = self.condition.as_ref().filter(|_| !self.changed) {
+        if self.changed {
+            return Ok(());
+        }
+        if let Some(condition) = &self.condition {
             condition(base).inspect_err(|unmet| self.unmet = Some(unmet.clone()))?;
         }
-        let Some(required) = self.required.as_ref().filter(|_| !self.changed) else { return Ok(()) };
+        let Some(required) = &self.required else { return Ok(()) };
+        let version = of_cib(base);
         let content = base.configuration().map(|section| base.compact(section)).unwrap_or_default();
-        let content = Some(rhapsody_tls::fingerprint(content.as_bytes()));
-        if !required.contains(&of_cib(base)) && content != self.matched {
-            return Err(messages::config_version_mismatch(&of_cib(base)));
+        let hash = rhapsody_tls::fingerprint(content.as_bytes());
+        if !required.contains(&version) && self.matched_hash.as_ref() != Some(&hash) {
+            return Err(messages::config_version_mismatch(&version));
         }
-        self.matched = content;
+        self.matched_hash = Some(hash);
         Ok(())
     }
 
+    /// Records the version after a change. `changed` is false if the change was empty.
     pub fn record(&mut self, version: ConfigVersion, changed: bool) {
-        self.produced = Some(text(version.admin_epoch, version.epoch));
+        self.produced = Some(format_version(version.admin_epoch, version.epoch));
         self.changed |= changed;
     }
 }
 
 /// The version of a CIB's configuration, as `ADMIN_EPOCH.EPOCH`.
 pub fn of_cib(cib: &Cib) -> String {
-    text(cib.version().admin_epoch, cib.version().epoch)
+    format_version(cib.version().admin_epoch, cib.version().epoch)
 }
 
-fn text(admin_epoch: u64, epoch: u64) -> String {
+fn format_version(admin_epoch: u64, epoch: u64) -> String {
     format!("{admin_epoch}.{epoch}")
 }

@@ -1,6 +1,6 @@
 //! `--wait`: waits for nodes to be online, or for the cluster to be idle.
 
-use super::{Ctx, Done, Stop};
+use super::{Ctx, Done};
 use crate::local_node;
 use crate::peers::{self, PeerRequest};
 use rhapsody_api::core::CoreError;
@@ -17,6 +17,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60 * 60);
 /// How often a starting node is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// The timeout of each poll.
+const POLL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The longest single wait that is requested from the core.
 const SINGLE_WAIT_MAX: Duration = Duration::from_secs(10);
 
@@ -25,12 +27,13 @@ pub fn at_most(wait: Wait) -> Duration {
     wait.time(IDLE_TIMEOUT).unwrap_or(IDLE_TIMEOUT)
 }
 
+/// Whether a node's `/remote/pacemaker_node_status` shows that it has joined.
 fn is_started(status: &Value) -> bool {
     status["online"] == Value::Bool(true) && status["pending"] == Value::Bool(false)
 }
 
 /// Waits until these nodes are online. Each is polled directly.
-pub async fn start_wait(ctx: &Ctx, nodes: &[String], wait: Wait) -> Result<(), Stop> {
+pub async fn nodes_online(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
     let Some(timeout) = wait.time(START_TIMEOUT) else { return Ok(()) };
     if nodes.is_empty() {
         return Ok(());
@@ -38,32 +41,36 @@ pub async fn start_wait(ctx: &Ctx, nodes: &[String], wait: Wait) -> Result<(), S
     ctx.info(messages::wait_for_node_startup_started(nodes));
     let deadline = Instant::now() + timeout;
     let request = PeerRequest::get("remote/pacemaker_node_status", &ctx.user)
-        .with_timeout(ctx.request_timeout(Duration::from_secs(5)));
+        .with_timeout(ctx.request_timeout(POLL_TIMEOUT));
     let mut pending = nodes.to_vec();
     loop {
-        let mut waiting = Vec::new();
-        for (node, response) in peers::send_all(&ctx.app, &pending, &request).await {
-            let status = response.ok().and_then(|text| serde_json::from_str::<Value>(&text).ok());
-            if status.is_some_and(|status| is_started(&status)) {
-                ctx.report(Report::info(messages::cluster_start_success()).on_node(node));
-            } else {
-                waiting.push(node);
-            }
-        }
-        pending = waiting;
+        pending = poll_nodes(ctx, &pending, &request).await;
         if pending.is_empty() {
             return Ok(());
         }
         if Instant::now() + POLL_INTERVAL > deadline {
-            break;
+            return Err(ctx.stop(messages::wait_for_node_startup_timed_out(&pending)));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
-    Err(ctx.stop(messages::wait_for_node_startup_timed_out(&pending)))
+}
+
+/// Reports each of the nodes that has started, and returns the others.
+async fn poll_nodes(ctx: &Ctx, nodes: &[String], request: &PeerRequest) -> Vec<String> {
+    let mut pending = Vec::new();
+    for (node, response) in peers::send_all(&ctx.app, nodes, request).await {
+        let status = response.ok().and_then(|text| serde_json::from_str::<Value>(&text).ok());
+        if status.is_some_and(|status| is_started(&status)) {
+            ctx.report(Report::info(messages::cluster_start_success()).on_node(node));
+        } else {
+            pending.push(node);
+        }
+    }
+    pending
 }
 
 /// Waits until this node is online.
-pub async fn local_start(ctx: &Ctx, wait: Wait) -> Done {
+pub async fn local_node_online(ctx: &Ctx, wait: Wait) -> Done {
     let Some(timeout) = wait.time(START_TIMEOUT) else { return Ok(()) };
     let deadline = Instant::now() + timeout;
     ctx.info(messages::wait_for_node_startup_started(&[]));
@@ -78,7 +85,7 @@ pub async fn local_start(ctx: &Ctx, wait: Wait) -> Done {
 }
 
 /// Waits until the cluster is idle, and reports that it is waiting.
-pub async fn idle(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
+pub async fn idle(ctx: &Ctx, wait: Wait) -> Done {
     if wait == Wait::No {
         return Ok(());
     }
@@ -88,30 +95,27 @@ pub async fn idle(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
 }
 
 /// Like [`idle`] without the report, for a step in the middle of a command.
-pub async fn idle_quietly(ctx: &Ctx, wait: Wait) -> Result<(), Stop> {
+pub async fn idle_quietly(ctx: &Ctx, wait: Wait) -> Done {
     let Some(timeout) = wait.time(IDLE_TIMEOUT) else { return Ok(()) };
     let deadline = Instant::now() + timeout;
-    let waited = loop {
+    loop {
         // Wait in short requests, so that the core soon drops the wait of a cancelled command.
         let remaining = deadline.saturating_duration_since(Instant::now());
         match ctx.app.engine().wait_idle(remaining.min(SINGLE_WAIT_MAX)).await {
+            Ok(_) => return Ok(()),
             // `EngineError::Timeout` means that the request was lost with a DC.
-            Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_))
-                if remaining > SINGLE_WAIT_MAX => {}
-            waited => break waited,
+            Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => {
+                if remaining <= SINGLE_WAIT_MAX {
+                    return Err(ctx.stop(messages::wait_for_idle_timed_out(timeout.as_secs())));
+                }
+            }
+            Err(error) => return Err(ctx.stop(messages::wait_for_idle_error(error))),
         }
-    };
-    match waited {
-        Ok(_) => Ok(()),
-        Err(EngineError::Core(CoreError::Timeout) | EngineError::Timeout(_)) => {
-            Err(ctx.stop(messages::wait_for_idle_timed_out(timeout.as_secs())))
-        }
-        Err(error) => Err(ctx.stop(messages::wait_for_idle_error(error))),
     }
 }
 
+/// The command that only waits for an idle cluster. It waits even if the request has no timeout.
 pub async fn command(ctx: &Ctx, params: Idle) -> Done {
     let wait = if params.wait_value == Wait::No { Wait::AsLongAsUsual } else { params.wait_value };
-    idle(ctx, wait).await?;
-    Ok(())
+    idle(ctx, wait).await
 }

@@ -38,7 +38,7 @@ pub async fn to_all(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -
     }
     validate::refuse_unsafe(ctx, &after, before)?;
     let nodes = query_nodes(ctx, &names(before), skip_offline).await?;
-    let after = sbd::safety::keep_tie_breaker(ctx, before, after, &nodes.running).await?;
+    let after = sbd::safety::guard_conf_change(ctx, before, after, &nodes.running).await?;
     validate::check_reloadable(ctx, before, &after, &nodes.running)?;
     validate::check_addresses(ctx, before, &after, &nodes.running).await?;
     let after = version::with_next_version(ctx, before, after, &nodes.reached).await?;

@@ -105,7 +105,7 @@ impl Roles {
 
 /// Runs the checks that applying the change would run, so that a command can fail before it stops anything.
 pub(super) async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Done {
-    super::sbd::safety::check_timeout(ctx, old, new).await?;
+    super::sbd::timeout_property::check_change(ctx, old, new).await?;
     if ctx.user.is_superuser() {
         return Ok(());
     }

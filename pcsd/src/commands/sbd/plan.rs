@@ -7,10 +7,12 @@ use rhapsody_ops::reports::Reports;
 use rhapsody_rest::daemons::EnableSbd;
 use rhapsody_watchdog::sysconfig::DISKS_MAX;
 
+const DEFAULT_WATCHDOG: &str = "/dev/watchdog";
+/// The variables that a request may set without `--force`.
 const OPTIONS: &Table = &[
     ("SBD_DELAY_START", Kind::Fits(is_delay, "'yes', 'no' or a number of seconds")),
     ("SBD_STARTMODE", Kind::OneOf(&["always", "clean"])),
-    ("SBD_TIMEOUT_ACTION", Kind::Fits(is_action, "[flush|noflush][,][reboot|off|crashdump]")),
+    ("SBD_TIMEOUT_ACTION", Kind::Fits(is_timeout_action, "[flush|noflush][,][reboot|off|crashdump]")),
     ("SBD_WATCHDOG_TIMEOUT", Kind::Positive),
 ];
 /// The variables that are derived from other fields of the request, and so cannot be set as options.
@@ -21,8 +23,11 @@ const FORBIDDEN: &str = "\"'`$\\;";
 /// The setup of each node, by its name.
 pub type Plan = IndexMap<String, NodeSetup>;
 
+/// The sbd configuration of one node.
 pub struct NodeSetup {
+    /// The path of the watchdog device.
     pub watchdog: String,
+    /// The paths of the shared disks. There are none for diskless sbd.
     pub devices: Vec<String>,
     /// The node's existing file, if it is to be reused.
     pub existing: Option<String>,
@@ -32,7 +37,8 @@ fn is_delay(value: &str) -> bool {
     matches!(value, "yes" | "no") || value.parse::<u32>().is_ok()
 }
 
-fn is_action(value: &str) -> bool {
+/// Whether a comma-separated value has at most one word about flushing, at most one action, and nothing else.
+fn is_timeout_action(value: &str) -> bool {
     let count = |group: &[&str]| value.split(',').filter(|word| group.contains(word)).count();
     let (flush, action) = (count(&["flush", "noflush"]), count(&["reboot", "off", "crashdump"]));
     flush <= 1 && action <= 1 && flush + action == value.split(',').count()
@@ -40,35 +46,51 @@ fn is_action(value: &str) -> bool {
 
 /// Derives each node's setup from the request, and adds its problems to `reports`.
 pub fn build(request: &EnableSbd, nodes: &[String], reports: &mut Reports) -> Plan {
-    let is_settable = |name: &str| {
-        name.starts_with(|c: char| c.is_ascii_alphabetic())
-            && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-            && !DERIVED.contains(&name)
-    };
-    let (settable, refused): (Options, Options) =
-        request.sbd_options.clone().into_iter().partition(|(name, _)| is_settable(name));
-    let check = Check::new("sbd", OPTIONS);
-    check.names(refused.keys(), reports);
-    Check { force: Some(request.force_flags.force()), ..check }.attributes(&settable, reports);
-    settable.iter().for_each(|(name, value)| check_characters(name, value, reports));
-
+    check_options(request, reports);
     let devices = request.node_device_dict.clone().unwrap_or_default();
     for unknown in request.watchdog_dict.keys().chain(devices.keys()).filter(|node| !nodes.contains(node)) {
         reports.error(messages::node_not_found(unknown));
     }
-    let setup = |node: &String| {
+    let setup_of = |node: &String| {
         NodeSetup::new(
             request.watchdog_dict.get(node).or(request.default_watchdog.as_ref()),
             devices.get(node).or(request.default_device_list.as_ref()),
         )
     };
-    let plan: Plan = nodes.iter().map(|node| (node.clone(), setup(node))).collect();
-    plan.iter().for_each(|(node, setup)| setup.check(node, has_disks(&plan), reports));
+    let plan: Plan = nodes.iter().map(|node| (node.clone(), setup_of(node))).collect();
+    check_setups(&plan, reports);
     plan
 }
 
+/// Checks the setup of each node.
+pub fn check_setups(plan: &Plan, reports: &mut Reports) {
+    for (node, setup) in plan {
+        setup.check(node, has_disks(plan), reports);
+    }
+}
+
+/// Whether any node has a shared disk.
 pub fn has_disks(plan: &Plan) -> bool {
     plan.values().any(|setup| !setup.devices.is_empty())
+}
+
+fn check_options(request: &EnableSbd, reports: &mut Reports) {
+    let (settable, refused): (Options, Options) =
+        request.sbd_options.clone().into_iter().partition(|(name, _)| is_settable(name));
+    let check = Check::new("sbd", OPTIONS);
+    // `--force` allows an unknown variable, but none of the refused ones.
+    check.names(refused.keys(), reports);
+    Check { force: Some(request.force_flags.force()), ..check }.attributes(&settable, reports);
+    for (name, value) in &settable {
+        check_characters(name, value, reports);
+    }
+}
+
+/// Whether this is a valid name of a variable, and not one of [`DERIVED`].
+fn is_settable(name: &str) -> bool {
+    name.starts_with(|c: char| c.is_ascii_alphabetic())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+        && !DERIVED.contains(&name)
 }
 
 fn check_characters(name: &str, value: &str, reports: &mut Reports) {
@@ -80,12 +102,13 @@ fn check_characters(name: &str, value: &str, reports: &mut Reports) {
 impl NodeSetup {
     pub fn new(watchdog: Option<&String>, devices: Option<&Vec<String>>) -> NodeSetup {
         NodeSetup {
-            watchdog: watchdog.map_or("/dev/watchdog", String::as_str).to_owned(),
+            watchdog: watchdog.map_or(DEFAULT_WATCHDOG, String::as_str).to_owned(),
             devices: devices.cloned().unwrap_or_default(),
             existing: None,
         }
     }
 
+    /// Checks the paths, and that the node has disks exactly if the cluster uses them.
     pub fn check(&self, node: &str, cluster_has_disks: bool, reports: &mut Reports) {
         check_characters("node name", node, reports);
         check_characters("watchdog", &self.watchdog, reports);
@@ -107,36 +130,44 @@ impl NodeSetup {
         if let Some(existing) = &self.existing {
             return with_variables(existing, options);
         }
-        let derived = [self.devices.join(";"), format!("-n {node}"), "yes".to_owned(), self.watchdog.clone()];
         let mut variables = options.clone();
-        variables.extend(DERIVED.map(str::to_owned).into_iter().zip(derived));
+        variables.insert("SBD_DEVICE".to_owned(), self.devices.join(";"));
+        variables.insert("SBD_OPTS".to_owned(), format!("-n {node}"));
+        variables.insert("SBD_PACEMAKER".to_owned(), "yes".to_owned());
+        variables.insert("SBD_WATCHDOG_DEV".to_owned(), self.watchdog.clone());
         with_variables(template, &variables)
     }
 }
 
 /// Sets variables in `template`. An empty value removes the variable.
 fn with_variables(template: &str, variables: &Options) -> String {
-    let assignment = |name: &str, value: &str| match value {
-        "" => String::new(),
-        _ if value.chars().all(|c| c.is_ascii_alphanumeric() || "/,._-".contains(c)) => {
-            format!("{name}={value}\n")
-        }
-        _ => format!("{name}=\"{value}\"\n"),
-    };
-    let mut missing = variables.clone();
+    let mut unwritten = variables.clone();
     let mut text = String::new();
     for line in template.lines() {
-        match line
-            .split_once('=')
-            .map(|(name, _)| name.trim().trim_start_matches("export "))
-            .filter(|name| variables.contains_key(*name))
-        {
-            Some(name) => text.extend(missing.shift_remove(name).map(|value| assignment(name, &value))),
+        match assigned_variable(line).filter(|name| variables.contains_key(*name)) {
+            // The first assignment of a variable is replaced, and later ones are dropped.
+            Some(name) => text.extend(unwritten.shift_remove(name).map(|value| assignment(name, &value))),
             None => text.extend([line, "\n"]),
         }
     }
-    text.extend(missing.iter().map(|(name, value)| assignment(name, value)));
+    text.extend(unwritten.iter().map(|(name, value)| assignment(name, value)));
     text
+}
+
+fn assigned_variable(line: &str) -> Option<&str> {
+    let (name, _) = line.split_once('=')?;
+    Some(name.trim().trim_start_matches("export "))
+}
+
+/// The line that sets a variable, quoted if necessary. It is empty for an empty value.
+fn assignment(name: &str, value: &str) -> String {
+    if value.is_empty() {
+        String::new()
+    } else if value.chars().all(|c| c.is_ascii_alphanumeric() || "/,._-".contains(c)) {
+        format!("{name}={value}\n")
+    } else {
+        format!("{name}=\"{value}\"\n")
+    }
 }
 
 #[cfg(test)]
@@ -145,6 +176,7 @@ mod tests {
     use rhapsody_rest::daemons::{sbd_devices, sbd_settings};
     use serde_json::{Value, json};
 
+    /// Returns the plan for the nodes n1 and n2, and the codes of the errors.
     fn planned(request: &Value) -> (Plan, Vec<String>) {
         let mut reports = Reports::default();
         let plan = build(

@@ -18,6 +18,7 @@ use rhapsody_rest::fencing::DisableSbd;
 use rhapsody_watchdog::sysconfig::Settings;
 use serde_json::json;
 
+/// Configures and enables sbd on all nodes. It takes effect at the next start of the cluster.
 pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
     let skip_offline = request.ignore_offline_nodes || request.force_flags.skip_offline();
     let before = conf::read(ctx)?;
@@ -26,6 +27,7 @@ pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
     let mut plan = plan::build(&request, &names, &mut reports);
     report_and_stop_on_error(ctx, reports)?;
     services::require(ctx, Daemon::Sbd)?;
+
     let nodes = push::query_nodes(ctx, &names, skip_offline).await?;
     plan.retain(|node, _| nodes.reached.contains(node));
     if sbd::is_built_in(&ctx.app) {
@@ -33,8 +35,11 @@ pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
         raise_sbd_watchdog_timeout(ctx, &plan, &before, &mut request.sbd_options).await?;
     }
     check_nodes(ctx, &plan, !request.no_watchdog_validation).await?;
+
+    // The checks are complete. From here on, nodes are changed.
     if !plan::has_disks(&plan) {
-        let after = safety::with_tie_breaker(ctx, before.clone(), nodes.running.is_empty()).await?;
+        let is_stopped = nodes.running.is_empty();
+        let after = safety::with_tie_breaker(ctx, before.clone(), is_stopped).await?;
         if after != before {
             push::to_all(ctx, &before, after, skip_offline).await?;
         }
@@ -57,9 +62,9 @@ async fn keep_existing_files(ctx: &Ctx, request: &EnableSbd, plan: &mut Plan) ->
         return Ok(());
     }
     let nodes: Vec<String> = plan.keys().cloned().collect();
-    for (node, response) in
-        peers::send_all(&ctx.app, &nodes, &PeerRequest::get("remote/get_sbd_config", &ctx.user)).await
-    {
+    let get_config = PeerRequest::get("remote/get_sbd_config", &ctx.user);
+    for (node, response) in peers::send_all(&ctx.app, &nodes, &get_config).await {
+        // A node without a file keeps its planned setup.
         let Ok(text) = response else { continue };
         let refuse =
             |reason: String| ctx.fail(Report::error(messages::sbd_settings_unsafe(&reason)).on_node(&node));
@@ -67,7 +72,7 @@ async fn keep_existing_files(ctx: &Ctx, request: &EnableSbd, plan: &mut Plan) ->
         plan.insert(node, NodeSetup { watchdog, devices: disks, existing: Some(text) });
     }
     let mut reports = Reports::default();
-    plan.iter().for_each(|(node, setup)| setup.check(node, plan::has_disks(plan), &mut reports));
+    plan::check_setups(plan, &mut reports);
     report_and_stop_on_error(ctx, reports)
 }
 
@@ -77,16 +82,17 @@ async fn raise_sbd_watchdog_timeout(ctx: &Ctx, plan: &Plan, conf: &Conf, options
     let template = local_config(ctx, Nothing {}).await?.unwrap_or_default();
     let needed_s = safety::timeout_min_s(conf);
     for (node, setup) in plan {
-        let settings = |options: &Options| Settings::parse(&setup.config(node, options, &template));
-        if settings(options).is_ok_and(|settings| settings.disks.is_empty() && settings.timeout_s < needed_s)
-        {
+        let settings_with = |options: &Options| Settings::parse(&setup.config(node, options, &template));
+        let is_too_short = |settings: Settings| settings.disks.is_empty() && settings.timeout_s < needed_s;
+        if settings_with(options).is_ok_and(is_too_short) {
             options.entry("SBD_WATCHDOG_TIMEOUT".to_owned()).or_insert(needed_s.to_string());
         }
-        safety::check_settings(ctx, settings(options), conf)?;
+        safety::check_settings(ctx, settings_with(options), conf)?;
     }
     Ok(())
 }
 
+/// Turns watchdog fencing off, and disables sbd on all nodes from the next start of the cluster.
 pub async fn disable(ctx: &Ctx, request: DisableSbd) -> Done {
     let skip_offline = request.ignore_offline_nodes || request.force_flags.skip_offline();
     let nodes = push::query_nodes(ctx, &ctx.nodes()?, skip_offline).await?;
@@ -105,12 +111,13 @@ async fn reset_stonith_watchdog_timeout(ctx: &Ctx, nodes: &push::Nodes, path: &s
 
 /// Plans the sbd setup of new nodes to match this node's. The plan is empty if this node does not use sbd.
 pub async fn plan_new_nodes(ctx: &Ctx, nodes: &[NewNode], check_watchdogs: bool) -> Done<Plan> {
-    let in_use = safety::settings_in_use(ctx).await?;
+    let local_variables = safety::variables_if_enabled(ctx).await?;
     let (mut plan, mut reports) = (Plan::new(), Reports::default());
     for NewNode { name, watchdog, devices, .. } in nodes {
         let setup = NodeSetup::new(watchdog.as_ref(), devices.as_ref());
-        if let Some(settings) = &in_use {
-            setup.check(name, !sbd_devices(settings).is_empty(), &mut reports);
+        if let Some(variables) = &local_variables {
+            let cluster_has_disks = !sbd_devices(variables).is_empty();
+            setup.check(name, cluster_has_disks, &mut reports);
             plan.insert(name.clone(), setup);
         } else if watchdog.is_some() || !setup.devices.is_empty() {
             let option = if watchdog.is_some() { "watchdog" } else { "device" };
@@ -145,17 +152,14 @@ async fn check_nodes(ctx: &Ctx, plan: &Plan, check_watchdogs: bool) -> Done {
     let nodes: Vec<String> = plan.keys().cloned().collect();
     let request_for = |node: &str| {
         let watchdog = if check_watchdogs { plan[node].watchdog.as_str() } else { "" };
-        PeerRequest::post(
-            PATH,
-            &ctx.user,
-            &[("watchdog", watchdog), ("device_list", &json!(plan[node].devices).to_string())],
-        )
+        let devices = json!(plan[node].devices).to_string();
+        PeerRequest::post(PATH, &ctx.user, &[("watchdog", watchdog), ("device_list", &devices)])
     };
     let mut reports = Reports::default();
     for (node, response) in all_succeeded(ctx, PATH, peers::send_each(&ctx.app, &nodes, request_for).await)? {
-        problems(&response)
-            .into_iter()
-            .for_each(|problem| reports.add(Report::error(problem).on_node(&node)));
+        for problem in problems(&response) {
+            reports.add(Report::error(problem).on_node(&node));
+        }
     }
     report_and_stop_on_error(ctx, reports)
 }
@@ -165,21 +169,29 @@ fn problems(response: &str) -> Vec<Message> {
     let Ok(check) = serde_json::from_str::<SbdCheck>(response) else {
         return vec![messages::invalid_response_format("check_sbd")];
     };
-    let missing = (!check.sbd.installed).then(|| messages::service_not_installed(&["sbd"]));
-    let watchdog =
-        check.watchdog.filter(|watchdog| !watchdog.is_supported).map(|watchdog| match watchdog.exist {
-            true => messages::sbd_watchdog_not_supported(&watchdog.path),
-            false => messages::watchdog_not_found(&watchdog.path),
+    let mut problems = Vec::new();
+    if !check.sbd.installed {
+        problems.push(messages::service_not_installed(&["sbd"]));
+    }
+    if let Some(watchdog) = check.watchdog.filter(|watchdog| !watchdog.is_supported) {
+        problems.push(if watchdog.exist {
+            messages::sbd_watchdog_not_supported(&watchdog.path)
+        } else {
+            messages::watchdog_not_found(&watchdog.path)
         });
-    let disks = check.device_list.iter().filter(|disk| !disk.block_device).map(|disk| match disk.exist {
-        true => messages::sbd_device_is_not_block_device(&disk.path),
-        false => messages::sbd_device_does_not_exist(&disk.path),
-    });
-    missing.into_iter().chain(watchdog).chain(disks).collect()
+    }
+    for disk in check.device_list.iter().filter(|disk| !disk.block_device) {
+        problems.push(if disk.exist {
+            messages::sbd_device_is_not_block_device(&disk.path)
+        } else {
+            messages::sbd_device_does_not_exist(&disk.path)
+        });
+    }
+    problems
 }
 
 fn report_and_stop_on_error(ctx: &Ctx, reports: Reports) -> Done {
     let failed = reports.failed();
-    reports.into_list().into_iter().for_each(|report| ctx.report(report));
+    ctx.report_all(reports.into_list());
     if failed { Err(Stop) } else { Ok(()) }
 }

@@ -5,9 +5,13 @@ use rhapsody_rest::readiness::Document;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+/// The most entries that are searched for the unit's exit.
 const ENTRIES_MAX: usize = 40;
+/// The most lines in an excerpt.
 const LINES_MAX: usize = 8;
 const LINE_CHARS_MAX: usize = 300;
+/// The journal is read this far beyond the operation's end, whose time is rounded down to seconds.
+const END_MARGIN_S: i64 = 2;
 
 /// A request for the journal of a unit. The times are those of the failed operation, in seconds since 1970.
 #[derive(Serialize, Deserialize)]
@@ -20,23 +24,31 @@ pub struct Request {
 /// How a unit's process ended, and the last lines of that run.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Excerpt {
+    /// A text from [`exit_text`], if the journal shows an exit.
     pub exit: Option<String>,
+    /// The messages, oldest first.
     pub lines: Vec<String>,
 }
 
 /// Handles a [`Request`] with this node's journal.
 pub async fn local_excerpt(ctx: &Ctx, request: Document) -> Done<Document> {
-    on_nodes::serve(ctx, request, |query: Request| {
-        let arguments = [
-            format!("--unit={}", query.unit),
-            format!("--until=@{}", query.ended_s.saturating_add(2)),
-            format!("--lines={ENTRIES_MAX}"),
-        ];
-        let arguments =
-            arguments.into_iter().chain(["--reverse", "--output=json", "--quiet"].map(str::to_owned));
-        excerpt(&super::output("journalctl", arguments.collect()).unwrap_or_default(), query.began_s)
+    on_nodes::serve(ctx, request, |request: Request| {
+        parse_excerpt(&read_entries(&request).unwrap_or_default(), request.began_s)
     })
     .await
+}
+
+/// Returns the unit's last entries up to the failure, newest first, as one JSON object for each line.
+fn read_entries(request: &Request) -> Option<String> {
+    let arguments = vec![
+        format!("--unit={}", request.unit),
+        format!("--until=@{}", request.ended_s.saturating_add(END_MARGIN_S)),
+        format!("--lines={ENTRIES_MAX}"),
+        "--reverse".to_owned(),
+        "--output=json".to_owned(),
+        "--quiet".to_owned(),
+    ];
+    super::run_tool("journalctl", arguments)
 }
 
 /// Describes the end of a process. `code` is systemd's exit code, such as `exited` or `killed`.
@@ -48,25 +60,39 @@ pub fn exit_text(code: &str, status: &str) -> String {
 }
 
 /// Extracts the unit's last run before the failure. `entries` has the newest first.
-fn excerpt(entries: &str, began_s: i64) -> Excerpt {
-    let mut result = Excerpt::default();
+fn parse_excerpt(entries: &str, began_s: i64) -> Excerpt {
+    let mut excerpt = Excerpt::default();
     for entry in entries.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()) {
-        let field = |name: &str| entry[name].as_str();
-        if let (None, Some(code), Some(status)) = (&result.exit, field("EXIT_CODE"), field("EXIT_STATUS")) {
-            result.exit = Some(exit_text(code, status));
+        if excerpt.exit.is_none() {
+            excerpt.exit = exit_in(&entry);
         }
-        let is_start = field("JOB_TYPE") == Some("start")
-            && field("JOB_RESULT").is_none_or(|job_result| job_result == "done");
-        result.lines.extend(field("MESSAGE").map(|text| text.chars().take(LINE_CHARS_MAX).collect()));
-        let time_us = field("__REALTIME_TIMESTAMP").and_then(|text| text.parse::<i64>().ok());
+        if let Some(message) = entry["MESSAGE"].as_str() {
+            excerpt.lines.push(message.chars().take(LINE_CHARS_MAX).collect());
+        }
         // Stop at the start of the failed run. A later start may belong to the recovery.
-        if is_start && (result.exit.is_some() || time_us.is_some_and(|us| us / 1_000_000 < began_s)) {
+        if is_start(&entry) && (excerpt.exit.is_some() || time_s(&entry).is_some_and(|time| time < began_s)) {
             break;
         }
     }
-    result.lines.truncate(LINES_MAX);
-    result.lines.reverse();
-    result
+    excerpt.lines.truncate(LINES_MAX);
+    excerpt.lines.reverse();
+    excerpt
+}
+
+fn exit_in(entry: &Value) -> Option<String> {
+    Some(exit_text(entry["EXIT_CODE"].as_str()?, entry["EXIT_STATUS"].as_str()?))
+}
+
+/// Whether the entry is about a start job that has begun or succeeded.
+fn is_start(entry: &Value) -> bool {
+    entry["JOB_TYPE"].as_str() == Some("start")
+        && entry["JOB_RESULT"].as_str().is_none_or(|result| result == "done")
+}
+
+/// The time of the entry in seconds since 1970.
+fn time_s(entry: &Value) -> Option<i64> {
+    let time_us: i64 = entry["__REALTIME_TIMESTAMP"].as_str()?.parse().ok()?;
+    Some(time_us / 1_000_000)
 }
 
 #[cfg(test)]
@@ -76,22 +102,24 @@ mod tests {
     const STARTED: &str = r#""MESSAGE":"Started","JOB_TYPE":"start","JOB_RESULT":"done""#;
     const EXITED: &str = r#""MESSAGE":"Exited","EXIT_CODE":"exited","EXIT_STATUS":"3""#;
 
-    fn read(oldest_first: &[(i64, &str)], began_s: i64) -> Excerpt {
+    /// The excerpt of a journal whose entries are given as a time in seconds and their other fields.
+    fn excerpt_of(oldest_first: &[(i64, &str)], began_s: i64) -> Excerpt {
         let line =
             |(s, fields): &(i64, &str)| format!("{{\"__REALTIME_TIMESTAMP\":\"{s}000000\",{fields}}}\n");
-        excerpt(&oldest_first.iter().rev().map(line).collect::<String>(), began_s)
+        parse_excerpt(&oldest_first.iter().rev().map(line).collect::<String>(), began_s)
     }
 
     #[test]
     fn the_recovery_does_not_hide_the_exit() {
-        let found = read(&[(1, STARTED), (8, r#""MESSAGE":"no file""#), (9, EXITED), (10, STARTED)], 10);
-        assert_eq!(found.exit.as_deref(), Some("exited with status 3"));
-        assert_eq!(found.lines, ["Started", "no file", "Exited", "Started"]);
+        let excerpt =
+            excerpt_of(&[(1, STARTED), (8, r#""MESSAGE":"no file""#), (9, EXITED), (10, STARTED)], 10);
+        assert_eq!(excerpt.exit.as_deref(), Some("exited with status 3"));
+        assert_eq!(excerpt.lines, ["Started", "no file", "Exited", "Started"]);
     }
 
     #[test]
     fn the_exit_of_an_earlier_run_is_not_reported() {
-        let found = read(&[(1, EXITED), (2, STARTED), (3, r#""MESSAGE":[255]"#), (4, "damaged")], 10);
-        assert_eq!(found, Excerpt { exit: None, lines: vec!["Started".to_owned()] });
+        let excerpt = excerpt_of(&[(1, EXITED), (2, STARTED), (3, r#""MESSAGE":[255]"#), (4, "damaged")], 10);
+        assert_eq!(excerpt, Excerpt { exit: None, lines: vec!["Started".to_owned()] });
     }
 }

@@ -39,5 +39,5 @@ pub async fn disable(call: Call) -> Reply {
 
 pub async fn clear_timeout(call: Call, value: &str) -> Reply {
     let ctx = context(&call);
-    reply(&ctx, sbd::safety::clear_timeout(&ctx, value).await.map(|()| "OK"))
+    reply(&ctx, sbd::timeout_property::clear(&ctx, value).await.map(|()| "OK"))
 }

@@ -4,7 +4,7 @@ use super::{DESTROY_TIMEOUT, add_known_hosts, changed};
 use crate::cluster_files::Target;
 use crate::commands::conf::reload::{self, ReloadError};
 use crate::commands::conf::{self, push, version};
-use crate::commands::setup::{check_hosts, put_files, unknown_hosts};
+use crate::commands::setup::{check_hosts, put_files};
 use crate::commands::{Ctx, Done, Stop, lifecycle, quorum_device, sbd};
 use crate::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
@@ -37,7 +37,7 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     check_hosts(ctx, &new, &after, ctx.app.engine().capabilities().engine, forced).await?;
     quorum_device::check_installed(ctx, &after, &new).await?;
     let sbd_plan = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
-    let after = sbd::safety::keep_tie_breaker(ctx, &before, after, &members.running).await?;
+    let after = sbd::safety::guard_conf_change(ctx, &before, after, &members.running).await?;
     if !forced && lacks_quorum(&after, &members.running) && has_services_to_lose(ctx).await {
         let report = Report::error(messages::corosync_quorum_will_be_lost_by_adding(&new));
         return Err(ctx.fail(report.forceable("FORCE")));
@@ -75,7 +75,7 @@ fn check_authenticated(ctx: &Ctx, new: &[String], known_hosts: &KnownHosts) -> D
     if unknown.is_empty() {
         return Ok(());
     }
-    ctx.report(unknown_hosts(&unknown));
+    ctx.report(Report::error(messages::host_not_found(&unknown)));
     Err(if unknown.len() == new.len() { ctx.stop(messages::none_host_found()) } else { Stop })
 }
 

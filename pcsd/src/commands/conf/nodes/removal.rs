@@ -28,7 +28,7 @@ pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
     let (leaving, staying) =
         partition(push::query_nodes(ctx, &push::names(&before), skip_offline).await?, removed);
     check_removal(ctx, removed, &leaving, &staying, forced).await?;
-    let after = sbd::safety::keep_tie_breaker(ctx, &before, after, &staying.running).await?;
+    let after = sbd::safety::guard_conf_change(ctx, &before, after, &staying.running).await?;
     let after = version::with_next_version(ctx, &before, after, &staying.reached).await?;
 
     destroy_cluster(ctx, &leaving.reached, forced).await?;

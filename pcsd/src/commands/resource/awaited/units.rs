@@ -4,7 +4,8 @@ use super::Finding;
 use super::placement::Placement;
 use crate::commands::Ctx;
 use crate::commands::resource::Roles;
-use crate::commands::units::{stay_up, unit_of};
+use crate::commands::units::stay_up::{self, UnitOnNode};
+use crate::commands::units::unit_of;
 use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_ops::awaited::{Awaited, Wish};
@@ -50,10 +51,14 @@ pub fn running(awaited: &[Awaited], cib: &Cib) -> Vec<RunningUnit> {
 /// Watches the units, and turns a resource's finding into a failure if its unit ends.
 pub async fn watch(ctx: &Ctx, mut running: Vec<RunningUnit>, findings: &mut [Finding]) {
     running.retain(|unit| findings[unit.finding_index].reason.is_none());
-    let watched = running.iter().map(|RunningUnit { node, unit, .. }| (node.clone(), unit.clone())).collect();
-    let ended = stay_up::ended(ctx, watched).await;
+    let watched = running
+        .iter()
+        .map(|RunningUnit { node, unit, .. }| UnitOnNode { node: node.clone(), unit: unit.clone() })
+        .collect();
+    let ended = stay_up::watch(ctx, watched).await;
     for RunningUnit { finding_index, primitive_id: id, node, unit } in running {
-        let Some(how_it_ended) = ended.get(&(node.clone(), unit.clone())) else { continue };
+        let key = UnitOnNode { node: node.clone(), unit: unit.clone() };
+        let Some(how_it_ended) = ended.get(&key) else { continue };
         let reason = format!("the unit {unit} {how_it_ended} on {node}; see 'rhapsody resource why {id}'");
         findings[finding_index] =
             Finding { location: messages::resource_does_not_run_after_start(&id), reason: Some(reason) };

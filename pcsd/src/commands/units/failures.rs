@@ -1,0 +1,135 @@
+//! Describes the failures of systemd units, with an excerpt from the journal of the node on which each failed.
+
+use super::journal::{Excerpt, Request};
+use super::unit_of;
+use crate::acl_filter;
+use crate::commands::{Ctx, Done, cib, on_nodes};
+use rhapsody_cib::{Cib, secrets};
+use rhapsody_ops::cib_diff::masked;
+use rhapsody_ops::resource::{check, tree};
+use rhapsody_rest::UNIT_JOURNAL_PART;
+use rhapsody_rest::services::{UnitFailure, UnitFailuresOf};
+use rhapsody_status::{Failure, Status};
+use serde_json::json;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// The most failures that are described, because each costs a run of journalctl.
+const FAILURES_MAX: usize = 10;
+const NODE_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// A failed operation of a systemd resource, or of its health check.
+struct FailedUnit<'a> {
+    failure: &'a Failure,
+    unit: &'a str,
+    is_node_online: bool,
+}
+
+/// Describes the most recent failures of units. Only a user who may see secrets gets the log lines.
+pub async fn list(ctx: &Ctx, request: UnitFailuresOf) -> Done<Vec<UnitFailure>> {
+    let cib = cib::current(ctx).await?;
+    let status = Status::new(&cib, rhapsody_host::unix_seconds() as i64);
+    let failed_units = recent_failures(&cib, &status, request.resource.as_deref());
+    let mut requests = Vec::new();
+    for failed in &failed_units {
+        requests.push(fetch_excerpt(ctx, failed));
+    }
+    let excerpts = futures_util::future::join_all(requests).await;
+
+    let shows_log = acl_filter::knows_secrets(&ctx.app, &ctx.user) && !failed_units.is_empty();
+    let known_secrets = if shows_log { Some(secrets::hide(&mut *cib::whole(ctx).await?)) } else { None };
+    let pairs = failed_units.iter().zip(excerpts);
+    Ok(pairs.map(|(failed, excerpt)| describe(failed, excerpt, known_secrets.as_ref())).collect())
+}
+
+/// The last [`FAILURES_MAX`] failures of units, oldest first. `scope` restricts them to those within one resource.
+fn recent_failures<'a>(cib: &'a Cib, status: &'a Status, scope: Option<&str>) -> Vec<FailedUnit<'a>> {
+    let mut failed_units = Vec::new();
+    for failure in &status.failures {
+        if let Some(unit) = affected_unit(cib, failure, scope) {
+            let is_node_online = status.nodes.iter().any(|node| node.name == failure.node && node.online);
+            failed_units.push(FailedUnit { failure, unit, is_node_online });
+        }
+    }
+    failed_units.sort_by_key(|failed| failed.failure.last_rc_change);
+    failed_units.drain(..failed_units.len().saturating_sub(FAILURES_MAX));
+    failed_units
+}
+
+/// The unit of the failed resource, or that of its service if the resource is a health check.
+fn affected_unit<'a>(cib: &'a Cib, failure: &Failure, scope: Option<&str>) -> Option<&'a str> {
+    let failed = tree::find(cib, failure.resource())?;
+    let service = match check::service_of(cib, failed) {
+        Some(id) => tree::find(cib, id)?,
+        None => failed,
+    };
+    if let Some(id) = scope {
+        let scope = tree::find(cib, id)?;
+        if !cib.is_within(failed, scope) && !cib.is_within(service, scope) {
+            return None;
+        }
+    }
+    unit_of(cib, service)
+}
+
+/// Fetches the journal excerpt of a failure. It is empty if the node is offline or does not respond.
+async fn fetch_excerpt(ctx: &Ctx, failed: &FailedUnit<'_>) -> Excerpt {
+    let failure = failed.failure;
+    let Some(began_s) = failure.last_rc_change.filter(|_| failed.is_node_online) else {
+        return Excerpt::default();
+    };
+    let duration_ms = failure.exec.parse::<i64>().unwrap_or(0);
+    let ended_s = began_s.saturating_add(duration_ms / 1000);
+    let request = json!(Request { unit: failed.unit.to_owned(), began_s, ended_s });
+    let nodes = std::slice::from_ref(&failure.node);
+    let mut responses = on_nodes::run(ctx, nodes, UNIT_JOURNAL_PART, request, NODE_TIMEOUT).await;
+    responses.pop().and_then(|(_, response)| response.ok()).unwrap_or_default()
+}
+
+/// The log is included only with `known_secrets`, which are masked in it.
+fn describe(
+    failed: &FailedUnit<'_>,
+    excerpt: Excerpt,
+    known_secrets: Option<&BTreeSet<String>>,
+) -> UnitFailure {
+    let (failure, unit) = (failed.failure, failed.unit);
+    let (id, node) = (failure.resource(), &failure.node);
+    let mut described = UnitFailure::default();
+    described.resource = id.to_owned();
+    described.node = node.clone();
+    described.unit = unit.to_owned();
+    described.summary = match (&excerpt.exit, failure.exit_reason.as_str()) {
+        (Some(exit), _) => format!("{id} on {node}: the unit {unit} {exit}"),
+        (None, "") => format!("{id} on {node}: its {} has failed", failure.task),
+        (None, reason) => format!("{id} on {node}: {reason}"),
+    };
+    described.exit = excerpt.exit;
+    if let Some(known_secrets) = known_secrets {
+        described.log =
+            excerpt.lines.iter().map(|line| secrets::scrub(mask_line(line), known_secrets)).collect();
+    }
+    described.next_commands = vec![
+        format!("journalctl -e -u {unit}    # on {node}"),
+        format!("rhapsody resource cleanup {id}    # after the repair"),
+    ];
+    described
+}
+
+/// Masks the passwords in a line of log. [`masked`] finds either one URL's or those of `name=value` pairs, and a line can
+/// have both.
+fn mask_line(line: &str) -> String {
+    // Disguise the URLs in the first pass, so that it finds the pairs.
+    let without_pairs = masked("", &line.replace("://", "\0")).replace('\0', "://");
+    without_pairs.split(' ').map(|word| masked("", word)).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_with_a_url_and_a_password_shows_neither_secret() {
+        let line = mask_line("cannot reach postgres://app:hunter2@db/notes password='hunter 3' again");
+        assert_eq!(line, "cannot reach postgres://app:****@db/notes password=**** again");
+    }
+}
