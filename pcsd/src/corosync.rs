@@ -7,28 +7,30 @@ use rhapsody_host::Paths;
 use rhapsody_text::input::{self, Kind};
 use std::path::PathBuf;
 
-/// Name and nodes of the cluster.
+/// The name and the nodes of the cluster, as corosync.conf configures them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Membership {
     pub cluster_name: String,
     pub nodes: Vec<Node>,
 }
 
+/// An entry of the nodelist.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Node {
     pub name: String,
+    /// One address or host name for each link.
     pub addresses: Vec<String>,
 }
 
 /// Returns this host's effective corosync.conf. If the file lists no nodes, the discovered ones are added.
 pub fn text(paths: &Paths) -> std::io::Result<Option<String>> {
     let Some(written) = read(paths.corosync_conf())? else { return Ok(None) };
-    let found = read(paths.found_nodes())?;
-    Ok(Some(rhapsody_conf::in_force(written, found.as_deref())))
+    let discovered = read(paths.found_nodes())?;
+    Ok(Some(rhapsody_conf::in_force(written, discovered.as_deref())))
 }
 
 /// Whether the file relies on node discovery instead of listing its nodes.
-pub fn leaves_nodes_to_be_found(paths: &Paths) -> bool {
+pub fn uses_discovery(paths: &Paths) -> bool {
     let written = read(paths.corosync_conf()).ok().flatten().and_then(|text| Conf::parse(&text).ok());
     written.is_some_and(|conf| !conf.searches().is_empty())
 }

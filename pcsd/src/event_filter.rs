@@ -9,9 +9,16 @@ use rhapsody_ops::cib_diff::masked;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// The secrets of the configuration that one user must not see.
+/// The fields of an event that hold free text. The others are names and keywords, which programs compare, so they must
+/// not be altered.
+const FREE_TEXT_FIELDS: [&str; 4] = ["reason", "exit_reason", "stderr", "value"];
+
+/// Removes what one user must not see from events.
 #[derive(Default)]
-pub struct EventFilter(BTreeSet<String>);
+pub struct EventFilter {
+    /// The secrets of the configuration. There are none for a user who may see them.
+    hidden: BTreeSet<String>,
+}
 
 impl EventFilter {
     /// Builds the user's filter. Events cover the whole CIB, so this fails if the ACLs hide a part of it.
@@ -24,21 +31,25 @@ impl EventFilter {
         if visible.is_none_or(|visible| acl_filter::elements(&visible) < acl_filter::elements(&whole)) {
             return Err(ctx.stop(messages::not_authorized_to_see_log(&ctx.user.name)));
         }
-        let knows_secrets = acl_filter::knows_secrets(&ctx.app, &ctx.user);
-        Ok(EventFilter(if knows_secrets { BTreeSet::new() } else { secrets::hide(&mut whole) }))
+        if acl_filter::knows_secrets(&ctx.app, &ctx.user) {
+            return Ok(EventFilter::default());
+        }
+        Ok(EventFilter { hidden: secrets::hide(&mut whole) })
     }
 
+    /// Masks the secrets in the event's text and fields.
     pub fn apply(&self, event: &mut Event) {
         mask_attribute(event);
-        let fields = event.fields.as_object_mut().into_iter().flat_map(|fields| fields.iter_mut());
-        // Other fields are names and keywords, which programs compare.
-        let free_text = fields.filter_map(|(name, value)| match (name.as_str(), value) {
-            ("reason" | "exit_reason" | "stderr" | "value", Value::String(text)) => Some(text),
-            _ => None,
-        });
-        for text in free_text.chain([&mut event.text]) {
-            *text = secrets::scrub(std::mem::take(text), &self.0);
+        for name in FREE_TEXT_FIELDS {
+            if let Some(Value::String(text)) = event.fields.get_mut(name) {
+                self.scrub(text);
+            }
         }
+        self.scrub(&mut event.text);
+    }
+
+    fn scrub(&self, text: &mut String) {
+        *text = secrets::scrub(std::mem::take(text), &self.hidden);
     }
 }
 
@@ -55,17 +66,24 @@ pub fn mask_attribute(event: &mut Event) -> bool {
     true
 }
 
-#[test]
-fn secret_attributes_are_masked_by_their_name() {
-    let shown = |name: &str, value: &str| {
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The text of the event about this attribute, after a filter that knows no secret of the configuration.
+    fn filtered_text(name: &str, value: &str) -> String {
         let (code, text) = ("attribute".to_owned(), format!("{name} of n1 is {value} now"));
         let fields = serde_json::json!({"node": "n1", "name": name, "value": value});
         let mut event = Event { number: 1, wall_ms: 0, mono_ms: 0, code, text, fields };
         EventFilter::default().apply(&mut event);
         assert!(event.text.contains(event.fields["value"].as_str().unwrap()));
         event.text
-    };
-    assert_eq!(shown("repl_password", "1"), "repl_password of n1 is **** now");
-    assert_eq!(shown("source", "pg://joe:tiger@db"), "source of n1 is pg://joe:****@db now");
-    assert_eq!(shown("pingd", "100"), "pingd of n1 is 100 now");
+    }
+
+    #[test]
+    fn secret_attributes_are_masked_by_their_name() {
+        assert_eq!(filtered_text("repl_password", "1"), "repl_password of n1 is **** now");
+        assert_eq!(filtered_text("source", "pg://joe:tiger@db"), "source of n1 is pg://joe:****@db now");
+        assert_eq!(filtered_text("pingd", "100"), "pingd of n1 is 100 now");
+    }
 }

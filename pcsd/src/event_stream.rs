@@ -8,6 +8,7 @@ use axum::http::{Response, header};
 use futures_util::StreamExt;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+/// Whether the response is a stream of server-sent events.
 pub fn is_event_stream(response: &Response<Body>) -> bool {
     response
         .headers()
@@ -26,6 +27,7 @@ pub async fn send(
         socket.flush().await?;
         let frame = tokio::select! {
             frame = frames.next() => frame,
+            // The client has nothing more to send, so a completed read means that it has gone.
             _ = socket.read_u8() => None,
         };
         let Some(Ok(frame)) = frame else { return socket.shutdown().await };
@@ -33,12 +35,13 @@ pub async fn send(
     }
 }
 
+/// The status line and the headers.
 fn head(response: &Response<Body>) -> Vec<u8> {
     let mut head = format!("HTTP/1.1 {}\r\n", response.status()).into_bytes();
     for (name, value) in response.headers().iter().filter(|(name, _)| **name != header::CONNECTION) {
         head.extend([name.as_str().as_bytes(), b": ", value.as_bytes(), b"\r\n"].concat());
     }
-    // Without this header, nginx holds events back until its buffer is full.
+    // Without `x-accel-buffering`, nginx holds events back until its buffer is full.
     head.extend(b"x-accel-buffering: no\r\nconnection: close\r\n\r\n");
     head
 }

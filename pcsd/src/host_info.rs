@@ -43,24 +43,25 @@ pub const CAPABILITIES: &[&str] = &[
 ];
 
 /// The most addresses of a new cluster that are looked up.
-const LINKS_MAX: usize = 128;
+const LOOKUPS_MAX: usize = 128;
 
 /// The versions of the programs that Rhapsody is compatible with, which it reports as its own.
-const PCS: [u32; 3] = [0, 11, 5];
-const PACEMAKER: [u32; 3] = [2, 1, 5];
-const COROSYNC: [u32; 3] = [3, 1, 7];
+const PCS_VERSION: [u32; 3] = [0, 11, 5];
+const PACEMAKER_VERSION: [u32; 3] = [2, 1, 5];
+const COROSYNC_VERSION: [u32; 3] = [3, 1, 7];
 
 fn dotted(version: [u32; 3]) -> String {
     let [major, minor, patch] = version;
     format!("{major}.{minor}.{patch}")
 }
 
+/// Builds the response of `get_sw_versions`.
 pub fn versions() -> Value {
     json!({
         "rhel": [],
-        "pcs": PCS,
-        "pacemaker": PACEMAKER,
-        "corosync": COROSYNC,
+        "pcs": PCS_VERSION,
+        "pacemaker": PACEMAKER_VERSION,
+        "corosync": COROSYNC_VERSION,
         "rhapsody": env!("CARGO_PKG_VERSION"),
     })
 }
@@ -69,39 +70,41 @@ pub fn versions() -> Value {
 /// host lacks.
 pub async fn check_host(app: &App, addresses: &str) -> Value {
     // Limit the names, because the caller chooses them and each lookup takes a thread.
-    let names: Vec<String> = addresses.split_whitespace().take(LINKS_MAX).map(str::to_owned).collect();
+    let names: Vec<String> = addresses.split_whitespace().take(LOOKUPS_MAX).map(str::to_owned).collect();
     let on_loopback = tokio::task::spawn_blocking(move || link_addresses::names_on_loopback(&names));
-    let running = app.engine().is_running();
-    let enabled = app.engine().is_enabled();
-    let (remote, sbd, qdevice) = tokio::join!(
-        service(app, Daemon::PacemakerRemote),
-        service(app, Daemon::Sbd),
-        service(app, Daemon::Qdevice)
-    );
-    let absent = json!({"installed": false, "enabled": false, "running": false, "version": null});
-    let core = |version| {
-        json!({
-            "installed": true, "enabled": enabled, "running": running, "version": dotted(version),
-        })
-    };
+    let services = services(app).await;
     json!({
-        "services": {
-            "pacemaker": core(PACEMAKER),
-            "pacemaker_remote": remote,
-            "corosync": core(COROSYNC),
-            "pcsd": {"installed": true, "enabled": true, "running": true, "version": dotted(PCS)},
-            "sbd": sbd,
-            "qdevice": qdevice,
-            "booth": absent,
-        },
+        "services": services,
         "cluster_configuration_exists": configuration_exists(app),
         "engines": engines(app),
         "names_on_loopback": on_loopback.await.unwrap_or_default().into_iter().collect::<BTreeMap<_, _>>(),
-        "addresses_elsewhere": addresses.split_whitespace().filter(|a| is_elsewhere(a)).collect::<Vec<_>>(),
+        "addresses_elsewhere": addresses_elsewhere(addresses),
     })
 }
 
-async fn service(app: &App, daemon: Daemon) -> Value {
+/// The state of each service that pcs knows.
+async fn services(app: &App) -> Value {
+    let running = app.engine().is_running();
+    let enabled = app.engine().is_enabled();
+    let (remote, sbd, qdevice) = tokio::join!(
+        daemon_state(app, Daemon::PacemakerRemote),
+        daemon_state(app, Daemon::Sbd),
+        daemon_state(app, Daemon::Qdevice)
+    );
+    // The engine stands for both Pacemaker and Corosync.
+    let engine_as = |version| json!({"installed": true, "enabled": enabled, "running": running, "version": dotted(version)});
+    json!({
+        "pacemaker": engine_as(PACEMAKER_VERSION),
+        "pacemaker_remote": remote,
+        "corosync": engine_as(COROSYNC_VERSION),
+        "pcsd": {"installed": true, "enabled": true, "running": true, "version": dotted(PCS_VERSION)},
+        "sbd": sbd,
+        "qdevice": qdevice,
+        "booth": {"installed": false, "enabled": false, "running": false, "version": null},
+    })
+}
+
+async fn daemon_state(app: &App, daemon: Daemon) -> Value {
     let mut state = json!(daemon.state(app).await);
     state["version"] = Value::Null;
     state
@@ -109,16 +112,16 @@ async fn service(app: &App, daemon: Daemon) -> Value {
 
 /// Maps each engine to `true`, or to the reason why it cannot run here.
 fn engines(app: &App) -> Value {
-    let state = |engine| {
-        app.engines
-            .get(engine)
-            .check_installed()
-            .map_or_else(|error| json!(error.to_string()), |()| json!(true))
+    let availability = |engine| match app.engines.get(engine).check_installed() {
+        Ok(()) => json!(true),
+        Err(error) => json!(error.to_string()),
     };
-    [EngineKind::Embedded, EngineKind::Pacemaker]
-        .into_iter()
-        .map(|engine| (engine.to_string(), state(engine)))
-        .collect()
+    let engines = [EngineKind::Embedded, EngineKind::Pacemaker];
+    engines.into_iter().map(|engine| (engine.to_string(), availability(engine))).collect()
+}
+
+fn addresses_elsewhere(addresses: &str) -> Vec<&str> {
+    addresses.split_whitespace().filter(|address| is_elsewhere(address)).collect()
 }
 
 /// Whether this is a literal address that this host does not have. Names are not looked up.

@@ -6,41 +6,47 @@ use std::net::{IpAddr, Ipv6Addr};
 /// Collects the names and addresses without DNS, which could delay the start.
 pub fn all(host: &str) -> Vec<String> {
     let read = |path| std::fs::read_to_string(path).unwrap_or_default();
-    let addresses = addresses(&read("/proc/net/fib_trie"), &read("/proc/net/if_inet6"));
-    let mut all = names(host, &addresses, &read("/etc/hosts"), &read("/etc/resolv.conf"));
-    all.extend(addresses.iter().map(IpAddr::to_string));
-    all.into_iter().collect()
+    let mut addresses = ipv4_addresses(&read("/proc/net/fib_trie"));
+    addresses.extend(ipv6_addresses(&read("/proc/net/if_inet6")));
+    let mut subjects = names(host, &addresses, &read("/etc/hosts"), &read("/etc/resolv.conf"));
+    subjects.extend(addresses.iter().map(IpAddr::to_string));
+    subjects.into_iter().collect()
 }
 
-fn addresses(fib_trie: &str, if_inet6: &str) -> BTreeSet<IpAddr> {
-    let routes = fib_trie.lines().zip(fib_trie.lines().skip(1));
-    let local = routes.filter(|(_, kind)| kind.trim() == "/32 host LOCAL");
-    let v4 = local.filter_map(|(leaf, _)| leaf.split_whitespace().last()?.parse().ok());
-    let v6 = if_inet6.lines().filter_map(|line| u128::from_str_radix(line.get(..32)?, 16).ok());
-    v6.map(Ipv6Addr::from_bits)
-        .filter(|address| !address.is_unicast_link_local())
-        .map(IpAddr::V6)
-        .chain(v4)
+/// In `/proc/net/fib_trie`, the line with a local address is followed by a `/32 host LOCAL` route.
+fn ipv4_addresses(fib_trie: &str) -> BTreeSet<IpAddr> {
+    let line_pairs = fib_trie.lines().zip(fib_trie.lines().skip(1));
+    line_pairs
+        .filter(|(_, route)| route.trim() == "/32 host LOCAL")
+        .filter_map(|(leaf, _)| leaf.split_whitespace().last()?.parse().ok())
         .collect()
 }
 
+/// Each line of `/proc/net/if_inet6` begins with an address as 32 hexadecimal digits. Link-local ones are left out.
+fn ipv6_addresses(if_inet6: &str) -> BTreeSet<IpAddr> {
+    if_inet6
+        .lines()
+        .filter_map(|line| u128::from_str_radix(line.get(..32)?, 16).ok())
+        .map(Ipv6Addr::from_bits)
+        .filter(|address| !address.is_unicast_link_local())
+        .map(IpAddr::V6)
+        .collect()
+}
+
+/// The host's full and short name, its aliases in the hosts file, and its name in the first search domain.
 fn names(host: &str, addresses: &BTreeSet<IpAddr>, hosts: &str, resolv_conf: &str) -> BTreeSet<String> {
     let short = host.split('.').next().unwrap_or(host);
     let mut names = BTreeSet::from([host, short, "localhost"].map(str::to_owned));
     for line in hosts.lines().chain(resolv_conf.lines()) {
         let words: Vec<&str> = line.split('#').next().unwrap_or_default().split_whitespace().collect();
         match words.as_slice() {
-            ["search" | "domain", domain, ..] => names.extend([format!("{short}.{domain}")]),
-            [address, aliases @ ..] => {
-                // Block lists map thousands of names to the loopback address.
-                let is_own = |address: IpAddr| {
-                    aliases.contains(&host) || (addresses.contains(&address) && !address.is_loopback())
-                };
-                if address.parse().is_ok_and(is_own) {
-                    names.extend(aliases.iter().map(|alias| (*alias).to_owned()));
-                }
+            ["search" | "domain", domain, ..] => {
+                names.insert(format!("{short}.{domain}"));
             }
-            [] => {}
+            [address, aliases @ ..] if is_own_entry(address, aliases, host, addresses) => {
+                names.extend(aliases.iter().map(|alias| (*alias).to_owned()));
+            }
+            _ => {}
         }
     }
     names
@@ -50,13 +56,35 @@ fn names(host: &str, addresses: &BTreeSet<IpAddr>, hosts: &str, resolv_conf: &st
         .collect()
 }
 
-#[test]
-fn own_addresses_and_their_names_are_found() {
-    let fib_trie = "  |-- 192.0.2.0\n     /24 link UNICAST\n  |-- 192.0.2.7\n     /32 host LOCAL\n";
-    let if_inet6 = "20010db8000000000000000000000007 02 40 00 80 eth0\nfe800000000000000000000000000001 02 40 20 80 eth0\n";
-    let local = addresses(fib_trie, if_inet6);
-    assert_eq!(local.iter().map(IpAddr::to_string).collect::<Vec<_>>(), ["192.0.2.7", "2001:db8::7"]);
-    let hosts = "127.0.1.1 n1.example n1\n192.0.2.7 n1-ring # old\n192.0.2.8 n2\n";
-    let found = Vec::from_iter(names("n1", &local, hosts, "search lan.\nnameserver 192.0.2.1\n"));
-    assert_eq!(found, ["localhost", "n1", "n1-ring", "n1.example", "n1.lan"]);
+/// Whether a line of the hosts file has this host's name or one of its addresses. A loopback address does not count,
+/// because block lists map thousands of names to it.
+fn is_own_entry(address: &str, aliases: &[&str], host: &str, own_addresses: &BTreeSet<IpAddr>) -> bool {
+    let Ok(address) = address.parse::<IpAddr>() else { return false };
+    aliases.contains(&host) || (own_addresses.contains(&address) && !address.is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn only(address: &str) -> BTreeSet<IpAddr> {
+        BTreeSet::from([address.parse().unwrap()])
+    }
+
+    #[test]
+    fn own_addresses_are_found_except_link_local_ones() {
+        let fib_trie = "  |-- 192.0.2.0\n     /24 link UNICAST\n  |-- 192.0.2.7\n     /32 host LOCAL\n";
+        assert_eq!(ipv4_addresses(fib_trie), only("192.0.2.7"));
+        let if_inet6 = "20010db8000000000000000000000007 02 40 00 80 eth0\n\
+                        fe800000000000000000000000000001 02 40 20 80 eth0\n";
+        assert_eq!(ipv6_addresses(if_inet6), only("2001:db8::7"));
+    }
+
+    #[test]
+    fn names_come_from_own_entries_of_the_hosts_file_and_from_the_search_domain() {
+        let hosts = "127.0.1.1 n1.example n1\n192.0.2.7 n1-ring # old\n192.0.2.8 n2\n";
+        let resolv_conf = "search lan.\nnameserver 192.0.2.1\n";
+        let own_names = Vec::from_iter(names("n1", &only("192.0.2.7"), hosts, resolv_conf));
+        assert_eq!(own_names, ["localhost", "n1", "n1-ring", "n1.example", "n1.lan"]);
+    }
 }

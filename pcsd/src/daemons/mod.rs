@@ -1,9 +1,10 @@
 //! The auxiliary daemons of this host: their services, files and certificates.
 //!
 //! Only this module knows which programs provide a quorum device, a watchdog or a remote node. It never
-//! talks to another host: validation and distribution are in `commands`.
+//! connects to another host: validation and distribution are in `commands`.
 
 mod authority;
+mod der;
 pub mod node_certificates;
 mod nss;
 pub mod qdevice;
@@ -16,8 +17,10 @@ use crate::app::App;
 use anyhow::{Result, bail};
 use rhapsody_api::Message;
 use rhapsody_engine::Feature;
+use rhapsody_host::Paths;
 use rhapsody_rest::daemons::{ServiceAction, ServiceState};
 
+/// A daemon that pcsd controls besides the engine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Daemon {
     /// The client of the quorum device, on every node.
@@ -26,7 +29,9 @@ pub enum Daemon {
     Qnetd,
     /// Rhapsody's own server of the quorum device.
     Witness,
+    /// Fencing by a watchdog and by shared disks.
     Sbd,
+    /// The executor on a remote or guest node.
     PacemakerRemote,
 }
 
@@ -43,8 +48,12 @@ impl Daemon {
     }
 
     pub fn is_installed(self, app: &App) -> bool {
-        let program = if self == Daemon::PacemakerRemote { "pacemaker-remoted" } else { self.name() };
-        self == Daemon::Witness || tool::find(&app.paths, program).is_ok()
+        match self {
+            // It is a mode of `rhapsody-core`.
+            Daemon::Witness => true,
+            Daemon::PacemakerRemote => tool::find(&app.paths, "pacemaker-remoted").is_ok(),
+            Daemon::Qdevice | Daemon::Qnetd | Daemon::Sbd => tool::find(&app.paths, self.name()).is_ok(),
+        }
     }
 
     /// Fails with the reason if this node's engine cannot use the daemon.
@@ -58,6 +67,7 @@ impl Daemon {
         app.engine().capabilities().require(feature).map_err(|error| error.message())
     }
 
+    /// Whether the daemon is installed, enabled and running. For sbd, this includes the built-in one.
     pub async fn state(self, app: &App) -> ServiceState {
         let unit = self.unit_state(app).await;
         if self == Daemon::Sbd && sbd::is_built_in(app) {
@@ -89,51 +99,73 @@ impl Daemon {
             action = ServiceAction::Disable;
         }
         let turns_on = matches!(action, ServiceAction::Start | ServiceAction::Enable);
-        // A host has no engine until it is a node, and the other daemons run outside of the cluster.
-        let needs_engine =
-            matches!(self, Daemon::Qdevice | Daemon::Sbd) && app.paths.corosync_conf().exists();
-        if let (true, Err(refusal)) = (turns_on && needs_engine, self.supported(app)) {
+        if turns_on
+            && self.depends_on_engine(app)
+            && let Err(refusal) = self.supported(app)
+        {
             bail!(refusal.message);
         }
-        match self {
-            Daemon::Witness if !witness::has_unit(&app.paths) => {
-                return witness::control(&app.paths, action).await;
-            }
-            // The built-in client runs whenever the core does.
-            Daemon::Qdevice if turns_on && qdevice::is_built_in(app) => return Ok(()),
-            _ => {}
+        if self == Daemon::Witness && !witness::has_unit(&app.paths) {
+            return witness::control(&app.paths, action).await;
         }
-        let has_systemd = app.paths.at(rhapsody_host::system::RUNTIME_UNITS).is_dir();
-        match (self.is_installed(app), has_systemd) {
-            (true, true) => {}
-            _ if !turns_on => return Ok(()),
-            (false, _) => bail!("it is not installed on this host"),
-            (_, false) => bail!("systemd is not running on this host"),
+        // The built-in client runs whenever the core does.
+        if self == Daemon::Qdevice && turns_on && qdevice::is_built_in(app) {
+            return Ok(());
         }
-        let (paths, unit) = (&app.paths, self.name());
-        let verb = match action {
-            ServiceAction::Kill => {
+        match self.unit_obstacle(app) {
+            None => control_unit(&app.paths, self.name(), action).await,
+            Some(reason) if turns_on => bail!(reason),
+            Some(_) => Ok(()),
+        }
+    }
+
+    /// A host has no engine until it is a node, and only sbd and the quorum device client run on nodes.
+    fn depends_on_engine(self, app: &App) -> bool {
+        matches!(self, Daemon::Qdevice | Daemon::Sbd) && app.paths.corosync_conf().exists()
+    }
+
+    /// Returns the reason, if the daemon's unit cannot be controlled on this host.
+    fn unit_obstacle(self, app: &App) -> Option<&'static str> {
+        if !self.is_installed(app) {
+            Some("it is not installed on this host")
+        } else if !app.paths.at(rhapsody_host::system::RUNTIME_UNITS).is_dir() {
+            Some("systemd is not running on this host")
+        } else {
+            None
+        }
+    }
+}
+
+/// Runs an action on a unit with `systemctl`.
+async fn control_unit(paths: &Paths, unit: &str, action: ServiceAction) -> Result<()> {
+    match action {
+        ServiceAction::Start => {
+            // Packages start their daemon before it is configured, which uses up its start limit.
+            reset_failed(paths, unit).await;
+            tool::run(paths, "systemctl", &["start", unit]).await?;
+        }
+        ServiceAction::Stop | ServiceAction::Kill => {
+            if action == ServiceAction::Kill {
                 // This fails if nothing runs. The stop keeps systemd from restarting the daemon.
                 let _ = tool::run(paths, "systemctl", &["kill", "--signal=KILL", unit]).await;
-                "stop"
             }
-            ServiceAction::Start => {
-                // Packages start their daemon before it is configured, which uses up its start limit.
-                let _ = tool::run(paths, "systemctl", &["reset-failed", unit]).await;
-                "start"
+            tool::run(paths, "systemctl", &["stop", unit]).await?;
+            // The quorum device client sometimes ends as a failed unit, and the host would stay degraded.
+            reset_failed(paths, unit).await;
+        }
+        ServiceAction::Enable | ServiceAction::Disable => {
+            let (verb, _) = action.words();
+            tool::run(paths, "systemctl", &[verb, unit]).await?;
+            if paths.is_system() {
+                rhapsody_engine::systemd::sync_enabled().await?;
             }
-            other => other.words().0,
-        };
-        tool::run(paths, "systemctl", &[verb, unit]).await?;
-        if matches!(action, ServiceAction::Enable | ServiceAction::Disable) && paths.is_system() {
-            rhapsody_engine::systemd::sync_enabled().await?;
         }
-        if verb == "stop" {
-            // The client sometimes ends as a failed unit, and the host would stay degraded.
-            let _ = tool::run(paths, "systemctl", &["reset-failed", unit]).await;
-        }
-        Ok(())
     }
+    Ok(())
+}
+
+async fn reset_failed(paths: &Paths, unit: &str) {
+    let _ = tool::run(paths, "systemctl", &["reset-failed", unit]).await;
 }
 
 /// Stops and disables the daemons, and removes the cluster's certificates, on a host that leaves the cluster.

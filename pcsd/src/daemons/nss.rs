@@ -2,12 +2,18 @@
 
 use super::tool;
 use anyhow::{Context, Result, ensure};
+use rhapsody_engine::tool::Output;
 use rhapsody_host::{Paths, files};
 use std::path::{Path, PathBuf};
 use tokio::sync::{Mutex, MutexGuard};
 
+/// The database's files in its current and its former format.
+const DATABASE_FILES: [&str; 2] = ["cert9.db", "cert8.db"];
+
+/// The location of a database.
 pub struct Database {
     pub directory: &'static str,
+    /// The name of the program that manages it.
     pub script: &'static str,
 }
 
@@ -21,9 +27,10 @@ pub struct Session<'a> {
 
 impl Database {
     pub fn exists(&self, paths: &Paths) -> bool {
-        ["cert9.db", "cert8.db"].iter().any(|name| paths.at(self.directory).join(name).exists())
+        DATABASE_FILES.iter().any(|name| paths.at(self.directory).join(name).exists())
     }
 
+    /// Waits for exclusive access. All databases share one lock.
     pub async fn lock<'a>(&self, paths: &'a Paths) -> Session<'a> {
         static LOCK: Mutex<()> = Mutex::const_new(());
         Session { paths, directory: paths.at(self.directory), script: self.script, _lock: LOCK.lock().await }
@@ -31,7 +38,7 @@ impl Database {
 }
 
 impl Session<'_> {
-    /// Replaces the database with a new one. If that fails, the old one stays.
+    /// Replaces the database with the one that the script creates. If that fails, the old one stays.
     pub async fn create(&self, arguments: &[&str], input: Option<&[u8]>) -> Result<()> {
         let previous = self.directory.with_extension("previous");
         if self.directory.exists() {
@@ -47,7 +54,7 @@ impl Session<'_> {
         }
         created.and_then(|_| remove_directory(&previous))?;
         let parent = self.directory.parent().unwrap_or(&self.directory);
-        rhapsody_host::files::sync_tree(parent).context("cannot sync the certificates")
+        files::sync_tree(parent).context("cannot sync the certificates")
     }
 
     pub fn remove(&self) -> Result<()> {
@@ -55,11 +62,7 @@ impl Session<'_> {
     }
 
     /// Runs the script; `input` becomes the file of its option `-c`.
-    pub async fn run(
-        &self,
-        arguments: &[&str],
-        input: Option<&[u8]>,
-    ) -> Result<rhapsody_engine::tool::Output> {
+    pub async fn run(&self, arguments: &[&str], input: Option<&[u8]>) -> Result<Output> {
         let file = self.paths.pcsd("certificate.tmp");
         let name = file.to_string_lossy();
         let mut arguments = arguments.to_vec();
@@ -74,8 +77,8 @@ impl Session<'_> {
         Ok(output)
     }
 
-    /// Runs the script and returns the file that it writes. The script exits with 0 after most errors, so only the file
-    /// shows success.
+    /// Runs the script and returns the file `name` that it writes, which is then removed. The script exits with 0 after
+    /// most errors, so only the file shows success.
     pub async fn produce(&self, arguments: &[&str], input: Option<&[u8]>, name: &str) -> Result<Vec<u8>> {
         let path = self.directory.join(name);
         files::remove(&path)?;
@@ -86,10 +89,11 @@ impl Session<'_> {
     }
 }
 
+/// Removes a directory with its contents. It is no error if there is none.
 pub fn remove_directory(directory: &Path) -> Result<()> {
     match std::fs::remove_dir_all(directory) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-        done => done.with_context(|| format!("cannot remove {}", directory.display())),
+        result => result.with_context(|| format!("cannot remove {}", directory.display())),
     }
 }
 

@@ -13,6 +13,15 @@ use rustls::pki_types::pem::PemObject;
 
 const DATABASE: Database =
     Database { directory: "/etc/corosync/qdevice/net/nssdb", script: "corosync-qdevice-net-certutil" };
+/// The nicknames of the authority's and the cluster's certificate in the database.
+const AUTHORITY_NICKNAME: &str = "QNet CA";
+const CLUSTER_NICKNAME: &str = "Cluster Cert";
+
+// The options of the script that select its action.
+const INITIALIZE: &str = "-i";
+const CREATE_REQUEST: &str = "-r";
+const IMPORT_SIGNED_AND_EXPORT: &str = "-M";
+const IMPORT_PKCS12: &str = "-m";
 
 /// Whether the core is the client. A host that is in no cluster yet may get either engine, so it uses a database if it
 /// can, which both engines read.
@@ -25,15 +34,17 @@ pub fn has_database(paths: &Paths) -> bool {
     DATABASE.exists(paths)
 }
 
+/// Whether this node trusts an authority, in either form of storage.
 pub fn is_initialized(paths: &Paths) -> bool {
     has_database(paths) || paths.qdevice_ca().exists()
 }
 
 /// Initializes the certificate store to trust this certificate authority.
 pub async fn initialize(app: &App, ca_certificate: &[u8]) -> Result<()> {
-    let (paths, database) = (&app.paths, DATABASE.lock(&app.paths).await);
+    let paths = &app.paths;
+    let database = DATABASE.lock(paths).await;
     if !is_built_in(app) {
-        database.create(&["-i"], Some(ca_certificate)).await?;
+        database.create(&[INITIALIZE], Some(ca_certificate)).await?;
         node_certificates::remove(paths)?;
     } else if !node_certificates::trusts(paths, ca_certificate) {
         node_certificates::trust(paths, ca_certificate)?;
@@ -42,6 +53,7 @@ pub async fn initialize(app: &App, ca_certificate: &[u8]) -> Result<()> {
     Ok(())
 }
 
+/// Removes the certificates in both forms.
 pub async fn destroy(paths: &Paths) -> Result<()> {
     DATABASE.lock(paths).await.remove().and_then(|()| node_certificates::remove(paths))
 }
@@ -49,39 +61,47 @@ pub async fn destroy(paths: &Paths) -> Result<()> {
 /// Generates a key, and returns the PKCS#10 request for it.
 pub async fn certificate_request(paths: &Paths, cluster: &str) -> Result<Vec<u8>> {
     nss::check_cluster_name(cluster)?;
-    DATABASE.lock(paths).await.produce(&["-r", "-n", cluster], None, "qdevice-net-node.crq").await
+    DATABASE.lock(paths).await.produce(&[CREATE_REQUEST, "-n", cluster], None, "qdevice-net-node.crq").await
 }
 
 /// Stores the certificate for a [`certificate_request`]. Returns it with its key as PKCS#12, for the other nodes.
 pub async fn accept_signed(paths: &Paths, certificate: &[u8]) -> Result<Vec<u8>> {
-    DATABASE.lock(paths).await.produce(&["-M"], Some(certificate), "qdevice-net-node.p12").await
+    DATABASE
+        .lock(paths)
+        .await
+        .produce(&[IMPORT_SIGNED_AND_EXPORT], Some(certificate), "qdevice-net-node.p12")
+        .await
 }
 
+/// Stores the cluster's certificate and key, which another node has obtained.
 pub async fn import(app: &App, bundle: &[u8]) -> Result<()> {
     if is_built_in(app) && app.paths.qdevice_ca().exists() {
         return node_certificates::import(&app.paths, bundle).await;
     }
-    DATABASE.lock(&app.paths).await.run(&["-m"], Some(bundle)).await.map(drop)
+    DATABASE.lock(&app.paths).await.run(&[IMPORT_PKCS12], Some(bundle)).await.map(drop)
 }
 
+/// Runs NSS's `certutil` on the database. With `-L` it shows a certificate, and with `-V` it validates one.
 async fn certutil(paths: &Paths, arguments: &[&str]) -> Result<String> {
     tool::run(paths, "certutil", &[&["-d", DATABASE.directory], arguments].concat()).await
 }
 
+/// Whether the database has this certificate (PEM) as its authority.
 pub async fn trusts(paths: &Paths, ca_certificate: &[u8]) -> bool {
-    let stored = certutil(paths, &["-L", "-a", "-n", "QNet CA"]).await.unwrap_or_default();
+    let stored = certutil(paths, &["-L", "-a", "-n", AUTHORITY_NICKNAME]).await.unwrap_or_default();
     let [stored, given] =
         [stored.as_bytes(), ca_certificate].map(|pem| CertificateDer::from_pem_slice(pem).ok());
     stored.is_some() && stored == given
 }
 
-/// Whether this node has a valid certificate with the cluster's name.
+/// Whether the database has a valid client certificate with the cluster's name.
 pub async fn has_certificate(paths: &Paths, cluster: &str) -> bool {
-    let shown = certutil(paths, &["-L", "-n", "Cluster Cert"]).await.unwrap_or_default();
+    let shown = certutil(paths, &["-L", "-n", CLUSTER_NICKNAME]).await.unwrap_or_default();
     shown.contains(&format!("Subject: \"CN={cluster}\""))
-        && certutil(paths, &["-V", "-u", "C", "-n", "Cluster Cert"]).await.is_ok()
+        && certutil(paths, &["-V", "-u", "C", "-n", CLUSTER_NICKNAME]).await.is_ok()
 }
 
+/// The status that corosync-qdevice reports, as text.
 pub async fn status(paths: &Paths, verbose: bool) -> Result<String> {
     tool::run(paths, "corosync-qdevice-tool", &[if verbose { "-sv" } else { "-s" }]).await
 }

@@ -6,7 +6,11 @@ use rhapsody_rest::daemons::{DiskCheck, ServiceState, WatchdogCheck, sbd_setting
 use rhapsody_text::input::{self, Kind};
 use rhapsody_watchdog::sysconfig::{self, Settings};
 use std::collections::BTreeMap;
+use std::fs::Metadata;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
+
+/// The major and minor number of `/dev/watchdog`, which is not in the kernel's class `watchdog`.
+const DEV_WATCHDOG: (u32, u32) = (10, 130);
 
 /// Whether the core holds the watchdog itself, in place of the sbd daemon.
 pub fn is_built_in(app: &App) -> bool {
@@ -28,6 +32,7 @@ pub fn built_in_state(paths: &Paths, unit: ServiceState) -> ServiceState {
 /// Enables or disables the built-in sbd. This takes effect at the next start of the core.
 pub fn enable_built_in(paths: &Paths, enabled: bool) -> anyhow::Result<()> {
     if enabled {
+        // Refuse if the configuration is not valid.
         Settings::read(paths).map_err(anyhow::Error::msg)?;
         files::write_whole(&paths.watchdog_enabled(), b"", 0o644)?;
     } else {
@@ -41,6 +46,7 @@ pub fn config(paths: &Paths) -> std::io::Result<Option<String>> {
     input::optional_file(sysconfig::path(paths), Kind::Settings)
 }
 
+/// The variables in the configuration. There are none without a file.
 pub fn settings(paths: &Paths) -> std::io::Result<BTreeMap<String, String>> {
     Ok(sbd_settings(&config(paths)?.unwrap_or_default()))
 }
@@ -51,6 +57,7 @@ pub fn write_config(paths: &Paths, text: &str) -> std::io::Result<()> {
     files::write_whole(&sysconfig::path(paths), text.as_bytes(), 0o644)
 }
 
+/// Checks that a path exists and is a block device.
 pub fn check_disk(path: String) -> DiskCheck {
     let file = std::fs::metadata(&path);
     DiskCheck {
@@ -60,16 +67,20 @@ pub fn check_disk(path: String) -> DiskCheck {
     }
 }
 
-/// Identifies a watchdog by its device number, because opening one arms it.
+/// Checks that an absolute path exists and is a watchdog.
 pub fn check_watchdog(path: String) -> WatchdogCheck {
     let file = std::fs::metadata(&path).ok().filter(|_| path.starts_with('/'));
-    let is_supported = file.as_ref().filter(|file| file.file_type().is_char_device()).is_some_and(|file| {
-        let (major, minor) = (rustix::fs::major(file.rdev()), rustix::fs::minor(file.rdev()));
-        let class = std::fs::read_link(format!("/sys/dev/char/{major}:{minor}/subsystem"));
-        // /dev/watchdog has a fixed number outside of the class.
-        (major, minor) == (10, 130) || class.is_ok_and(|class| class.ends_with("watchdog"))
-    });
-    WatchdogCheck { path, exist: file.is_some(), is_supported }
+    WatchdogCheck { path, exist: file.is_some(), is_supported: file.as_ref().is_some_and(is_watchdog) }
+}
+
+/// Identifies a watchdog by its device number, because opening one arms it.
+fn is_watchdog(file: &Metadata) -> bool {
+    if !file.file_type().is_char_device() {
+        return false;
+    }
+    let (major, minor) = (rustix::fs::major(file.rdev()), rustix::fs::minor(file.rdev()));
+    let class = std::fs::read_link(format!("/sys/dev/char/{major}:{minor}/subsystem"));
+    (major, minor) == DEV_WATCHDOG || class.is_ok_and(|class| class.ends_with("watchdog"))
 }
 
 #[cfg(test)]

@@ -6,12 +6,14 @@ use rhapsody_host::Paths;
 use std::path::PathBuf;
 use std::time::Duration;
 
+/// The directories that are searched. They are also the `PATH` of the programs.
 const DIRECTORIES: [&str; 6] =
     ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
-/// Longer than systemd waits for a unit, so that its reason is the one reported.
+/// This is longer than systemd's default timeout of a unit, so that `systemctl` reports that one with its reason.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Finds a program, below `RHAPSODY_ROOT` if that is set: the machine's programs would change the machine's files.
+/// Finds a program. If `RHAPSODY_ROOT` is set, it searches only below that, because the machine's own programs would
+/// change files outside of it.
 pub fn find(paths: &Paths, program: &str) -> Result<PathBuf> {
     let mut candidates = DIRECTORIES.iter().map(|directory| paths.at(directory).join(program));
     // Skip Rhapsody's tool of the same name, which would call this daemon again.
@@ -21,12 +23,15 @@ pub fn find(paths: &Paths, program: &str) -> Result<PathBuf> {
         .with_context(|| format!("{program} is not installed on this host"))
 }
 
-/// The standard output of a program that has succeeded.
+/// Runs a program, and returns its standard output. Fails unless it exits with 0.
 pub async fn run(paths: &Paths, program: &str, arguments: &[&str]) -> Result<String> {
     Ok(output(paths, program, arguments).await?.success()?)
 }
 
+/// Runs a program with a clean environment, and returns its output whatever its exit status.
 pub async fn output(paths: &Paths, program: &str, arguments: &[&str]) -> Result<Output> {
     let mut command = tokio::process::Command::new(find(paths, program)?);
-    Ok(tool::run(command.args(arguments).env_clear().env("PATH", DIRECTORIES.join(":")), "", TIMEOUT).await?)
+    command.args(arguments).env_clear().env("PATH", DIRECTORIES.join(":"));
+    let stdin = "";
+    Ok(tool::run(&mut command, stdin, TIMEOUT).await?)
 }

@@ -5,90 +5,90 @@ use anyhow::{Context, Result, bail, ensure};
 use rhapsody_engine::{programs, systemd, tool};
 use rhapsody_host::{Paths, Process, files};
 use rhapsody_rest::daemons::ServiceAction;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 use tokio::process::Command;
 use tokio::sync::Mutex;
 
+/// The timeout for the witness to start, to end, or to report its status.
 const TIMEOUT: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const SUPERVISION_INTERVAL: Duration = Duration::from_secs(1);
-static CHANGING: Mutex<()> = Mutex::const_new(());
+/// The pause after the supervision has failed to start the witness.
+const RETRY_INTERVAL: Duration = Duration::from_secs(20);
+/// The start of the line with which the witness reports a fatal error.
+const ERROR_PREFIX: &str = "Error: ";
+/// Serializes the commands and the supervision, so that a stopped witness is not started again.
+static CONTROL_LOCK: Mutex<()> = Mutex::const_new(());
 
+/// Whether systemd runs the witness on this host.
 pub fn has_unit(paths: &Paths) -> bool {
     systemd::is_installed(paths, "rhapsody-witness.service")
 }
 
-fn command() -> Result<Command> {
+fn witness_command() -> Result<Command> {
     let mut command = Command::new(programs::find("rhapsody-core")?);
+    // The socket is for the notifications of pcsd's own unit.
     command.arg("witness").env_remove("NOTIFY_SOCKET");
     Ok(command)
 }
 
+/// The witness's status as text, with all its clusters or only `cluster`.
 pub async fn status(verbose: bool, cluster: Option<&str>) -> Result<String> {
-    let output =
-        tool::run(command()?.arg("status").args(verbose.then_some("--full")).args(cluster), "", TIMEOUT)
-            .await?;
-    ensure!(output.code == Some(0), "{}", output.stderr.trim().trim_start_matches("Error: "));
+    let mut command = witness_command()?;
+    command.arg("status").args(verbose.then_some("--full")).args(cluster);
+    let output = tool::run(&mut command, "", TIMEOUT).await?;
+    ensure!(output.code == Some(0), "{}", output.stderr.trim().trim_start_matches(ERROR_PREFIX));
     Ok(output.stdout)
 }
 
+/// The file whose existence enables the start at boot.
 fn enabled_flag(paths: &Paths) -> PathBuf {
     paths.witness().join("enabled")
 }
 
-/// The last process of this boot, unless a command has stopped it.
-fn process(paths: &Paths) -> Option<Process> {
+/// The last process of this boot, which may have crashed. It is `None` after a command has stopped the witness.
+fn last_process(paths: &Paths) -> Option<Process> {
     std::fs::read_to_string(paths.witness_pid()).ok()?.parse().ok()
 }
 
 /// Runs a service action on a host without [the unit](has_unit).
 pub async fn control(paths: &Paths, action: ServiceAction) -> Result<()> {
-    let _changing = CHANGING.lock().await;
+    let _guard = CONTROL_LOCK.lock().await;
     match action {
         ServiceAction::Enable => files::write_whole(&enabled_flag(paths), b"", 0o600)?,
         ServiceAction::Disable => drop(files::remove(&enabled_flag(paths))?),
         ServiceAction::Start => start(paths).await?,
-        // Killing is safe, because the witness stores everything before it confirms it.
-        ServiceAction::Stop | ServiceAction::Kill => {
-            let Some(process) = process(paths) else { return Ok(()) };
-            files::write_volatile(&paths.witness_pid(), b"", 0o600)?;
-            process.signal(rustix::process::Signal::KILL);
-            ensure!(
-                tokio::task::spawn_blocking(move || process.wait_dead(TIMEOUT)).await?,
-                "it does not end"
-            );
-        }
+        ServiceAction::Stop | ServiceAction::Kill => stop(paths).await?,
     }
     Ok(())
 }
 
+/// Starts the witness unless it runs, and waits until it has written its pid file.
 async fn start(paths: &Paths) -> Result<()> {
-    let is_running = || process(paths).is_some_and(Process::is_alive);
+    let is_running = || last_process(paths).is_some_and(Process::is_alive);
     if is_running() {
         return Ok(());
     }
     let log = paths.log().join("core.log");
-    let file = files::private_folder(&paths.log())
+    let log_file = files::private_folder(&paths.log())
         .and_then(|()| std::fs::File::options().create(true).append(true).open(&log))
         .with_context(|| format!("cannot write {}", log.display()))?;
-    let mut child =
-        command()?.stdin(Stdio::null()).stdout(Stdio::null()).stderr(file).process_group(0).spawn()?;
+    let mut child = witness_command()?
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(log_file)
+        .process_group(0)
+        .spawn()?;
     for _ in 0..TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
         if is_running() {
+            // Reap the process when it ends.
             tokio::spawn(async move { child.wait().await });
             return Ok(());
         }
         if child.try_wait()?.is_some() {
-            let text = std::fs::read_to_string(&log).unwrap_or_default();
-            bail!(
-                "{}",
-                text.lines()
-                    .rev()
-                    .find_map(|line| line.strip_prefix("Error: "))
-                    .unwrap_or("it ended at once")
-            );
+            bail!("{}", last_error(&log).as_deref().unwrap_or("it ended at once"));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
@@ -96,17 +96,33 @@ async fn start(paths: &Paths) -> Result<()> {
     bail!("it is not ready after {} s", TIMEOUT.as_secs())
 }
 
+fn last_error(log: &Path) -> Option<String> {
+    let text = std::fs::read_to_string(log).ok()?;
+    text.lines().rev().find_map(|line| line.strip_prefix(ERROR_PREFIX)).map(str::to_owned)
+}
+
+/// Kills the witness. That is safe, because it stores each decision before it confirms it.
+async fn stop(paths: &Paths) -> Result<()> {
+    let Some(process) = last_process(paths) else { return Ok(()) };
+    // With an empty pid file, the supervision does not start it again.
+    files::write_volatile(&paths.witness_pid(), b"", 0o600)?;
+    process.signal(rustix::process::Signal::KILL);
+    let has_ended = tokio::task::spawn_blocking(move || process.wait_dead(TIMEOUT)).await?;
+    ensure!(has_ended, "it does not end");
+    Ok(())
+}
+
 /// Starts the witness at boot and after a crash, for as long as there is no systemd unit for it.
 pub async fn supervise(paths: Paths) {
     let mut is_due_at_boot = enabled_flag(&paths).exists() && !paths.witness_pid().exists();
     while !has_unit(&paths) {
-        let changing = CHANGING.lock().await;
-        let is_wanted = std::mem::take(&mut is_due_at_boot) || process(&paths).is_some();
-        let started = if is_wanted { start(&paths).await } else { Ok(()) };
-        drop(changing);
-        if let Err(error) = &started {
+        let guard = CONTROL_LOCK.lock().await;
+        let should_run = std::mem::take(&mut is_due_at_boot) || last_process(&paths).is_some();
+        let result = if should_run { start(&paths).await } else { Ok(()) };
+        drop(guard);
+        if let Err(error) = &result {
             tracing::warn!("cannot start the witness: {error:#}");
         }
-        tokio::time::sleep(if started.is_ok() { SUPERVISION_INTERVAL } else { TIMEOUT }).await;
+        tokio::time::sleep(if result.is_ok() { SUPERVISION_INTERVAL } else { RETRY_INTERVAL }).await;
     }
 }

@@ -12,7 +12,7 @@ use std::cmp::Ordering;
 pub async fn with_next_version(ctx: &Ctx, before: &Conf, mut after: Conf, nodes: &[String]) -> Done<Conf> {
     let version = before.config_version();
     // With node discovery each node records the nodes that it has found, so their files may differ.
-    let lists_nodes = !crate::corosync::leaves_nodes_to_be_found(&ctx.app.paths);
+    let lists_nodes = !crate::corosync::uses_discovery(&ctx.app.paths);
     let mut outcome = Ok(());
     for (node, their_conf) in fetch_files(ctx, nodes).await {
         let message = match their_conf.config_version().cmp(&version) {

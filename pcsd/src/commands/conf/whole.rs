@@ -51,7 +51,7 @@ pub async fn write(ctx: &Ctx, _: Nothing) -> Done {
     if !conf.searches().is_empty() {
         return Err(ctx.stop(messages::corosync_config_no_nodes()));
     }
-    if !crate::corosync::leaves_nodes_to_be_found(&ctx.app.paths) {
+    if !crate::corosync::uses_discovery(&ctx.app.paths) {
         ctx.info(messages::corosync_config_lists_nodes());
         return Ok(());
     }
