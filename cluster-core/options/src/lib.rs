@@ -9,6 +9,7 @@
 //! assert_eq!(corosync_option("quorum.votes").unwrap().support, Support::Unsafe);
 //! ```
 
+mod attributes;
 mod corosync;
 mod fencing;
 mod meta;
@@ -17,9 +18,12 @@ mod page;
 mod properties;
 mod sbd;
 
+pub use attributes::{
+    AUTHKEY_ATTRIBUTE, IGNORED_OPTIONS_ATTRIBUTE, WITNESS_ATTRIBUTE, WITNESS_DISK_ATTRIBUTE,
+};
 pub use corosync::COROSYNC;
-pub use fencing::{FENCING, RESOURCES};
-pub use meta::{CLONE_META, OPERATION, OTHER_META, PRIMITIVE_META};
+pub use fencing::FENCING;
+pub use meta::{CLONE_META, OPERATION, OTHER_META, PRIMITIVE_META, RESOURCES};
 pub use properties::PROPERTIES;
 pub use sbd::SBD;
 
@@ -46,13 +50,15 @@ pub struct Setting {
     /// The type in agent metadata (`select:a,b` lists the values). Empty for corosync.conf, and for settings
     /// that commands do not offer.
     pub kind: &'static str,
+    /// The value that applies if the setting is absent, where that is a constant.
     pub default: Option<&'static str>,
+    /// A one-line description without a final period, for help, completions and the reference.
     pub meaning: &'static str,
     pub support: Support,
     /// Describes how Rhapsody treats the setting and what the user can do instead. It consists of whole sentences,
     /// because messages quote it.
     pub note: &'static str,
-    /// Values of an unsupported setting that ask for nothing and are therefore accepted.
+    /// Values of an unsupported setting that match what Rhapsody does anyway, and are therefore accepted.
     pub neutral: &'static [&'static str],
     /// Hidden from the short descriptions.
     pub advanced: bool,
@@ -61,19 +67,11 @@ pub struct Setting {
     pub legacy: bool,
 }
 
-/// Node attribute with the paths of the corosync.conf options that the node ignores, separated by spaces.
-pub const IGNORED_OPTIONS_ATTRIBUTE: &str = "#ignored-options";
-/// Node attribute with the reason why the node cannot get the vote of the quorum device.
-pub const WITNESS_ATTRIBUTE: &str = "#witness-problem";
-/// Node attribute that is set while the quorum device reports that it cannot write its disk.
-pub const WITNESS_DISK_ATTRIBUTE: &str = "#witness-disk-failing";
-/// Node attribute that is set while the node uses another link key than the configured one, or a peer does.
-pub const AUTHKEY_ATTRIBUTE: &str = "#authkey-differs";
-
 /// The row for a dotted path such as `totem.token` or `nodelist.node.ring1_addr`.
 pub fn corosync_option(path: &str) -> Option<&'static Setting> {
-    let link = path.strip_prefix("nodelist.node.ring").and_then(|rest| rest.strip_suffix("_addr"));
-    let path = if link.is_some() { "nodelist.node.ringX_addr" } else { path };
+    // The addresses of all links share one row.
+    let link_number = path.strip_prefix("nodelist.node.ring").and_then(|rest| rest.strip_suffix("_addr"));
+    let path = if link_number.is_some() { "nodelist.node.ringX_addr" } else { path };
     COROSYNC.iter().find(|row| match row.name.strip_suffix('*') {
         Some(section) => path.starts_with(section),
         None => row.name == path,
@@ -130,10 +128,12 @@ impl Setting {
         Setting { note, ..self }
     }
 
+    /// Marks the setting as [`Support::Harmless`].
     const fn harmless(self, note: &'static str) -> Self {
         Setting { support: Support::Harmless, note, ..self }
     }
 
+    /// Marks the setting as harmless and `legacy`.
     const fn legacy(self, note: &'static str) -> Self {
         Setting { legacy: true, ..self.harmless(note) }
     }
@@ -154,18 +154,25 @@ mod tests {
     use super::*;
     use std::collections::BTreeSet;
 
+    const TABLES: [&[Setting]; 9] =
+        [COROSYNC, PROPERTIES, FENCING, RESOURCES, SBD, PRIMITIVE_META, CLONE_META, OTHER_META, OPERATION];
+
     #[test]
-    fn names_are_unique_and_every_deviation_is_explained() {
-        for table in
-            [COROSYNC, PROPERTIES, FENCING, RESOURCES, SBD, PRIMITIVE_META, CLONE_META, OTHER_META, OPERATION]
-        {
+    fn names_are_unique_within_a_table() {
+        for table in TABLES {
             let mut seen = BTreeSet::new();
-            for row in table {
-                assert!(row.names().all(|name| seen.insert(name)), "{} is listed twice", row.name);
-                assert!(!row.meaning.is_empty(), "{}", row.name);
-                assert!(row.support == Support::Honoured || !row.note.is_empty(), "{}", row.name);
-                assert!(row.note.is_empty() || row.note.ends_with('.'), "{}", row.name);
+            for name in table.iter().flat_map(Setting::names) {
+                assert!(seen.insert(name), "{name} is listed twice");
             }
+        }
+    }
+
+    #[test]
+    fn every_setting_and_every_deviation_is_explained() {
+        for row in TABLES.into_iter().flatten() {
+            assert!(!row.meaning.is_empty(), "{}", row.name);
+            assert!(row.support == Support::Honoured || !row.note.is_empty(), "{}", row.name);
+            assert!(row.note.is_empty() || row.note.ends_with('.'), "{}", row.name);
         }
     }
 
@@ -174,7 +181,15 @@ mod tests {
         for row in COROSYNC {
             assert_eq!(corosync_option(row.name), Some(row));
         }
+    }
+
+    #[test]
+    fn the_addresses_of_all_links_share_a_row() {
         assert_eq!(corosync_option("nodelist.node.ring3_addr").unwrap().name, "nodelist.node.ringX_addr");
+    }
+
+    #[test]
+    fn a_misspelled_option_has_no_row() {
         assert_eq!(corosync_option("totem.tocken"), None);
     }
 }

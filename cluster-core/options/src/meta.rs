@@ -1,4 +1,4 @@
-//! Meta attributes of resources, and the options of operations.
+//! Settings of resources that no agent describes: meta attributes and the options of operations.
 
 use crate::Setting;
 
@@ -175,7 +175,13 @@ pub const OPERATION: &[Setting] = &[
     RECORD_PENDING,
 ];
 
-pub(crate) const RECORD_PENDING: Setting = Setting::new(
+/// Settings of resources that are neither meta attributes nor parameters of an agent.
+pub const RESOURCES: &[Setting] = &[RECORD_PENDING, SECRET_REFERENCE];
+
+pub(crate) const SECRET_REFERENCE: Setting =
+    Setting::new("lrm://", "", "", "Value of a parameter that `cibsecret` keeps in a file");
+
+const RECORD_PENDING: Setting = Setting::new(
     "record-pending",
     "boolean",
     "true",

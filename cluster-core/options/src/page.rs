@@ -1,8 +1,8 @@
 //! Generates `docs/reference/options.md`. `UPDATE=1 cargo test -p rhapsody-options` rewrites the page.
 
+use crate::meta::SECRET_REFERENCE;
 use crate::{
-    CLONE_META, COROSYNC, FENCING, OPERATION, OTHER_META, PRIMITIVE_META, PROPERTIES, RESOURCES, SBD,
-    Setting, Support,
+    CLONE_META, COROSYNC, FENCING, OPERATION, OTHER_META, PRIMITIVE_META, PROPERTIES, SBD, Setting, Support,
 };
 use std::path::Path;
 
@@ -42,31 +42,66 @@ Every command, the API, `crm` and the low-level tools warn when they store a val
 nearly one of those below. `status` and `cluster verify` warn of those that are stored already.
 ";
 
+/// One section of the page, with one table.
+struct Section {
+    title: &'static str,
+    introduction: &'static str,
+    rows: &'static [Setting],
+}
+
+const SECTIONS: &[Section] = &[
+    Section {
+        title: "corosync.conf",
+        introduction: "Names are paths of sections. Times are in milliseconds.",
+        rows: COROSYNC,
+    },
+    Section {
+        title: "Cluster properties",
+        introduction: "Sets of properties may have scores and date rules. Of two names the first one \
+                       takes precedence.",
+        rows: PROPERTIES,
+    },
+    Section {
+        title: "Parameters of fence devices",
+        introduction: "They are set beside the parameters of the fence agent.",
+        rows: FENCING,
+    },
+    Section {
+        title: "Meta attributes of resources",
+        introduction: "Groups, clones and the resource defaults pass them on.",
+        rows: PRIMITIVE_META,
+    },
+    Section {
+        title: "Meta attributes of clones",
+        introduction: "A group has `ordered` too, where it is true by default.",
+        rows: CLONE_META,
+    },
+    Section {
+        title: "Other meta attributes",
+        introduction: "They apply to groups or to fence devices.",
+        rows: OTHER_META,
+    },
+    Section {
+        title: "Options of operations",
+        introduction: "They are also the names of the operation defaults.",
+        rows: OPERATION,
+    },
+    Section {
+        title: "Parameters of resources",
+        introduction: "One value has a special meaning.",
+        rows: &[SECRET_REFERENCE],
+    },
+    Section {
+        title: "sbd",
+        introduction: "Variables of `/etc/default/sbd` or `/etc/sysconfig/sbd`. `status` warns of any \
+                       other `SBD_*` variable.",
+        rows: SBD,
+    },
+];
+
 fn page() -> String {
     let mut page = INTRODUCTION.to_owned();
-    for (title, introduction, rows) in [
-        ("corosync.conf", "Names are paths of sections. Times are in milliseconds.", COROSYNC),
-        (
-            "Cluster properties",
-            "Sets of properties may have scores and date rules. Of two names the first one takes precedence.",
-            PROPERTIES,
-        ),
-        ("Parameters of fence devices", "They are set beside the parameters of the fence agent.", FENCING),
-        (
-            "Meta attributes of resources",
-            "Groups, clones and the resource defaults pass them on.",
-            PRIMITIVE_META,
-        ),
-        ("Meta attributes of clones", "A group has `ordered` too, where it is true by default.", CLONE_META),
-        ("Other meta attributes", "They apply to groups or to fence devices.", OTHER_META),
-        ("Options of operations", "They are also the names of the operation defaults.", OPERATION),
-        ("Parameters of resources", "One value has a special meaning.", &RESOURCES[1..]),
-        (
-            "sbd",
-            "Variables of `/etc/default/sbd` or `/etc/sysconfig/sbd`. `status` warns of any other `SBD_*` variable.",
-            SBD,
-        ),
-    ] {
+    for Section { title, introduction, rows } in SECTIONS {
         page += &format!("\n## {title}\n\n{introduction}\n\n");
         page += "| Name | Default | Meaning | State | Note |\n|---|---|---|---|---|\n";
         page.extend(rows.iter().map(table_row));
@@ -75,26 +110,40 @@ fn page() -> String {
 }
 
 fn table_row(row: &Setting) -> String {
-    let code = |text: &str| format!("`{}`", if text.is_empty() { "\"\"" } else { text });
-    let names: Vec<String> = row.names().map(code).collect();
-    let mut state = match row.support {
+    let names = code_spans(row.names(), ", ");
+    let default = row.default.map(code_span).unwrap_or_default();
+    format!("| {names} | {default} | {} | {} | {} |\n", meaning_cell(row), state_cell(row), row.note)
+}
+
+/// The meaning, followed by the allowed values if the type lists them.
+fn meaning_cell(row: &Setting) -> String {
+    match row.kind.strip_prefix("select:") {
+        Some(values) => format!("{}: {}", row.meaning, code_spans(values.split(','), ", ")),
+        None => row.meaning.to_owned(),
+    }
+}
+
+/// One of the states that [`INTRODUCTION`] defines, with the values that are exempt from it.
+fn state_cell(row: &Setting) -> String {
+    let state = match row.support {
         Support::Honoured => "honoured",
         Support::Harmless => "harmless here",
         Support::Unsupported => "not supported: warning",
         Support::Unsafe => "not supported: refused",
+    };
+    if row.neutral.is_empty() {
+        return state.to_owned();
     }
-    .to_owned();
-    if !row.neutral.is_empty() {
-        let values: Vec<String> = row.neutral.iter().copied().map(code).collect();
-        state += &format!(" unless {}", values.join(" or "));
-    }
-    let values = row.kind.strip_prefix("select:").map(|values| {
-        let values: Vec<String> = values.split(',').map(code).collect();
-        format!(": {}", values.join(", "))
-    });
-    let default = row.default.map(code).unwrap_or_default();
-    let meaning = format!("{}{}", row.meaning, values.unwrap_or_default());
-    format!("| {} | {default} | {meaning} | {state} | {} |\n", names.join(", "), row.note)
+    format!("{state} unless {}", code_spans(row.neutral.iter().copied(), " or "))
+}
+
+/// Markdown has no empty code span, so an empty value is shown as a pair of quotes.
+fn code_span(text: &str) -> String {
+    format!("`{}`", if text.is_empty() { "\"\"" } else { text })
+}
+
+fn code_spans<'a>(texts: impl Iterator<Item = &'a str>, separator: &str) -> String {
+    texts.map(code_span).collect::<Vec<_>>().join(separator)
 }
 
 #[test]

@@ -4,167 +4,213 @@ use crate::Setting;
 
 // Notes that several properties share.
 const NO_ELECTION: &str =
-    "The DC is chosen and nodes join as part of the membership change, which `token` bounds.";
+    "The DC election and joins are part of the membership change, which `token` bounds.";
 const ONE_SERIES: &str = "All inputs are kept in one series, which `pe-input-series-max` bounds.";
 
 /// The cluster properties, under their names in Pacemaker 3.0.
 pub const PROPERTIES: &[Setting] = &[
-    Setting::new("dc-version", "version", "", "Version of the cluster on the DC, written by the cluster"),
-    Setting::new("cluster-infrastructure", "string", "", "What carries membership, written by the cluster"),
-    Setting::new("cluster-name", "string", "", "Name of the cluster; rules see it as #cluster-name"),
-    Setting::new("dc-deadtime", "duration", "20s", "How long to wait for other nodes at start")
-        .note("Only a node that could fence its unseen peer alone waits so long."),
+    // Information about the cluster.
+    Setting::new("dc-version", "version", "", "Software version of the DC; set by the cluster"),
+    Setting::new("cluster-infrastructure", "string", "", "Membership layer in use; set by the cluster"),
+    Setting::new("cluster-name", "string", "", "Name of the cluster; #cluster-name in rules"),
+    // Timers of the controller.
+    Setting::new("dc-deadtime", "duration", "20s", "Time to wait for other nodes at startup")
+        .note("It applies only where a lone node could fence its unseen peer."),
     Setting::new(
         "cluster-recheck-interval",
         "duration",
         "15min",
-        "How often to look at date rules when nothing happens",
+        "Interval at which an idle cluster reevaluates date rules",
     ),
-    Setting::new("election-timeout", "duration", "2min", "How long an election of the DC may take")
+    Setting::new("election-timeout", "duration", "2min", "Timeout of a DC election")
         .advanced()
         .harmless(NO_ELECTION),
-    Setting::new("shutdown-escalation", "duration", "20min", "How long an orderly stop may take")
+    Setting::new("shutdown-escalation", "duration", "20min", "Timeout of a clean shutdown")
         .advanced()
         .unsupported(
             &["20min"],
             "A node that leaves waits until its resources have stopped or their stop timeouts have passed.",
         ),
-    Setting::new("join-integration-timeout", "duration", "3min", "How long joining nodes may take")
+    Setting::new("join-integration-timeout", "duration", "3min", "Timeout of a join's integration phase")
         .advanced()
         .harmless(NO_ELECTION),
-    Setting::new("join-finalization-timeout", "duration", "30min", "How long the end of a join may take")
+    Setting::new("join-finalization-timeout", "duration", "30min", "Timeout of a join's finalization phase")
         .advanced()
         .harmless(NO_ELECTION),
-    Setting::new("transition-delay", "duration", "0s", "Collect events for so long before acting").advanced(),
+    Setting::new("transition-delay", "duration", "0s", "Delay before a transition, to collect events")
+        .advanced(),
+    // General policies.
     Setting::new(
         "no-quorum-policy",
         "select:stop,freeze,ignore,demote,fence,suicide",
         "stop",
-        "What a partition without quorum does with its resources",
+        "Policy for resources in a partition without quorum",
     ),
     Setting::new(
         "shutdown-lock",
         "boolean",
         "false",
-        "Keep resources for a node that was stopped in good order",
+        "Whether resources stay locked to a node after its clean shutdown",
     ),
-    Setting::new("shutdown-lock-limit", "duration", "0", "How long shutdown-lock holds; 0 has no end"),
-    Setting::new("enable-acl", "boolean", "false", "Enforce access control lists on the CIB")
-        .note("A set with a rule can switch it on, but not off."),
+    Setting::new("shutdown-lock-limit", "duration", "0", "Maximum duration of shutdown-lock; 0 is unlimited"),
+    Setting::new("enable-acl", "boolean", "false", "Whether the CIB's ACLs are enforced")
+        .note("A set with a rule can enable it, but not disable it."),
     Setting::new(
         "symmetric-cluster",
         "boolean",
         "true",
-        "Resources may run anywhere unless a constraint forbids it",
+        "Whether resources may run anywhere unless a constraint bans them",
     ),
-    Setting::new("maintenance-mode", "boolean", "false", "Leave all resources as they are, monitor nothing"),
+    Setting::new(
+        "maintenance-mode",
+        "boolean",
+        "false",
+        "Whether all resources are unmanaged and unmonitored",
+    ),
     Setting::new(
         "start-failure-is-fatal",
         "boolean",
         "true",
-        "A failed start keeps a resource away from the node",
+        "Whether one failed start bans a resource from the node",
     ),
-    Setting::new("enable-startup-probes", "boolean", "true", "Look for active resources when a node joins"),
-    Setting::new("fence-remote-without-quorum", "boolean", "false", "Fence remote nodes without quorum")
-        .advanced()
-        .harmless("Remote nodes are not run."),
-    Setting::new("fencing-enabled", "boolean", "true", "Fence nodes that are lost or cannot stop a resource")
-        .formerly("stonith-enabled")
-        .advanced(),
-    Setting::new("fencing-action", "select:reboot,off", "reboot", "What is asked of a fence device")
+    Setting::new(
+        "enable-startup-probes",
+        "boolean",
+        "true",
+        "Whether resources are probed when a node joins",
+    ),
+    // Fencing.
+    Setting::new(
+        "fence-remote-without-quorum",
+        "boolean",
+        "false",
+        "Whether remote nodes are fenced without quorum",
+    )
+    .advanced()
+    .harmless("Remote nodes are unsupported."),
+    Setting::new(
+        "fencing-enabled",
+        "boolean",
+        "true",
+        "Whether lost nodes and nodes with failed stops are fenced",
+    )
+    .formerly("stonith-enabled")
+    .advanced(),
+    Setting::new("fencing-action", "select:reboot,off", "reboot", "Action sent to fence devices")
         .formerly("stonith-action"),
     Setting::new(
         "fencing-reaction",
         "select:stop,panic",
         "stop",
-        "What a node does that learns of its own fencing",
+        "A node's response when notified of its own fencing",
     )
     .formerly("fence-reaction")
-    .unsupported(&["stop"], "A node that learns of its own fencing stops its resources and does not reboot."),
-    Setting::new("fencing-timeout", "duration", "60s", "How long a fence action may take")
+    .unsupported(&["stop"], "A node notified of its own fencing stops its resources and does not reboot."),
+    Setting::new("fencing-timeout", "duration", "60s", "Timeout of a fence action")
         .formerly("stonith-timeout"),
-    Setting::new("have-watchdog", "boolean", "false", "Whether a watchdog is in use, written by the cluster")
+    Setting::new("have-watchdog", "boolean", "false", "Whether a watchdog is in use; set by the cluster")
         .note("Setting it is refused unless a node has an armed watchdog."),
     Setting::new(
         "fencing-watchdog-timeout",
         "timeout",
         "0",
-        "After how long a node with a watchdog is surely down",
+        "Time after which a lost node is assumed to have self-fenced",
     )
     .formerly("stonith-watchdog-timeout")
-    .note("A negative value has it computed. The computed wait also applies where it is longer."),
-    Setting::new("fencing-max-attempts", "score", "10", "How often fencing may fail before it waits")
-        .formerly("stonith-max-attempts"),
+    .note("If negative, the timeout is computed. The computed timeout is also the minimum."),
+    Setting::new(
+        "fencing-max-attempts",
+        "score",
+        "10",
+        "Number of fencing failures after which immediate retries stop",
+    )
+    .formerly("stonith-max-attempts"),
     Setting::new(
         "fencing-power-check",
         "boolean",
         "true",
-        "Stop waiting for a silent node if its fence device reports it as off",
+        "Whether a fence device's power-off report ends the wait for an unresponsive node",
     )
     .advanced()
-    .note("Pacemaker does not have it."),
-    Setting::new("concurrent-fencing", "boolean", "true", "Fence several nodes at the same time"),
-    Setting::new("startup-fencing", "boolean", "true", "Fence nodes that were never seen").advanced(),
+    .note("Pacemaker lacks this property."),
+    Setting::new("concurrent-fencing", "boolean", "true", "Whether nodes are fenced in parallel"),
+    Setting::new("startup-fencing", "boolean", "true", "Whether unseen nodes are fenced at startup")
+        .advanced(),
     Setting::new(
         "priority-fencing-delay",
         "duration",
         "0",
-        "Head start of the side with the more important resources",
+        "Delay before fencing the node with the highest resource priority",
     ),
+    Setting::new("node-pending-timeout", "duration", "0", "Time after which a pending node is fenced"),
+    // Limits on actions and clients.
+    Setting::new("cluster-delay", "duration", "60s", "Network round-trip time added to action timeouts")
+        .harmless("Results are replicated to all members, and `token` detects their loss."),
+    Setting::new("load-threshold", "percentage", "80%", "Load above which a node's actions are throttled")
+        .note("It applies only if set explicitly."),
     Setting::new(
-        "node-pending-timeout",
-        "duration",
+        "node-action-limit",
+        "integer",
         "0",
-        "How long a member may take to join before it is fenced",
+        "Maximum concurrent actions per node; 0 is twice its cores",
     ),
-    Setting::new("cluster-delay", "duration", "60s", "Round trip time allowed on top of an action's timeout")
-        .harmless("Results are sequenced in the membership, and their loss is noticed by `token`."),
-    Setting::new("load-threshold", "percentage", "80%", "Load above which a node gets fewer actions")
-        .note("It only applies where it is set."),
-    Setting::new("node-action-limit", "integer", "0", "Actions at a time on a node; 0 is twice its cores"),
-    Setting::new("batch-limit", "integer", "0", "Actions at a time in the whole cluster; 0 has no limit"),
-    Setting::new("migration-limit", "integer", "-1", "Live migrations at a time on a node; -1 has no limit"),
-    Setting::new("cluster-ipc-limit", "nonnegative_integer", "500", "Messages that may queue for a client")
+    Setting::new("batch-limit", "integer", "0", "Maximum concurrent actions in the cluster; 0 is unlimited"),
+    Setting::new(
+        "migration-limit",
+        "integer",
+        "-1",
+        "Maximum concurrent live migrations per node; -1 is unlimited",
+    ),
+    Setting::new("cluster-ipc-limit", "nonnegative_integer", "500", "Maximum queued IPC messages per client")
         .harmless("Pacemaker's IPC is not offered."),
-    Setting::new("stop-all-resources", "boolean", "false", "Stop everything"),
+    // Stopping resources.
+    Setting::new("stop-all-resources", "boolean", "false", "Whether all resources are stopped"),
     Setting::new(
         "stop-removed-resources",
         "boolean",
         "true",
-        "Stop resources that were removed from the configuration",
+        "Whether resources removed from the configuration are stopped",
     )
     .formerly("stop-orphan-resources"),
     Setting::new(
         "cancel-removed-actions",
         "boolean",
         "true",
-        "Cancel operations that were removed from the configuration",
+        "Whether operations removed from the configuration are cancelled",
     )
     .formerly("stop-orphan-actions"),
-    Setting::new("pe-error-series-max", "integer", "-1", "How many scheduler inputs with errors are kept")
+    // Saved scheduler inputs.
+    Setting::new("pe-error-series-max", "integer", "-1", "Maximum saved scheduler inputs with errors")
         .unsupported(&["-1"], ONE_SERIES),
-    Setting::new("pe-warn-series-max", "integer", "5000", "How many scheduler inputs with warnings are kept")
+    Setting::new("pe-warn-series-max", "integer", "5000", "Maximum saved scheduler inputs with warnings")
         .unsupported(&["5000"], ONE_SERIES),
-    Setting::new("pe-input-series-max", "integer", "400", "How many scheduler inputs are kept")
+    Setting::new("pe-input-series-max", "integer", "400", "Maximum saved scheduler inputs")
         .note("0 keeps none, -1 keeps all."),
+    // Node health and placement.
     Setting::new(
         "node-health-strategy",
         "select:none,migrate-on-red,only-green,progressive,custom",
         "none",
-        "What node health attributes mean",
+        "How node health attributes affect placement",
     ),
-    Setting::new("node-health-base", "score", "0", "Health a node starts with"),
-    Setting::new("node-health-green", "score", "0", "What green is worth"),
-    Setting::new("node-health-yellow", "score", "0", "What yellow is worth"),
-    Setting::new("node-health-red", "score", "-INFINITY", "What red is worth"),
+    Setting::new("node-health-base", "score", "0", "Base health score of each node"),
+    Setting::new("node-health-green", "score", "0", "Score of the health value green"),
+    Setting::new("node-health-yellow", "score", "0", "Score of the health value yellow"),
+    Setting::new("node-health-red", "score", "-INFINITY", "Score of the health value red"),
     Setting::new(
         "placement-strategy",
         "select:default,utilization,minimal,balanced",
         "default",
-        "How utilization decides where resources go",
+        "How utilization affects resource placement",
     ),
-    Setting::new("last-lrm-refresh", "", "", "Time of the last cleanup, written by older tools")
+    // Properties that older CIBs still have.
+    Setting::new("last-lrm-refresh", "", "", "Time of the last cleanup; set by older tools")
         .harmless("Nothing reads it."),
-    Setting::new("remove-after-stop", "", "false", "Forget the history of a resource when it has stopped")
-        .unsupported(&["false"], "Pacemaker 3 has dropped it; use `rhapsody resource refresh`."),
+    Setting::new(
+        "remove-after-stop",
+        "",
+        "false",
+        "Whether a stopped resource's operation history is erased",
+    )
+    .unsupported(&["false"], "Pacemaker 3 has dropped it; use `rhapsody resource refresh`."),
 ];
