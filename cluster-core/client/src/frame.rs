@@ -7,9 +7,10 @@ use std::io::{self, Read, Write};
 
 /// The size of the length prefix.
 const LENGTH_BYTES: usize = 4;
-/// The most that is allocated before any of a frame's body has arrived.
+/// The number of bytes that is allocated at most before any of a frame's body has arrived.
 const INITIAL_CAPACITY: usize = 64 << 10;
 
+/// A failure to read or write a frame.
 #[derive(Debug, thiserror::Error)]
 pub enum FrameError {
     #[error(transparent)]

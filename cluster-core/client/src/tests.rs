@@ -5,32 +5,50 @@ use std::os::unix::net::UnixListener;
 use std::path::PathBuf;
 use std::thread;
 
+/// The id of no request in these tests.
+const UNRELATED_ID: u64 = 999;
+
+/// Serves one client with the given responses. Returns the socket's path, and a thread that yields the requests.
+///
+/// Each response is preceded by one to another request, which the client must skip.
 fn serve(protocol: u32, responses: Vec<Response>) -> (PathBuf, thread::JoinHandle<Vec<Request>>) {
-    let temp = tempfile::tempdir().unwrap();
-    let path = temp.path().join("socket");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("socket");
     let listener = UnixListener::bind(&path).unwrap();
     let server = thread::spawn(move || {
         // The socket lives as long as the server.
-        let _temp = temp;
-        let (stream, _) = listener.accept().unwrap();
-        let hello = Hello { protocol, build: "0".into(), name: "n1".into() };
-        frame::write(&mut &stream, &hello).unwrap();
-        let Ok(theirs) = frame::read::<Hello>(&mut &stream) else { return Vec::new() };
-        assert_eq!(theirs.name, "test");
-        let mut requests = Vec::new();
-        for response in responses {
-            if !matches!(response, Response::Event(_)) || requests.is_empty() {
-                let request: RequestFrame = frame::read(&mut &stream).unwrap();
-                requests.push(request.request);
-            }
-            let id = requests.len() as u64;
-            // The client must skip a late response to another request.
-            frame::write(&mut &stream, &ResponseFrame { id: 999, response: Response::Done }).unwrap();
-            frame::write(&mut &stream, &ResponseFrame { id, response }).unwrap();
-        }
-        requests
+        let _directory = directory;
+        let (mut stream, _) = listener.accept().unwrap();
+        frame::write(&mut stream, &Hello { protocol, build: "0".into(), name: "n1".into() }).unwrap();
+        // A client that rejects the protocol disconnects here.
+        let Ok(client_hello) = frame::read::<Hello>(&mut stream) else { return Vec::new() };
+        assert_eq!(client_hello.name, "test");
+        respond(&mut stream, responses)
     });
     (path, server)
+}
+
+/// Sends each response after reading its request, and returns the requests. All events share one request.
+fn respond(stream: &mut UnixStream, responses: Vec<Response>) -> Vec<Request> {
+    let mut requests = Vec::new();
+    for response in responses {
+        let continues_stream = matches!(response, Response::Event(_)) && !requests.is_empty();
+        if !continues_stream {
+            requests.push(frame::read::<RequestFrame>(stream).unwrap().request);
+        }
+        // The client numbers its requests from 1.
+        let id = requests.len() as u64;
+        frame::write(stream, &ResponseFrame { id: UNRELATED_ID, response: Response::Done }).unwrap();
+        frame::write(stream, &ResponseFrame { id, response }).unwrap();
+    }
+    requests
+}
+
+/// Reads a frame that announces `length` bytes, and ends after the first.
+fn read_truncated_frame(length: u32) -> Result<Hello, frame::FrameError> {
+    let mut bytes = length.to_be_bytes().to_vec();
+    bytes.push(b'{');
+    frame::read(&mut bytes.as_slice())
 }
 
 #[test]
@@ -81,15 +99,18 @@ fn an_incompatible_protocol_is_refused_with_its_version() {
 }
 
 #[test]
-fn a_long_frame_costs_no_memory() {
-    let mut bytes: &[u8] = &[0xff, 0xff, 0xff, 0xff, b'{'];
-    assert!(matches!(frame::read::<Hello>(&mut bytes), Err(frame::FrameError::TooLong(_))));
-    let mut bytes: &[u8] = &[0x0f, 0xff, 0xff, 0xff, b'{'];
-    assert!(matches!(frame::read::<Hello>(&mut bytes), Err(frame::FrameError::Io(_))));
+fn a_frame_beyond_the_limit_is_refused_by_its_length() {
+    assert!(matches!(read_truncated_frame(u32::MAX), Err(frame::FrameError::TooLong(_))));
 }
 
 #[test]
-fn the_root_moves_everything() {
+fn a_truncated_frame_within_the_limit_is_an_io_error() {
+    let length = u32::try_from(rhapsody_protocol::FRAME_BYTES_MAX - 1).unwrap();
+    assert!(matches!(read_truncated_frame(length), Err(frame::FrameError::Io(_))));
+}
+
+#[test]
+fn paths_are_below_the_given_root() {
     let paths = Paths::below("/tmp/x");
     assert_eq!(paths.core_socket(), PathBuf::from("/tmp/x/run/rhapsody/core.sock"));
     assert_eq!(Paths::default().corosync_conf(), PathBuf::from("/etc/corosync/corosync.conf"));

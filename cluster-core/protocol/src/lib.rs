@@ -17,13 +17,22 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// The version this build speaks.
+/// The protocol version of this build.
 pub const PROTOCOL: u32 = 1;
 /// No frame is longer than this.
 pub const FRAME_BYTES_MAX: usize = 256 << 20;
 
+/// As the `dampen_ms` of an attribute, this makes it private: all members know it, but it stays out of the CIB.
+pub const PRIVATE: u64 = u64::MAX;
+
+/// The prefix of a transient attribute whose name ends in a resource id. Setting it makes the node record a failure of
+/// that resource, and then delete the attribute.
+pub const REPORT_FAILURE: &str = "#report-failure-";
+
+/// The first frame that each side sends.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Hello {
+    /// The sender's protocol version.
     pub protocol: u32,
     /// The version and commit of the program, for display.
     pub build: String,
@@ -31,25 +40,28 @@ pub struct Hello {
     pub name: String,
 }
 
+/// A request, with an id that the client chooses.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RequestFrame {
     pub id: u64,
     pub request: Request,
 }
 
+/// A response, with the id of its request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ResponseFrame {
     pub id: u64,
     pub response: Response,
 }
 
-/// (admin_epoch, epoch) of the configuration a change was made from.
+/// The version of a configuration: the CIB's `admin_epoch` and `epoch`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigVersion {
     pub admin_epoch: u64,
     pub epoch: u64,
 }
 
+/// A request to the core.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "do", rename_all = "snake_case")]
 pub enum Request {
@@ -59,8 +71,9 @@ pub enum Request {
     Version,
     /// Change the configuration: a patchset (format 2) made from `base`.
     ///
-    /// A client that has found nothing to change in `base` sends an empty patch. It waits for the pending changes,
-    /// and is refused as a change would be. Otherwise the response is `Done`, or `Invalid` from an older DC.
+    /// A client that has found nothing to change in `base` sends an empty patch. Such a request waits for the
+    /// pending changes, and is refused whenever a change would be. Otherwise the response is `Done`, or `Invalid` from
+    /// an older DC.
     Apply {
         patch: String,
         base: ConfigVersion,
@@ -74,9 +87,11 @@ pub enum Request {
         #[serde(default)]
         groups: Vec<String>,
     },
+    /// The nodes of the cluster, with their state.
     Members,
+    /// The votes and the quorum of this partition.
     Quorum,
-    /// Forget failures and their history; without `resource`, those of all resources.
+    /// Erase failures and their history; without `resource`, those of all resources.
     Cleanup {
         resource: Option<String>,
         node: Option<String>,
@@ -86,7 +101,7 @@ pub enum Request {
         #[serde(default)]
         strict: bool,
     },
-    /// Forget all history and probe again.
+    /// Erase the operation history and probe again. The fields are as for `Cleanup`.
     Refresh {
         resource: Option<String>,
         node: Option<String>,
@@ -94,21 +109,14 @@ pub enum Request {
         strict: bool,
     },
     /// Fence a node now; answered when confirmed or failed.
-    Fence {
-        node: String,
-        action: FenceAction,
-    },
-    /// The administrator has seen that this node is down.
-    ConfirmFenced {
-        node: String,
-    },
+    Fence { node: String, action: FenceAction },
+    /// The administrator confirms that this node is down.
+    ConfirmFenced { node: String },
     /// The completed and pending fencings, which are the same on every node.
     FenceHistory,
-    /// Forget completed fencings; without `node`, those of all nodes.
-    CleanFenceHistory {
-        node: Option<String>,
-    },
-    /// A transient node attribute (`attrd`). `value` None deletes it.
+    /// Erase completed fencings; without `node`, those of all nodes.
+    CleanFenceHistory { node: Option<String> },
+    /// Set a transient node attribute, as `attrd_updater` does. Without `value`, delete it.
     SetAttribute {
         node: Option<String>,
         name: String,
@@ -118,15 +126,9 @@ pub enum Request {
         dampen_ms: Option<u64>,
     },
     /// Values of a transient attribute by node.
-    GetAttribute {
-        name: String,
-        node: Option<String>,
-    },
-    /// Set attributes of a ticket (`None` deletes one). Without `values`, forget the ticket.
-    SetTicket {
-        ticket: String,
-        values: Option<BTreeMap<String, Option<String>>>,
-    },
+    GetAttribute { name: String, node: Option<String> },
+    /// Set attributes of a ticket (`None` deletes one). Without `values`, erase the ticket's state.
+    SetTicket { ticket: String, values: Option<BTreeMap<String, Option<String>>> },
     /// Stop these resources, which are about to be removed or restarted, and keep them stopped for `for_ms`.
     KeepStopped {
         resources: Vec<String>,
@@ -136,13 +138,9 @@ pub enum Request {
         holder: u64,
     },
     /// Returns when no transition is running and nothing is left to do.
-    Wait {
-        timeout_ms: u64,
-    },
+    Wait { timeout_ms: u64 },
     /// Stream events with a number greater than `since` (0: from now on).
-    Events {
-        since: u64,
-    },
+    Events { since: u64 },
     /// Shut down cleanly: move or stop resources, notify the peers, and exit.
     Stop,
     /// Exit and leave the resources running (package upgrade).
@@ -150,27 +148,19 @@ pub enum Request {
     /// Apply this node's corosync.conf on all members. It is answered when a view with that file is installed.
     Reload,
     /// Set the expected votes, until corosync.conf changes them.
-    ExpectedVotes {
-        votes: u32,
-    },
+    ExpectedVotes { votes: u32 },
     /// Stop waiting for nodes that were not seen since the boot (`wait_for_all`). As in pcs, the caller thereby
     /// confirms that they are down.
     CancelWaitForAll,
     /// Counters and link state, for status, tests and metrics.
     Statistics,
     /// Add a line about a user's action to the journal.
-    Note {
-        user: String,
-        text: String,
-    },
+    Note { user: String, text: String },
     /// A line for the journal: a cluster tool has refused the command line that an agent gave it.
-    LogRefusedCall {
-        resource: String,
-        tool: String,
-        reason: String,
-    },
+    LogRefusedCall { resource: String, tool: String, reason: String },
 }
 
+/// The action of a fence device. `on` unfences a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum FenceAction {
@@ -179,48 +169,13 @@ pub enum FenceAction {
     On,
 }
 
-/// One fencing operation, as all members know it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct FenceEvent {
-    pub target: String,
-    /// `reboot`, `off` or `on`.
-    pub action: String,
-    pub state: FenceState,
-    /// The program that requested it. `origin` is that program's node.
-    pub client: String,
-    pub origin: String,
-    /// The member that used the device, or "a human".
-    pub delegate: Option<String>,
-    /// When it ended, in seconds since 1970.
-    pub completed: Option<i64>,
-    /// Why it failed.
-    pub reason: Option<String>,
-}
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum FenceState {
-    #[default]
-    Pending,
-    Success,
-    Failed,
-}
-
-impl FenceState {
-    pub fn as_str(self) -> &'static str {
-        match self {
-            FenceState::Pending => "pending",
-            FenceState::Success => "success",
-            FenceState::Failed => "failed",
-        }
-    }
-}
-
+/// The core's response to a request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "is", rename_all = "snake_case")]
 pub enum Response {
     /// The request has succeeded, and has no result.
     Done,
+    /// The CIB, as XML.
     Snapshot {
         cib: String,
     },
@@ -233,9 +188,11 @@ pub enum Response {
         #[serde(default)]
         event: u64,
     },
+    /// The change was made, and has resulted in this version.
     Applied {
         version: ConfigVersion,
     },
+    /// `view` identifies the membership, and `local` is the name of the responding node.
     Members {
         view: u64,
         dc: Option<String>,
@@ -243,6 +200,7 @@ pub enum Response {
         members: Vec<Member>,
     },
     Quorum(Quorum),
+    /// The values of a transient attribute.
     Attributes {
         values: Vec<AttributeValue>,
     },
@@ -250,22 +208,26 @@ pub enum Response {
     FenceHistory {
         events: Vec<FenceEvent>,
     },
+    /// One event of a stream.
     Event(Event),
+    /// Counters and link state, as a JSON object.
     Statistics {
         values: Value,
     },
     Error(CoreError),
 }
 
+/// A node of the cluster, whether online or not.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Member {
+    /// The `nodeid` in corosync.conf.
     pub id: u32,
     pub name: String,
     pub addresses: Vec<String>,
     pub online: bool,
     /// The incarnation of the node's core, which changes at each start.
     pub incarnation: u64,
-    /// Set while its disk does not take configuration changes.
+    /// Set while its disk cannot store configuration changes.
     #[serde(default)]
     pub cannot_persist: bool,
     /// Links as this node sees them, one for each address: true is up.
@@ -281,30 +243,70 @@ pub struct Member {
 pub struct Quorum {
     pub quorate: bool,
     pub expected_votes: u32,
+    /// The expected votes of the whole cluster, including any that `last_man_standing` has dropped.
     pub highest_expected: u32,
+    /// The votes of this partition.
     pub total_votes: u32,
+    /// The votes that quorum requires.
     pub quorum: u32,
     /// `2Node`, `Quorate`, `WaitForAll`, ... as corosync-quorumtool spells them.
     pub flags: Vec<String>,
+    /// Identifies the membership.
     pub view: u64,
     pub members: Vec<QuorumMember>,
 }
 
+/// A member of the partition, with its votes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct QuorumMember {
     pub id: u32,
     pub name: String,
     pub votes: u32,
+    /// Whether this is the responding node.
     pub local: bool,
 }
 
-/// As the `dampen_ms` of an attribute, this makes it private: all members know it, but it stays out of the CIB.
-pub const PRIVATE: u64 = u64::MAX;
+/// One fencing operation, as all members know it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct FenceEvent {
+    /// The node to fence.
+    pub target: String,
+    /// `reboot`, `off` or `on`.
+    pub action: String,
+    pub state: FenceState,
+    /// The program that requested it. `origin` is that program's node.
+    pub client: String,
+    pub origin: String,
+    /// The member that used the device, or "a human".
+    pub delegate: Option<String>,
+    /// When it ended, in seconds since 1970.
+    pub completed: Option<i64>,
+    /// Why it failed.
+    pub reason: Option<String>,
+}
 
-/// Followed by a resource id, the name of a transient attribute that makes its node record a failure of that
-/// resource. The node deletes the attribute again.
-pub const REPORT_FAILURE: &str = "#report-failure-";
+/// The progress of a fencing operation.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum FenceState {
+    #[default]
+    Pending,
+    Success,
+    Failed,
+}
 
+impl FenceState {
+    /// The serialized name.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            FenceState::Pending => "pending",
+            FenceState::Success => "success",
+            FenceState::Failed => "failed",
+        }
+    }
+}
+
+/// The value of a transient attribute on one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AttributeValue {
     pub node: String,
@@ -316,6 +318,7 @@ pub struct AttributeValue {
 // Build it with `Event::new`, and read it with `Event::data`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Event {
+    /// The position in this node's journal.
     pub number: u64,
     /// Milliseconds since 1970 (UTC), for display.
     pub wall_ms: u64,
@@ -323,11 +326,14 @@ pub struct Event {
     pub mono_ms: u64,
     /// `peer_suspected`, `view_installed`, `quorum`, `dc`, `fence`, `transition`, `operation`, `config`, ...
     pub code: String,
+    /// The event as a sentence.
     pub text: String,
+    /// The details, which depend on `code`.
     #[serde(default)]
     pub fields: Value,
 }
 
+/// The reason why a request has failed. `text` is a phrase for users.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "code", rename_all = "snake_case")]
 pub enum CoreError {
@@ -353,6 +359,7 @@ pub enum CoreError {
     FenceFailed {
         text: String,
     },
+    /// The cluster did not finish the request in time.
     Timeout,
     /// No DC yet; try again.
     NotReady {
@@ -362,7 +369,9 @@ pub enum CoreError {
     Uncertain {
         text: String,
     },
+    /// The core does not know the request.
     Unsupported,
+    /// The request cannot be carried out in the current state, for the reason in `text`.
     Refused {
         text: String,
     },

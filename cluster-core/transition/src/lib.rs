@@ -6,6 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::str::FromStr;
 
 /// The number of an action inside one transition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -31,7 +32,9 @@ pub struct ActionResource {
     /// The instance (`redis:1`) where it differs from `id`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub long_id: Option<String>,
+    /// The agent's standard, such as `ocf` or `systemd`.
     pub class: String,
+    /// The provider of an OCF agent, such as `heartbeat`.
     pub provider: Option<String>,
     /// The agent's `type`, such as `IPaddr2`.
     pub agent: String,
@@ -44,7 +47,7 @@ pub struct Action {
     pub kind: ActionKind,
     /// `start`, `stop`, `monitor`, `notify`, `stonith`, `do_shutdown`, `lrm_delete`, ...
     pub task: String,
-    /// `RSC_TASK_INTERVALMS`, as the operation history spells it.
+    /// The operation key, as in the history: resource, task and interval in milliseconds (`vip_monitor_10000`).
     pub key: String,
     /// The key with the instance number, where `key` has none.
     pub internal_key: Option<String>,
@@ -54,6 +57,7 @@ pub struct Action {
     pub node_id: Option<String>,
     /// The cluster node that performs an action for a remote or guest node.
     pub router_node: Option<String>,
+    /// `None` for an action that concerns no resource, such as `stonith`.
     pub resource: Option<ActionResource>,
     /// The `attributes` of the graph: parameters by their own names, the rest as `CRM_meta_*`.
     pub params: BTreeMap<String, String>,
@@ -75,22 +79,26 @@ impl Action {
 
     /// The interval in milliseconds; 0 for an action that is not recurring.
     pub fn interval_ms(&self) -> u64 {
-        self.meta("interval").and_then(|v| v.parse().ok()).unwrap_or(0)
+        self.parsed_meta("interval").unwrap_or(0)
     }
 
-    /// A monitor that runs once, to find out whether the resource is active.
+    /// Whether this is a probe: a monitor that runs once, to find out whether the resource is active.
     pub fn is_probe(&self) -> bool {
         self.task == "monitor" && self.interval_ms() == 0
     }
 
     /// The timeout in milliseconds, where the action has one.
     pub fn timeout_ms(&self) -> Option<u64> {
-        self.meta("timeout").and_then(|v| v.parse().ok())
+        self.parsed_meta("timeout")
     }
 
     /// The exit code that means success (`CRM_meta_op_target_rc`, else 0).
     pub fn target_rc(&self) -> i32 {
-        self.meta("op_target_rc").and_then(|v| v.parse().ok()).unwrap_or(0)
+        self.parsed_meta("op_target_rc").unwrap_or(0)
+    }
+
+    fn parsed_meta<T: FromStr>(&self, name: &str) -> Option<T> {
+        self.meta(name)?.parse().ok()
     }
 }
 

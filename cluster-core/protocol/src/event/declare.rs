@@ -2,15 +2,22 @@
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 /// Fields that select a variant. An event matches a row only if the row names each of these that the event has.
 const TAGS: [&str; 2] = ["phase", "result"];
 
+/// Declares `EventData` from rows that are grouped by topic.
+///
 /// A row is `Variant "code" [tag = value]... if field { fields }`. Only the variant and the code are required.
 ///
 /// The first row applies whose code and tags match, and whose `if` field is present. A missing field is read as
 /// its default. `None` is left out when it is written, unless the field is marked `as null`.
+///
+/// For example, `OperationLost "operation" [phase = "lost"] { node: String };` declares the variant
+/// `OperationLost { node }`. It is stored with the code `operation` and the fields `{"node": "n1", "phase": "lost"}`.
+///
+/// The expansion names the helpers below as `declare::NAME`, so it must be invoked in the parent module.
 macro_rules! events {
     ($($topic:ident {$(
         $(#[$doc:meta])*
@@ -29,6 +36,7 @@ macro_rules! events {
         }
 
         impl EventData {
+            /// The group that the event belongs to.
             pub fn topic(&self) -> Topic {
                 match self {
                     $($(EventData::$variant { .. } => Topic::$topic,)*)*
@@ -36,7 +44,7 @@ macro_rules! events {
                 }
             }
 
-            /// `None` if no row matches, or if a field has another type.
+            /// Parses a stored event. `None` if no row matches, or if a field has another type.
             fn read(code: &str, fields: &Value) -> Option<EventData> {
                 $($(
                     if code == $code
@@ -45,21 +53,21 @@ macro_rules! events {
                         && declare::has_only_tags(fields, &[$(stringify!($tag)),*])
                     {
                         return Some(EventData::$variant $({
-                            $($field: declare::get(fields, stringify!($field))?),*
+                            $($field: declare::read_field(fields, stringify!($field))?),*
                         })?);
                     }
                 )*)*
                 None
             }
 
+            /// Returns the `code` and the `fields` of the stored event.
             fn write(self) -> (String, Value) {
                 match self {
                     $($(EventData::$variant $({ $($field),* })? => {
-                        let tags = [$((stringify!($tag), Value::from($value))),*];
-                        let fields: Option<Vec<declare::Field>> = None $(.or(Some(vec![$(
-                            declare::field(stringify!($field), &$field, concat!($(stringify!($null))?) == "null")
-                        ),*])))?;
-                        ($code.to_owned(), declare::object(&tags, fields))
+                        let stored = declare::stored_fields!(
+                            [$($tag = $value),*] $({ $($field $(as $null)?),* })?
+                        );
+                        ($code.to_owned(), stored)
                     })*)*
                     EventData::Other { code, fields } => (code, fields),
                 }
@@ -69,8 +77,30 @@ macro_rules! events {
 }
 pub(super) use events;
 
-/// A field's name and value, or `None` if it is omitted.
-pub(super) type Field = Option<(&'static str, Value)>;
+/// The `fields` of a stored event: the row's fields, then its tags. It is null for a row without braces.
+macro_rules! stored_fields {
+    ([]) => {
+        Value::Null
+    };
+    ([$($tag:ident = $value:literal),*] { $($field:ident $(as $null:ident)?),* }) => {
+        declare::object([
+            $((stringify!($field), declare::stored_value!($field $(as $null)?)),)*
+            $((stringify!($tag), Some(Value::from($value))),)*
+        ])
+    };
+}
+pub(super) use stored_fields;
+
+/// The stored value of one field, or `None` if the field is left out.
+macro_rules! stored_value {
+    ($field:ident) => {
+        declare::unless_null(declare::to_value(&$field))
+    };
+    ($field:ident as null) => {
+        Some(declare::to_value(&$field))
+    };
+}
+pub(super) use stored_value;
 
 /// Whether every tag that the event has is among `allowed`.
 pub(super) fn has_only_tags(fields: &Value, allowed: &[&str]) -> bool {
@@ -78,20 +108,21 @@ pub(super) fn has_only_tags(fields: &Value, allowed: &[&str]) -> bool {
 }
 
 /// Reads a field, with its default if it is missing. `None` if it has another type.
-pub(super) fn get<T: DeserializeOwned + Default>(fields: &Value, name: &str) -> Option<T> {
+pub(super) fn read_field<T: DeserializeOwned + Default>(fields: &Value, name: &str) -> Option<T> {
     fields.get(name).map_or_else(|| Some(T::default()), |value| T::deserialize(value).ok())
 }
 
-/// Serializes a field. A null value is omitted unless `keeps_null` is set.
-pub(super) fn field(name: &'static str, value: &impl Serialize, keeps_null: bool) -> Field {
+pub(super) fn to_value(value: &impl Serialize) -> Value {
     // Plain data with names as keys cannot fail to serialize.
-    let value = serde_json::to_value(value).unwrap_or_default();
-    (keeps_null || !value.is_null()).then_some((name, value))
+    serde_json::to_value(value).unwrap_or_default()
 }
 
-/// Builds an event's `fields`. The result is null for a row without braces.
-pub(super) fn object(tags: &[(&'static str, Value)], fields: Option<Vec<Field>>) -> Value {
-    let Some(fields) = fields else { return Value::Null };
-    let entries = fields.into_iter().flatten().chain(tags.iter().cloned());
-    entries.map(|(name, value)| (name.to_owned(), value)).collect::<Map<_, _>>().into()
+pub(super) fn unless_null(value: Value) -> Option<Value> {
+    (!value.is_null()).then_some(value)
+}
+
+/// Builds a JSON object of the entries that have a value.
+pub(super) fn object<const N: usize>(entries: [(&str, Option<Value>); N]) -> Value {
+    let present = entries.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)));
+    Value::Object(present.collect())
 }
