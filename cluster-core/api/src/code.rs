@@ -10,7 +10,9 @@ pub enum Class {
     Notice,
     /// The request is wrong, or would make the configuration wrong.
     Invalid,
+    /// The caller has no valid credentials.
     Unauthenticated,
+    /// The caller lacks the permission.
     Forbidden,
     /// The object that the request addresses is missing. A bad reference within a request is `Invalid`.
     NotFound,
@@ -28,6 +30,7 @@ pub enum Class {
     OutcomeUnknown,
 }
 
+/// A code of the table. Only this module can construct one.
 #[derive(Clone, Copy)]
 pub(crate) struct Code(&'static str);
 
@@ -37,13 +40,16 @@ impl Code {
     }
 }
 
+/// Declares a [`Code`] constant for each `CODE: Class` row, and the list [`ALL`].
 macro_rules! codes {
     ($($code:ident: $class:ident,)*) => {
         $(pub(crate) const $code: Code = Code(stringify!($code));)*
+        /// Every code with its class, in alphabetical order.
         pub static ALL: &[(&str, Class)] = &[$((stringify!($code), Class::$class)),*];
     };
 }
 
+// Released codes are stable, and those shared with pcs keep its spelling. `rhapsody explain CODE` describes each.
 codes! {
     ADD_REMOVE_ADJACENT_ITEM_NOT_IN_THE_CONTAINER: Invalid,
     ADD_REMOVE_CANNOT_ADD_ITEMS_ALREADY_IN_THE_CONTAINER: Conflict,

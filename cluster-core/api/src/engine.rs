@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
+/// The software that runs the cluster.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum EngineKind {
@@ -40,17 +41,20 @@ impl FromStr for EngineKind {
 /// The membership of the cluster, as one node sees it.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Members {
+    /// Identifies the membership.
     pub view: u64,
     /// The name of the designated controller, if there is one.
     pub dc: Option<String>,
     /// The name of the node that responded.
     pub local: String,
+    /// All nodes of the cluster, including those that are offline.
     pub members: Vec<Member>,
 }
 
 /// A stored earlier version of the configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Checkpoint {
+    /// The number by which commands address it.
     pub number: u64,
     /// When it was written, in seconds since 1970.
     pub written: u64,

@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The prefix of the cluster properties that hold acknowledgements. The id of a loss or finding follows it, and the
-/// value is the reason for accepting that.
+/// The prefix of the cluster properties that hold acknowledgements. The rest of the name is the id of a loss or a
+/// finding, and the value is the administrator's reason for accepting it.
 pub const ACKNOWLEDGED_PREFIX: &str = "rhapsody-acknowledged-";
 
 /// The predicted effect of each failure on the services.
@@ -13,10 +13,12 @@ pub const ACKNOWLEDGED_PREFIX: &str = "rhapsody-acknowledged-";
 pub struct Readiness {
     /// No failure loses a service and no finding is an error, except for what is acknowledged.
     pub ready: bool,
+    /// One prediction for each failure that was simulated.
     pub failures: Vec<PredictedFailure>,
     pub findings: Vec<Finding>,
     /// The checks that could not be made.
     pub unchecked: Vec<String>,
+    /// Absent if the cluster has no quorum device.
     pub witness: Option<WitnessState>,
     pub watchdogs: Vec<WatchdogState>,
     pub certificates: Vec<CertificateExpiry>,
@@ -24,6 +26,7 @@ pub struct Readiness {
     pub probed_at: Option<i64>,
 }
 
+/// The component whose failure is simulated.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -39,10 +42,11 @@ pub enum FailureKind {
     FenceDevice,
     /// Several of the others at once.
     Combination,
-    /// A node that is stopped in order.
+    /// A node is shut down cleanly.
     Stop,
 }
 
+/// The predicted consequences of one failure.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PredictedFailure {
     pub kind: FailureKind,
@@ -54,6 +58,7 @@ pub struct PredictedFailure {
     pub lost: Vec<String>,
     /// The lost primitives whose loss is acknowledged, each with the reason.
     pub acknowledged: BTreeMap<String, String>,
+    /// Why the primitives in `lost` would not be recovered.
     pub causes: Vec<LossCause>,
     pub recoveries: Vec<Recovery>,
     /// Whether the remaining nodes have quorum.
@@ -73,11 +78,12 @@ pub struct PredictedFailure {
 pub struct LossCause {
     /// Absent if the cause applies to all lost resources.
     pub resource: Option<String>,
+    /// The node that the cause concerns, if any.
     pub node: Option<String>,
     /// Such as `quorum`, `fencing`, `location` or `probe`.
     pub code: String,
     pub text: String,
-    /// A command, or a sentence where no single command does it.
+    /// The remedy: a command, or a sentence if no single command is enough.
     pub fix: Option<String>,
 }
 
@@ -88,7 +94,7 @@ pub struct Recovery {
     pub node: String,
     /// `start`, `restart` or `promote`.
     pub action: String,
-    /// From the failure until the action has ended, by the recorded durations.
+    /// The time from the failure to the end of the action, estimated from recorded durations.
     pub after_ms: u64,
 }
 
@@ -100,6 +106,7 @@ pub struct Finding {
     /// Whether the finding makes the cluster not ready. Otherwise it is a warning.
     pub error: bool,
     pub text: String,
+    /// A remedy, if one is known.
     pub fix: Option<String>,
     /// The reason for accepting the finding, if it is acknowledged.
     pub acknowledged: Option<String>,
@@ -108,11 +115,13 @@ pub struct Finding {
 /// The state of the quorum device.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WitnessState {
+    /// The address or host name of its server.
     pub host: String,
     /// The online nodes that get no vote from it, with the reason.
     pub problems: BTreeMap<String, String>,
 }
 
+/// The watchdog and the sbd disks of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WatchdogState {
     pub node: String,
@@ -123,6 +132,7 @@ pub struct WatchdogState {
     pub readable_disks: usize,
 }
 
+/// The time at which a certificate of a node expires.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CertificateExpiry {
     pub node: String,
@@ -132,14 +142,16 @@ pub struct CertificateExpiry {
     pub expires_at: i64,
 }
 
-/// The results of the probes.
+/// The results of the probes on all nodes, which are an input of the prediction.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Evidence {
     /// In seconds since 1970.
     pub taken_at: i64,
-    /// A digest of each probed resource and device. Results do not count once it has changed.
+    /// A digest of the definition of each probed resource and device, by id. Its results are ignored once the
+    /// definition changes.
     pub definitions: BTreeMap<String, String>,
+    /// The results of each node that responded, by its name.
     pub nodes: BTreeMap<String, NodeEvidence>,
     /// The nodes that did not respond.
     pub silent: Vec<String>,
@@ -147,17 +159,19 @@ pub struct Evidence {
     pub findings: Vec<Finding>,
 }
 
+/// The results of the probes on one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NodeEvidence {
-    /// The primitives that did not pass.
+    /// The primitives that failed their probe, by id.
     pub resources: BTreeMap<String, ResourceProblem>,
-    /// Digests of the configuration files that resources name; empty for one that is missing.
+    /// Digests of the configuration files that resources name, by path. The digest of a missing file is empty.
     pub files: BTreeMap<String, String>,
     /// Whether the node has the witness's vote, if the CIB does not record that.
     pub has_witness_vote: Option<bool>,
     /// The state of an sbd daemon, in the format of the attribute `#watchdog`.
     pub watchdog: Option<String>,
+    /// The disks in the node's sbd configuration.
     pub sbd_disks: Vec<String>,
     /// The watchdog fires when the disks are lost, even with quorum (`SBD_PACEMAKER=no`).
     pub needs_sbd_disks: bool,
@@ -165,10 +179,11 @@ pub struct NodeEvidence {
     pub findings: Vec<Finding>,
 }
 
+/// The reason why a primitive did not pass its probe on a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum ResourceProblem {
-    /// The agent, the unit or a secret is not there.
+    /// The agent, the unit or a secret is missing.
     Missing { text: String, fix: String },
     /// The agent's `validate-all` has failed.
     Invalid { rc: i32, text: String },
@@ -181,6 +196,7 @@ pub enum ResourceProblem {
 #[serde(default)]
 pub struct DeviceEvidence {
     pub device: String,
+    /// The node that the device would fence.
     pub target: String,
     /// The node that ran the query.
     pub from: String,

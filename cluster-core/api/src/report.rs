@@ -1,14 +1,15 @@
 //! Reports: what a command reports to its caller, as data.
 //!
 //! The JSON shape is pcs's (`report_list` of API v1 and v2), so that automation written for pcs
-//! reads ours. The text is rendered once, at the edge; `message.message` carries it for callers
-//! that only want to print.
+//! reads ours. Programs read the code and the payload; `message.message` has the text for callers
+//! that only print.
 
 use crate::code::{self, Class, Code};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+/// The level of a report. A report of level `ERROR` makes its command fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Level {
@@ -19,6 +20,7 @@ pub enum Level {
     Debug,
 }
 
+/// The level of a report, and the means to override an error.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Severity {
     pub level: Level,
@@ -26,22 +28,25 @@ pub struct Severity {
     pub force_code: Option<String>,
 }
 
+/// The content of a report, independent of its severity.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Message {
     /// Stable, `UPPER_SNAKE`; pcs's code where pcs has one for the same thing.
     pub code: String,
-    /// The sentence for people, without `Error: ` in front.
+    /// The text for users, without a prefix such as `Error: `.
     pub message: String,
+    /// The values in the sentence, by name, so that programs need not parse it.
     #[serde(default)]
     pub payload: Map<String, Value>,
 }
 
+/// The origin of a report that concerns one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Context {
     pub node: String,
 }
 
-/// One report.
+/// An error, a warning or a notice from a command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Report {
     pub severity: Severity,
@@ -62,8 +67,9 @@ impl Message {
         code::ALL.iter().find(|(code, _)| *code == self.code).map_or(Class::PeerFailed, |(_, class)| *class)
     }
 
-    /// Adds a field, so that programs need not parse the sentence.
+    /// Adds a field to the payload.
     pub(crate) fn with(mut self, name: &str, value: impl Serialize) -> Self {
+        // Plain data with names as keys cannot fail to serialize.
         self.payload.insert(name.to_owned(), serde_json::to_value(value).unwrap_or_default());
         self
     }
@@ -100,7 +106,7 @@ impl Report {
         if force { Self::warning(message) } else { Self::error(message).forceable("FORCE") }
     }
 
-    /// An error that `force_code` (usually `FORCE`) would turn into a warning.
+    /// Records that the flag `force_code` (usually `FORCE`) would turn this error into a warning.
     pub fn forceable(mut self, force_code: &str) -> Self {
         self.severity.force_code = Some(force_code.to_owned());
         self

@@ -10,10 +10,12 @@ use serde_json::Value;
 pub struct Command {
     /// pcs's library command (`resource.create`) or ours (`rhapsody.NOUN.VERB`).
     pub command_name: String,
+    /// The command's parameters, as a JSON object.
     pub params: Value,
     pub options: CommandOptions,
 }
 
+/// Options that apply to every command.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommandOptions {
@@ -23,10 +25,12 @@ pub struct CommandOptions {
     /// The user on whose behalf the command runs.
     #[serde(default)]
     pub effective_username: Option<String>,
+    /// The groups of that user.
     #[serde(default)]
     pub effective_groups: Option<Vec<String>>,
 }
 
+/// The progress of a task. `Executed` means that it is running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum TaskState {
@@ -36,6 +40,7 @@ pub enum TaskState {
     Finished,
 }
 
+/// How a task has ended. After `Fail`, its reports have the reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum TaskFinish {
@@ -55,6 +60,8 @@ pub struct TaskResult {
     pub reports: Vec<Report>,
     pub state: TaskState,
     pub task_finish_type: TaskFinish,
+    /// Why the task was killed, such as `USER` or `COMPLETION_TIMEOUT`.
     pub kill_reason: Option<String>,
+    /// The command's return value, or null.
     pub result: Value,
 }

@@ -1,5 +1,6 @@
 //! Messages about agents: their names, their metadata, and their validation of options.
 
+use super::quoted_in_order;
 use crate::Message;
 use crate::code;
 
@@ -14,11 +15,11 @@ pub fn agent_name_guess_found_none(agent: &str) -> Message {
     Message::new(code::AGENT_NAME_GUESS_FOUND_NONE, text).with("agent", agent)
 }
 
+/// The user gave only the type, and all agents in `possible` have it.
 pub fn agent_name_guess_found_more_than_one(agent: &str, possible: &[String]) -> Message {
-    let names: Vec<String> = possible.iter().map(|name| format!("'{name}'")).collect();
-    let names = match names.split_last() {
-        Some((last, rest)) if !rest.is_empty() => format!("{} or {last}", rest.join(", ")),
-        _ => names.concat(),
+    let names = match possible {
+        [] | [_] => quoted_in_order(possible),
+        [others @ .., last] => format!("{} or '{last}'", quoted_in_order(others)),
     };
     let text = format!("Multiple agents match '{agent}', please specify full name: {names}");
     Message::new(code::AGENT_NAME_GUESS_FOUND_MORE_THAN_ONE, text)
@@ -28,7 +29,7 @@ pub fn agent_name_guess_found_more_than_one(agent: &str, possible: &[String]) ->
 
 /// The name is that of a systemd template unit, without an instance.
 pub fn agent_name_is_template(agent: &str) -> Message {
-    let text = format!("'{agent}' is a template of units: name one, as in '{agent}NAME'");
+    let text = format!("'{agent}' is a template unit: name an instance, as in '{agent}NAME'");
     Message::new(code::AGENT_NAME_IS_TEMPLATE, text).with("agent", agent)
 }
 
@@ -59,8 +60,9 @@ pub fn agent_self_validation_result(output: &str) -> Message {
     Message::new(code::AGENT_SELF_VALIDATION_RESULT, text).with("result", output)
 }
 
+/// The agent has validated the options although the user did not request that, so its errors count as warnings.
 pub fn agent_self_validation_auto_on_with_warnings() -> Message {
-    let text = "The agent has checked these options. Its complaints are only warnings; \
+    let text = "The agent has checked these options. Its findings are only warnings; \
                 --agent-validation makes them errors.";
     Message::new(code::AGENT_SELF_VALIDATION_AUTO_ON_WITH_WARNINGS, text)
 }
@@ -78,8 +80,8 @@ pub fn agent_self_validation_skipped_updated_resource_misconfigured(output: &str
 /// A batch has reached its limit of automatic validations.
 pub fn agent_self_validation_limit_reached(limit: usize) -> Message {
     let message = format!(
-        "Agents validated the options of the first {limit} resources only; a command with --agent-validation is \
-         always validated"
+        "Agents validated the options of the first {limit} resources only; a command with \
+         --agent-validation is always validated"
     );
     Message { message, ..agent_self_validation_auto_on_with_warnings() }
 }

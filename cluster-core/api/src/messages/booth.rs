@@ -1,8 +1,9 @@
-//! Messages about booth: its sites, arbitrators and tickets, and its resources in the CIB.
+//! Messages about booth: its sites, arbitrators and tickets, its resources in the CIB, and its files.
 
-use super::{list, quoted};
+use super::{as_strs, quoted, reason_only};
 use crate::Message;
 use crate::code;
+use std::fmt::Display;
 
 pub fn booth_invalid_name(name: &str) -> Message {
     let characters = "/";
@@ -15,7 +16,7 @@ pub fn booth_invalid_name(name: &str) -> Message {
 pub fn booth_lack_of_sites(sites: &[impl AsRef<str>], min: usize) -> Message {
     let have = if sites.is_empty() { "missing".to_owned() } else { quoted(sites) };
     let text = format!("lack of sites for booth configuration (need {min} at least): sites {have}");
-    Message::new(code::BOOTH_LACK_OF_SITES, text).with("sites", list(sites)).with("min_count", min)
+    Message::new(code::BOOTH_LACK_OF_SITES, text).with("sites", as_strs(sites)).with("min_count", min)
 }
 
 pub fn booth_even_peers_num(number: usize) -> Message {
@@ -25,7 +26,7 @@ pub fn booth_even_peers_num(number: usize) -> Message {
 
 pub fn booth_address_duplication(addresses: &[impl AsRef<str>]) -> Message {
     let text = format!("duplicate address for booth configuration: {}", quoted(addresses));
-    Message::new(code::BOOTH_ADDRESS_DUPLICATION, text).with("duplicate_addresses", list(addresses))
+    Message::new(code::BOOTH_ADDRESS_DUPLICATION, text).with("duplicate_addresses", as_strs(addresses))
 }
 
 pub fn booth_ticket_name_invalid(name: &str, max_length: usize) -> Message {
@@ -60,4 +61,23 @@ pub fn booth_not_exists_in_cib(name: &str) -> Message {
 pub fn booth_multiple_times_in_cib(name: &str) -> Message {
     let text = format!("found more than one booth instance '{name}' in cib");
     Message::new(code::BOOTH_MULTIPLE_TIMES_IN_CIB, text).with("name", name)
+}
+
+// Configuration files.
+
+pub fn booth_config_accepted_by_node() -> Message {
+    Message::new(code::BOOTH_CONFIG_ACCEPTED_BY_NODE, "Booth config saved")
+}
+
+pub fn booth_config_write_error(reason: impl Display) -> Message {
+    reason_only(code::BOOTH_CONFIG_WRITE_ERROR, reason)
+}
+
+pub fn booth_config_read_error(reason: impl Display) -> Message {
+    reason_only(code::BOOTH_CONFIG_READ_ERROR, reason)
+}
+
+pub fn booth_config_read_error_none(name: &str) -> Message {
+    let text = format!("there is no booth configuration '{name}' on this node");
+    Message::new(code::BOOTH_CONFIG_READ_ERROR, text).with("name", name)
 }

@@ -1,8 +1,9 @@
-//! Messages about health checks and tests of alerts.
+//! Messages about the health checks of resources.
 
 use crate::Message;
 use crate::code;
 
+/// `id` is the resource to which the check was to be added.
 pub fn check_not_possible(id: &str, reason: &str) -> Message {
     Message::new(code::CHECK_NOT_POSSIBLE, format!("'{id}' cannot have this check: {reason}"))
         .with("resource_id", id)
@@ -31,14 +32,4 @@ pub fn check_not_awaited(id: &str, dependent: &str) -> Message {
          rhapsody constraint order {id} then {dependent} kind=Optional symmetrical=false"
     );
     Message::new(code::CHECK_NOT_AWAITED, text).with("resource_id", id).with("dependent", dependent)
-}
-
-pub fn alert_test_succeeded(id: &str) -> Message {
-    Message::new(code::ALERT_TEST_SUCCEEDED, format!("sent to '{id}'")).with("id", id)
-}
-
-pub fn alert_test_failed(id: &str, reason: &str) -> Message {
-    Message::new(code::ALERT_TEST_FAILED, format!("not sent to '{id}': {reason}"))
-        .with("id", id)
-        .with("reason", reason)
 }

@@ -1,6 +1,6 @@
 //! Messages about invalid, missing and duplicate constraints, and about their rules.
 
-use super::quoted;
+use super::{as_strs, quoted};
 use crate::Message;
 use crate::code;
 use std::collections::BTreeMap;
@@ -44,11 +44,10 @@ pub fn constraint_not_found(id: &str) -> Message {
 
 /// No constraint of this type names the resources.
 pub fn constraint_not_found_of_resources(constraint_type: &str, resources: &[impl AsRef<str>]) -> Message {
-    let list = if constraint_type == "order" { "ordering" } else { constraint_type };
-    let resources: Vec<&str> = resources.iter().map(AsRef::as_ref).collect();
-    Message::new(code::CONSTRAINT_NOT_FOUND, format!("No matching resources found in {list} list"))
+    let list_name = if constraint_type == "order" { "ordering" } else { constraint_type };
+    Message::new(code::CONSTRAINT_NOT_FOUND, format!("No matching resources found in {list_name} list"))
         .with("constraint_type", constraint_type)
-        .with("resource_ids", resources)
+        .with("resource_ids", as_strs(resources))
 }
 
 pub fn duplicate_constraints_exist(ids: &[String]) -> Message {
@@ -83,15 +82,17 @@ pub fn resource_for_constraint_is_multiinstance(resource: &str, parent_type: &st
         .with("parent_id", parent)
 }
 
+// Rules.
+
 /// `expression_type` is the type's name in the JSON form of constraints: `RSC_EXPRESSION`, `OP_EXPRESSION`, or
 /// `EXPRESSION` for a test of a node attribute.
 pub fn rule_expression_not_allowed(expression_type: &str) -> Message {
     let keywords = match expression_type {
-        "RSC_EXPRESSION" => " 'resource'",
-        "OP_EXPRESSION" => " 'op'",
-        _ => "s 'defined', 'not_defined', 'eq', 'ne', 'gte', 'gt', 'lte' and 'lt'",
+        "RSC_EXPRESSION" => "Keyword 'resource'",
+        "OP_EXPRESSION" => "Keyword 'op'",
+        _ => "Keywords 'defined', 'not_defined', 'eq', 'ne', 'gte', 'gt', 'lte' and 'lt'",
     };
-    let text = format!("Keyword{keywords} cannot be used in a rule in this command");
+    let text = format!("{keywords} cannot be used in a rule in this command");
     Message::new(code::RULE_EXPRESSION_NOT_ALLOWED, text).with("expression_type", expression_type)
 }
 
@@ -103,13 +104,15 @@ pub fn rule_expression_options_duplication(names: &[&String]) -> Message {
 /// The text shows the rule with a caret under the error. Columns are counted from 1.
 pub fn rule_expression_parse_error(rule: &str, column: usize) -> Message {
     const SHOWN_CHARS_MAX: usize = 200;
+    // A long rule is cut to a window that is centred on the error, but does not extend past the rule's end.
     let length = rule.chars().count();
     let skipped = column.saturating_sub(SHOWN_CHARS_MAX / 2).min(length.saturating_sub(SHOWN_CHARS_MAX));
-    let shown: String = rule.chars().skip(skipped).take(SHOWN_CHARS_MAX).collect();
-    let name = if length > SHOWN_CHARS_MAX { "The text".to_owned() } else { format!("'{rule}'") };
-    let line = "-".repeat(column.saturating_sub(skipped + 1));
+    let excerpt: String = rule.chars().skip(skipped).take(SHOWN_CHARS_MAX).collect();
+    let subject = if length > SHOWN_CHARS_MAX { "The text".to_owned() } else { format!("'{rule}'") };
+    let dashes = "-".repeat(column.saturating_sub(skipped + 1));
     let text = format!(
-        "{name} is not a valid rule expression, parse error near or after line 1 column {column}\n  {shown}\n  {line}^"
+        "{subject} is not a valid rule expression, parse error near or after line 1 column {column}\n  \
+         {excerpt}\n  {dashes}^"
     );
     Message::new(code::RULE_EXPRESSION_PARSE_ERROR, text)
         .with("rule_string", rule)
@@ -117,6 +120,7 @@ pub fn rule_expression_parse_error(rule: &str, column: usize) -> Message {
         .with("column_number", column)
 }
 
+/// `unit` names what is counted, such as "words" or "levels of nesting".
 pub fn rule_expression_too_large(limit: usize, unit: &str) -> Message {
     let text = format!("the rule exceeds the limit of {limit} {unit}");
     Message::new(code::RULE_EXPRESSION_TOO_LARGE, text).with("limit", limit).with("unit", unit)

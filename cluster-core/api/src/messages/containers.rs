@@ -45,22 +45,27 @@ pub fn add_remove_cannot_put_item_next_to_itself(group: &str, adjacent: &str) ->
 }
 
 /// `parent` is the id and type of the resource's parent, if the parent is the reason for the refusal.
-pub fn cannot_group_resource_wrong_type(id: &str, what: &str, parent: Option<(&str, &str)>) -> Message {
+pub fn cannot_group_resource_wrong_type(
+    id: &str,
+    resource_type: &str,
+    parent: Option<(&str, &str)>,
+) -> Message {
     let text = match parent {
         None => {
-            let word = words(&[what]);
-            format!("'{id}' is a {word} resource, {word} resources cannot be put into a group")
+            let term = words(&[resource_type]);
+            format!("'{id}' is a {term} resource, {term} resources cannot be put into a group")
         }
-        Some((parent, what)) => {
-            let word = words(&[what]);
-            format!("'{id}' cannot be put into a group because its parent '{parent}' is a {word} resource")
+        Some((parent_id, parent_type)) => {
+            let term = words(&[parent_type]);
+            format!("'{id}' cannot be put into a group because its parent '{parent_id}' is a {term} resource")
         }
     };
+    let (parent_id, parent_type) = parent.unzip();
     Message::new(code::CANNOT_GROUP_RESOURCE_WRONG_TYPE, text)
         .with("resource_id", id)
-        .with("resource_type", what)
-        .with("parent_id", parent.map(|(id, _)| id))
-        .with("parent_type", parent.map(|(_, what)| what))
+        .with("resource_type", resource_type)
+        .with("parent_id", parent_id)
+        .with("parent_type", parent_type)
 }
 
 pub fn cannot_leave_group_empty_after_move(group: &str, resources: &[String]) -> Message {
@@ -85,12 +90,6 @@ pub fn cannot_remove_all_from_cloned_group(group: &str) -> Message {
     Message::new(code::CANNOT_REMOVE_ALL_FROM_CLONED_GROUP, text).with("group_id", group)
 }
 
-/// A constraint is removed together with the resource that it refers to.
-pub fn cib_remove_dependant_constraint(constraint: &str) -> Message {
-    Message::new(code::CIB_REMOVE_DEPENDANT_ELEMENTS, format!("Removing Constraint - {constraint}"))
-        .with("constraint_id", constraint)
-}
-
 // Clones.
 
 /// `parent` is the type of the resource's parent.
@@ -112,7 +111,8 @@ pub fn clone_incompatible_meta_attributes(
 ) -> Message {
     let in_group = group.map(|group| format!(" in group '{group}'")).unwrap_or_default();
     let text = format!(
-        "Clone option '{attribute}' is not compatible with '{agent}' resource agent of resource '{resource}'{in_group}"
+        "Clone option '{attribute}' is not compatible with '{agent}' resource agent of resource \
+         '{resource}'{in_group}"
     );
     Message::new(code::CLONE_INCOMPATIBLE_META_ATTRIBUTES, text)
         .with("attribute", attribute)
@@ -123,8 +123,8 @@ pub fn clone_incompatible_meta_attributes(
 
 pub fn clone_without_notify(clone: &str) -> Message {
     let text = format!(
-        "Hint: the agent acts on notifications, but clone {clone} does not ask for them; 'rhapsody resource meta {clone} \
-         notify=true' turns them on"
+        "Hint: the agent acts on notifications, but clone {clone} does not ask for them; 'rhapsody \
+         resource meta {clone} notify=true' turns them on"
     );
     Message::new(code::CLONE_WITHOUT_NOTIFY, text).with("clone_id", clone)
 }
@@ -167,10 +167,4 @@ pub fn resource_in_bundle_not_accessible(bundle: &str, resource: &str) -> Messag
     Message::new(code::RESOURCE_IN_BUNDLE_NOT_ACCESSIBLE, text)
         .with("bundle_id", bundle)
         .with("inner_resource_id", resource)
-}
-
-/// The user forced an option that no schema allows.
-pub fn cib_push_error_schema() -> Message {
-    let text = "Unable to update cib: the update does not conform to the configured schema";
-    Message::new(code::CIB_PUSH_ERROR, text)
 }

@@ -1,10 +1,13 @@
 //! Messages about switching between engines.
+//!
+//! A parameter `engine` is the engine to which the cluster switches, unless the text says otherwise.
 
 use crate::Message;
 use crate::code::{self, Code};
 use std::fmt::Display;
 
-fn engine_message(code: Code, engine: impl Display + Copy, text: String) -> Message {
+/// Builds a message with the field `engine`.
+fn engine_message(code: Code, engine: impl Display, text: String) -> Message {
     Message::new(code, text).with("engine", engine.to_string())
 }
 
@@ -13,18 +16,17 @@ pub fn engine_switch_refused(engine: impl Display + Copy, reason: &str) -> Messa
         .with("reason", reason)
 }
 
+/// `text` is a remark on the switch that does not prevent it.
 pub fn engine_switch_caveat(engine: impl Display + Copy, text: String) -> Message {
     engine_message(code::ENGINE_SWITCH_CAVEAT, engine, text)
 }
 
 pub fn engine_switch_possible(engine: impl Display + Copy) -> Message {
-    engine_message(
-        code::ENGINE_SWITCH_POSSIBLE,
-        engine,
-        format!("All checks passed. The switch to {engine} would take these steps:"),
-    )
+    let text = format!("All checks passed. The switch to {engine} would take these steps:");
+    engine_message(code::ENGINE_SWITCH_POSSIBLE, engine, text)
 }
 
+/// Announces step `number` of `count`.
 pub fn engine_switch_step(
     engine: impl Display + Copy,
     number: usize,
@@ -35,14 +37,16 @@ pub fn engine_switch_step(
         .with("step", number)
 }
 
+/// The switch from `previous` to `engine` has stopped halfway.
 pub fn engine_switch_unfinished(engine: impl Display + Copy, previous: impl Display + Copy) -> Message {
     let text = format!(
-        "The switch is not finished, and resources may be unmanaged. Run 'rhapsody cluster engine switch {engine}' to continue, \
-         or 'rhapsody cluster engine switch {previous}' to go back"
+        "The switch is not finished, and resources may be unmanaged. Run 'rhapsody cluster engine switch \
+         {engine}' to continue, or 'rhapsody cluster engine switch {previous}' to go back"
     );
     engine_message(code::ENGINE_SWITCH_UNFINISHED, engine, text)
 }
 
+/// A change is refused during a switch. `consequence` is a clause, such as "it could lose this change".
 pub fn engine_switch_in_progress(consequence: &str) -> Message {
     let text = format!(
         "An engine switch is in progress, and {consequence}. Repeat this when the switch has ended; \
@@ -55,6 +59,7 @@ pub fn engine_in_use(engine: impl Display + Copy) -> Message {
     engine_message(code::ENGINE_IN_USE, engine, format!("The cluster runs on the {engine} engine"))
 }
 
+/// `subject` is the configured object, and `feature` is a plural noun for what the embedded engine lacks.
 pub fn needs_pacemaker_engine(subject: &str, feature: &str) -> Message {
     let text = format!(
         "{subject} will not run: {feature} need the Pacemaker engine; see 'rhapsody cluster engine --help'"

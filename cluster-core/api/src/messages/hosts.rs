@@ -1,28 +1,34 @@
 //! Messages about other hosts: known hosts, authentication, and failed requests.
 
-use super::{because, listed, plural};
+use super::{plural, prefixed_reason, quoted_in_order, reason_only};
 use crate::Message;
 use crate::code;
 use std::fmt::Display;
 
+// Known hosts.
+
 pub fn unable_to_read_known_hosts(reason: impl Display) -> Message {
-    because(code::UNABLE_TO_READ_KNOWN_HOSTS, "", reason)
+    reason_only(code::UNABLE_TO_READ_KNOWN_HOSTS, reason)
 }
 
 pub fn unable_to_save_known_hosts(reason: impl Display) -> Message {
-    because(code::UNABLE_TO_SAVE_KNOWN_HOSTS, "", reason)
+    reason_only(code::UNABLE_TO_SAVE_KNOWN_HOSTS, reason)
 }
 
 /// One node did not receive the update and keeps its previous list of known hosts.
 pub fn unable_to_synchronize_known_hosts(reason: impl Display) -> Message {
-    because(code::UNABLE_TO_SYNCHRONIZE_KNOWN_HOSTS, "the known hosts were not sent to this node: ", reason)
+    prefixed_reason(
+        code::UNABLE_TO_SYNCHRONIZE_KNOWN_HOSTS,
+        "the known hosts were not sent to this node: ",
+        reason,
+    )
 }
 
 pub fn host_not_found(hosts: &[&str]) -> Message {
     let text = format!(
         "Host{} {} {} not known to this host; run 'rhapsody host auth {}' first",
         plural(hosts.len(), "", "s"),
-        listed(hosts),
+        quoted_in_order(hosts),
         plural(hosts.len(), "is", "are"),
         hosts.join(" ")
     );
@@ -49,6 +55,10 @@ pub fn host_not_found_to_ask(host: &str) -> Message {
     Message::new(code::HOST_NOT_FOUND, text).with("host_list", [host])
 }
 
+pub fn none_host_found() -> Message {
+    Message::new(code::NONE_HOST_FOUND, "None of the hosts is authenticated")
+}
+
 // Authentication.
 
 /// The request names no host, or more than `max`.
@@ -65,12 +75,12 @@ pub fn incorrect_credentials() -> Message {
     Message::new(code::INCORRECT_CREDENTIALS, "Username and/or password is incorrect")
 }
 
-/// `known` and `shown` are fingerprints.
+/// `known` is the fingerprint that was stored, and `shown` is that of the certificate which the host presents now.
 pub fn host_certificate_changed(known: &str, shown: &str) -> Message {
     let text = format!(
         "its certificate has changed, so the password was not sent\n  before: {known}\n  now:    \
          {shown}\nCompare the second with what 'openssl x509 -noout -fingerprint -sha256 -in \
-         /var/lib/rhapsody/pcsd/pcsd.crt' says on that host; if it is the same, repeat the command with \
+         /var/lib/rhapsody/pcsd/pcsd.crt' prints on that host; if it is the same, repeat the command with \
          --force"
     );
     Message::new(code::HOST_CERTIFICATE_CHANGED, text).with("known", known).with("shown", shown)
@@ -87,7 +97,7 @@ pub fn token_not_found(tokens: &[String]) -> Message {
 }
 
 pub fn unable_to_save_tokens(reason: impl Display) -> Message {
-    because(code::UNABLE_TO_SAVE_TOKENS, "", reason)
+    reason_only(code::UNABLE_TO_SAVE_TOKENS, reason)
 }
 
 // Certificates of pcsd.
@@ -97,7 +107,7 @@ pub fn certificate_already_exists() -> Message {
 }
 
 pub fn invalid_certificate(reason: impl Display) -> Message {
-    because(code::INVALID_CERTIFICATE, "", reason)
+    reason_only(code::INVALID_CERTIFICATE, reason)
 }
 
 pub fn pcsd_ssl_cert_and_key_set_success() -> Message {
@@ -110,41 +120,42 @@ pub fn pcsd_certificate_changed() -> Message {
     Message::new(code::PCSD_CERTIFICATE_CHANGED, text)
 }
 
-// Failed requests. `command` is the name of the request.
+// Failed requests. `command` is the name of the request, and "it" in a text is the node of the report.
 
 pub fn node_communication_error_unable_to_connect(command: &str, reason: &str) -> Message {
-    because(code::NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT, "cannot connect: ", reason)
+    prefixed_reason(code::NODE_COMMUNICATION_ERROR_UNABLE_TO_CONNECT, "cannot connect: ", reason)
         .with("command", command)
 }
 
 pub fn node_communication_error_timed_out(command: &str, seconds: u64) -> Message {
     let reason = format!("no answer within {seconds} s");
-    because(code::NODE_COMMUNICATION_ERROR_TIMED_OUT, "", reason).with("command", command)
+    reason_only(code::NODE_COMMUNICATION_ERROR_TIMED_OUT, reason).with("command", command)
 }
 
 pub fn node_communication_error_not_authorized(command: &str) -> Message {
     let reason = "it does not accept our token; run 'rhapsody host auth' for it again";
-    because(code::NODE_COMMUNICATION_ERROR_NOT_AUTHORIZED, "", reason).with("command", command)
+    reason_only(code::NODE_COMMUNICATION_ERROR_NOT_AUTHORIZED, reason).with("command", command)
 }
 
 pub fn node_communication_error_permission_denied(command: &str) -> Message {
-    because(code::NODE_COMMUNICATION_ERROR_PERMISSION_DENIED, "", "permission denied")
+    reason_only(code::NODE_COMMUNICATION_ERROR_PERMISSION_DENIED, "permission denied")
         .with("command", command)
 }
 
 /// The node responded that the request failed there.
 pub fn node_communication_command_unsuccessful(command: &str, reason: &str) -> Message {
-    because(code::NODE_COMMUNICATION_COMMAND_UNSUCCESSFUL, "", reason.trim()).with("command", command)
+    reason_only(code::NODE_COMMUNICATION_COMMAND_UNSUCCESSFUL, reason.trim()).with("command", command)
 }
 
+/// The certificate of the host is not the pinned one.
 pub fn node_communication_error_certificate(command: &str) -> Message {
     let reason = "its certificate is not the one seen at 'host auth'; if the host was reinstalled, run \
                   'rhapsody host auth' for it again, otherwise another machine answers at its address";
-    because(code::NODE_COMMUNICATION_ERROR, "", reason).with("command", command)
+    reason_only(code::NODE_COMMUNICATION_ERROR, reason).with("command", command)
 }
 
 pub fn node_communication_error_http(command: &str, status: u16) -> Message {
-    because(code::NODE_COMMUNICATION_ERROR, "", format!("unexpected answer (HTTP {status})"))
+    reason_only(code::NODE_COMMUNICATION_ERROR, format!("unexpected answer (HTTP {status})"))
         .with("command", command)
         .with("status", status)
 }

@@ -1,19 +1,18 @@
 //! Messages about requests to the `/v1` API, and about its tokens.
 
-use super::because;
+use super::{prefixed_reason, quoted, reason_only};
 use crate::Message;
 use crate::code;
 use std::fmt::Display;
 
-pub fn not_authenticated() -> Message {
-    Message::new(code::NOT_AUTHENTICATED, "the token is missing, unknown, expired or revoked")
-}
+// Requests.
 
 /// Reports a fault at the HTTP level, such as a bad path, method, header or size.
 pub fn request_refused(reason: impl Display) -> Message {
-    because(code::REQUEST_REFUSED, "", reason)
+    reason_only(code::REQUEST_REFUSED, reason)
 }
 
+/// `current` is the configuration's version.
 pub fn config_version_mismatch(current: &str) -> Message {
     let text = format!(
         "the configuration is at version {current}, which If-Match does not name; nothing was changed"
@@ -22,15 +21,22 @@ pub fn config_version_mismatch(current: &str) -> Message {
 }
 
 pub fn config_apply_failed(reason: impl Display) -> Message {
-    because(code::CONFIG_APPLY_FAILED, "the configuration cannot be applied: ", reason)
+    prefixed_reason(code::CONFIG_APPLY_FAILED, "the configuration cannot be applied: ", reason)
 }
 
+/// A problem in the configuration to apply that does not prevent applying it.
+pub fn config_apply_warning(reason: &str) -> Message {
+    reason_only(code::CONFIG_APPLY_WARNING, reason)
+}
+
+/// `kind` is the API's noun for the object.
 pub fn id_not_found_of_kind(kind: &str, id: &str) -> Message {
     Message::new(code::ID_NOT_FOUND, format!("{kind} '{id}' does not exist"))
         .with("id", id)
         .with("expected_types", [kind])
 }
 
+/// An object cannot be replaced, because its `field` (such as `agent`) has the fixed value `current`.
 pub fn id_already_exists_with_other(id: &str, field: &str, current: &str) -> Message {
     let text = format!(
         "'{id}' already exists with the {field} '{current}', which cannot be changed; delete it first"
@@ -41,6 +47,12 @@ pub fn id_already_exists_with_other(id: &str, field: &str, current: &str) -> Mes
 pub fn id_already_exists_with_more_rules(id: &str) -> Message {
     let text = format!("constraint '{id}' has several rules or a lifetime, which replacing it removes");
     Message::new(code::ID_ALREADY_EXISTS, text).with("id", id)
+}
+
+// Tokens.
+
+pub fn not_authenticated() -> Message {
+    Message::new(code::NOT_AUTHENTICATED, "the token is missing, unknown, expired or revoked")
 }
 
 pub fn id_already_exists_for_token(name: &str) -> Message {
@@ -61,11 +73,7 @@ pub fn token_revocation_failed(name: &str, nodes: &[&str]) -> Message {
     let text = format!(
         "token '{name}' is revoked on this node, but may still be valid on {}; 'rhapsody status' warns until \
          the revocation has arrived there",
-        super::quoted(nodes)
+        quoted(nodes)
     );
     Message::new(code::TOKEN_REVOCATION_FAILED, text).with("id", name).with("node_list", nodes)
-}
-
-pub fn config_apply_warning(reason: &str) -> Message {
-    Message::new(code::CONFIG_APPLY_WARNING, reason).with("reason", reason)
 }

@@ -1,8 +1,8 @@
-//! Messages about resources of the running cluster: their location, moves, restarts, stops and cleanups.
+//! Messages about resources of the running cluster: their location, restarts, stops and cleanups.
 //!
 //! A parameter `nodes` lists the nodes on which a resource is active.
 
-use super::{because, listed, plural, quoted};
+use super::{plural, prefixed_reason, quoted, quoted_in_order};
 use crate::Message;
 use crate::code::{self, Code};
 use serde_json::Value;
@@ -10,12 +10,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 /// Formats a list as `node 'n1'` or `nodes 'n1', 'n2'`.
-fn on_nodes(nodes: &BTreeSet<String>) -> String {
+pub(super) fn node_phrase(nodes: &BTreeSet<String>) -> String {
     format!("{} {}", plural(nodes.len(), "node", "nodes"), quoted(nodes))
 }
 
 /// Builds a message with the field `resource_id`.
-fn resource_message(code: Code, id: &str, text: impl Into<String>) -> Message {
+pub(super) fn resource_message(code: Code, id: &str, text: impl Into<String>) -> Message {
     Message::new(code, text).with("resource_id", id)
 }
 
@@ -27,7 +27,7 @@ pub fn resource_running_on_nodes(id: &str, by_role: &[(&str, BTreeSet<String>)])
             "Unpromoted" => "unpromoted",
             _ => "running",
         };
-        format!("{role} on {}", on_nodes(nodes))
+        format!("{role} on {}", node_phrase(nodes))
     };
     let parts: Vec<String> = by_role.iter().map(describe_role).collect();
     let by_role: BTreeMap<&str, &BTreeSet<String>> =
@@ -36,6 +36,7 @@ pub fn resource_running_on_nodes(id: &str, by_role: &[(&str, BTreeSet<String>)])
         .with("roles_with_nodes", by_role)
 }
 
+/// As [`resource_does_not_run`], for a resource that had started.
 pub fn resource_does_not_run_after_start(id: &str) -> Message {
     Message { message: format!("resource '{id}' did not stay up"), ..resource_does_not_run(id) }
 }
@@ -44,82 +45,14 @@ pub fn resource_does_not_run(id: &str) -> Message {
     resource_message(code::RESOURCE_DOES_NOT_RUN, id, format!("resource '{id}' is not running on any node"))
 }
 
-/// A wait has failed. `message` reports where the resource is.
+/// Appends the reason why a wait has failed to `message`, which reports where the resource is.
 pub fn with_reason(mut message: Message, reason: &str) -> Message {
     message.message = format!("{}: {reason}", message.message);
     message.with("reason", reason)
 }
 
 pub fn cib_simulate_error(reason: impl Display) -> Message {
-    because(code::CIB_SIMULATE_ERROR, "Unable to simulate changes in CIB: ", reason)
-}
-
-// Moving.
-
-/// A move has created the temporary constraint that it removes again when the resource has moved.
-pub fn resource_move_constraint_created_for_now(id: &str) -> Message {
-    let text = format!("Location constraint to move resource '{id}' has been created");
-    resource_message(code::RESOURCE_MOVE_CONSTRAINT_CREATED_FOR_NOW, id, text)
-}
-
-pub fn resource_move_constraint_removed(id: &str) -> Message {
-    let text = format!("Location constraint created to move resource '{id}' has been removed");
-    resource_message(code::RESOURCE_MOVE_CONSTRAINT_REMOVED, id, text)
-}
-
-pub fn resource_move_did_not_succeed(id: &str, nodes: &BTreeSet<String>) -> Message {
-    let whereabouts = match nodes.len() {
-        0 => "not running".to_owned(),
-        _ => format!("running on {}", on_nodes(nodes)),
-    };
-    let text = format!("resource '{id}' is {whereabouts}; it did not stay where it was to go");
-    resource_message(code::RESOURCE_MOVE_DID_NOT_SUCCEED, id, text).with("nodes", nodes)
-}
-
-pub fn cannot_move_resource_not_running(id: &str) -> Message {
-    let text = format!("It is not possible to move resource '{id}' as it is not running on any node");
-    resource_message(code::CANNOT_MOVE_RESOURCE_NOT_RUNNING, id, text)
-}
-
-pub fn resource_already_running_on_node(id: &str, nodes: &BTreeSet<String>) -> Message {
-    let text = format!("resource '{id}' is already running on {}, nothing was changed", on_nodes(nodes));
-    resource_message(code::RESOURCE_ALREADY_RUNNING_ON_NODE, id, text).with("nodes", nodes)
-}
-
-pub fn resource_move_not_affecting_resource(id: &str) -> Message {
-    let text = format!(
-        "A location constraint would not move resource '{id}': another constraint probably keeps it in \
-         place"
-    );
-    resource_message(code::RESOURCE_MOVE_NOT_AFFECTING_RESOURCE, id, text)
-}
-
-pub fn resource_move_not_affecting_resource_again(id: &str) -> Message {
-    let text =
-        format!("there is a constraint that moves resource '{id}' already; see 'rhapsody resource clear'");
-    resource_message(code::RESOURCE_MOVE_NOT_AFFECTING_RESOURCE, id, text)
-}
-
-pub fn resource_move_affects_other_resources(id: &str, others: &BTreeSet<String>) -> Message {
-    let text = format!("Moving resource '{id}' affects resources: {}", quoted(others));
-    resource_message(code::RESOURCE_MOVE_AFFECTS_OTHER_RESOURCES, id, text).with("affected_resources", others)
-}
-
-pub fn resource_move_autoclean_simulation_failure(id: &str) -> Message {
-    let text = format!(
-        "Resource '{id}' would move back once the temporary constraint is removed; 'rhapsody resource \
-         move-with-constraint' moves it and keeps the constraint"
-    );
-    resource_message(code::RESOURCE_MOVE_AUTOCLEAN_SIMULATION_FAILURE, id, text)
-}
-
-pub fn resource_relocate_nothing_to_do() -> Message {
-    Message::new(code::RESOURCE_RELOCATE_NOTHING_TO_DO, "every resource is at its best node already")
-}
-
-pub fn resource_relocate_constraint_created(id: &str, node: &str) -> Message {
-    let text = format!("Creating location constraint: {id} prefers {node}=INFINITY");
-    resource_message(code::RESOURCE_RELOCATE_CONSTRAINT_CREATED, id, text).with("node", node)
+    prefixed_reason(code::CIB_SIMULATE_ERROR, "Unable to simulate changes in CIB: ", reason)
 }
 
 // Restarting.
@@ -136,7 +69,7 @@ pub fn resource_not_running(id: &str, node: Option<&str>) -> Message {
 }
 
 pub fn resource_restart_error_not_stopped(id: &str, nodes: &BTreeSet<String>) -> Message {
-    let text = format!("resource '{id}' did not stop on {}; nothing was restarted", on_nodes(nodes));
+    let text = format!("resource '{id}' did not stop on {}; nothing was restarted", node_phrase(nodes));
     resource_message(code::RESOURCE_RESTART_ERROR, id, text).with("nodes", nodes)
 }
 
@@ -171,8 +104,8 @@ pub fn resource_disable_affects_other_resources(
 ) -> Message {
     let text = format!(
         "Disabling {} would have an effect on other resources: {}\n{}",
-        listed(disabled),
-        listed(affected),
+        quoted_in_order(disabled),
+        quoted_in_order(affected),
         simulated.trim_end()
     );
     Message::new(code::RESOURCE_DISABLE_AFFECTS_OTHER_RESOURCES, text)
@@ -182,7 +115,8 @@ pub fn resource_disable_affects_other_resources(
 }
 
 pub fn stopping_resources_before_deleting(ids: &[String]) -> Message {
-    let text = format!("Stopping resource{} {} before deleting", plural(ids.len(), "", "s"), listed(ids));
+    let text =
+        format!("Stopping resource{} {} before deleting", plural(ids.len(), "", "s"), quoted_in_order(ids));
     Message::new(code::STOPPING_RESOURCES_BEFORE_DELETING, text).with("resource_id_list", ids)
 }
 
@@ -192,7 +126,7 @@ pub fn cannot_remove_resources_not_stopped(ids: &BTreeSet<String>, nodes: &BTree
         plural(ids.len(), "", "s"),
         quoted(ids),
         plural(ids.len(), "is", "are"),
-        on_nodes(nodes)
+        node_phrase(nodes)
     );
     Message::new(code::CANNOT_REMOVE_RESOURCES_NOT_STOPPED, text)
         .with("resource_id_list", ids)
@@ -202,13 +136,25 @@ pub fn cannot_remove_resources_not_stopped(ids: &BTreeSet<String>, nodes: &BTree
 // Cleanup and refresh. No resource means all resources, and no nodes means all nodes.
 
 pub fn resource_cleanup_done(resource: Option<&str>, nodes: &[String]) -> Message {
-    cleaned_up(code::RESOURCE_CLEANUP_DONE, resource, nodes)
+    cleanup_message(code::RESOURCE_CLEANUP_DONE, resource, nodes)
 }
 
+pub fn resource_refresh_done(resource: Option<&str>, nodes: &[String]) -> Message {
+    cleanup_message(code::RESOURCE_REFRESH_DONE, resource, nodes)
+}
+
+fn cleanup_message(code: Code, resource: Option<&str>, nodes: &[String]) -> Message {
+    let location = if nodes.is_empty() { "all nodes".to_owned() } else { nodes.join(", ") };
+    let text = format!("Cleaned up {} on {location}", resource.unwrap_or("all resources"));
+    Message::new(code, text).with("resource", resource).with("nodes", nodes)
+}
+
+/// A refresh erases the record of the `parameters` with which the resource was started.
 pub fn refresh_adopts_parameters(resource: &str, parameters: &[String]) -> Message {
     let text = format!(
-        "'{resource}' was started with other values for {}. If its agent finds it running with the new ones, the cluster \
-         adopts them without a restart. Make sure that the service really uses them, or its next stop may miss it",
+        "'{resource}' was started with other values for {}. If its agent finds it running with the new \
+         ones, the cluster adopts them without a restart. Make sure that the service really uses them, or \
+         its next stop may miss it",
         parameters.join(", ")
     );
     Message::new(code::RESOURCE_REFRESH_ADOPTS_PARAMETERS, text)
@@ -216,33 +162,10 @@ pub fn refresh_adopts_parameters(resource: &str, parameters: &[String]) -> Messa
         .with("parameters", parameters)
 }
 
-pub fn resource_refresh_done(resource: Option<&str>, nodes: &[String]) -> Message {
-    cleaned_up(code::RESOURCE_REFRESH_DONE, resource, nodes)
-}
-
-fn cleaned_up(code: Code, resource: Option<&str>, nodes: &[String]) -> Message {
-    let location = if nodes.is_empty() { "all nodes".to_owned() } else { nodes.join(", ") };
-    let text = format!("Cleaned up {} on {location}", resource.unwrap_or("all resources"));
-    Message::new(code, text).with("resource", resource).with("nodes", nodes)
-}
-
 pub fn invalid_option_value_interval(interval: &str) -> Message {
     Message::new(code::INVALID_OPTION_VALUE, format!("'{interval}' is not an interval; write it as '10s'"))
         .with("option_name", "interval")
         .with("option_value", interval)
-}
-
-pub fn read_without_quorum() -> Message {
-    Message::new(
-        code::READ_WITHOUT_QUORUM,
-        "this node has no quorum, so its configuration may be out of date",
-    )
-}
-
-pub fn changed_before_quorum() -> Message {
-    let text = "the cluster has no quorum yet, so the change is only on the disk of each node that is online. It reaches \
-                the others when they join, unless they were configured too";
-    Message::new(code::CHANGED_WITHOUT_QUORUM, text)
 }
 
 #[cfg(test)]

@@ -4,9 +4,11 @@
 //! Codes and fields are those of pcs where it has them. The caller chooses the severity
 //! ([`Report::error`](crate::Report::error), ...) and the node. A new code needs a row in [`crate::code`].
 //!
-//! The files are topics, like those of `rhapsody explain` (`cli/src/explain`).
+//! Each file has one topic. The explanation of each code, for `rhapsody explain`, is in `cli/src/explain`.
 
 mod agents;
+mod alerts;
+mod backups;
 mod booth;
 mod checks;
 mod cib;
@@ -15,22 +17,37 @@ mod commands;
 mod constraints;
 mod containers;
 mod corosync;
-mod daemons;
+mod corosync_sync;
+mod disaster_recovery;
 mod engines;
 mod files;
 mod hosts;
 mod http_api;
 mod ids;
+mod links;
 mod live;
+mod moving;
 mod nodes;
+mod operations;
 mod options;
+mod permissions;
+mod properties;
+mod qdevice;
+mod quorum;
+mod remote;
+mod requests;
 mod resources;
 mod rolling;
+mod sbd;
+mod secrets;
+mod services;
 mod setup;
 mod stonith;
 mod tags;
 
 pub use agents::*;
+pub use alerts::*;
+pub use backups::*;
 pub use booth::*;
 pub use checks::*;
 pub use cib::*;
@@ -39,17 +56,30 @@ pub use commands::*;
 pub use constraints::*;
 pub use containers::*;
 pub use corosync::*;
-pub use daemons::*;
+pub use corosync_sync::*;
+pub use disaster_recovery::*;
 pub use engines::*;
 pub use files::*;
 pub use hosts::*;
 pub use http_api::*;
 pub use ids::*;
+pub use links::*;
 pub use live::*;
+pub use moving::*;
 pub use nodes::*;
+pub use operations::*;
 pub use options::*;
+pub use permissions::*;
+pub use properties::*;
+pub use qdevice::*;
+pub use quorum::*;
+pub use remote::*;
+pub use requests::*;
 pub use resources::*;
 pub use rolling::*;
+pub use sbd::*;
+pub use secrets::*;
+pub use services::*;
 pub use setup::*;
 pub use stonith::*;
 pub use tags::*;
@@ -71,19 +101,24 @@ pub fn plural<'a>(count: usize, singular: &'a str, plural_form: &'a str) -> &'a 
     if count == 1 { singular } else { plural_form }
 }
 
-/// Builds a message with the text `prefix` followed by `reason`, and the field `reason`. `prefix` may be empty.
-pub(super) fn because(code: Code, prefix: &str, reason: impl Display) -> Message {
+/// Quotes the names and joins them with commas, in the given order.
+fn quoted_in_order(names: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    names.into_iter().map(|name| format!("'{}'", name.as_ref())).collect::<Vec<_>>().join(", ")
+}
+
+/// Borrows the names as strings, which can be joined or serialized as a field.
+fn as_strs(names: &[impl AsRef<str>]) -> Vec<&str> {
+    names.iter().map(AsRef::as_ref).collect()
+}
+
+/// Builds a message with the text `prefix` followed by `reason`, and the field `reason`.
+fn prefixed_reason(code: Code, prefix: &str, reason: impl Display) -> Message {
     // An `anyhow::Error` prints its causes only in the alternate format.
     let reason = format!("{reason:#}");
     Message::new(code, format!("{prefix}{reason}")).with("reason", reason)
 }
 
-/// Quotes the names and joins them in the given order.
-pub(super) fn listed(names: impl IntoIterator<Item = impl AsRef<str>>) -> String {
-    names.into_iter().map(|name| format!("'{}'", name.as_ref())).collect::<Vec<_>>().join(", ")
-}
-
-/// Converts the names to a list that can be serialized as a field.
-pub(super) fn list(names: &[impl AsRef<str>]) -> Vec<&str> {
-    names.iter().map(AsRef::as_ref).collect()
+/// Builds a message whose whole text is `reason`, with the field `reason`.
+fn reason_only(code: Code, reason: impl Display) -> Message {
+    prefixed_reason(code, "", reason)
 }

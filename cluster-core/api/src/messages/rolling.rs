@@ -1,7 +1,8 @@
 //! Messages about drains, rolling reboots and rehearsals.
 
-use super::because;
-use crate::{Message, code};
+use super::{prefixed_reason, reason_only};
+use crate::Message;
+use crate::code;
 use std::fmt::Display;
 
 pub fn node_drained(node: &str) -> Message {
@@ -9,12 +10,13 @@ pub fn node_drained(node: &str) -> Message {
 }
 
 pub fn node_drain_failed(node: &str, reason: impl Display) -> Message {
-    because(code::NODE_DRAIN_FAILED, &format!("cannot drain {node}: "), reason).with("node", node)
+    prefixed_reason(code::NODE_DRAIN_FAILED, &format!("cannot drain {node}: "), reason).with("node", node)
 }
 
-/// The drain cannot begin yet. `reason` completes the sentence after "because".
+/// The drain cannot begin yet. `reason` is a clause that follows "because".
 pub fn node_drain_waits(node: &str, reason: impl Display) -> Message {
-    because(code::NODE_IS_OUT, &format!("The drain of {node} waits, because "), reason).with("node", node)
+    prefixed_reason(code::NODE_IS_OUT, &format!("The drain of {node} waits, because "), reason)
+        .with("node", node)
 }
 
 pub fn node_returned(node: &str) -> Message {
@@ -22,7 +24,8 @@ pub fn node_returned(node: &str) -> Message {
 }
 
 pub fn node_return_failed(node: &str, reason: impl Display) -> Message {
-    because(code::NODE_RETURN_FAILED, &format!("{node} has not returned: "), reason).with("node", node)
+    prefixed_reason(code::NODE_RETURN_FAILED, &format!("{node} has not returned: "), reason)
+        .with("node", node)
 }
 
 pub fn node_stays_drained(node: &str) -> Message {
@@ -31,9 +34,9 @@ pub fn node_stays_drained(node: &str) -> Message {
 }
 
 pub fn rolling_reboot_refused(reason: impl Display) -> Message {
-    because(code::ROLLING_REBOOT_REFUSED, "", reason)
+    reason_only(code::ROLLING_REBOOT_REFUSED, reason)
 }
 
 pub fn rehearsal_refused(reason: impl Display) -> Message {
-    because(code::REHEARSAL_REFUSED, "cannot rehearse: ", reason)
+    prefixed_reason(code::REHEARSAL_REFUSED, "cannot rehearse: ", reason)
 }

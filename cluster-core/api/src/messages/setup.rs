@@ -1,10 +1,11 @@
 //! Messages about cluster setup: checks of the hosts, distribution of the files, and rollback.
 
-use super::{because, listed};
+use super::{prefixed_reason, quoted_in_order};
 use crate::Message;
 use crate::code;
 use std::fmt::Display;
 
+/// "Not there yet" is the phrase by which the compatibility tests recognize an unsupported option.
 pub fn not_there_yet_setup_without_keys() -> Message {
     Message::new(code::NOT_THERE_YET, "setup without keys is not there yet; leave --no-keys-sync out")
 }
@@ -23,14 +24,14 @@ pub fn node_addresses_elsewhere(addresses: &[&str]) -> Message {
 
 pub fn node_address_on_loopback(name: &str, address: &str) -> Message {
     let text = format!(
-        "'{name}' resolves to the loopback address {address} on this node, so the nodes cannot meet; correct its \
-         /etc/hosts, or give addresses instead of names"
+        "'{name}' resolves to the loopback address {address} on this node, so the nodes cannot connect; \
+         correct its /etc/hosts, or give addresses instead of names"
     );
     Message::new(code::NODE_ADDRESS_ON_LOOPBACK, text).with("name", name).with("address", address)
 }
 
 pub fn service_not_installed(services: &[&str]) -> Message {
-    let text = format!("Required cluster services not installed: {}", listed(services));
+    let text = format!("Required cluster services not installed: {}", quoted_in_order(services));
     Message::new(code::SERVICE_NOT_INSTALLED, text).with("service_list", services)
 }
 
@@ -38,7 +39,7 @@ pub fn host_already_in_cluster_services(services: &[&str]) -> Message {
     let text = format!(
         "The host already runs cluster services: {}. Stop them if it belongs to no cluster, then repeat \
          the command",
-        listed(services)
+        quoted_in_order(services)
     );
     Message::new(code::HOST_ALREADY_IN_CLUSTER_SERVICES, text).with("service_list", services)
 }
@@ -59,7 +60,8 @@ pub fn cluster_will_be_destroyed() -> Message {
 
 /// `key` names the key, such as `corosync authkey`.
 pub fn unable_to_make_key(key: &str, reason: impl Display) -> Message {
-    because(code::UNABLE_TO_MAKE_KEY, &format!("no random numbers for the {key}: "), reason).with("key", key)
+    prefixed_reason(code::UNABLE_TO_MAKE_KEY, &format!("no random numbers for the {key}: "), reason)
+        .with("key", key)
 }
 
 pub fn cluster_setup_success() -> Message {
@@ -80,7 +82,8 @@ pub fn cluster_setup_failed(left: &[String]) -> Message {
     let text = match left {
         [] => "no node is in the new cluster; the same command can be repeated".to_owned(),
         left => format!(
-            "could not remove the files of this setup from: {}; when they answer again, repeat the same command (with --force), or run 'rhapsody cluster destroy' on them",
+            "could not remove the files of this setup from: {}; when they are reachable, repeat the same \
+             command (with --force), or run 'rhapsody cluster destroy' on them",
             left.join(", ")
         ),
     };

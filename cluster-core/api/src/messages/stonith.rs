@@ -1,14 +1,65 @@
-//! Messages about fence devices and fencing levels.
+//! Messages about fencing: its devices, its results, its tests and its levels.
 
-use super::{deprecated_option, listed};
+use super::{deprecated_option, prefixed_reason, quoted, quoted_in_order};
 use crate::Message;
 use crate::code::{self, Code};
+use std::fmt::Display;
+
+// Fence devices.
 
 pub fn no_stonith_means_would_be_left() -> Message {
     let text = "No enabled fence device would be left, so the cluster could not recover from a lost node \
                 or a failed stop";
     Message::new(code::NO_STONITH_MEANS_WOULD_BE_LEFT, text)
 }
+
+/// The device has the parameter `action`, which would replace every fence action with the same one.
+pub fn stonith_deprecated_action() -> Message {
+    let message = deprecated_option("stonith", "action", &["pcmk_off_action", "pcmk_reboot_action"]);
+    Message { code: code::STONITH_DEPRECATED_ACTION.as_str().to_owned(), ..message }
+}
+
+pub fn stonith_resources_do_not_exist(ids: &[String]) -> Message {
+    let text = format!("Stonith resource(s) {} do not exist", quoted_in_order(ids));
+    Message::new(code::STONITH_RESOURCES_DO_NOT_EXIST, text).with("stonith_ids", ids)
+}
+
+// Fencing and its history.
+
+pub fn node_fenced(node: &str) -> Message {
+    Message::new(code::NODE_FENCED, format!("Node: {node} fenced")).with("node", node)
+}
+
+pub fn node_confirmed_fenced(node: &str) -> Message {
+    Message::new(code::NODE_CONFIRMED_FENCED, format!("Node: {node} confirmed fenced")).with("node", node)
+}
+
+pub fn fencing_failed(reason: &str) -> Message {
+    prefixed_reason(code::FENCING_FAILED, "fencing failed: ", reason)
+}
+
+/// `None` stands for all nodes.
+pub fn fence_history_cleaned_up(node: Option<&str>) -> Message {
+    let text = format!("cleaning up fencing-history for node {}", node.unwrap_or("*"));
+    Message::new(code::FENCE_HISTORY_CLEANED_UP, text).with("node", node)
+}
+
+pub fn fence_history_command_error(reason: impl Display) -> Message {
+    prefixed_reason(code::FENCE_HISTORY_COMMAND_ERROR, "Unable to clean up the fencing history: ", reason)
+}
+
+// Unfencing with SCSI reservations.
+
+pub fn stonith_unfencing_failed(reason: impl Display) -> Message {
+    prefixed_reason(code::STONITH_UNFENCING_FAILED, "Unable to register this node with the devices: ", reason)
+}
+
+pub fn stonith_unfencing_skipped_devices_fenced(devices: &[String]) -> Message {
+    let text = format!("This node is fenced from {}, so it gets no access to new devices", quoted(devices));
+    Message::new(code::STONITH_UNFENCING_SKIPPED_DEVICES_FENCED, text).with("devices", devices)
+}
+
+// Tests and predictions.
 
 pub fn fencing_test_failed(node: &str, reason: &str) -> Message {
     let text = format!("Fencing test of node '{node}' failed: {reason}");
@@ -19,26 +70,17 @@ pub fn fencing_test_refused(reason: &str) -> Message {
     Message::new(code::FENCING_TEST_REFUSED, format!("No node was fenced: {reason}")).with("reason", reason)
 }
 
-/// `kind` is `race`, `timeout`, `device` or `quorum`.
+/// Fencing may fail for the reason in `text`. `kind` classifies it: `race`, `timeout`, `device` or `quorum`.
 pub fn fencing_at_risk(kind: &str, text: String) -> Message {
     Message::new(code::FENCING_AT_RISK, text).with("kind", kind)
 }
 
-/// A prediction of `cluster check`, in a dry run or before a stop.
+/// `text` is a prediction of `cluster check` that a service would be lost. It is shown in a dry run or before a stop.
 pub fn service_at_risk(text: String) -> Message {
     Message::new(code::SERVICE_AT_RISK, text)
 }
 
-/// Setting `action` makes every fence action the same.
-pub fn stonith_deprecated_action() -> Message {
-    let message = deprecated_option("stonith", "action", &["pcmk_off_action", "pcmk_reboot_action"]);
-    Message { code: code::STONITH_DEPRECATED_ACTION.as_str().to_owned(), ..message }
-}
-
-pub fn stonith_resources_do_not_exist(ids: &[String]) -> Message {
-    let text = format!("Stonith resource(s) {} do not exist", listed(ids));
-    Message::new(code::STONITH_RESOURCES_DO_NOT_EXIST, text).with("stonith_ids", ids)
-}
+// Fencing levels.
 
 /// `target` is the type (`node`, `pattern` or `attribute`) and the value of the level's target.
 pub fn cib_fencing_level_already_exists(level: &str, target: (&str, &str), devices: &[String]) -> Message {
@@ -60,6 +102,7 @@ pub fn cib_fencing_level_does_not_exist(
     fencing_level_message(code::CIB_FENCING_LEVEL_DOES_NOT_EXIST, level, target, devices, "does not exist")
 }
 
+/// Builds "Fencing level for TARGET at level LEVEL with device(s) DEVICES", followed by `predicate`.
 fn fencing_level_message(
     code: Code,
     level: Option<&str>,
@@ -67,19 +110,20 @@ fn fencing_level_message(
     devices: &[String],
     predicate: &str,
 ) -> Message {
+    let (target_type, target_value) = target.unzip();
     let mut text = String::from("Fencing level");
-    if let Some((_, value)) = target {
+    if let Some(value) = target_value {
         text += &format!(" for '{value}'");
     }
     if let Some(level) = level {
         text += &format!(" at level '{level}'");
     }
     if !devices.is_empty() {
-        text += &format!(" with device(s) {}", listed(devices));
+        text += &format!(" with device(s) {}", quoted_in_order(devices));
     }
     Message::new(code, format!("{text} {predicate}"))
         .with("level", level)
-        .with("target_type", target.map(|(kind, _)| kind))
-        .with("target_value", target.map(|(_, value)| value))
+        .with("target_type", target_type)
+        .with("target_value", target_value)
         .with("devices", devices)
 }

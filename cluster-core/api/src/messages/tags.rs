@@ -1,4 +1,4 @@
-//! Messages about tags, access control lists and alerts.
+//! Messages about creating, updating and removing tags.
 
 use super::{plural, quoted};
 use crate::Message;
@@ -65,34 +65,4 @@ pub fn tag_cannot_remove_tag_referenced_in_constraints(tag: &str, constraints: &
 pub fn tag_ids_not_in_the_tag(tag: &str, ids: &[&String]) -> Message {
     let text = format!("Tag '{tag}' does not contain {}: {}", plural(ids.len(), "id", "ids"), quoted(ids));
     Message::new(code::TAG_IDS_NOT_IN_THE_TAG, text).with("tag_id", tag).with("id_list", ids)
-}
-
-// Access control lists. A target is a user or a group.
-
-pub fn cib_acl_role_is_already_assigned_to_target(role: &str, target: &str) -> Message {
-    let text = format!("Role '{role}' is already assigned to '{target}'");
-    Message::new(code::CIB_ACL_ROLE_IS_ALREADY_ASSIGNED_TO_TARGET, text)
-        .with("role_id", role)
-        .with("target_id", target)
-}
-
-pub fn cib_acl_role_is_not_assigned_to_target(role: &str, target: &str) -> Message {
-    let text = format!("Role '{role}' is not assigned to '{target}'");
-    Message::new(code::CIB_ACL_ROLE_IS_NOT_ASSIGNED_TO_TARGET, text)
-        .with("role_id", role)
-        .with("target_id", target)
-}
-
-// Alerts.
-
-pub fn cib_alert_recipient_already_exists(alert: &str, recipient: &str) -> Message {
-    let text = format!("Recipient '{recipient}' in alert '{alert}' already exists");
-    Message::new(code::CIB_ALERT_RECIPIENT_ALREADY_EXISTS, text)
-        .with("alert", alert)
-        .with("recipient", recipient)
-}
-
-pub fn cib_alert_recipient_value_invalid(recipient: &str) -> Message {
-    let text = format!("Recipient value '{recipient}' is not valid.");
-    Message::new(code::CIB_ALERT_RECIPIENT_VALUE_INVALID, text).with("recipient", recipient)
 }

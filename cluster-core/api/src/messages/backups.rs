@@ -1,0 +1,58 @@
+//! Messages about saved state: checkpoints, scheduler inputs, backups, and the archives of `cluster report`.
+
+use super::{prefixed_reason, reason_only};
+use crate::Message;
+use crate::code;
+use std::fmt::Display;
+
+// Checkpoints and scheduler inputs.
+
+pub fn checkpoint_not_found(number: u64) -> Message {
+    let text = format!("unable to read checkpoint '{number}': this node has none of this number");
+    Message::new(code::CHECKPOINT_NOT_FOUND, text).with("number", number)
+}
+
+pub fn checkpoint_unreadable(number: u64, reason: impl Display) -> Message {
+    prefixed_reason(code::CHECKPOINT_UNREADABLE, &format!("unable to read checkpoint '{number}': "), reason)
+        .with("number", number)
+}
+
+/// The checkpoints cannot be listed.
+pub fn checkpoints_unreadable(reason: impl Display) -> Message {
+    reason_only(code::CHECKPOINT_UNREADABLE, reason)
+}
+
+pub fn transition_input_not_read(name: &str, reason: impl Display) -> Message {
+    let prefix = format!("the input '{name}' of a transition cannot be read: ");
+    prefixed_reason(code::TRANSITION_INPUT_NOT_READ, &prefix, reason).with("name", name)
+}
+
+// Backups.
+
+pub fn config_backup_failed(reason: impl Display) -> Message {
+    prefixed_reason(code::CONFIG_BACKUP_FAILED, "unable to create tarball: ", reason)
+}
+
+pub fn config_restore_success() -> Message {
+    Message::new(code::CONFIG_RESTORE_SUCCESS, "Succeeded")
+}
+
+pub fn config_restore_failed(reason: impl Display) -> Message {
+    prefixed_reason(code::CONFIG_RESTORE_FAILED, "unable to restore the cluster: ", reason)
+}
+
+/// The cluster must be stopped before its files are restored.
+pub fn cluster_is_running() -> Message {
+    let text = "the cluster is running on this node, stop it in order to restore the configuration";
+    Message::new(code::CLUSTER_IS_RUNNING, text)
+}
+
+// Reports.
+
+pub fn report_without_node(reason: impl Display) -> Message {
+    prefixed_reason(code::REPORT_WITHOUT_NODE, "this node is missing in the report: ", reason)
+}
+
+pub fn report_failed(reason: impl Display) -> Message {
+    reason_only(code::REPORT_FAILED, reason)
+}
