@@ -1,5 +1,8 @@
 //! The request and response types of the handlers for pcs's routes, independent of the HTTP library.
+//!
+//! "v0" is pcs's oldest API, the routes below `/remote`. "v2" is `/api/v2`.
 
+use super::form::{Form, binary_parameter};
 use crate::app::App;
 use crate::auth::User;
 use axum::body::Bytes;
@@ -48,14 +51,16 @@ impl Reply {
         Self::new(400, HTML, text)
     }
 
+    /// JSON with status 200.
     pub fn json(value: &impl serde::Serialize) -> Self {
         Self::json_with(200, value)
     }
 
+    /// JSON with the given status.
     pub fn json_with(status: u16, value: &impl serde::Serialize) -> Self {
         match serde_json::to_vec(value) {
             Ok(bytes) => Self::new(status, JSON, bytes),
-            Err(error) => Self::new(500, HTML, format!("cannot encode the answer: {error}")),
+            Err(error) => Self::new(500, HTML, format!("cannot encode the response: {error}")),
         }
     }
 
@@ -66,14 +71,14 @@ impl Reply {
 
     /// An error in the format of v2.
     pub fn v2_error(status: u16, message: Option<&str>) -> Self {
-        Self::json_with(
-            status,
-            &json!({"http_code": status, "http_error": reason(status), "error_message": message}),
-        )
+        let body =
+            json!({"http_code": status, "http_error": reason_phrase(status), "error_message": message});
+        Self::json_with(status, &body)
     }
 }
 
-fn reason(status: u16) -> &'static str {
+/// The phrase of each error status that pcsd sends.
+fn reason_phrase(status: u16) -> &'static str {
     match status {
         400 => "Bad Request",
         401 => "Unauthorized",
@@ -89,95 +94,18 @@ fn reason(status: u16) -> &'static str {
 }
 
 impl Call {
-    /// Returns the arguments of the query and the body. Those of the body take precedence.
+    /// Returns the parameters of the query and the body. Those of the body take precedence.
     pub fn form(&self) -> Form {
-        let mut pairs = Vec::new();
+        let mut form = Form::default();
         if let Ok(body) = std::str::from_utf8(&self.body) {
-            decode_into(body, &mut pairs);
+            form.append(body);
         }
-        decode_into(&self.query, &mut pairs);
-        Form(pairs)
+        form.append(&self.query);
+        form
     }
 
-    /// Returns a binary argument of the body.
+    /// Returns a binary parameter of the body.
     pub fn form_bytes(&self, name: &str) -> Option<Vec<u8>> {
-        let mut parts = self.body.split(|byte| *byte == b'&');
-        parts.find_map(|part| Some(decode_bytes(part.strip_prefix(name.as_bytes())?.strip_prefix(b"=")?)))
-    }
-}
-
-/// Decoded `name=value&...`.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct Form(Vec<(String, String)>);
-
-impl Form {
-    pub fn get(&self, name: &str) -> Option<&str> {
-        self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
-    }
-
-    /// Parses a JSON argument. The error is a v0 response.
-    pub fn json(&self, name: &str) -> Result<Value, Reply> {
-        let text =
-            self.get(name).ok_or_else(|| Reply::refused(format!("Missing mandatory parameter '{name}'")))?;
-        serde_json::from_str(text)
-            .map_err(|error| Reply::refused(format!("Parameter '{name}' is not valid JSON: {error}")))
-    }
-}
-
-fn decode_into(text: &str, pairs: &mut Vec<(String, String)>) {
-    pairs.extend(form_urlencoded::parse(text.as_bytes()).into_owned());
-}
-
-/// Decodes a form value to bytes. `form_urlencoded` decodes only to text.
-fn decode_bytes(bytes: &[u8]) -> Vec<u8> {
-    let parts =
-        bytes.split(|byte| *byte == b'+').map(|part| percent_encoding::percent_decode(part).collect());
-    parts.collect::<Vec<Vec<u8>>>().join(&b' ')
-}
-
-/// Encodes form pairs for a peer.
-pub fn encode(pairs: &[(&str, &str)]) -> String {
-    let pairs: Vec<(&str, &[u8])> = pairs.iter().map(|(name, value)| (*name, value.as_bytes())).collect();
-    encode_bytes(&pairs)
-}
-
-/// Like [`encode`], for binary values.
-pub fn encode_bytes(pairs: &[(&str, &[u8])]) -> String {
-    let mut out = String::new();
-    for (name, value) in pairs {
-        if !out.is_empty() {
-            out.push('&');
-        }
-        out.extend(form_urlencoded::byte_serialize(name.as_bytes()));
-        out.push('=');
-        out.extend(form_urlencoded::byte_serialize(value));
-    }
-    out
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn forms_are_decoded_and_encoded() {
-        let mut pairs = Vec::new();
-        decode_into("a=1+2&b=%7B%22x%22%3A1%7D&&c&d=%zz%4&é=%C3%A9&%=%", &mut pairs);
-        let form = Form(pairs);
-        assert_eq!(form.get("a"), Some("1 2"));
-        assert_eq!(form.json("b").unwrap(), json!({"x": 1}));
-        assert_eq!((form.get("c"), form.get("d")), (Some(""), Some("%zz%4")));
-        assert_eq!((form.get("é"), form.get("%")), (Some("é"), Some("%")));
-        assert_eq!(form.json("none").unwrap_err().status, 400);
-        assert_eq!(form.json("a").unwrap_err().status, 400);
-
-        let text = "a b&c=d%/é\n+\"";
-        let mut back = Vec::new();
-        decode_into(&encode(&[("k", text), ("l", "")]), &mut back);
-        assert_eq!(back, [("k".to_owned(), text.to_owned()), ("l".to_owned(), String::new())]);
-
-        let bytes: Vec<u8> = (0..=255).collect();
-        let sent = encode_bytes(&[("all", &bytes)]);
-        assert_eq!(decode_bytes(sent.strip_prefix("all=").unwrap().as_bytes()), bytes);
+        binary_parameter(&self.body, name)
     }
 }

@@ -1,9 +1,12 @@
-//! The routes. Each family turns a request into a command of [`crate::commands`].
+//! The HTTP routes: pcs's protocol ([`pcs`]), Rhapsody's REST API ([`v1`]) and the web console ([`console`]). Each
+//! turns a request into a command of [`crate::commands`].
 
 pub mod console;
 mod exchange;
+mod form;
 pub mod pcs;
 pub mod router;
 pub mod v1;
 
 pub use exchange::*;
+pub use form::*;

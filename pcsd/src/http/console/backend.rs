@@ -1,7 +1,7 @@
 //! Gives the console the state and the commands of `/v1`, as the session's user.
 
 use super::session::Session;
-use super::{Refusal, internal_error, status};
+use super::{Refusal, internal_error, status_code};
 use crate::app::App;
 use crate::auth::User;
 use crate::cluster_files;
@@ -17,7 +17,8 @@ use std::sync::Arc;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, oneshot};
 
-/// Calls `render` on a thread of its own. It must not take one of the blocking pool, which its commands need.
+/// Calls `render` on a thread of its own, once `threads` has a permit. It must not take a thread of the blocking pool,
+/// which its commands need.
 pub async fn render(
     app: Arc<App>,
     session: Session,
@@ -25,43 +26,57 @@ pub async fn render(
     render: impl FnOnce(&Context) -> Reply + Send + 'static,
 ) -> Result<Response, Refusal> {
     let permit = threads.acquire().await.map_err(internal_error)?;
-    let user = session.user.clone();
-    let may = |permission| Access::Needs(permission).allows(&user, &app.paths);
-    let view = match may(Permission::Read) {
-        true => view::get(&app, &user).await.map_err(error),
-        false => Err(Error::new(403, messages::not_authorized_to_ask(&user.name))),
-    };
-    let session = rhapsody_console::Session {
-        user: user.name.clone(),
-        csrf_token: session.csrf_token(),
-        may_write: may(Permission::Write),
-        may_manage_tokens: may(Permission::Full),
-    };
-    let backend = Commands { app, user, runtime: Handle::current() };
-    let (sender, reply) = oneshot::channel();
+    let view = view_for(&app, &session.user).await;
+    let page_session = page_session(&app, &session);
+    let backend = Commands { app, user: session.user, runtime: Handle::current() };
+
+    let (sender, receiver) = oneshot::channel();
     let work = move || {
         let _permit = permit;
-        let cluster = view.as_deref().map_err(Error::clone).map(
-            |view::View { cib, status, quorum, members, version, .. }| Cluster {
-                cib,
-                status,
-                quorum,
-                members,
-                version,
-            },
-        );
-        let (node, now) = (&cluster_files::own_name(&backend.app), rhapsody_host::unix_seconds());
-        let _ = sender.send(render(&Context { backend: &backend, session, node, now, cluster }));
+        let node = cluster_files::own_name(&backend.app);
+        let context = Context {
+            backend: &backend,
+            session: page_session,
+            node: &node,
+            now: rhapsody_host::unix_seconds(),
+            cluster: view.as_deref().map(cluster_in).map_err(Error::clone),
+        };
+        let _ = sender.send(render(&context));
     };
     std::thread::Builder::new().name("console".to_owned()).spawn(work).map_err(internal_error)?;
-    let reply = reply.await.map_err(internal_error)?;
-    Ok((status(reply.status), Html(reply.html)).into_response())
+    let reply = receiver.await.map_err(internal_error)?;
+    Ok((status_code(reply.status), Html(reply.html)).into_response())
 }
 
-fn error(problem: Problem) -> Error {
+/// The cluster as the user may see it.
+async fn view_for(app: &Arc<App>, user: &User) -> Result<Arc<view::View>, Error> {
+    if !Access::Needs(Permission::Read).allows(user, &app.paths) {
+        return Err(Error::new(403, messages::not_authorized_to_ask(&user.name)));
+    }
+    view::get(app, user).await.map_err(console_error)
+}
+
+/// What the pages need to know about the session.
+fn page_session(app: &App, session: &Session) -> rhapsody_console::Session {
+    let has = |permission| Access::Needs(permission).allows(&session.user, &app.paths);
+    rhapsody_console::Session {
+        user: session.user.name.clone(),
+        csrf_token: session.csrf_token(),
+        may_write: has(Permission::Write),
+        may_manage_tokens: has(Permission::Full),
+    }
+}
+
+fn cluster_in(view: &view::View) -> Cluster<'_> {
+    let view::View { cib, status, quorum, members, version, .. } = view;
+    Cluster { cib, status, quorum, members, version }
+}
+
+fn console_error(problem: Problem) -> Error {
     Error { status: problem.status, reports: problem.reports.into() }
 }
 
+/// Runs the console's commands and queries from its thread.
 struct Commands {
     app: Arc<App>,
     user: User,
@@ -78,7 +93,7 @@ impl Backend for Commands {
         }
         let running =
             execute::run(self.app.clone(), self.user.clone(), command, params, options, Default::default());
-        let outcome = self.runtime.block_on(running).map_err(error)?;
+        let outcome = self.runtime.block_on(running).map_err(console_error)?;
         let execute::Preview { diff, actions } = outcome.preview.unwrap_or_default();
         Ok(Outcome { result: outcome.result, reports: outcome.reports, diff, actions })
     }
@@ -97,19 +112,25 @@ impl Backend for Commands {
     }
 
     fn failovers_with_detection(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
-        let phase = |failover::Phase { name, start_ms, duration_ms }| Phase { name, start_ms, duration_ms };
-        let convert = |given: failover::Failover| {
-            let failover = Failover {
-                node: given.node,
-                resource: given.resource,
-                started_ms: given.started_ms,
-                duration_ms: given.duration_ms,
-                phases: given.phases.into_iter().map(phase).collect(),
-                recovered: given.recovered,
-            };
-            (failover, given.threshold.map(|_| "threshold".to_owned()).or(given.detected_by))
-        };
-        let failovers = self.runtime.block_on(events::failovers(&self.app, &self.user)).map_err(error)?;
-        Ok(failovers.into_iter().map(convert).collect())
+        let failovers =
+            self.runtime.block_on(events::failovers(&self.app, &self.user)).map_err(console_error)?;
+        Ok(failovers.into_iter().map(with_detection).collect())
     }
+}
+
+/// Converts a failover for the console, and adds how it was detected. `threshold` means that a node attribute caused it.
+fn with_detection(failover: failover::Failover) -> (Failover, Option<String>) {
+    let detection =
+        if failover.threshold.is_some() { Some("threshold".to_owned()) } else { failover.detected_by };
+    let convert_phase =
+        |failover::Phase { name, start_ms, duration_ms }| Phase { name, start_ms, duration_ms };
+    let converted = Failover {
+        node: failover.node,
+        resource: failover.resource,
+        started_ms: failover.started_ms,
+        duration_ms: failover.duration_ms,
+        phases: failover.phases.into_iter().map(convert_phase).collect(),
+        recovered: failover.recovered,
+    };
+    (converted, detection)
 }

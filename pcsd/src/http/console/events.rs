@@ -9,7 +9,7 @@ use axum::body::Body;
 use axum::extract::{Extension, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
-use futures_util::{StreamExt, stream};
+use futures_util::{Stream, StreamExt, stream};
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,6 +21,7 @@ const ALIVE: &str = "data: alive\n\n";
 /// Makes the page refresh, and sets the delay after which the browser reconnects.
 const RECONNECT: &str = "retry: 2000\ndata: changed\n\n";
 
+/// Sends the notifications as server-sent events, until the session ends.
 pub async fn stream(
     State(app): State<Arc<App>>,
     Extension(peer): Extension<Peer>,
@@ -32,13 +33,22 @@ pub async fn stream(
     let Ok(listener) = Listener::new(&app, &session.user, &peer, None).await else {
         return Ok((headers, RECONNECT).into_response());
     };
+    let frames = notifications(listener).take_while(move |_| std::future::ready(session.is_valid(&app)));
+    let body = Body::from_stream(stream::iter([RECONNECT]).chain(frames).map(Ok::<_, Infallible>));
+    Ok((headers, body).into_response())
+}
+
+/// Yields [`CHANGED`] for each batch of events, and [`ALIVE`] after each [`HEARTBEAT`] without one.
+fn notifications(listener: Listener) -> impl Stream<Item = &'static str> + Send {
+    // The listener is wrapped in a stream, so that a timeout does not cancel its pending call.
     let batches =
         stream::unfold(listener, |mut listener| async move { Some((listener.next().await?, listener)) });
-    let frames = stream::unfold(Box::pin(batches), |mut batches| async move {
-        let batch = tokio::time::timeout(HEARTBEAT, batches.next()).await.unwrap_or(Some(Vec::new()))?;
-        Some((if batch.is_empty() { ALIVE } else { CHANGED }, batches))
-    });
-    let frames = frames.take_while(move |_| std::future::ready(session.is_valid(&app)));
-    Ok((headers, Body::from_stream(stream::iter([RECONNECT]).chain(frames).map(Ok::<_, Infallible>)))
-        .into_response())
+    stream::unfold(Box::pin(batches), |mut batches| async move {
+        let frame = match tokio::time::timeout(HEARTBEAT, batches.next()).await {
+            Ok(None) => return None,
+            Ok(Some(batch)) if !batch.is_empty() => CHANGED,
+            Ok(Some(_)) | Err(_) => ALIVE,
+        };
+        Some((frame, batches))
+    })
 }

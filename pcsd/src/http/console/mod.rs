@@ -10,17 +10,19 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri, header};
 use axum::middleware::map_response;
-use axum::response::{Html, IntoResponse, Response};
+use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use rhapsody_console::Input;
 use session::Session;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
-const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
-                      form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+/// The pages use only their own assets, and may not be framed.
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
+    img-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-/// Separate limits, so that slow commands do not hold up the pages that show their progress.
+/// The most pages and dialogs that are rendered at a time. The limits are separate, so that the slow commands of dialogs
+/// do not hold up the pages that show their progress.
 static PAGE_THREADS: Semaphore = Semaphore::const_new(16);
 static DIALOG_THREADS: Semaphore = Semaphore::const_new(16);
 
@@ -36,14 +38,14 @@ pub fn router() -> Router<Arc<App>> {
         .route("/ui/dialog/{name}", post(dialog))
         .route("/ui/assets/{name}", get(asset))
         .route("/ui/events", get(events::stream))
-        .route("/ui/login", post(session::login).get(async || axum::response::Redirect::to("/")))
+        .route("/ui/login", post(session::login).get(async || Redirect::to("/")))
         .route("/ui/logout", post(session::logout))
         .route_layer(map_response(add_policies))
 }
 
 async fn add_policies(mut response: Response) -> Response {
     let headers = response.headers_mut();
-    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(CONTENT_SECURITY_POLICY));
     // With `no-referrer`, browsers would not send the origin of a form.
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
     response
@@ -54,6 +56,7 @@ async fn asset(Path(name): Path<String>) -> Result<Response, StatusCode> {
     Ok(([(header::CONTENT_TYPE, content_type)], text).into_response())
 }
 
+/// Renders a page. Without a session it shows the login form, which then leads to that page.
 async fn page(State(app): State<Arc<App>>, uri: Uri, headers: HeaderMap) -> Result<Response, Refusal> {
     let Ok(session) = Session::find(&app, &headers) else {
         return Ok(Html(rhapsody_console::login(&uri.to_string(), "", None)).into_response());
@@ -65,6 +68,7 @@ async fn page(State(app): State<Arc<App>>, uri: Uri, headers: HeaderMap) -> Resu
     .await
 }
 
+/// Handles the form of a dialog.
 async fn dialog(
     State(app): State<Arc<App>>,
     Path(name): Path<String>,
@@ -79,10 +83,11 @@ async fn dialog(
     .await
 }
 
-fn status(code: u16) -> StatusCode {
+fn status_code(code: u16) -> StatusCode {
     StatusCode::from_u16(code).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)
 }
 
+/// Logs the error, and keeps its details from the browser.
 fn internal_error(error: impl std::fmt::Display) -> Refusal {
     tracing::error!("a request of the console failed: {error:#}");
     (StatusCode::INTERNAL_SERVER_ERROR, "Internal error; see the log of rhapsody-pcsd.".to_owned())

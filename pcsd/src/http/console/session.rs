@@ -3,7 +3,7 @@
 //! A session is a login token, so it survives a restart of pcsd and ends with the password. Only the console reads its
 //! cookie: the APIs, which check no CSRF token, do not accept it.
 
-use super::{Refusal, internal_error, status};
+use super::{Refusal, internal_error, status_code};
 use crate::admission::{self, header_text};
 use crate::app::App;
 use crate::auth::{Login, User, refusals};
@@ -18,13 +18,16 @@ use std::sync::Arc;
 use subtle::ConstantTimeEq;
 
 const COOKIE_ATTRIBUTES: &str = "Path=/; HttpOnly; Secure; SameSite=Strict";
+const HTTPS_PORT: u16 = 443;
 
+/// A user who is logged in to the console.
 pub struct Session {
     pub user: User,
     token: String,
 }
 
 impl Session {
+    /// Finds the session that the request's cookie names.
     pub fn find(app: &App, headers: &HeaderMap) -> Result<Session, Refusal> {
         let prefix = format!("{}=", cookie_name(headers));
         let mut cookies = header_text(headers, header::COOKIE).unwrap_or_default().split(';');
@@ -39,19 +42,20 @@ impl Session {
         app.tokens.user(&self.token, &app.paths).is_some()
     }
 
+    /// The value that each form must send back. It is derived from the session's token, so it need not be stored.
     pub fn csrf_token(&self) -> String {
         rhapsody_tls::hex(&Sha256::digest(format!("csrf:{}", self.token)))
     }
 
+    /// Reads a form, which must come from the console and have this session's CSRF token.
     pub async fn read_form(&self, app: &App, headers: &HeaderMap, body: Body) -> Result<Input, Refusal> {
         let input = read_same_origin(app, headers, body).await?;
-        match bool::from(input.text("csrf").as_bytes().ct_eq(self.csrf_token().as_bytes())) {
-            true => Ok(input),
-            false => Err((
-                StatusCode::FORBIDDEN,
-                "The form belongs to another session. Reload the page.".to_owned(),
-            )),
+        let has_token = bool::from(input.text("csrf").as_bytes().ct_eq(self.csrf_token().as_bytes()));
+        if !has_token {
+            let message = "The form belongs to another session. Reload the page.";
+            return Err((StatusCode::FORBIDDEN, message.to_owned()));
         }
+        Ok(input)
     }
 }
 
@@ -60,13 +64,14 @@ impl Session {
 fn cookie_name(headers: &HeaderMap) -> String {
     let port =
         header_text(headers, header::HOST).and_then(|host| host.rsplit_once(':')?.1.parse::<u16>().ok());
-    format!("__Host-rhapsody-{}", port.unwrap_or(443))
+    format!("__Host-rhapsody-{}", port.unwrap_or(HTTPS_PORT))
 }
 
 /// Whether the request comes from the console itself. Fetch metadata is preferred, because a proxy may have rewritten
 /// `Host`.
 fn is_same_origin(headers: &HeaderMap) -> bool {
     match header_text(headers, HeaderName::from_static("sec-fetch-site")) {
+        // `none` means that the user has started the request, for example with a bookmark.
         Some(site) => matches!(site, "same-origin" | "none"),
         None => header_text(headers, header::ORIGIN)
             .is_none_or(|origin| origin.strip_prefix("https://") == header_text(headers, header::HOST)),
@@ -78,8 +83,9 @@ async fn read_same_origin(app: &App, headers: &HeaderMap, body: Body) -> Result<
         return Err((StatusCode::FORBIDDEN, "The form was sent from another site.".to_owned()));
     }
     // No form needs more than the limit for anonymous requests.
-    let (body, _) =
-        admission::read_body(app, None, headers, body).await.map_err(|(code, text)| (status(code), text))?;
+    let (body, _) = admission::read_body(app, None, headers, body)
+        .await
+        .map_err(|(code, text)| (status_code(code), text))?;
     Ok(Input::parse(&body))
 }
 
@@ -88,6 +94,7 @@ fn destination(next: &str) -> &str {
     if next.starts_with("/ui/") && next.bytes().all(|byte| byte.is_ascii_graphic()) { next } else { "/" }
 }
 
+/// Handles the login form. It sets the cookie and redirects, or shows the form again with the error.
 pub async fn login(
     State(app): State<Arc<App>>,
     Extension(peer): Extension<Peer>,
@@ -112,6 +119,7 @@ pub async fn login(
     Ok((status, Html(rhapsody_console::login(next, user, Some(error)))).into_response())
 }
 
+/// Revokes the session's token, and removes its cookie.
 pub async fn logout(
     State(app): State<Arc<App>>,
     headers: HeaderMap,

@@ -3,7 +3,7 @@
 use super::v0_command::{required, required_json};
 use crate::commands::{self, Sink};
 use crate::http::{Call, Reply};
-use rhapsody_agents_catalog::AgentName;
+use rhapsody_agents_catalog::{AgentName, Agents};
 use rhapsody_api::Report;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
 use rhapsody_ops::{agents, conf, dto, table};
@@ -22,20 +22,28 @@ const IRREGULAR: [(&str, &str); 4] = [
     ("scsi-unfence-node/v2", rest::SCSI_UNFENCE_NODE.name),
 ];
 
+/// The name of the command at a path.
 fn command_at(path: &str) -> Option<&'static str> {
-    static BY_PATH: LazyLock<HashMap<String, &str>> = LazyLock::new(|| {
-        let of_pcsd = rest::COMMANDS.iter().map(|row| row.signature);
-        let names =
-            rhapsody_ops::signatures().chain(conf::signatures()).chain(of_pcsd).map(|command| command.name);
-        let regular = names.filter(|name| !name.starts_with("rhapsody."));
-        let regular = regular.map(|name| (name.replace(['.', '_'], "-") + "/v1", name));
-        regular.chain(IRREGULAR.map(|(path, name)| (path.to_owned(), name))).collect()
-    });
+    static BY_PATH: LazyLock<HashMap<String, &str>> = LazyLock::new(commands_by_path);
     BY_PATH.get(path.strip_prefix(PREFIX)?).copied()
 }
 
+/// Each of pcs's commands, such as `resource.create`, is at a path such as `resource-create/v1`. Rhapsody's own commands
+/// have none.
+fn commands_by_path() -> HashMap<String, &'static str> {
+    let of_pcsd = rest::COMMANDS.iter().map(|row| row.signature);
+    let signatures = rhapsody_ops::signatures().chain(conf::signatures()).chain(of_pcsd);
+    let regular = signatures
+        .map(|signature| signature.name)
+        .filter(|name| !name.starts_with("rhapsody."))
+        .map(|name| (name.replace(['.', '_'], "-") + "/v1", name));
+    regular.chain(IRREGULAR.map(|(path, name)| (path.to_owned(), name))).collect()
+}
+
+/// The body of every response.
 #[derive(Default, serde::Serialize)]
 struct Envelope {
+    /// `success`, `error`, `not_authorized`, `unknown_cmd` or `input_error`.
     status: &'static str,
     status_msg: Option<String>,
     report_list: Vec<Report>,
@@ -52,10 +60,10 @@ pub async fn run(call: Call) -> Reply {
     let Some(params) = serde_json::from_slice(&call.body).ok().filter(Value::is_object) else {
         return refusal("input_error", "The request body is not a JSON object".to_owned());
     };
-    let describe = params["describe"] != false;
+    let include_metadata = params["describe"] != false;
     let mut envelope = execute(&call, name, params).await;
     if commands::declaration(name).is_some_and(|command| command.describes_agents) {
-        envelope.data = with_metadata(&call, envelope.data, describe).await;
+        envelope.data = describe_agents(&call, envelope.data, include_metadata).await;
     }
     Reply::json(&envelope)
 }
@@ -65,17 +73,22 @@ pub async fn add_nodes(call: Call) -> Result<Reply, Reply> {
     let params = Value::Object(required_json(&call, "data_json")?);
     let envelope = execute(&call, rest::CLUSTER_ADD_NODES.name, params).await;
     let mut response = json!(envelope);
-    let flat = |Report { severity, message, .. }| {
-        json!({
-            "severity": severity.level, "forceable": severity.force_code,
-            "code": message.code, "info": message.payload, "report_text": message.message,
-        })
-    };
-    response["report_list"] = envelope.report_list.into_iter().map(flat).collect();
+    response["report_list"] = envelope.report_list.into_iter().map(flat_report).collect();
     Ok(Reply::v0(&response))
 }
 
+fn flat_report(Report { severity, message, .. }: Report) -> Value {
+    json!({
+        "severity": severity.level,
+        "forceable": severity.force_code,
+        "code": message.code,
+        "info": message.payload,
+        "report_text": message.message,
+    })
+}
+
 /// Handles `/remote/get_resource_agent_metadata` and its equivalent for fence agents, which return no envelope.
+/// `parameter` is the route's name for the agent: `resource_agent` or `fence_agent`.
 pub async fn agent_metadata(call: Call, parameter: &str) -> Result<Reply, Reply> {
     let name = required(&call, parameter)?;
     let (command, name) = match name.strip_prefix("stonith:") {
@@ -84,10 +97,11 @@ pub async fn agent_metadata(call: Call, parameter: &str) -> Result<Reply, Reply>
         None => (table::RESOURCE_AGENT_DESCRIBE_AGENT.name, name.as_str()),
     };
     let envelope = execute(&call, command, json!({"agent_name": name})).await;
-    match envelope.report_list.into_iter().find(Report::is_error) {
-        Some(error) => Err(Reply::refused(error.message.message)),
-        None => Ok(Reply::v0(&with_metadata(&call, envelope.data, true).await)),
+    if let Some(error) = envelope.report_list.into_iter().find(Report::is_error) {
+        return Err(Reply::refused(error.message.message));
     }
+    let include_metadata = true;
+    Ok(Reply::v0(&describe_agents(&call, envelope.data, include_metadata).await))
 }
 
 async fn execute(call: &Call, name: &str, params: Value) -> Envelope {
@@ -105,18 +119,25 @@ async fn execute(call: &Call, name: &str, params: Value) -> Envelope {
 }
 
 /// Replaces an agent, or each of a list, by its description in this API's shape.
-async fn with_metadata(call: &Call, listed: Value, describe: bool) -> Value {
+async fn describe_agents(call: &Call, listed: Value, include_metadata: bool) -> Value {
     let installed = call.app.agents.clone();
-    let described = move |agent: &Value| {
-        let name = agent["name"].as_str()?;
-        let name =
-            name.strip_prefix("stonith:").map(AgentName::stonith).or_else(|| AgentName::parse(name).ok())?;
-        let metadata = describe.then(|| agents::complete_metadata(&*installed, &name).ok()).flatten();
-        Some(dto::agents::api_v1(&name, metadata.as_ref()))
-    };
-    let describing = tokio::task::spawn_blocking(move || match listed.as_array() {
-        Some(list) => list.iter().filter_map(described).collect(),
-        None => described(&listed).unwrap_or_default(),
+    let describing = tokio::task::spawn_blocking(move || {
+        let describe = |agent: &Value| describe_agent(&*installed, agent, include_metadata);
+        match listed.as_array() {
+            Some(list) => list.iter().filter_map(describe).collect(),
+            None => describe(&listed).unwrap_or_default(),
+        }
     });
     describing.await.unwrap_or_default()
+}
+
+/// Blocks, because it may run the agent to get its metadata.
+fn describe_agent(installed: &dyn Agents, agent: &Value, include_metadata: bool) -> Option<Value> {
+    let full_name = agent["name"].as_str()?;
+    let name = match full_name.strip_prefix("stonith:") {
+        Some(kind) => AgentName::stonith(kind),
+        None => AgentName::parse(full_name).ok()?,
+    };
+    let metadata = if include_metadata { agents::complete_metadata(installed, &name).ok() } else { None };
+    Some(dto::agents::api_v1(&name, metadata.as_ref()))
 }

@@ -1,5 +1,7 @@
 //! The table of pcs's routes, each with its path, method, permission and handler. Only the paths listed here exist, and
 //! every row must state the access that it requires.
+//!
+//! pcs has three APIs: the routes below `/remote`, which are called v0 here, `/api/v1` and `/api/v2`.
 
 mod api_v1;
 mod run_pcs;
@@ -13,6 +15,7 @@ mod v0_files;
 mod v0_permissions;
 mod v0_sbd;
 mod v0_status;
+mod v0_sync;
 mod v2;
 
 use crate::http::{Call, Reply};
@@ -27,6 +30,7 @@ use std::sync::LazyLock;
 
 pub type ReplyFuture = Pin<Box<dyn Future<Output = Reply> + Send>>;
 
+/// The HTTP methods that a route accepts. `HEAD` counts as `GET`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Methods {
     Get,
@@ -37,19 +41,21 @@ pub enum Methods {
 
 impl Methods {
     pub fn allow(self, method: &Method) -> bool {
-        let get = *method == Method::GET || *method == Method::HEAD;
+        let is_get = *method == Method::GET || *method == Method::HEAD;
         match self {
-            Methods::Get => get,
+            Methods::Get => is_get,
             Methods::Post => *method == Method::POST,
-            Methods::Any => get || *method == Method::POST,
+            Methods::Any => is_get || *method == Method::POST,
         }
     }
 }
 
+/// A row of [`ROUTES`].
 pub struct Route {
     pub path: &'static str,
     pub methods: Methods,
     pub access: Access,
+    /// The handler. [`Route::call`] adds the audit record.
     pub run: fn(Call) -> ReplyFuture,
 }
 
@@ -70,6 +76,7 @@ impl Route {
     }
 }
 
+/// Builds a [`Route`]. The handler returns a `Reply` or a `Result<Reply, Reply>`, and may take one fixed argument.
 macro_rules! route {
     ($methods:ident $path:literal, $access:expr, $handler:path $(, $argument:expr)?) => {
         Route {
@@ -100,17 +107,18 @@ pub static ROUTES: &[Route] = &[
     route!(Any "/remote/get_sw_versions", Token, v0::versions),
     route!(Any "/remote/check_host", Needs(Read), v0::check_host),
 
-    route!(Any "/remote/known_hosts_change", Needs(Full), v0_files::known_hosts_change),
     route!(Any "/remote/remove_file", Needs(Full), v0_files::remove_file),
     route!(Any "/remote/put_file", Needs(Full), v0_files::put_file),
     route!(Any "/remote/get_corosync_conf", Needs(Read), v0_files::get_corosync_conf),
     route!(Any "/remote/set_corosync_conf", Needs(Full), v0_files::set_corosync_conf),
     route!(Any "/remote/set_certs", Needs(Full), v0_files::set_certs),
     route!(Any "/remote/config_restore", Needs(Full), v0_files::config_restore),
-    route!(Any "/remote/get_configs", Needs(Full), v0_files::get_configs),
-    route!(Any "/remote/set_configs", Needs(Full), v0_files::set_configs),
-    route!(Any "/remote/get_sync_capabilities", Token, v0_files::get_sync_capabilities),
-    route!(Any "/remote/get_cluster_known_hosts", Needs(Full), v0_files::get_cluster_known_hosts),
+
+    route!(Any "/remote/known_hosts_change", Needs(Full), v0_sync::known_hosts_change),
+    route!(Any "/remote/get_configs", Needs(Full), v0_sync::get_configs),
+    route!(Any "/remote/set_configs", Needs(Full), v0_sync::set_configs),
+    route!(Any "/remote/get_sync_capabilities", Token, v0_sync::get_sync_capabilities),
+    route!(Any "/remote/get_cluster_known_hosts", Needs(Full), v0_sync::get_cluster_known_hosts),
 
     route!(Any "/remote/cluster_destroy", Needs(Full), v0_cluster::destroy),
     route!(Any "/remote/cluster_enable", Needs(Write), v0_cluster::enable),
@@ -171,17 +179,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_route_is_there_once_and_only_authentication_is_public() {
+    fn no_path_is_listed_twice() {
         let mut seen = std::collections::HashSet::new();
         for route in ROUTES {
-            assert!(seen.insert(route.path), "{} is there twice", route.path);
-            assert_eq!(
-                route.access == Public,
-                ["/remote/auth", "/remote/node_proof"].contains(&route.path),
-                "{}",
-                route.path
-            );
+            assert!(seen.insert(route.path), "{} is listed twice", route.path);
         }
+    }
+
+    #[test]
+    fn only_authentication_is_public() {
+        let public: Vec<&str> =
+            ROUTES.iter().filter(|route| route.access == Public).map(|route| route.path).collect();
+        assert_eq!(public, ["/remote/auth", "/remote/node_proof"]);
+    }
+
+    #[test]
+    fn a_path_must_match_exactly() {
         assert!(find("/remote/auth/").is_none() && find("/").is_none());
     }
 

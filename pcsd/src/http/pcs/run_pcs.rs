@@ -7,6 +7,7 @@ use super::v0_command::required_json;
 use crate::auth::{self, User, accounts};
 use crate::http::{Call, Reply};
 use crate::permissions::{Access, Permission};
+use rhapsody_engine::{programs, tool};
 use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::process::Command;
@@ -49,22 +50,71 @@ const FLAGS: &[&str] = &[
     "--wait",
     "--yes",
 ];
+/// The allowed options whose value is the next word.
 const WITH_VALUE: &[&str] = &["-u", "-p", "--request-timeout"];
 const TIMEOUT: Duration = Duration::from_secs(20 * 60);
+/// Limits the commands that run at a time.
 static PROCESSES: Semaphore = Semaphore::const_new(16);
+
+/// Runs the CLI with the request's `command`, `options` and `stdin`, and returns its output and exit status.
+pub async fn run(call: Call) -> Result<Reply, Reply> {
+    let words: Vec<String> = required_json(&call, "command")?;
+    let options = requested_options(&call)?;
+    let as_root = is_among(AS_ROOT, &words);
+    if !(as_root || is_among(AS_CALLER, &words)) || !are_allowed(&options) {
+        return Err(refusal("bad_command"));
+    }
+    if as_root && !Access::Needs(Permission::Full).allows(&call.user, &call.app.paths) {
+        return Err(refusal("access_denied"));
+    }
+
+    let program = programs::find("rhapsody").map_err(|error| Reply::refused(error.to_string()))?;
+    let mut command = Command::new(program);
+    command.args(options).arg("--").args(&words).current_dir("/").env("RHAPSODY_USE_SOCKET", "1");
+    if as_root {
+        // Only the command's name is logged, which has two words for each of `AS_ROOT`.
+        tracing::info!("{}: {} as root", call.user.name, words[..2].join(" "));
+    } else if !call.user.is_superuser() {
+        let (uid, gid) = process_ids(&call.user).ok_or_else(|| refusal("access_denied"))?;
+        command.uid(uid).gid(gid);
+    }
+
+    let _permit = PROCESSES.try_acquire().map_err(|_| Reply::refused("Too many commands are running"))?;
+    let form = call.form();
+    let output = tool::run(&mut command, form.get("stdin").unwrap_or_default(), TIMEOUT).await;
+    let output = output.map_err(|error| Reply::refused(error.to_string()))?;
+    let data = json!({"stdout": output.stdout, "stderr": output.stderr, "code": output.code.unwrap_or(1)});
+    Ok(Reply::v0(&json!({"status": "ok", "data": data})))
+}
+
+fn refusal(status: &str) -> Reply {
+    Reply::v0(&json!({"status": status, "data": {}}))
+}
+
+/// The words of the optional parameter `options`, without `--debug`.
+fn requested_options(call: &Call) -> Result<Vec<String>, Reply> {
+    if call.form().get("options").is_none() {
+        return Ok(Vec::new());
+    }
+    let options: Vec<Value> = required_json(call, "options")?;
+    // pcs sends the value of --request-timeout as a number.
+    let to_word = |option: &Value| option.as_str().map_or_else(|| option.to_string(), str::to_owned);
+    Ok(options.iter().map(to_word).filter(|option| option != "--debug").collect())
+}
 
 /// Whether `words` begin with one of the commands, and contain no option.
 fn is_among(commands: &[&str], words: &[String]) -> bool {
-    let begins = |command: &&str| command.split(' ').eq(words.iter().take(command.split(' ').count()));
-    commands.iter().any(begins) && !words.iter().any(|word| word.starts_with('-'))
+    let is_prefix = |command: &&str| command.split(' ').eq(words.iter().take(command.split(' ').count()));
+    commands.iter().any(is_prefix) && !words.iter().any(|word| word.starts_with('-'))
 }
 
 fn are_allowed(options: &[String]) -> bool {
     let mut options = options.iter().map(String::as_str);
     while let Some(option) = options.next() {
-        let is_allowed = match WITH_VALUE.contains(&option) {
-            true => options.next().is_some(),
-            false => FLAGS.contains(&option.split_once('=').map_or(option, |(name, _)| name)),
+        let is_allowed = if WITH_VALUE.contains(&option) {
+            options.next().is_some()
+        } else {
+            FLAGS.contains(&option.split_once('=').map_or(option, |(name, _)| name))
         };
         if !is_allowed {
             return false;
@@ -74,62 +124,38 @@ fn are_allowed(options: &[String]) -> bool {
 }
 
 /// Returns the uid and gid with which the local socket authenticates a process as this user, with no more rights.
-fn account(user: &User) -> Option<(u32, u32)> {
+fn process_ids(user: &User) -> Option<(u32, u32)> {
     let (uid, _) = accounts::user_ids(&user.name)?;
-    let is_same = uid != 0 && *user == User::in_groups(&accounts::name_of(uid)?, user.groups.clone());
-    is_same.then_some((uid, accounts::group_id(auth::GROUP)?))
-}
-
-pub async fn run(call: Call) -> Result<Reply, Reply> {
-    let refusal = |status: &str| Reply::v0(&json!({"status": status, "data": {}}));
-    let form = call.form();
-    let words: Vec<String> = required_json(&call, "command")?;
-    let options: Vec<Value> =
-        form.get("options").map_or(Ok(Vec::new()), |_| required_json(&call, "options"))?;
-    // pcs sends the value of --request-timeout as a number.
-    let word = |option: &Value| option.as_str().map_or_else(|| option.to_string(), str::to_owned);
-    let options: Vec<String> = options.iter().map(word).filter(|option| option != "--debug").collect();
-    let as_root = is_among(AS_ROOT, &words);
-    if !(as_root || is_among(AS_CALLER, &words)) || !are_allowed(&options) {
-        return Err(refusal("bad_command"));
-    }
-    if as_root && !Access::Needs(Permission::Full).allows(&call.user, &call.app.paths) {
-        return Err(refusal("access_denied"));
-    }
-    let program =
-        rhapsody_engine::programs::find("rhapsody").map_err(|error| Reply::refused(error.to_string()))?;
-    if as_root {
-        tracing::info!("{}: {} as root", call.user.name, words[..2].join(" "));
-    }
-    let mut command = Command::new(program);
-    command.args(options).arg("--").args(words).current_dir("/").env("RHAPSODY_USE_SOCKET", "1");
-    if !as_root && !call.user.is_superuser() {
-        let (uid, gid) = account(&call.user).ok_or_else(|| refusal("access_denied"))?;
-        command.uid(uid).gid(gid);
-    }
-    let _process = PROCESSES.try_acquire().map_err(|_| Reply::refused("Too many commands are running"))?;
-    let output =
-        rhapsody_engine::tool::run(&mut command, form.get("stdin").unwrap_or_default(), TIMEOUT).await;
-    let output = output.map_err(|error| Reply::refused(error.to_string()))?;
-    let data = json!({"stdout": output.stdout, "stderr": output.stderr, "code": output.code.unwrap_or(1)});
-    Ok(Reply::v0(&json!({"status": "ok", "data": data})))
+    let is_same_user = uid != 0 && *user == User::in_groups(&accounts::name_of(uid)?, user.groups.clone());
+    is_same_user.then_some((uid, accounts::group_id(auth::GROUP)?))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn words(line: &str) -> Vec<String> {
+        line.split_whitespace().map(str::to_owned).collect()
+    }
+
     #[test]
-    fn only_listed_commands_and_options_pass() {
-        let words = |line: &str| line.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+    fn only_listed_commands_pass() {
         assert!(is_among(AS_CALLER, &words("cluster start n1")));
         for line in ["", "cluster", "cluster edit", "statusx", "status -f x"] {
             assert!(!is_among(AS_CALLER, &words(line)), "{line}");
         }
+    }
+
+    #[test]
+    fn only_listed_options_pass() {
         assert!(are_allowed(&words("--all --wait=5 -u joe --request-timeout=3")));
         for line in ["-f x", "--host=n9", "lab", "-p", "--all --"] {
             assert!(!are_allowed(&words(line)), "{line}");
         }
-        assert_eq!(account(&User::named("root")), None);
+    }
+
+    #[test]
+    fn a_callers_command_never_gets_the_uid_of_root() {
+        assert_eq!(process_ids(&User::named("root")), None);
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::auth::{self, Login, refusals};
 use crate::host_info;
-use crate::http::{Call, Reply};
+use crate::http::{Call, HTML, Reply};
 use serde_json::json;
 
 /// Logs in and returns the token. Wrong credentials get status 200 and an empty body, whatever the cause.
@@ -12,34 +12,37 @@ pub async fn auth(call: Call) -> Reply {
         return Reply::refused("Missing mandatory parameters 'username' and 'password'");
     };
     match call.app.logins.login(&call.peer, user, password).await {
-        Login::Accepted => match new_token(&call, user, form.get("host").is_some()) {
-            Ok(token) => {
-                tracing::info!("{} logged in from {}", refusals::short(user), call.peer);
-                Reply::text(token)
-            }
-            Err(error) => {
-                tracing::error!("cannot store a token: {error:#}");
-                Reply::refused("Cannot store the token; see the log of rhapsody-pcsd")
-            }
-        },
+        Login::Accepted => {
+            let is_host = form.get("host").is_some();
+            issue_token(&call, user, is_host)
+        }
         Login::Refused => {
             call.app.refusals.log(user, &call.peer);
             Reply::text("")
         }
-        Login::TooMany => Reply::new(
-            429,
-            crate::http::HTML,
-            "Too many login attempts are waiting for this user; try again later",
-        ),
+        Login::TooMany => {
+            Reply::new(429, HTML, "Too many login attempts are waiting for this user; try again later")
+        }
     }
 }
 
-/// Creates a token. A client that logs in as the superuser and declares itself a host gets one that outlasts a change
-/// of the password.
-fn new_token(call: &Call, user: &str, is_host: bool) -> anyhow::Result<String> {
-    match is_host && user == auth::SUPERUSER {
-        true => call.app.tokens.create_for_host(),
-        false => call.app.tokens.create(user, &call.app.paths),
+/// Responds with a new token. A client that logs in as the superuser and declares itself a host gets one that outlasts a
+/// change of the password.
+fn issue_token(call: &Call, user: &str, is_host: bool) -> Reply {
+    let token = if is_host && user == auth::SUPERUSER {
+        call.app.tokens.create_for_host()
+    } else {
+        call.app.tokens.create(user, &call.app.paths)
+    };
+    match token {
+        Ok(token) => {
+            tracing::info!("{} logged in from {}", refusals::short(user), call.peer);
+            Reply::text(token)
+        }
+        Err(error) => {
+            tracing::error!("cannot store a token: {error:#}");
+            Reply::refused("Cannot store the token; see the log of rhapsody-pcsd")
+        }
     }
 }
 
@@ -51,6 +54,7 @@ pub async fn renew_token(call: Call) -> Reply {
     }
 }
 
+/// Always succeeds, because a request without a valid token does not get here.
 pub async fn check_auth(_call: Call) -> Reply {
     Reply::text(r#"{"success":true}"#)
 }

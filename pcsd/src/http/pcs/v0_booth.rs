@@ -4,10 +4,12 @@ use super::v0_command::required_json;
 use crate::booth::{self, Instance};
 use crate::http::{Call, Reply};
 use base64::prelude::{BASE64_STANDARD, Engine};
+use rhapsody_host::Paths;
 use rhapsody_host::files::read_optional;
 use rhapsody_ops::booth::DEFAULT_NAME;
 use serde_json::json;
 
+/// Returns the configuration and the key of the instance `name`.
 pub async fn get_config(call: Call) -> Reply {
     let form = call.form();
     let name = form.get("name").filter(|name| !name.is_empty()).unwrap_or(DEFAULT_NAME);
@@ -18,44 +20,68 @@ pub async fn get_config(call: Call) -> Reply {
     }
 }
 
-pub async fn set_config(call: Call) -> Reply {
-    let data = match call.form().json("data_json") {
-        Ok(data) => data,
-        Err(reply) => return reply,
-    };
-    let Ok(instance) = serde_json::from_value::<Instance>(data) else {
-        return Reply::refused("Invalid input data format");
-    };
-    match booth::write(&call.app.paths, &instance) {
-        Ok(()) => Reply::text("Booth configuration saved."),
-        Err(error) => Reply::refused(format!("Unable to save booth configuration: {error:#}")),
-    }
+/// Writes the configuration and the key of an instance.
+pub async fn set_config(call: Call) -> Result<Reply, Reply> {
+    let instance: Instance = serde_json::from_value(call.form().json("data_json")?)
+        .map_err(|_| Reply::refused("Invalid input data format"))?;
+    booth::write(&call.app.paths, &instance)
+        .map_err(|error| Reply::refused(format!("Unable to save booth configuration: {error:#}")))?;
+    Ok(Reply::text("Booth configuration saved."))
 }
 
+/// A file in a request to [`save_files`].
 #[derive(serde::Deserialize)]
 struct NewFile {
     name: String,
+    /// The text of a configuration, or a key in base64.
     data: String,
     #[serde(default)]
     is_authfile: bool,
 }
 
+/// A [`NewFile`] that is validated and decoded.
+struct DecodedFile {
+    name: String,
+    bytes: Vec<u8>,
+    mode: u32,
+}
+
+impl NewFile {
+    fn decode(self) -> Result<DecodedFile, Reply> {
+        let NewFile { name, data, is_authfile } = self;
+        booth::check_name(&name).map_err(|error| Reply::refused(error.to_string()))?;
+        if !is_authfile {
+            return Ok(DecodedFile { name, bytes: data.into_bytes(), mode: 0o644 });
+        }
+        match BASE64_STANDARD.decode(data.trim()) {
+            Ok(bytes) => Ok(DecodedFile { name, bytes, mode: 0o600 }),
+            Err(_) => Err(Reply::refused(format!("'{name}' is not valid base64"))),
+        }
+    }
+}
+
+impl DecodedFile {
+    /// Whether a file of this name exists with other content, or cannot be read.
+    fn conflicts(&self, paths: &Paths) -> bool {
+        match read_optional(&paths.booth().join(&self.name)) {
+            Ok(current) => current.is_some_and(|bytes| bytes != self.bytes),
+            Err(_) => true,
+        }
+    }
+}
+
 /// Saves the files on a new node. Without `rewrite_existing`, nothing is written if any exists with other content.
 pub async fn save_files(call: Call) -> Result<Reply, Reply> {
     let paths = &call.app.paths;
-    let (mut files, mut existing) = (Vec::new(), Vec::new());
-    for NewFile { name, data, is_authfile } in required_json::<Vec<_>>(&call, "data_json")? {
-        booth::check_name(&name).map_err(|error| Reply::refused(error.to_string()))?;
-        let bytes = if is_authfile { BASE64_STANDARD.decode(data.trim()) } else { Ok(data.into_bytes()) };
-        let bytes = bytes.map_err(|_| Reply::refused(format!("'{name}' is not valid base64")))?;
-        if !read_optional(&paths.booth().join(&name)).is_ok_and(|old| old.is_none_or(|old| old == bytes)) {
-            existing.push(name.clone());
-        }
-        files.push((name, bytes, if is_authfile { 0o600 } else { 0o644 }));
-    }
-    let (mut saved, mut failed) = (Vec::new(), json!({}));
+    let requested: Vec<NewFile> = required_json(&call, "data_json")?;
+    let files = requested.into_iter().map(NewFile::decode).collect::<Result<Vec<_>, _>>()?;
+    let existing: Vec<String> =
+        files.iter().filter(|file| file.conflicts(paths)).map(|file| file.name.clone()).collect();
+
+    let mut saved = Vec::new();
+    let mut failed = json!({});
     if existing.is_empty() || call.form().get("rewrite_existing").is_some() {
-        for (name, bytes, mode) in files {
+        for DecodedFile { name, bytes, mode } in files {
             match booth::put(paths, &name, &bytes, mode) {
                 Ok(()) => saved.push(name),
                 Err(error) => failed[name] = json!(format!("{error:#}")),

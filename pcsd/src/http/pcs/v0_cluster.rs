@@ -1,7 +1,8 @@
 //! v0: the cluster on this node.
 
+use crate::app::App;
 use crate::commands::{self, Sink};
-use crate::http::{Call, Reply};
+use crate::http::{Call, Form, Reply};
 use crate::local_node;
 use rhapsody_api::core::CoreError;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
@@ -12,27 +13,28 @@ use std::time::{Duration, Instant};
 /// The timeout for the members to agree on the new file.
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(40);
 
-/// Destroys the cluster on this node. `stop_all` refuses if resources stay running. `engine` and `added` prepare the
-/// host for the cluster that it joins next.
-pub async fn destroy(call: Call) -> Reply {
-    if call.form().get("stop_all").is_some()
-        && let Err(error) = local_node::stop_all(&call.app).await
-    {
-        return Reply::refused(error);
+/// Destroys the cluster on this node. With the parameter `stop_all`, it refuses if resources stay running.
+pub async fn destroy(call: Call) -> Result<Reply, Reply> {
+    let form = call.form();
+    if form.get("stop_all").is_some() {
+        local_node::stop_all(&call.app).await.map_err(Reply::refused)?;
     }
-    let select =
-        |()| call.form().get("engine").map_or(Ok(()), |name| local_node::select_engine(&call.app, name));
-    let mark_added =
-        |()| if call.form().get("added").is_some() { local_node::mark_as_added(&call.app) } else { Ok(()) };
-    match local_node::destroy(&call.app).await.and_then(select).and_then(mark_added) {
-        // Repeat this for the engine just selected: Debian enables sbd on installation, and Corosync then needs a
-        // watchdog.
-        Ok(()) => match crate::daemons::leave_cluster(&call.app).await {
-            Ok(()) => Reply::text("Successfully destroyed cluster"),
-            Err(error) => Reply::refused(format!("{error:#}")),
-        },
-        Err(error) => Reply::refused(error),
+    local_node::destroy(&call.app).await.map_err(Reply::refused)?;
+    prepare_for_next_cluster(&call.app, &form).await.map_err(Reply::refused)?;
+    Ok(Reply::text("Successfully destroyed cluster"))
+}
+
+/// Applies the parameters `engine` and `added`, which describe the cluster that the host joins next.
+async fn prepare_for_next_cluster(app: &App, form: &Form) -> Result<(), String> {
+    if let Some(engine) = form.get("engine") {
+        local_node::select_engine(app, engine)?;
     }
+    if form.get("added").is_some() {
+        local_node::mark_as_added(app)?;
+    }
+    // The destruction has done this for the former engine. The new one may need it too: Debian enables sbd on
+    // installation, and Corosync then needs a watchdog.
+    crate::daemons::leave_cluster(app).await.map_err(|error| format!("{error:#}"))
 }
 
 pub async fn enable(call: Call) -> Reply {
@@ -49,6 +51,7 @@ async fn set_enabled(call: &Call, enabled: bool) -> Reply {
         Ok(()) => Reply::text("Cluster Disabled"),
         Err(error) => {
             tracing::error!("{error:#}");
+            // pcs's protocol reports this failure with status 200.
             Reply::v0(&json!({"error": "true"}))
         }
     }
@@ -61,33 +64,33 @@ pub async fn start(call: Call) -> Reply {
     }
 }
 
-/// Stops the cluster on this node. Clients stop the component `pacemaker` on all nodes, then `corosync`. If this
-/// request is a repetition and the engine was started after the first one, the engine keeps running.
-pub async fn stop(call: Call) -> Reply {
+/// Stops the cluster on this node, or only its `component`. Clients stop `pacemaker` on all nodes, and then `corosync`.
+///
+/// A repeated request has `first_asked`, the seconds since the first one. An engine that was started in that time keeps
+/// running.
+pub async fn stop(call: Call) -> Result<Reply, Reply> {
     let form = call.form();
-    let first_asked =
-        form.get("first_asked").and_then(|seconds| seconds.parse().ok()).map(Duration::from_secs);
-    let (mut was_started_since, received) = (false, Instant::now());
-    if let Some(elapsed) = first_asked.filter(|elapsed| !elapsed.is_zero()) {
-        let _ = call.app.engine().starts_ended().await;
-        was_started_since =
-            call.app.engine().uptime().is_some_and(|age| age < elapsed.saturating_add(received.elapsed()));
-    }
-    if was_started_since {
-        return Reply::text("");
+    let seconds_since_first = form.get("first_asked").and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
+    if seconds_since_first > 0
+        && was_started_within(&call.app, Duration::from_secs(seconds_since_first)).await
+    {
+        return Ok(Reply::text(""));
     }
     let component = form.get("component");
-    let mut stopped = Ok(());
     if component != Some("corosync") {
-        stopped = local_node::stop(&call.app).await;
+        local_node::stop(&call.app).await.map_err(Reply::refused)?;
     }
-    if component != Some("pacemaker") && stopped.is_ok() {
-        stopped = local_node::stop_membership(&call.app).await;
+    if component != Some("pacemaker") {
+        local_node::stop_membership(&call.app).await.map_err(Reply::refused)?;
     }
-    match stopped {
-        Ok(()) => Reply::text(""),
-        Err(error) => Reply::refused(error),
-    }
+    Ok(Reply::text(""))
+}
+
+/// Whether the engine was started within `period` before this call. It waits for the starts that are under way.
+async fn was_started_within(app: &App, period: Duration) -> bool {
+    let called_at = Instant::now();
+    let _ = app.engine().starts_ended().await;
+    app.engine().uptime().is_some_and(|uptime| uptime < period.saturating_add(called_at.elapsed()))
 }
 
 pub async fn node_status(call: Call) -> Reply {
@@ -106,16 +109,17 @@ pub async fn quorum_info(call: Call) -> Reply {
     }
 }
 
+/// Reloads corosync.conf in the running cluster. The outcome is in `code`, always with status 200.
 pub async fn reload_corosync_conf(call: Call) -> Reply {
-    let reloading = call.app.engine().reload(RELOAD_TIMEOUT).await;
+    let result = call.app.engine().reload(RELOAD_TIMEOUT).await;
     // A refused file is certainly not in force, but after a timeout it may still take effect.
     let refused = matches!(
-        &reloading,
+        &result,
         Err(EngineError::Core(
             CoreError::Refused { .. } | CoreError::Invalid { .. } | CoreError::NotReady { .. }
         ))
     );
-    let (code, message) = match reloading {
+    let (code, message) = match result {
         Ok(_) => ("reloaded", String::new()),
         Err(EngineError::NotRunning) => ("not_running", String::new()),
         Err(error) => ("failed", error.to_string()),
@@ -124,11 +128,8 @@ pub async fn reload_corosync_conf(call: Call) -> Reply {
 }
 
 /// Removes the nodes in `data_json={"node_list": [..]}` from the live CIB.
-pub async fn remove_nodes_from_cib(call: Call) -> Reply {
-    let data = match call.form().json("data_json") {
-        Ok(data) => data,
-        Err(reply) => return reply,
-    };
+pub async fn remove_nodes_from_cib(call: Call) -> Result<Reply, Reply> {
+    let data = call.form().json("data_json")?;
     let command = Command {
         command_name: rhapsody_ops::table::CLUSTER_NODE_FORGET.name.to_owned(),
         params: json!({ "node_list": data["node_list"] }),
@@ -138,21 +139,20 @@ pub async fn remove_nodes_from_cib(call: Call) -> Reply {
     let (finish, _) = commands::run(call.app, call.user, command, reports.clone()).await;
     let texts = reports.list().into_iter().map(|report| report.message.message).collect::<Vec<_>>();
     let code = if finish == TaskFinish::Success { "success" } else { "failed" };
-    Reply::v0(&json!({"code": code, "message": texts.join("; ")}))
+    Ok(Reply::v0(&json!({"code": code, "message": texts.join("; ")})))
 }
 
-pub async fn status_plaintext(call: Call) -> Reply {
-    let data = match call.form().json("data_json") {
-        Ok(data) => data,
-        Err(reply) => return reply,
-    };
+/// Returns the status as text, in the envelope of `/api/v1`.
+pub async fn status_plaintext(call: Call) -> Result<Reply, Reply> {
+    let data = call.form().json("data_json")?;
     let flag = |name: &str| data[name].as_bool().unwrap_or(false);
-    match crate::status::text(&call.app, &call.user, flag("verbose"), flag("hide_inactive_resources")).await {
-        Ok(text) => Reply::v0(&json!({
-            "status": "success", "status_msg": null, "report_list": [], "data": text,
-        })),
-        Err(error) => Reply::v0(&json!({
-            "status": "error", "status_msg": error.to_string(), "report_list": [], "data": null,
-        })),
-    }
+    let text =
+        crate::status::text(&call.app, &call.user, flag("verbose"), flag("hide_inactive_resources")).await;
+    let envelope = match text {
+        Ok(text) => json!({"status": "success", "status_msg": null, "report_list": [], "data": text}),
+        Err(error) => {
+            json!({"status": "error", "status_msg": error.to_string(), "report_list": [], "data": null})
+        }
+    };
+    Ok(Reply::v0(&envelope))
 }

@@ -5,13 +5,14 @@ use crate::http::{Call, Reply};
 use rhapsody_api::Report;
 use rhapsody_api::task::CommandOptions;
 
+/// The context in which a route calls a command's function.
 pub fn context(call: &Call) -> Ctx {
     Ctx::new(call.app.clone(), call.user.clone(), CommandOptions::default(), Sink::default())
 }
 
 /// Responds with the text, or with status 400 and the command's errors.
-pub fn reply(ctx: &Ctx, done: Done<impl ToString>) -> Reply {
-    match done {
+pub fn reply(ctx: &Ctx, result: Done<impl ToString>) -> Reply {
+    match result {
         Ok(text) => Reply::text(text.to_string()),
         Err(_) => {
             let errors = ctx.reports.list().into_iter().filter(Report::is_error);
@@ -22,8 +23,7 @@ pub fn reply(ctx: &Ctx, done: Done<impl ToString>) -> Reply {
 
 /// Returns a mandatory parameter.
 pub fn required(call: &Call, name: &str) -> Result<String, Reply> {
-    let value = call.form().get(name).map(str::to_owned);
-    value.ok_or_else(|| Reply::refused(format!("Missing mandatory parameter '{name}'")))
+    call.form().required(name).map(str::to_owned)
 }
 
 /// Returns a mandatory parameter that is parsed as JSON.

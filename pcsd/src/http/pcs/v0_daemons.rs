@@ -39,29 +39,36 @@ pub async fn client_destroy(call: Call) -> Reply {
     reply(&ctx, qdevice::client_destroy(&ctx, Nothing {}).await.map(|()| ""))
 }
 
+/// Runs an action on the service of the quorum device client.
 pub async fn client(call: Call, action: ServiceAction) -> Reply {
     let ctx = context(&call);
-    let done = services::control(&ctx, Daemon::Qdevice, action).await;
+    let result = services::control(&ctx, Daemon::Qdevice, action).await;
     let reports = ctx.reports.list();
-    let text = match reports.iter().find_map(|report| report.message.payload.get("reason")?.as_str()) {
+    // After a success, only the report of a skipped action has a `reason`.
+    let reason_for_skipping =
+        reports.iter().find_map(|report| report.message.payload.get("reason")?.as_str());
+    let text = match reason_for_skipping {
         Some(reason) => format!("{reason}{}", services::SKIPPING),
         None => services::succeeded(Daemon::Qdevice, action).message,
     };
-    reply(&ctx, done.map(|()| text))
+    reply(&ctx, result.map(|()| text))
 }
 
+/// An entry of a request to [`manage_services`]. pcs has only this one type.
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 enum Action {
     ServiceCommand { service: String, command: ServiceAction },
 }
 
+/// Runs labelled actions on `pacemaker_remote`, and returns the outcome of each. All are checked before the first runs.
 pub async fn manage_services(call: Call) -> Result<Reply, Reply> {
     let daemon = Daemon::PacemakerRemote;
     let actions: IndexMap<String, Action> = required_json(&call, "data_json")?;
     for Action::ServiceCommand { service, command } in actions.values() {
         if service != daemon.name() || *command == ServiceAction::Kill {
-            return Err(Reply::refused(format!("This route does not {} '{service}'", command.words().0)));
+            let (verb, _) = command.words();
+            return Err(Reply::refused(format!("This route does not {verb} '{service}'")));
         }
     }
     let mut outcomes = Map::new();

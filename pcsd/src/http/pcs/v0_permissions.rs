@@ -1,42 +1,50 @@
 //! v0: the list of permissions, and its synchronization between nodes.
 
 use super::v0_command::{context, reply, required_json};
-use crate::commands::{self, permissions};
+use crate::commands::{self, permissions, stop_unless, sync_options};
 use crate::http::{Call, Reply};
 use indexmap::IndexMap;
 use rhapsody_api::task::{Command, CommandOptions, TaskFinish};
 use rhapsody_rest::permissions::{Entry, ReplacePermissions, SyncOptions};
 use rhapsody_rest::{CLUSTER_SET_PERMISSIONS, Nothing};
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
+/// Returns the permissions, with the descriptions of the choices that pcs's web interface shows.
 pub async fn get(call: Call) -> Reply {
     let ctx = context(&call);
-    let described =
-        |(code, label, description)| json!({"code": code, "label": label, "description": description});
-    let user_types = [("user", "User", "One account"), ("group", "Group", "All members of a group")];
+    let user_types =
+        [choice("user", "User", "One account"), choice("group", "Group", "All members of a group")];
     let levels = [
-        ("read", "Read", "See the configuration and the status"),
-        ("write", "Write", "Change the configuration, and start and stop the cluster"),
-        ("grant", "Grant", "Change permissions and ACLs"),
-        ("full", "Full", "Everything, including keys, certificates and nodes"),
+        choice("read", "Read", "See the configuration and the status"),
+        choice("write", "Write", "Change the configuration, and start and stop the cluster"),
+        choice("grant", "Grant", "Change permissions and ACLs"),
+        choice("full", "Full", "Everything, including keys, certificates and nodes"),
     ];
+    let implied_levels = json!({"write": ["read"], "full": ["read", "write", "grant"]});
     let response = permissions::list(&ctx, Nothing {}).await.map(|list| {
         json!({
-            "user_types": user_types.map(described),
-            "permission_types": levels.map(described),
-            "permissions_dependencies": {"also_allows": {"write": ["read"], "full": ["read", "write", "grant"]}},
+            "user_types": user_types,
+            "permission_types": levels,
+            "permissions_dependencies": {"also_allows": implied_levels},
             "users_permissions": list.permissions,
         })
     });
     reply(&ctx, response)
 }
 
+fn choice(code: &str, label: &str, description: &str) -> Value {
+    json!({"code": code, "label": label, "description": description})
+}
+
+/// The request of [`set`].
 #[derive(Deserialize)]
 struct Form {
+    /// The keys have no meaning.
     permissions: IndexMap<String, Row>,
 }
 
+/// The permissions of one user or group.
 #[derive(Deserialize)]
 struct Row {
     name: String,
@@ -47,14 +55,18 @@ struct Row {
     allow: IndexMap<String, String>,
 }
 
+impl Row {
+    fn into_entry(self) -> Entry {
+        let granted = self.allow.into_iter().filter(|(_, flag)| flag == "1").map(|(level, _)| level);
+        Entry { name: self.name, kind: self.kind, allow: granted.collect() }
+    }
+}
+
+/// Replaces all permissions.
 pub async fn set(call: Call) -> Result<Reply, Reply> {
     let form: Form = required_json(&call, "json_data")?;
-    let entry = |Row { name, kind, allow }| Entry {
-        name,
-        kind,
-        allow: allow.into_iter().filter(|(_, granted)| granted == "1").map(|(level, _)| level).collect(),
-    };
-    let request = ReplacePermissions { permissions: form.permissions.into_values().map(entry).collect() };
+    let request =
+        ReplacePermissions { permissions: form.permissions.into_values().map(Row::into_entry).collect() };
     // Run it as a command, so that it gets the cluster-wide lock and an audit record.
     let command = Command {
         command_name: CLUSTER_SET_PERMISSIONS.name.to_owned(),
@@ -63,12 +75,16 @@ pub async fn set(call: Call) -> Result<Reply, Reply> {
     };
     let ctx = context(&call);
     let (finish, _) = commands::run(call.app, call.user, command, ctx.reports.clone()).await;
-    Ok(reply(&ctx, (finish == TaskFinish::Success).then_some("Permissions saved").ok_or(commands::Stop)))
+    let result = stop_unless(finish == TaskFinish::Success);
+    Ok(reply(&ctx, result.map(|()| "Permissions saved")))
 }
 
+/// Pauses, resumes, disables or enables this node's synchronization.
 pub async fn set_sync_options(call: Call) -> Reply {
     let (ctx, form) = (context(&call), call.form());
-    let given = |name: &&str| Some(((*name).to_owned(), form.get(name)?.to_owned()));
-    let options = commands::sync_options::NAMES.iter().filter_map(given).collect();
-    reply(&ctx, commands::sync_options::update(&ctx, SyncOptions { options }).await.map(|()| "Options saved"))
+    let options = sync_options::NAMES
+        .into_iter()
+        .filter_map(|name| Some((name.to_owned(), form.get(name)?.to_owned())))
+        .collect();
+    reply(&ctx, sync_options::update(&ctx, SyncOptions { options }).await.map(|()| "Options saved"))
 }

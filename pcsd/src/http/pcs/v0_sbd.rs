@@ -7,6 +7,7 @@ use rhapsody_rest::Nothing;
 use rhapsody_rest::daemons::{CheckSbd, SbdConfig};
 use serde_json::json;
 
+/// Checks the service, and the optional parameters `watchdog` (a path) and `device_list` (paths in JSON).
 pub async fn check(call: Call) -> Result<Reply, Reply> {
     let (ctx, form) = (context(&call), call.form());
     let device_list = form.get("device_list").map(|_| required_json(&call, "device_list")).transpose()?;
@@ -21,10 +22,8 @@ pub async fn get_config(call: Call) -> Reply {
 
 pub async fn set_config(call: Call) -> Result<Reply, Reply> {
     let (ctx, config) = (context(&call), required(&call, "config")?);
-    Ok(reply(
-        &ctx,
-        sbd::set_config_text(&ctx, SbdConfig { config }).await.map(|()| "SBD configuration saved."),
-    ))
+    let result = sbd::set_config_text(&ctx, SbdConfig { config }).await;
+    Ok(reply(&ctx, result.map(|()| "SBD configuration saved.")))
 }
 
 pub async fn enable(call: Call) -> Reply {
@@ -37,6 +36,7 @@ pub async fn disable(call: Call) -> Reply {
     reply(&ctx, services::sbd_disable(&ctx, Nothing {}).await.map(|()| "SBD disabled"))
 }
 
+/// Sets `stonith-watchdog-timeout` to `value`, or removes it if that is empty.
 pub async fn clear_timeout(call: Call, value: &str) -> Reply {
     let ctx = context(&call);
     reply(&ctx, sbd::timeout_property::clear(&ctx, value).await.map(|()| "OK"))
