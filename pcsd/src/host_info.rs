@@ -92,7 +92,10 @@ async fn services(app: &App) -> Value {
         daemon_state(app, Daemon::Qdevice)
     );
     // The engine stands for both Pacemaker and Corosync.
-    let engine_as = |version| json!({"installed": true, "enabled": enabled, "running": running, "version": dotted(version)});
+    let engine_as = |version| {
+        let version = dotted(version);
+        json!({"installed": true, "enabled": enabled, "running": running, "version": version})
+    };
     json!({
         "pacemaker": engine_as(PACEMAKER_VERSION),
         "pacemaker_remote": remote,

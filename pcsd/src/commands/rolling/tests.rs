@@ -14,7 +14,8 @@ use std::time::Duration;
 
 const WEB: &str = "<primitive id='web' class='ocf' provider='heartbeat' type='Dummy'/>";
 /// A promotable clone. Its longest monitor interval is 7 s.
-const DB: &str = "<clone id='db-clone'><meta_attributes id='dm'><nvpair id='dp' name='promotable' value='true'/>\
+const DB: &str = "<clone id='db-clone'><meta_attributes id='dm'>\
+    <nvpair id='dp' name='promotable' value='true'/>\
     </meta_attributes><primitive id='db' class='ocf' provider='pacemaker' type='Stateful'><operations>\
     <op id='du' name='monitor' interval='7s'/><op id='dq' name='monitor' interval='5s' role='Promoted'/>\
     </operations></primitive></clone>";
@@ -36,7 +37,8 @@ fn location(resource: &str, node: &str, score: &str) -> String {
 /// Builds a settled cluster. The agent of `db` prefers n1, and so does `web` if nothing else decides.
 fn cluster(resources: &str, constraints: &str) -> View {
     let mut cib = Cib::parse(&format!(
-        "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' num_updates='0'><configuration><crm_config>\
+        "<cib validate-with='pacemaker-3.9' epoch='1' admin_epoch='0' num_updates='0'>\
+         <configuration><crm_config>\
          <cluster_property_set id='options'><nvpair id='f' name='stonith-enabled' value='false'/>\
          </cluster_property_set></crm_config>\
          <nodes><node id='1' uname='n1'/><node id='2' uname='n2'/><node id='3' uname='n3'/></nodes>\

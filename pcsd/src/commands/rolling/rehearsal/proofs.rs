@@ -41,7 +41,8 @@ pub(super) async fn record(
     Ok((is_proved && fingerprints.is_none()).then_some(reason))
 }
 
-/// Withdraws this node's proofs for the resources whose start has failed here. The failure itself is gone after a cleanup.
+/// Withdraws this node's proofs for the resources whose start has failed here. The failure itself is gone after a
+/// cleanup.
 pub async fn withdraw_refuted(ctx: &Ctx) -> Done {
     // Search the text first, to avoid parsing a CIB without a failed start.
     if !cib::snapshot(ctx).await?.cib.contains(FAILED_START_SUFFIX) {
