@@ -61,7 +61,7 @@ impl OperationFiles {
         options.write(true).create(true).truncate(true).mode(0o600);
         options.open(self.path(suffix)).or_else(|_| {
             // An administrator or a cleanup job may have removed the directory.
-            rhapsody_host::files::private_folder(&self.directory)?;
+            fs::create_dir_all(&self.directory)?;
             options.open(self.path(suffix))
         })
     }

@@ -42,12 +42,6 @@ impl Remembered {
 
     /// Sets or deletes a value. If /run is full, the value is still kept in memory.
     pub fn set(&mut self, key: String, value: Option<String>) {
-        if self.values.get(&key) != value.as_ref() || self.unwritten.remove(&key) {
-            self.write(key, value);
-        }
-    }
-
-    fn write(&mut self, key: String, value: Option<String>) {
         let Location { path, key_line } = self.location(&key);
         let Some(value) = value else {
             let _ = fs::remove_file(&path);
@@ -68,7 +62,7 @@ impl Remembered {
     /// Retries the writes that have failed.
     pub fn retry_failed_writes(&mut self) {
         for key in std::mem::take(&mut self.unwritten) {
-            self.write(key.clone(), self.values.get(&key).cloned());
+            self.set(key.clone(), self.values.get(&key).cloned());
         }
     }
 

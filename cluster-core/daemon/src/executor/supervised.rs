@@ -6,7 +6,6 @@
 use super::operation_files::{self, Description, OperationFiles};
 use super::protocol::{OperationResult, Run};
 use super::supervisor::{Job, Pool, Supervisor};
-use crate::clock;
 use rhapsody_host::Process;
 use rustix::process::Signal;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -49,16 +48,13 @@ impl Supervised {
 
     /// Starts the operation. If that is not possible, it has its result at once.
     pub fn start(directory: &Path, run: Run, pool: &mut Pool) -> Supervised {
-        if run.start_before_mono_ms.is_some_and(|limit| clock::mono_ms() > limit) {
-            return Supervised::refused(directory, run, "came too late: this node had stalled");
-        }
-        let Run { id, tag, label, command, .. } = run;
+        let Run { id, tag, label, command, start_before_mono_ms } = run;
+        let job = Job { id, command, start_before_mono_ms };
         let (description, files) = (Description { id, tag, label }, OperationFiles::new(directory, id));
-        let state =
-            match files.create_locked(&description).and_then(|lock| pool.assign(Job { id, command }, lock)) {
-                Ok(supervisor) => State::Running(supervisor),
-                Err(error) => State::Finished(OperationResult::not_started(&format!("{error:#}"))),
-            };
+        let state = match files.create_locked(&description).and_then(|lock| pool.assign(job, lock)) {
+            Ok(supervisor) => State::Running(supervisor),
+            Err(error) => State::Finished(OperationResult::not_started(&format!("{error:#}"))),
+        };
         Supervised { description, kill_at: None, files, state }
     }
 

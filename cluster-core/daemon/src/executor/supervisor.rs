@@ -36,6 +36,8 @@ const READY: [u8; 1] = [1];
 pub struct Job {
     pub id: u64,
     pub command: exec::Command,
+    /// See [`Run`](super::protocol::Run). The supervisor checks it, because it may have stalled itself.
+    pub start_before_mono_ms: Option<u64>,
 }
 
 /// The executor's handle of a supervisor that it has forked.
@@ -136,7 +138,7 @@ fn serve(directory: &Path, first: (Job, OwnedFd), socket: &OwnedFd, mut result_m
     let mut next = Some(first);
     while let Some((job, lock)) = next {
         let files = OperationFiles::new(directory, job.id);
-        let result = run_agent(&job.command, this_process, &files);
+        let result = run_agent(&job, this_process, &files);
         let Ok(json) = serde_json::to_vec(&result) else { return };
         if files.write_result(&json).is_err() {
             // The supervisor exits, so that this is never taken for the result of a later job.
@@ -153,10 +155,13 @@ fn serve(directory: &Path, first: (Job, OwnedFd), socket: &OwnedFd, mut result_m
     }
 }
 
-fn run_agent(command: &exec::Command, supervisor: Process, files: &OperationFiles) -> OperationResult {
+fn run_agent(job: &Job, supervisor: Process, files: &OperationFiles) -> OperationResult {
     let write_agent = files.write_supervisor(supervisor);
     let (started_mono_ms, started_wall_ms) = (clock::mono_ms(), clock::wall_ms());
-    let finished = exec::run_announced(command, |pid| {
+    if job.start_before_mono_ms.is_some_and(|limit| started_mono_ms > limit) {
+        return OperationResult::refused("came too late: this node had stalled");
+    }
+    let finished = exec::run_announced(&job.command, |pid| {
         if let Some(agent) = Process::of(pid) {
             write_agent(agent);
         }
