@@ -32,7 +32,7 @@ pub fn run(words: &[String]) -> Outcome {
     let words = if files_only { &words[1..] } else { &words[..] };
     match words {
         ["--help" | "-h"] => say!("{HELP}"),
-        ["--version"] => return super::version(),
+        ["--version"] => return super::print_version(),
         _ => run_command(words, files_only)?,
     }
     Ok(Exit::Ok)

@@ -18,6 +18,8 @@ use serde::Serialize;
 
 /// The exit code for a rehearsal that has failed or is incomplete.
 const NOT_PASSED: u8 = 2;
+/// The reason of a failed move for which pcsd has given none.
+const REQUEST_FAILED: &str = "the request has failed";
 
 /// The record of a rehearsal, which is also its JSON output. Times are in seconds since 1970.
 #[derive(Serialize)]
@@ -145,15 +147,13 @@ fn move_and_return(
     request.wait_timeout = timeout_s;
     let response = context.run_raw(rest::CLUSTER_REHEARSE, &request).map_err(|failure| match failure {
         Failure::Message(text) => text,
-        _ => "the request has failed".to_owned(),
+        _ => REQUEST_FAILED.to_owned(),
     })?;
     if response.succeeded {
         return rest::CLUSTER_REHEARSE.answer(response.result);
     }
-    match response.reports.into_iter().find(|report| report.is_error()) {
-        Some(error) => Err(error.message.message),
-        None => Ok(Vec::new()),
-    }
+    let error = response.reports.into_iter().find(|report| report.is_error());
+    Err(error.map_or_else(|| REQUEST_FAILED.to_owned(), |error| error.message.message))
 }
 
 fn plan_line(planned: &RehearsedMove) -> String {
