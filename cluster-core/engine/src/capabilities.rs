@@ -5,10 +5,13 @@ use crate::{EngineError, EngineKind, Result};
 /// A feature that not every engine supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Feature {
+    /// A `device` in the `quorum` section of corosync.conf.
     QuorumDevice,
+    /// Self-fencing with a watchdog, as sbd does it.
     WatchdogFencing,
     /// Remote nodes and guest nodes.
     RemoteNodes,
+    /// Bundles that contain a primitive.
     Bundles,
     /// Corosync's client libraries, which programs such as DLM link.
     CorosyncApi,
@@ -38,6 +41,7 @@ impl Feature {
 pub struct Capabilities {
     /// Use this only for display and to choose the engine of a new node. Base other decisions on the other fields.
     pub engine: EngineKind,
+    /// The optional features that the engine supports.
     pub features: &'static [Feature],
     /// Quorum devices and watchdog fencing need the systemd units `corosync-qdevice` and `sbd`.
     pub external_daemons: bool,
@@ -50,6 +54,7 @@ pub struct Capabilities {
     /// Whether commands need a running pcsd. If not, the cluster may run without it, and root's commands start a
     /// private one.
     pub needs_pcsd: bool,
+    /// The maximum number of cluster nodes; `None` if Rhapsody sets no limit.
     pub nodes_max: Option<usize>,
 }
 
@@ -83,6 +88,7 @@ const PACEMAKER: Capabilities = Capabilities {
 };
 
 impl Capabilities {
+    /// The capabilities of an engine.
     pub fn of(engine: EngineKind) -> &'static Capabilities {
         match engine {
             EngineKind::Embedded => &EMBEDDED,
@@ -90,6 +96,7 @@ impl Capabilities {
         }
     }
 
+    /// Whether the engine supports the feature.
     pub fn has(&self, feature: Feature) -> bool {
         self.features.contains(&feature)
     }
@@ -104,6 +111,7 @@ impl Capabilities {
 mod tests {
     use super::*;
 
+    /// The commands that docs/engines.md lists, each with the feature that it needs.
     const COMMANDS: &[(&str, Option<Feature>)] = &[
         ("`status`, `config`, `log`, `resource why`, `simulate -L`", None),
         ("`resource`, `constraint`, `stonith`, `property`, `node`, `acl`, `alert`, `tag`", None),
@@ -119,39 +127,48 @@ mod tests {
         ("`cluster config write`", Some(Feature::NodeDiscovery)),
     ];
 
-    fn table() -> String {
-        let row = |label: &str, cell: &dyn Fn(&Capabilities) -> String| {
-            format!("| {label} | {} | {} |\n", cell(&EMBEDDED), cell(&PACEMAKER))
-        };
-        let yes = |is_true: bool| if is_true { "yes" } else { "no" }.to_owned();
-        let mut table = row("commands", &|capabilities| capabilities.engine.to_string()) + "|---|---|---|\n";
-        for (commands, feature) in COMMANDS {
-            let purpose = feature.map(|feature| format!(": {}", feature.description())).unwrap_or_default();
-            table += &row(&format!("{commands}{purpose}"), &|capabilities| {
-                yes(feature.is_none_or(|feature| capabilities.has(feature)))
-            });
-        }
-        table +=
-            &row("root's commands without `rhapsody-pcsd`", &|capabilities| yes(!capabilities.needs_pcsd));
-        table += &row("[options](reference/options.md) that are listed as unsupported", &|capabilities| {
-            yes(capabilities.all_settings)
-        });
-        table
-            + &row("nodes", &|capabilities| {
-                capabilities.nodes_max.map_or("Corosync's limit".to_owned(), |max| format!("up to {max}"))
-            })
+    /// A table row with one cell for each engine.
+    fn row(label: &str, cell: impl Fn(&Capabilities) -> String) -> String {
+        format!("| {label} | {} | {} |\n", cell(&EMBEDDED), cell(&PACEMAKER))
     }
 
+    fn yes_no_row(label: &str, is_supported: impl Fn(&Capabilities) -> bool) -> String {
+        row(label, |capabilities| if is_supported(capabilities) { "yes" } else { "no" }.to_owned())
+    }
+
+    fn table() -> String {
+        let mut table = row("commands", |capabilities| capabilities.engine.to_string());
+        table += "|---|---|---|\n";
+        for &(commands, feature) in COMMANDS {
+            let label = match feature {
+                Some(feature) => format!("{commands}: {}", feature.description()),
+                None => commands.to_owned(),
+            };
+            table += &yes_no_row(&label, |engine| feature.is_none_or(|feature| engine.has(feature)));
+        }
+        table += &yes_no_row("root's commands without `rhapsody-pcsd`", |engine| !engine.needs_pcsd);
+        let options = "[options](reference/options.md) that are listed as unsupported";
+        table += &yes_no_row(options, |engine| engine.all_settings);
+        table += &row("nodes", |engine| match engine.nodes_max {
+            Some(max) => format!("up to {max}"),
+            None => "Corosync's limit".to_owned(),
+        });
+        table
+    }
+
+    /// With `UPDATE` in the environment, the test rewrites the table.
     #[test]
     fn the_reference_table_is_current() {
         const MARK: &str = "<!-- generated from the capabilities -->\n";
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/engines.md");
         let page = std::fs::read_to_string(path).unwrap();
-        let parts: Vec<&str> = page.split(MARK).collect();
-        let expected = format!("{}{MARK}\n{}\n{MARK}{}", parts[0], table(), parts[2]);
+        let (before, rest) = page.split_once(MARK).unwrap();
+        let (_, after) = rest.split_once(MARK).unwrap();
+        let expected = format!("{before}{MARK}\n{}\n{MARK}{after}", table());
         if std::env::var_os("UPDATE").is_some() {
-            return std::fs::write(path, expected).unwrap();
+            std::fs::write(path, expected).unwrap();
+        } else {
+            assert_eq!(page, expected, "run 'make reference'");
         }
-        assert_eq!(page, expected, "run 'make reference'");
     }
 }

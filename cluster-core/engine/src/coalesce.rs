@@ -7,6 +7,7 @@ use tokio::sync::{Mutex, watch};
 pub struct Coalesced<T> {
     /// The number of reads that have begun.
     begun: AtomicU64,
+    /// Held by the caller that performs a read.
     reading: Mutex<()>,
     /// The number and result of the last read that ended.
     last_result: watch::Sender<Option<(u64, T)>>,
@@ -22,17 +23,17 @@ impl<T: Clone> Coalesced<T> {
     /// Returns the result of a read that began after this call. Callers that arrive during a read share the next one.
     /// If the caller that performs a read is cancelled, another caller takes over.
     pub async fn get(&self, read: impl Future<Output = T>) -> T {
-        let before = self.begun.load(Ordering::SeqCst);
+        let begun_before_call = self.begun.load(Ordering::SeqCst);
         let mut last_result = self.last_result.subscribe();
-        let shared = async {
-            let fresh =
-                last_result.wait_for(|last| last.as_ref().is_some_and(|(number, _)| *number > before));
+        let read_by_another_caller = async {
+            let fresh = last_result
+                .wait_for(|last| last.as_ref().is_some_and(|(number, _)| *number > begun_before_call));
             fresh.await.ok()?.clone()
         };
         // A result wakes all its callers at once; handing the lock down the queue would serialise them.
         tokio::select! {
             biased;
-            Some((_, result)) = shared => result,
+            Some((_, result)) = read_by_another_caller => result,
             _reading = self.reading.lock() => {
                 let number = self.begun.fetch_add(1, Ordering::SeqCst) + 1;
                 let result = read.await;

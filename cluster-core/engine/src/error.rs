@@ -9,6 +9,7 @@ use std::time::Duration;
 /// The reason why an engine call failed.
 #[derive(Debug, Clone, PartialEq)]
 pub enum EngineError {
+    /// The engine's daemons are not running on this node.
     NotRunning,
     /// The engine received the request and refused it, or could not complete it.
     Core(CoreError),
@@ -20,10 +21,18 @@ pub enum EngineError {
     Failed(String),
     /// The named daemon or tool did not respond within this time.
     Unresponsive(String, Duration),
+    /// The engine lacks a feature that the request needs.
     Unsupported(EngineKind, Feature),
 }
 
 impl EngineError {
+    /// Turns a lost connection or a timeout into the error for a change that may have been applied nevertheless.
+    pub(crate) fn into_uncertain(self) -> EngineError {
+        let text = format!("{self}; check whether the request took effect");
+        EngineError::Core(CoreError::Uncertain { text })
+    }
+
+    /// The report for the user.
     pub fn message(&self) -> Message {
         match self {
             EngineError::NotRunning => messages::cluster_not_running(),

@@ -1,8 +1,8 @@
-//! Reading logs and clearing state directories.
+//! File system helpers for the logs and state directories of the engines.
 
 use anyhow::Context;
 use rhapsody_host::files;
-use std::io::{Read, Seek, SeekFrom};
+use std::io::{ErrorKind, Read, Seek, SeekFrom};
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
@@ -23,11 +23,16 @@ pub fn names_in(directory: &Path) -> Vec<String> {
 
 /// Reads the last 4 MiB of a file.
 pub fn tail(path: &Path) -> std::io::Result<Vec<u8>> {
+    last_bytes(path, LOG_BYTES_MAX)
+}
+
+/// Reads at most `count` bytes from the end of a file.
+pub(crate) fn last_bytes(path: &Path, count: u64) -> std::io::Result<Vec<u8>> {
     let mut file = std::fs::File::open(path)?;
     let length = file.metadata()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(LOG_BYTES_MAX)))?;
+    file.seek(SeekFrom::Start(length.saturating_sub(count)))?;
     let mut bytes = Vec::new();
-    file.take(LOG_BYTES_MAX).read_to_end(&mut bytes)?;
+    file.take(count).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
@@ -35,14 +40,14 @@ pub fn tail(path: &Path) -> std::io::Result<Vec<u8>> {
 pub fn entries_of(directory: &Path) -> anyhow::Result<Vec<std::fs::DirEntry>> {
     let read = || std::fs::read_dir(directory)?.collect::<std::io::Result<Vec<_>>>();
     match read() {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
         entries => entries.with_context(|| format!("cannot read {}", directory.display())),
     }
 }
 
 /// Removes a file or directory tree durably. A mount point is emptied but not removed.
 pub fn remove_tree(path: &Path) -> anyhow::Result<()> {
-    if path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound) {
+    if path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
         return Ok(());
     }
     unlink_tree(path)?;
@@ -60,11 +65,8 @@ fn unlink_tree(path: &Path) -> anyhow::Result<()> {
         std::fs::remove_file(path)
     };
     match removed {
-        Err(error)
-            if !matches!(error.kind(), std::io::ErrorKind::NotFound | std::io::ErrorKind::ResourceBusy) =>
-        {
-            Err(error).with_context(|| format!("cannot remove {}", path.display()))
-        }
-        _ => Ok(()),
+        // Removing a mount point fails with `ResourceBusy`.
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::ResourceBusy) => Ok(()),
+        result => result.with_context(|| format!("cannot remove {}", path.display())),
     }
 }

@@ -10,6 +10,7 @@ mod capabilities;
 mod coalesce;
 mod embedded;
 mod error;
+mod fence_history;
 pub mod files;
 pub mod link_addresses;
 pub mod migration;
@@ -17,6 +18,7 @@ pub mod node_state;
 mod pacemaker;
 pub mod programs;
 pub mod protocol;
+mod resources;
 mod selection;
 pub mod session;
 pub mod systemd;
@@ -35,20 +37,20 @@ pub use types::*;
 use rhapsody_api::core::{AttributeValue, ConfigVersion, Event, FenceAction, FenceEvent, Quorum};
 use rhapsody_api::engine::{Checkpoint, Members};
 use rhapsody_cib::Cib;
-use rhapsody_host::Paths;
-use rhapsody_host::fence_marks::FenceMarks;
 use rhapsody_status::Warning;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::time::Duration;
 
+/// The result of an engine call.
 pub type Result<T> = std::result::Result<T, EngineError>;
 /// The future of an engine call. It is boxed so that the traits can be used as trait objects.
 pub type Pending<'a, T> = Pin<Box<dyn Future<Output = Result<T>> + Send + 'a>>;
 
 /// The running cluster, as this node sees it. Every call has a timeout.
 pub trait Engine: Service + Storage + Send + Sync {
+    /// The features and limits of this engine.
     fn capabilities(&self) -> &'static Capabilities;
 
     /// Reads the current CIB, including its status section.
@@ -75,14 +77,19 @@ pub trait Engine: Service + Storage + Send + Sync {
     /// engine need not be running.
     fn obstacles(&self, cib: Cib, node: String) -> Pending<'_, Vec<String>>;
 
+    /// This node's name in the cluster.
     fn local_node(&self) -> Pending<'_, String>;
+    /// The nodes of the cluster, with the state of each, and the DC.
     fn members(&self) -> Pending<'_, Members>;
+    /// The votes and the quorum of this node's partition.
     fn quorum(&self) -> Pending<'_, Quorum>;
+    /// The state of the links to the other nodes, and the packet counts.
     fn link_statistics(&self) -> Pending<'_, LinkStatistics>;
     /// All counters, under the engine's own names.
     fn statistics(&self) -> Pending<'_, serde_json::Value>;
     /// Makes all members load this node's corosync.conf.
     fn reload(&self, timeout: Duration) -> Pending<'_, ()>;
+    /// Changes the expected votes of the running cluster, but not corosync.conf.
     fn set_expected_votes(&self, votes: u32) -> Pending<'_, ()>;
     /// Lets the partition become quorate although `wait_for_all` has not seen every node.
     fn cancel_wait_for_all(&self) -> Pending<'_, ()>;
@@ -93,19 +100,23 @@ pub trait Engine: Service + Storage + Send + Sync {
     fn cleanup(&self, scope: Scope, operation: Option<String>, interval_ms: Option<u64>) -> Pending<'_, ()>;
     /// Clears the operation history and probes again.
     fn refresh(&self, scope: Scope) -> Pending<'_, ()>;
-    /// Keeps resources stopped for at least `lease`. A lease of zero releases the resources of this `holder`.
+    /// Keeps resources stopped for at least `lease`. `holder` identifies the calling command, and a lease of zero
+    /// releases the resources that it holds.
     fn keep_stopped(&self, resources: Vec<String>, lease: Duration, holder: u64) -> Pending<'_, ()>;
     /// The values of a transient attribute, on one node or on all.
     fn attribute(&self, name: String, node: Option<String>) -> Pending<'_, Vec<AttributeValue>>;
+    /// Sets or deletes a transient attribute.
     fn set_attribute(&self, update: AttributeUpdate) -> Pending<'_, ()>;
     /// Updates the attributes of a ticket. Without `values`, the ticket's state is removed.
     fn set_ticket(&self, ticket: String, values: Option<TicketValues>) -> Pending<'_, ()>;
 
+    /// Fences or unfences a node, and returns when the operation has ended.
     fn fence(&self, node: String, action: FenceAction) -> Pending<'_, ()>;
     /// Records an administrator's confirmation that the node is down, like `stonith_admin --confirm`.
     fn confirm_fenced(&self, node: String) -> Pending<'_, ()>;
     /// Lists pending fencing operations first, then the completed ones, newest first.
     fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>>;
+    /// Clears the fencing history of one node, or of all nodes.
     fn clean_fence_history(&self, node: Option<String>) -> Pending<'_, ()>;
 
     /// Records a user's command among the events.
@@ -128,6 +139,7 @@ pub trait Service {
     /// Kills the daemons without stopping any resource.
     fn kill(&self) -> Pending<'_, ()>;
     fn is_running(&self) -> bool;
+    /// The time since the daemons started; `None` if they are not running.
     fn uptime(&self) -> Option<Duration>;
     /// Whether the daemons start at boot.
     fn is_enabled(&self) -> bool;
@@ -144,6 +156,7 @@ pub trait Service {
 pub trait Storage {
     /// Earlier configurations, oldest first.
     fn checkpoints(&self) -> anyhow::Result<Vec<Checkpoint>>;
+    /// The CIB of a checkpoint; `None` if there is none with this number.
     fn checkpoint(&self, number: u64) -> anyhow::Result<Option<String>>;
     /// The configuration that the next start would use.
     fn stored_cib(&self) -> anyhow::Result<Option<String>>;
@@ -158,15 +171,8 @@ pub trait Storage {
     fn erase(&self) -> anyhow::Result<()>;
     /// The directory that contains the scheduler inputs, as `pe-*.bz2`.
     fn transitions_directory(&self) -> PathBuf;
+    /// The directories that contain the logs of this engine and of Rhapsody.
     fn log_directories(&self) -> Vec<PathBuf>;
     /// The logged events of a period (in seconds since 1970) that `filter` accepts, oldest first.
     fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event>;
-}
-
-/// Removes the fencing operations that an administrator has hidden on this node.
-fn without_hidden(paths: &Paths, mut events: Vec<FenceEvent>) -> Vec<FenceEvent> {
-    let marks = FenceMarks::read(paths);
-    let ended_ms = |event: &FenceEvent| u64::try_from(event.completed?).ok()?.checked_mul(1000);
-    events.retain(|event| !ended_ms(event).is_some_and(|at| marks.hides(&event.target, at)));
-    events
 }

@@ -1,8 +1,9 @@
-//! Finds two mistakes with the addresses of the nodes' links: a resource that has one of them, and a name that
-//! resolves to a loopback address.
+//! Checks the addresses of the nodes' links in corosync.conf. A link must not use the address of a resource
+//! ([`ServiceAddresses`]), nor a name that resolves to a loopback address ([`names_on_loopback`]).
 
+use crate::resources;
 use rhapsody_api::{Message, messages};
-use rhapsody_cib::{Cib, nvpair};
+use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_conf::Conf;
 use rhapsody_host::{Paths, text_file};
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,27 +13,6 @@ use std::time::{Duration, Instant};
 
 /// A name server that is slow or down must not hold up a command. Its names then go unchecked.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The addresses of each name that resolves in time, in the resolver's order. This function blocks.
-fn resolve<'a>(names: impl Iterator<Item = &'a str>) -> BTreeMap<String, Vec<IpAddr>> {
-    let (sender, results) = mpsc::channel();
-    for name in names.map(str::to_owned).collect::<BTreeSet<_>>() {
-        let sender = sender.clone();
-        _ = std::thread::Builder::new().spawn(move || {
-            let addresses = (name.as_str(), 0)
-                .to_socket_addrs()
-                .into_iter()
-                .flatten()
-                .map(|socket| socket.ip())
-                .collect();
-            _ = sender.send((name, addresses));
-        });
-    }
-    drop(sender);
-    let deadline = Instant::now() + LOOKUP_TIMEOUT;
-    std::iter::from_fn(|| results.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok())
-        .collect()
-}
 
 /// Returns the link addresses that are names which resolve to a loopback address on this host, each with that
 /// address. Returns nothing if the whole cluster is on loopback. This function blocks.
@@ -46,29 +26,29 @@ pub fn names_on_loopback(addresses: &[String]) -> Vec<(String, IpAddr)> {
     names.filter_map(|name| Some((name.clone(), on_loopback(name)?))).collect()
 }
 
-/// The ids and addresses of the resources that manage an IP address.
-fn service_addresses(cib: &Cib) -> BTreeSet<(&str, IpAddr)> {
-    let address = |primitive| {
-        let parameter = match cib.attr(primitive, "type")? {
-            "IPaddr" | "IPaddr2" => "ip",
-            "IPv6addr" => "ipv6addr",
-            _ => return None,
-        };
-        let value = nvpair::value(cib, primitive, "instance_attributes", parameter)?;
-        Some((cib.attr(primitive, "id")?, value.split('/').next()?.trim().parse().ok()?))
-    };
-    let elements = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
-    elements.filter(|element| cib.name(*element) == "primitive").filter_map(address).collect()
+/// The service addresses that a change has added or removed, to be compared with those of the links.
+pub struct ServiceAddresses(Vec<ServiceAddress>);
+
+/// An IP address that a resource manages.
+struct ServiceAddress {
+    resource: String,
+    address: IpAddr,
 }
 
-/// The service addresses that a change has added or removed, to be compared with those of the links.
-pub struct ServiceAddresses(Vec<(String, IpAddr)>);
+/// One `ringN_addr` of a node, as it is written: an IP address or a name.
+struct LinkAddress {
+    node: String,
+    address: String,
+}
 
 impl ServiceAddresses {
     /// The service addresses that are in `cib` but not in `other`.
     pub fn only_in(cib: &Cib, other: &Cib) -> ServiceAddresses {
-        let (ours, others) = (service_addresses(cib), service_addresses(other));
-        ServiceAddresses(ours.difference(&others).map(|(id, address)| ((*id).to_owned(), *address)).collect())
+        let (in_cib, in_other) = (managed_addresses(cib), managed_addresses(other));
+        let addresses = in_cib
+            .difference(&in_other)
+            .map(|&(resource, address)| ServiceAddress { resource: resource.to_owned(), address });
+        ServiceAddresses(addresses.collect())
     }
 
     pub fn is_empty(&self) -> bool {
@@ -81,71 +61,140 @@ impl ServiceAddresses {
         if self.is_empty() {
             return Vec::new();
         }
-        let links = links(paths);
-        let resolved = resolve(links.iter().map(|(_, address)| address.as_str()));
+        let links = read_link_addresses(paths);
+        let resolved = resolve(links.iter().map(|link| link.address.as_str()));
         self.find_conflicts(&links, |link, address| {
-            resolved.get(link).is_some_and(|addresses| addresses.contains(address))
+            resolved.get(&link.address).is_some_and(|addresses| addresses.contains(&address))
         })
     }
 
     /// Like [`Self::conflicts`], but without name resolution, so it checks only links that are given as IP addresses.
     pub fn literal_conflicts(&self, paths: &Paths) -> Vec<Message> {
-        let links = if self.is_empty() { Vec::new() } else { links(paths) };
-        self.find_conflicts(&links, |link, address| link.parse().as_ref() == Ok(address))
+        if self.is_empty() {
+            return Vec::new();
+        }
+        let links = read_link_addresses(paths);
+        self.find_conflicts(&links, |link, address| link.address.parse::<IpAddr>() == Ok(address))
     }
 
     fn find_conflicts(
         &self,
-        links: &[(String, String)],
-        is_same: impl Fn(&str, &IpAddr) -> bool,
+        links: &[LinkAddress],
+        uses_address: impl Fn(&LinkAddress, IpAddr) -> bool,
     ) -> Vec<Message> {
-        let conflict = |(resource, address): &(String, IpAddr)| {
-            let (node, _) = links.iter().find(|(_, link)| is_same(link, address))?;
-            Some(messages::resource_has_node_address(resource, &address.to_string(), node))
-        };
-        self.0.iter().filter_map(conflict).collect()
+        let mut conflicts = Vec::new();
+        for ServiceAddress { resource, address } in &self.0 {
+            if let Some(LinkAddress { node, .. }) = links.iter().find(|link| uses_address(link, *address)) {
+                conflicts.push(messages::resource_has_node_address(resource, &address.to_string(), node));
+            }
+        }
+        conflicts
     }
 }
 
-/// Each node's name with each of its addresses, as they are written.
-fn links(paths: &Paths) -> Vec<(String, String)> {
+/// The id and the address of each resource that manages an IP address.
+fn managed_addresses(cib: &Cib) -> BTreeSet<(&str, IpAddr)> {
+    resources::elements(cib)
+        .filter(|element| cib.name(*element) == "primitive")
+        .filter_map(|primitive| Some((cib.attr(primitive, "id")?, managed_address(cib, primitive)?)))
+        .collect()
+}
+
+fn managed_address(cib: &Cib, primitive: Element) -> Option<IpAddr> {
+    let parameter = match cib.attr(primitive, "type")? {
+        "IPaddr" | "IPaddr2" => "ip",
+        "IPv6addr" => "ipv6addr",
+        _ => return None,
+    };
+    let value = nvpair::value(cib, primitive, "instance_attributes", parameter)?;
+    let without_prefix_length = value.split('/').next()?;
+    without_prefix_length.trim().parse().ok()
+}
+
+/// The addresses of all nodes, including discovered ones. Empty if corosync.conf cannot be read.
+fn read_link_addresses(paths: &Paths) -> Vec<LinkAddress> {
     let written = text_file::read(&paths.corosync_conf()).unwrap_or_default();
     let text = rhapsody_conf::in_force(written, text_file::read(&paths.found_nodes()).ok().as_deref());
-    let nodes = Conf::parse(&text).unwrap_or_default().settings().nodes.into_iter();
-    nodes
-        .flat_map(|node| node.addresses.into_iter().map(move |(_, address)| (node.name.clone(), address)))
+    let nodes = Conf::parse(&text).unwrap_or_default().settings().nodes;
+    let mut links = Vec::new();
+    for node in nodes {
+        for (_, address) in node.addresses {
+            links.push(LinkAddress { node: node.name.clone(), address });
+        }
+    }
+    links
+}
+
+/// The addresses of each name that resolves within [`LOOKUP_TIMEOUT`], in the resolver's order. A lookup cannot be
+/// interrupted, so each one has its own thread.
+fn resolve<'a>(names: impl Iterator<Item = &'a str>) -> BTreeMap<String, Vec<IpAddr>> {
+    let (sender, results) = mpsc::channel();
+    for name in names.map(str::to_owned).collect::<BTreeSet<_>>() {
+        let sender = sender.clone();
+        _ = std::thread::Builder::new().spawn(move || {
+            let addresses = look_up(&name);
+            _ = sender.send((name, addresses));
+        });
+    }
+    drop(sender);
+    let deadline = Instant::now() + LOOKUP_TIMEOUT;
+    std::iter::from_fn(|| results.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok())
         .collect()
+}
+
+fn look_up(name: &str) -> Vec<IpAddr> {
+    const ANY_PORT: u16 = 0;
+    let sockets = (name, ANY_PORT).to_socket_addrs().into_iter().flatten();
+    sockets.map(|socket| socket.ip()).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const CONF: &str = "nodelist {
+        node {
+            name: n2
+            nodeid: 2
+            ring0_addr: 192.0.2.2
+            ring1_addr: localhost
+        }
+    }
+    ";
+
+    fn cib_with_address(address: &str) -> Cib {
+        let xml = format!(
+            "<cib><configuration><resources><primitive id='vip' type='IPaddr2'>
+               <instance_attributes><nvpair name='ip' value='{address}'/></instance_attributes>
+             </primitive></resources></configuration></cib>"
+        );
+        Cib::parse(&xml).unwrap()
+    }
+
     #[test]
     fn a_new_resource_with_a_links_address_is_found() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
-        let conf = "nodelist {\n node {\n name: n2\n nodeid: 2\n ring0_addr: 192.0.2.2\n ring1_addr: localhost\n }\n}\n";
-        rhapsody_host::files::write_volatile(&paths.corosync_conf(), conf.as_bytes(), 0o600).unwrap();
-        for (address, expected) in [("192.0.2.2", (1, 1)), ("127.0.0.1", (1, 0)), ("192.0.2.3", (0, 0))] {
-            let cib = Cib::parse(&format!(
-                "<cib><configuration><resources><primitive id='vip' type='IPaddr2'><instance_attributes>\
-                 <nvpair name='ip' value='{address}'/></instance_attributes></primitive></resources></configuration></cib>"
-            ))
-            .unwrap();
-            let added = ServiceAddresses::only_in(&cib, &Cib::empty());
-            assert_eq!(
-                (added.conflicts(&paths).len(), added.literal_conflicts(&paths).len()),
-                expected,
-                "{address}"
-            );
-            assert!(ServiceAddresses::only_in(&cib, &cib).is_empty());
+        rhapsody_host::files::write_volatile(&paths.corosync_conf(), CONF.as_bytes(), 0o600).unwrap();
+        for (address, with_lookup, without_lookup) in
+            [("192.0.2.2", 1, 1), ("127.0.0.1", 1, 0), ("192.0.2.3", 0, 0)]
+        {
+            let added = ServiceAddresses::only_in(&cib_with_address(address), &Cib::empty());
+            assert_eq!(added.conflicts(&paths).len(), with_lookup, "{address}");
+            assert_eq!(added.literal_conflicts(&paths).len(), without_lookup, "{address}");
         }
     }
 
     #[test]
+    fn an_unchanged_resource_is_not_checked() {
+        let cib = cib_with_address("192.0.2.2");
+        assert!(ServiceAddresses::only_in(&cib, &cib).is_empty());
+    }
+
+    #[test]
     fn a_name_on_loopback_counts_only_beside_a_real_address() {
-        let found = |addresses: [&str; 2]| names_on_loopback(&addresses.map(str::to_owned)).len();
-        assert_eq!([found(["localhost", "192.0.2.2"]), found(["localhost", "127.0.0.2"])], [1, 0]);
+        let count = |addresses: [&str; 2]| names_on_loopback(&addresses.map(str::to_owned)).len();
+        assert_eq!(count(["localhost", "192.0.2.2"]), 1);
+        assert_eq!(count(["localhost", "127.0.0.2"]), 0);
     }
 }

@@ -2,6 +2,9 @@
 
 use rhapsody_cib::{Cib, Element};
 
+/// The transient attribute with which a node announces its shutdown.
+pub(crate) const SHUTDOWN: &str = "shutdown";
+
 /// All `node_state` elements, each with its node's name.
 pub fn all(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
     let states = cib.status().into_iter().flat_map(|status| cib.children_named(status, "node_state"));
@@ -16,7 +19,7 @@ pub fn dc(cib: &Cib) -> Option<&str> {
         .map(|(name, _)| name)
 }
 
-/// Whether the node is a cluster member and its controller is running.
+/// Whether the node is a cluster member (`in_ccm`) and its controller is running (`crmd`).
 pub fn is_online(cib: &Cib, state: Element) -> bool {
     // Newer Pacemaker versions write a timestamp instead of a boolean.
     let is_true =
@@ -31,7 +34,12 @@ pub fn attributes(cib: &Cib, state: Element) -> impl Iterator<Item = (&str, &str
     pairs.filter_map(|pair| cib.attr(pair, "name").zip(cib.attr(pair, "value")))
 }
 
-/// Whether the partition lacks a quorum that it needs.
+/// Whether a transient attribute means that its node is shutting down. The value 0 withdraws the announcement.
+pub(crate) fn announces_shutdown(name: &str, value: &str) -> bool {
+    name == SHUTDOWN && value != "0"
+}
+
+/// Whether the partition has no quorum, and `no-quorum-policy` is not `ignore`.
 pub fn lacks_quorum(cib: &Cib) -> bool {
     cib.attr(cib.root(), "have-quorum").and_then(rhapsody_cib::boolean::parse) == Some(false)
         && cib.property("no-quorum-policy") != Some("ignore")

@@ -1,6 +1,6 @@
 //! Finds Rhapsody's other programs: first beside the running one, then in the installation directories.
 
-use anyhow::bail;
+use anyhow::anyhow;
 use std::path::{Path, PathBuf};
 
 const INSTALL_DIRECTORIES: [&str; 4] =
@@ -9,24 +9,28 @@ const INSTALL_DIRECTORIES: [&str; 4] =
 /// Returns the path of the program `name`.
 pub fn find(name: &str) -> anyhow::Result<PathBuf> {
     let executable = std::env::current_exe().ok();
-    let executable_directory = executable.as_deref().and_then(Path::parent);
-    // PREFIX/sbin/rhapsody-pcsd has its siblings in PREFIX/lib/rhapsody and PREFIX/bin.
-    let prefix = executable_directory.and_then(Path::parent).into_iter();
-    let library = prefix.flat_map(|prefix| [prefix.join("lib/rhapsody"), prefix.join("bin")]);
-    let directories = executable_directory
-        .map(Path::to_owned)
-        .into_iter()
-        .chain(library)
-        .chain(INSTALL_DIRECTORIES.iter().map(PathBuf::from));
-    for directory in directories {
-        let path = directory.join(name);
-        if path.is_file() {
-            return Ok(path);
+    let directories = search_directories(executable.as_deref().and_then(Path::parent));
+    let mut candidates = directories.into_iter().map(|directory| directory.join(name));
+    candidates.find(|path| path.is_file()).ok_or_else(|| {
+        anyhow!(
+            "the program {name} is neither beside {} nor in {}; \
+             install it or run this one from its build directory",
+            executable.unwrap_or_default().display(),
+            INSTALL_DIRECTORIES.join(", ")
+        )
+    })
+}
+
+/// The directories to search, in order.
+fn search_directories(executable_directory: Option<&Path>) -> Vec<PathBuf> {
+    let mut directories = Vec::new();
+    if let Some(directory) = executable_directory {
+        directories.push(directory.to_owned());
+        // PREFIX/sbin/rhapsody-pcsd has its siblings in PREFIX/lib/rhapsody and PREFIX/bin.
+        if let Some(prefix) = directory.parent() {
+            directories.extend([prefix.join("lib/rhapsody"), prefix.join("bin")]);
         }
     }
-    bail!(
-        "the program {name} is neither beside {} nor in {}; install it or run this one from its build folder",
-        executable.unwrap_or_default().display(),
-        INSTALL_DIRECTORIES.join(", ")
-    )
+    directories.extend(INSTALL_DIRECTORIES.map(PathBuf::from));
+    directories
 }

@@ -4,32 +4,43 @@ use crate::{AttributeUpdate, Change, Engine, EngineError, Members, Result, Scope
 use rhapsody_api::core::{CoreError, Request, Response};
 use std::time::Duration;
 
+/// `Request::Reload` carries no timeout of its own.
 const RELOAD_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Performs `request` on `engine`, and returns the response that the embedded core would give.
 pub async fn dispatch(engine: &dyn Engine, request: Request) -> Result<Response> {
-    let unsupported = EngineError::Core(CoreError::Unsupported);
-    let action = match request {
-        Request::Snapshot => return Ok(Response::Snapshot { cib: engine.snapshot().await?.cib.to_string() }),
+    Ok(match request {
+        Request::Snapshot => Response::Snapshot { cib: engine.snapshot().await?.cib.to_string() },
         Request::Version => {
-            let (admin_epoch, epoch, num_updates, event) = engine.version().await?.ok_or(unsupported)?;
-            return Ok(Response::Version { admin_epoch, epoch, num_updates, event });
+            let (admin_epoch, epoch, num_updates, event) = engine.version().await?.ok_or_else(unsupported)?;
+            Response::Version { admin_epoch, epoch, num_updates, event }
         }
         Request::Apply { patch, base, force, user, groups } => {
-            let (is_empty, user) = (patch.is_empty(), user.unwrap_or_else(|| "root".to_owned()));
+            let is_empty = patch.is_empty();
+            let user = user.unwrap_or_else(|| "root".to_owned());
             let version = engine.apply(Change { patch, base, force, user, groups }).await?;
-            return Ok(if is_empty { Response::Done } else { Response::Applied { version } });
+            if is_empty { Response::Done } else { Response::Applied { version } }
         }
         Request::Members => {
             let Members { view, dc, local, members } = engine.members().await?;
-            return Ok(Response::Members { view, dc, local, members });
+            Response::Members { view, dc, local, members }
         }
-        Request::Quorum => return Ok(Response::Quorum(engine.quorum().await?)),
-        Request::FenceHistory => return Ok(Response::FenceHistory { events: engine.fence_history().await? }),
+        Request::Quorum => Response::Quorum(engine.quorum().await?),
+        Request::FenceHistory => Response::FenceHistory { events: engine.fence_history().await? },
         Request::GetAttribute { name, node } => {
-            return Ok(Response::Attributes { values: engine.attribute(name, node).await? });
+            Response::Attributes { values: engine.attribute(name, node).await? }
         }
-        Request::Statistics => return Ok(Response::Statistics { values: engine.statistics().await? }),
+        Request::Statistics => Response::Statistics { values: engine.statistics().await? },
+        command => {
+            perform(engine, command).await?;
+            Response::Done
+        }
+    })
+}
+
+/// Performs a request whose response carries no data.
+async fn perform(engine: &dyn Engine, request: Request) -> Result<()> {
+    let call = match request {
         Request::Cleanup { resource, node, operation, interval_ms, strict } => {
             engine.cleanup(Scope { resource, node, strict }, operation, interval_ms)
         }
@@ -50,7 +61,11 @@ pub async fn dispatch(engine: &dyn Engine, request: Request) -> Result<Response>
         Request::CancelWaitForAll => engine.cancel_wait_for_all(),
         Request::Note { user, text } => engine.audit(user, text),
         // The other requests concern the embedded core's own process.
-        _ => return Err(unsupported),
+        _ => return Err(unsupported()),
     };
-    action.await.map(|()| Response::Done)
+    call.await
+}
+
+fn unsupported() -> EngineError {
+    EngineError::Core(CoreError::Unsupported)
 }

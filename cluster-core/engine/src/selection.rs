@@ -1,6 +1,6 @@
 //! Detects and records which engine this host uses.
 
-use crate::embedded::Embedded;
+use crate::embedded::{self, Embedded};
 use crate::pacemaker::{self, Pacemaker};
 use crate::{Engine, EngineKind};
 use anyhow::{Context, anyhow};
@@ -17,10 +17,11 @@ pub struct Engines {
 impl Engines {
     /// Fails if the recorded engine is unknown to this version.
     pub fn new(paths: &Paths) -> anyhow::Result<Engines> {
-        recorded(paths)?;
+        recorded_engine(paths)?;
         Ok(Engines { paths: paths.clone(), embedded: Embedded::new(paths), pacemaker: Pacemaker::new(paths) })
     }
 
+    /// The engine that this host uses now; see [`detect`].
     pub fn current(&self) -> &dyn Engine {
         self.get(detect(&self.paths))
     }
@@ -43,7 +44,7 @@ impl Engines {
     /// Records the detected engine, unless one is recorded. It is called before this host becomes a node, so that
     /// packages installed later cannot change its engine.
     pub fn record_current(&self) -> anyhow::Result<()> {
-        match recorded(&self.paths)? {
+        match recorded_engine(&self.paths)? {
             Some(_) => Ok(()),
             None => self.record(self.current().capabilities().engine),
         }
@@ -51,23 +52,31 @@ impl Engines {
 
     /// Starts an enabled engine at boot and restarts it after a crash, on hosts without systemd.
     pub fn supervise(&self) -> impl Future<Output = ()> + use<> {
-        self.embedded.core.clone().supervise()
+        self.embedded.supervisor.clone().supervise()
     }
 }
 
 /// Returns the running engine; otherwise the recorded one; otherwise the one whose files are on this host.
 pub fn detect(paths: &Paths) -> EngineKind {
+    if uses_pacemaker(paths) { EngineKind::Pacemaker } else { EngineKind::Embedded }
+}
+
+fn uses_pacemaker(paths: &Paths) -> bool {
+    let recorded = recorded_engine(paths).ok().flatten();
     let is_installed = || pacemaker::check_installed(paths).is_ok();
-    let is_pacemaker = match recorded(paths).ok().flatten() {
+    if pacemaker::is_running() && is_installed() {
         // Installing the Pacemaker package starts its daemons, even on a host where the embedded core runs the
         // cluster.
-        _ if pacemaker::is_running() && is_installed() => !crate::embedded::is_running(paths),
-        _ if pacemaker::is_remote_node(paths) && !paths.corosync_conf().exists() => true,
+        return !embedded::is_running(paths);
+    }
+    if pacemaker::is_remote_node(paths) && !paths.corosync_conf().exists() {
+        return true;
+    }
+    match recorded {
         // Installing our replacement packages selects the embedded core.
         Some(engine) => engine == EngineKind::Pacemaker && !pacemaker::is_replaced(),
         None => has_foreign_cluster(paths) && is_installed(),
-    };
-    if is_pacemaker { EngineKind::Pacemaker } else { EngineKind::Embedded }
+    }
 }
 
 /// Whether this host has a cluster that the embedded core has never run, and that Pacemaker has run or pcs's own
@@ -83,7 +92,7 @@ fn record_path(paths: &Paths) -> PathBuf {
     paths.state().join("engine")
 }
 
-fn recorded(paths: &Paths) -> anyhow::Result<Option<EngineKind>> {
+fn recorded_engine(paths: &Paths) -> anyhow::Result<Option<EngineKind>> {
     let path = record_path(paths);
     let bytes = files::read_optional(&path).with_context(|| format!("cannot read {}", path.display()))?;
     match String::from_utf8_lossy(&bytes.unwrap_or_default()).trim() {
@@ -101,14 +110,14 @@ mod tests {
     fn a_stopped_pacemaker_cluster_is_known_by_its_files() {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
-        for (path, expected) in [
-            (paths.corosync_conf(), false),
-            (pacemaker::cib_path(&paths), true),
-            (paths.cib().join("1.xml"), false),
-        ] {
-            files::write_volatile(&path, b"", 0o600).unwrap();
-            assert_eq!(has_foreign_cluster(&paths), expected, "{}", path.display());
-        }
+        let create = |path: PathBuf| files::write_volatile(&path, b"", 0o600).unwrap();
+
+        create(paths.corosync_conf());
+        assert!(!has_foreign_cluster(&paths), "no engine has run the cluster");
+        create(pacemaker::cib_path(&paths));
+        assert!(has_foreign_cluster(&paths), "only Pacemaker has run it");
+        create(paths.cib().join("1.xml"));
+        assert!(!has_foreign_cluster(&paths), "the embedded core has run it too");
     }
 
     #[test]

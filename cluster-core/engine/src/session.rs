@@ -19,6 +19,7 @@ pub struct Session(Backend);
 enum Backend {
     /// Agents call the tools in every monitor, so the embedded core is reached without starting a runtime.
     Socket(Client),
+    /// Pacemaker has no such socket, so requests are translated into calls of its [`Engine`].
     Blocking(BlockingEngine),
 }
 
@@ -31,7 +32,7 @@ struct BlockingEngine {
 
 impl Session {
     /// Connects to this node's engine. Only root may connect, and on the embedded engine also `hacluster`. Other
-    /// users get [`ClientError::Connect`], and have to go through pcsd.
+    /// users get [`ClientError::Connect`], and have to go through pcsd. `program` names the caller to the core.
     pub fn connect(program: &str) -> Result<Session> {
         let paths = Paths::from_env();
         match Client::connect(program) {
@@ -41,17 +42,13 @@ impl Session {
                 if !rustix::process::geteuid().is_root() {
                     return Err(ClientError::Connect { path, error: io::ErrorKind::PermissionDenied.into() });
                 }
-                let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-                Ok(Session(Backend::Blocking(BlockingEngine {
-                    engine: Box::new(Pacemaker::new(&paths)),
-                    runtime,
-                    timeout: None,
-                })))
+                Ok(Session(Backend::Blocking(BlockingEngine::pacemaker(&paths)?)))
             }
             client => Ok(Session(Backend::Socket(client?))),
         }
     }
 
+    /// Sets the timeout of the following requests.
     pub fn set_timeout(&mut self, timeout: Duration) -> Result<()> {
         match &mut self.0 {
             Backend::Socket(client) => client.set_timeout(timeout)?,
@@ -60,6 +57,7 @@ impl Session {
         Ok(())
     }
 
+    /// This node's name in the cluster.
     pub fn local_node(&self) -> Result<String> {
         match &self.0 {
             Backend::Socket(client) => Ok(client.hello().name.clone()),
@@ -67,6 +65,7 @@ impl Session {
         }
     }
 
+    /// Sends a request of the core's protocol, and waits for the response.
     pub fn request(&mut self, request: Request) -> Result<Response> {
         match &mut self.0 {
             Backend::Socket(client) => client.request(request),
@@ -111,10 +110,17 @@ impl Events {
 }
 
 impl BlockingEngine {
+    fn pacemaker(paths: &Paths) -> io::Result<BlockingEngine> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        Ok(BlockingEngine { engine: Box::new(Pacemaker::new(paths)), runtime, timeout: None })
+    }
+
+    /// Runs an engine call to completion, and converts its error into the one that the socket's client would return.
     fn run<T>(&self, call: Pending<'_, T>) -> Result<T> {
         self.runtime.block_on(with_request_timeout(self.timeout, call)).map_err(|error| match error {
             EngineError::Core(error) => ClientError::Core(error),
             EngineError::NotRunning => ClientError::NotRunning {
+                // There is no socket to name, so the error names the engine.
                 path: self.engine.capabilities().engine.to_string().into(),
                 error: io::ErrorKind::NotConnected.into(),
             },

@@ -1,7 +1,7 @@
 //! Queries and controls the engines' systemd units. State is read from files and not from `systemctl`, because every
 //! request needs some of it.
 
-use crate::{EngineError, Result, tool};
+use crate::{EngineError, Result, timeout, tool};
 use rhapsody_host::{Paths, files, system};
 use std::path::Path;
 use std::time::Duration;
@@ -14,13 +14,20 @@ const UNIT_DIRECTORIES: [&str; 5] = [
     "/usr/lib/systemd/system",
     "/lib/systemd/system",
 ];
-const ENGINE_UNITS: [&str; 4] =
-    ["rhapsody-core.service", "corosync.service", "corosync-qdevice.service", "pacemaker.service"];
+pub(crate) const CORE_UNIT: &str = "rhapsody-core.service";
+pub(crate) const COROSYNC_UNIT: &str = "corosync.service";
+pub(crate) const QDEVICE_UNIT: &str = "corosync-qdevice.service";
+pub(crate) const PACEMAKER_UNIT: &str = "pacemaker.service";
+const ENGINE_UNITS: [&str; 4] = [CORE_UNIT, COROSYNC_UNIT, QDEVICE_UNIT, PACEMAKER_UNIT];
+/// The number of lines that [`journal_tail`] returns.
+const JOURNAL_LINES: &str = "20";
+
 /// The timeout of `systemctl` calls that start and stop nothing.
 pub(crate) const QUERY_TIMEOUT: Duration = Duration::from_secs(20);
 /// The timeout that callers should pass to [`systemctl`] for calls that start and stop nothing.
 pub const ANSWER_TIME: Duration = QUERY_TIMEOUT;
-
+/// The timeout of `systemctl enable` and `disable`.
+const ENABLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout of `systemctl start`. A start waits for the units before it, such as an iSCSI login. systemd applies
 /// their own timeouts, so this only bounds a unit that has none.
 pub const START_TIME: Duration = Duration::from_secs(15 * 60);
@@ -49,30 +56,33 @@ pub fn is_enabled(unit: &str) -> bool {
 
 /// Runs `systemctl` and returns its output. The user's request timeout can extend `timeout`, but not shorten it.
 pub async fn systemctl(arguments: &[&str], timeout: Duration) -> Result<String> {
-    tool::run(Command::new("systemctl").args(arguments), "", timeout.max(crate::timeout::or(timeout)))
-        .await?
-        .success()
+    let timeout = timeout::at_least(timeout);
+    tool::run(Command::new("systemctl").args(arguments), "", timeout).await?.success()
 }
 
+/// Starts a unit. If a dependency has failed, the error names it, which systemctl's own message does not.
 pub(crate) async fn start(unit: &str) -> Result<()> {
     // A unit that has failed several times in a row would hit its start limit.
     let _ = systemctl(&["reset-failed", unit], QUERY_TIMEOUT).await;
     let Err(error) = systemctl(&["start", unit], START_TIME).await else { return Ok(()) };
-    let failed =
-        if error.to_string().contains("dependency") { failed_dependencies(unit).await? } else { Vec::new() };
-    if failed.is_empty() {
+    if !error.to_string().contains("dependency") {
         return Err(error);
     }
+    let failed = failed_dependencies(unit).await?;
+    Err(if failed.is_empty() { error } else { dependency_error(&failed) })
+}
+
+fn dependency_error(failed_units: &[String]) -> EngineError {
     let mut text = format!(
         "the cluster needs {}, which failed; see 'systemctl status {}'",
-        failed.join(", "),
-        failed.join(" ")
+        failed_units.join(", "),
+        failed_units.join(" ")
     );
     // Debian enables sbd.service when the package is installed.
-    if failed.iter().any(|unit| unit == "sbd.service") {
+    if failed_units.iter().any(|unit| unit == "sbd.service") {
         text += ". If sbd is not meant to run, use 'systemctl disable sbd'";
     }
-    Err(EngineError::Failed(text))
+    EngineError::Failed(text)
 }
 
 async fn failed_dependencies(unit: &str) -> Result<Vec<String>> {
@@ -91,18 +101,33 @@ pub async fn start_waits_for(paths: &Paths) -> Result<Vec<String>> {
     Ok(awaited_units(&systemctl(&["list-jobs", "--no-legend", "--full"], QUERY_TIMEOUT).await?))
 }
 
-/// Each line has a job's number, unit, type and state.
-fn awaited_units(jobs: &str) -> Vec<String> {
-    let jobs: Vec<[&str; 4]> =
-        jobs.lines().filter_map(|line| line.split_whitespace().collect::<Vec<_>>().try_into().ok()).collect();
-    let is_starting = jobs.iter().any(|[_, unit, kind, _]| ENGINE_UNITS.contains(unit) && *kind == "start");
-    let running = jobs.iter().filter(|[.., state]| is_starting && *state == "running");
-    running.map(|[_, unit, ..]| (*unit).to_owned()).collect()
+/// A line of `systemctl list-jobs`.
+struct Job<'a> {
+    unit: &'a str,
+    kind: &'a str,
+    state: &'a str,
 }
 
+fn parse_job(line: &str) -> Option<Job<'_>> {
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let [_number, unit, kind, state] = words[..] else { return None };
+    Some(Job { unit, kind, state })
+}
+
+/// The units of the running jobs in the output of `systemctl list-jobs`, if that includes the start of an engine.
+fn awaited_units(job_list: &str) -> Vec<String> {
+    let jobs: Vec<Job> = job_list.lines().filter_map(parse_job).collect();
+    let is_engine_starting = jobs.iter().any(|job| ENGINE_UNITS.contains(&job.unit) && job.kind == "start");
+    if !is_engine_starting {
+        return Vec::new();
+    }
+    jobs.iter().filter(|job| job.state == "running").map(|job| job.unit.to_owned()).collect()
+}
+
+/// Enables or disables units, durably.
 pub(crate) async fn set_enabled(units: &[&str], enabled: bool) -> Result<()> {
     let verb = if enabled { "enable" } else { "disable" };
-    systemctl(&[&["--no-reload", verb], units].concat(), 3 * QUERY_TIMEOUT).await?;
+    systemctl(&[&["--no-reload", verb], units].concat(), ENABLE_TIMEOUT).await?;
     sync_enabled().await
 }
 
@@ -113,8 +138,9 @@ pub async fn sync_enabled() -> Result<()> {
     synced.map_err(|error| EngineError::Failed(format!("cannot sync {}: {error}", system::ADMIN_UNITS)))
 }
 
+/// The last lines of a unit's journal; empty if they cannot be read.
 pub(crate) async fn journal_tail(unit: &str) -> String {
-    let arguments = ["-u", unit, "-n", "20", "-o", "cat", "--no-pager"];
+    let arguments = ["-u", unit, "-n", JOURNAL_LINES, "-o", "cat", "--no-pager"];
     let output = tool::run(Command::new("journalctl").args(arguments), "", QUERY_TIMEOUT).await;
     output.map(|output| output.stdout).unwrap_or_default()
 }
@@ -124,7 +150,7 @@ pub(crate) async fn remove_drop_ins(name: &str) -> Result<()> {
     let mut removed_any = false;
     for directory in std::fs::read_dir(system::RUNTIME_UNITS).into_iter().flatten().flatten() {
         if std::fs::remove_file(directory.path().join(name)).is_ok() {
-            // Fails if it contains other drop-ins.
+            // A directory that contains other drop-ins stays.
             let _ = std::fs::remove_dir(directory.path());
             removed_any = true;
         }

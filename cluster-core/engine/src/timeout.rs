@@ -1,6 +1,13 @@
-//! The timeout that the user gave a command, for the daemons and tools that an engine waits for.
+//! The timeouts that both engines share, and the one that the user may give a command in place of the defaults.
 
 use std::time::Duration;
+
+/// A fence device may have to power-cycle a machine.
+pub(crate) const FENCE_TIMEOUT: Duration = Duration::from_secs(600);
+/// Resources may be slow to stop. The client's own timeout is usually shorter.
+pub(crate) const STOP_TIMEOUT: Duration = Duration::from_secs(3600);
+/// The longest wait for systemd to stop a unit whose daemons were killed.
+pub(crate) const KILL_TIMEOUT: Duration = Duration::from_secs(120);
 
 tokio::task_local! {
     static REQUESTED: Option<Duration>;
@@ -12,6 +19,11 @@ pub async fn with_request_timeout<T>(timeout: Option<Duration>, work: impl Futur
 }
 
 /// The user's timeout for the current task, or `default` if there is none.
-pub(crate) fn or(default: Duration) -> Duration {
+pub(crate) fn requested_or(default: Duration) -> Duration {
     REQUESTED.try_with(|timeout| *timeout).ok().flatten().unwrap_or(default)
+}
+
+/// The longer of the user's timeout and `minimum`.
+pub(crate) fn at_least(minimum: Duration) -> Duration {
+    requested_or(minimum).max(minimum)
 }

@@ -16,9 +16,13 @@ pub struct Output {
 }
 
 impl Output {
+    pub(crate) fn is_success(&self) -> bool {
+        self.code == Some(0)
+    }
+
     /// Returns stdout if the program exited with 0, and otherwise an error with the [reason](Self::reason).
     pub fn success(self) -> Result<String> {
-        if self.code == Some(0) { Ok(self.stdout) } else { Err(EngineError::Failed(self.reason())) }
+        if self.is_success() { Ok(self.stdout) } else { Err(EngineError::Failed(self.reason())) }
     }
 
     /// Describes a failure: the program's name with its stderr, or else its stdout or exit status.
@@ -37,9 +41,9 @@ impl Output {
 pub async fn run(command: &mut Command, input: &str, timeout: Duration) -> Result<Output> {
     let path = std::path::Path::new(command.as_std().get_program());
     let program = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let failed = |error| EngineError::Failed(format!("cannot run {program}: {error}"));
+    let cannot_run = |error| EngineError::Failed(format!("cannot run {program}: {error}"));
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
-    let mut child = command.spawn().map_err(failed)?;
+    let mut child = command.spawn().map_err(cannot_run)?;
     let stdin = child.stdin.take();
     let write = async {
         if let Some(mut stdin) = stdin {
@@ -47,9 +51,14 @@ pub async fn run(command: &mut Command, input: &str, timeout: Duration) -> Resul
             let _ = stdin.write_all(input.as_bytes()).await;
         }
     };
-    let finished = tokio::time::timeout(timeout, async { tokio::join!(write, child.wait_with_output()).1 });
-    let output = finished.await.map_err(|_| EngineError::Unresponsive(program.clone(), timeout))?;
-    let output = output.map_err(failed)?;
+    // Writing and reading are concurrent, because either pipe may fill up.
+    let exchange = async {
+        let ((), output) = tokio::join!(write, child.wait_with_output());
+        output
+    };
+    let finished = tokio::time::timeout(timeout, exchange).await;
+    let output = finished.map_err(|_| EngineError::Unresponsive(program.clone(), timeout))?;
+    let output = output.map_err(cannot_run)?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     Ok(Output {
         program,

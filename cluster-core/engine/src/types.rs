@@ -1,12 +1,14 @@
 //! Arguments and results of the engine's methods.
 
 use rhapsody_api::core::{ConfigVersion, Event};
+use rhapsody_api::engine::Members;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// A CIB, and the key under which results derived from it may be cached.
 #[derive(Debug, Clone)]
 pub struct Snapshot {
+    /// The CIB as XML, including its status section.
     pub cib: Arc<str>,
     /// `None` if the engine cannot determine cheaply whether the CIB has changed.
     pub key: Option<VersionKey>,
@@ -20,9 +22,11 @@ pub type VersionKey = (u64, u64, u64, u64);
 pub struct Change {
     /// A patchset in format 2. An empty one only checks that `base` is current.
     pub patch: String,
+    /// The version of the configuration from which the patch was made.
     pub base: ConfigVersion,
     /// Applies the change even without quorum.
     pub force: bool,
+    /// The author of the change, whose ACLs apply.
     pub user: String,
     /// The user's groups, for ACLs that name groups.
     pub groups: Vec<String>,
@@ -31,6 +35,8 @@ pub struct Change {
 /// A stream of events. It ends when the engine stops or the reader falls behind; the reader should then subscribe
 /// again from the last event number.
 pub type Subscription = tokio::sync::mpsc::Receiver<Event>;
+/// The capacity of the channel behind a [`Subscription`].
+pub(crate) const SUBSCRIPTION_CAPACITY: usize = 16;
 
 /// The resource and node that a cleanup or refresh applies to; `None` means all.
 #[derive(Debug, Clone, Default)]
@@ -68,6 +74,7 @@ pub struct LinkStatistics {
 /// One link to one other node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LinkState {
+    /// The node at the other end.
     pub node: String,
     /// The link's number in corosync.conf.
     pub link: u8,
@@ -75,7 +82,8 @@ pub struct LinkState {
 }
 
 impl LinkState {
-    pub(crate) fn all(members: &crate::Members) -> Vec<LinkState> {
+    /// The links from the local node to all other nodes.
+    pub(crate) fn to_peers(members: &Members) -> Vec<LinkState> {
         let peers = members.members.iter().filter(|member| member.name != members.local);
         peers
             .flat_map(|peer| {
@@ -89,6 +97,7 @@ impl LinkState {
 /// Whether a stopped engine has left resources running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leftovers {
+    /// No resources are known to be running.
     None,
     /// The engine shut down cleanly, and left unmanaged resources running.
     Unmanaged,

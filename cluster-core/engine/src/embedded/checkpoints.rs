@@ -5,6 +5,7 @@ use rhapsody_api::engine::Checkpoint;
 use rhapsody_cib::Cib;
 use rhapsody_cib::stored::{RESTORED_META, Stored, StoredError};
 use rhapsody_host::{Paths, files};
+use std::fs::DirEntry;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
 
@@ -20,18 +21,18 @@ pub fn list(paths: &Paths) -> anyhow::Result<Vec<Checkpoint>> {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(error).with_context(|| format!("cannot read {}", directory.display())),
     };
-    let mut checkpoints: Vec<Checkpoint> = entries
-        .flatten()
-        .filter_map(|entry| {
-            let name = entry.file_name().into_string().ok()?;
-            let number = name.strip_suffix(".xml")?.parse().ok()?;
-            let written = entry.metadata().ok()?.modified().ok()?;
-            let written = written.duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs());
-            Some(Checkpoint { number, written })
-        })
-        .collect();
+    let mut checkpoints: Vec<Checkpoint> = entries.flatten().filter_map(|entry| describe(&entry)).collect();
     checkpoints.sort_by_key(|checkpoint| checkpoint.number);
     Ok(checkpoints)
+}
+
+/// Returns `None` unless the entry is named `NUMBER.xml`.
+fn describe(entry: &DirEntry) -> Option<Checkpoint> {
+    let name = entry.file_name().into_string().ok()?;
+    let number = name.strip_suffix(".xml")?.parse().ok()?;
+    let modified = entry.metadata().ok()?.modified().ok()?;
+    let written = modified.duration_since(UNIX_EPOCH).map_or(0, |time| time.as_secs());
+    Some(Checkpoint { number, written })
 }
 
 /// The CIB of a checkpoint; `None` when there is none of this number.
@@ -71,7 +72,7 @@ pub fn add(paths: &Paths, xml: &str) -> anyhow::Result<()> {
 
 /// Adds a configuration from a backup. It is marked as restored, so it never outranks another node's copy, and this
 /// node has no vote until it has caught up.
-pub(crate) fn add_restored(paths: &Paths, xml: &str) -> anyhow::Result<()> {
+pub fn add_restored(paths: &Paths, xml: &str) -> anyhow::Result<()> {
     add_after(paths, xml, Some(Stored { meta: RESTORED_META.into(), ..Stored::default() }))
 }
 
@@ -82,7 +83,7 @@ fn add_after(paths: &Paths, xml: &str, previous: Option<Stored>) -> anyhow::Resu
         Ok(cib) => cib,
         Err(error) => bail!("the CIB cannot be read: {error}"),
     };
-    let files = list(paths)?;
+    let existing = list(paths)?;
     let mut version = cib.version();
     if let Some(previous) = &previous
         && (version.admin_epoch, version.epoch) <= (previous.admin_epoch, previous.epoch)
@@ -97,7 +98,7 @@ fn add_after(paths: &Paths, xml: &str, previous: Option<Stored>) -> anyhow::Resu
         meta: previous.map(|previous| previous.meta).unwrap_or_default(),
         ..Stored::default()
     };
-    let next = files.last().map_or(1, |last| last.number + 1);
+    let next = existing.last().map_or(1, |last| last.number + 1);
     let path = path(paths, next);
     files::write_whole(&path, stored.render().as_bytes(), 0o600)
         .with_context(|| format!("cannot write {}", path.display()))
@@ -106,29 +107,67 @@ fn add_after(paths: &Paths, xml: &str, previous: Option<Stored>) -> anyhow::Resu
 #[cfg(test)]
 mod tests {
     use super::*;
+    use tempfile::TempDir;
 
-    #[test]
-    fn the_newest_readable_checkpoint_is_used() {
+    fn cib(epoch: u64, label: &str) -> String {
+        format!(r#"<cib epoch="{epoch}" label="{label}"><configuration/><status/></cib>"#)
+    }
+
+    /// A store with one checkpoint, at epoch 7. The directory is removed when it is dropped.
+    fn store() -> (TempDir, Paths) {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
-        assert_eq!((list(&paths).unwrap(), newest(&paths).unwrap()), (vec![], None));
-        for epoch in [7, 3] {
-            let xml = format!("<cib epoch=\"{epoch}\" was=\"{epoch}\"><configuration/><status/></cib>");
-            add(&paths, &xml).unwrap();
-        }
+        add(&paths, &cib(7, "first")).unwrap();
+        (temp, paths)
+    }
+
+    #[test]
+    fn a_new_node_has_no_checkpoints() {
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
+        assert!(list(&paths).unwrap().is_empty());
+        assert_eq!(newest(&paths).unwrap(), None);
+        assert_eq!(read(&paths, 9).unwrap(), None);
+    }
+
+    #[test]
+    fn only_numbered_files_are_listed_in_numeric_order() {
+        let (_temp, paths) = store();
+        add(&paths, &cib(8, "second")).unwrap();
         std::fs::write(path(&paths, 10), "damaged").unwrap();
         std::fs::write(paths.cib().join("loser-1.xml"), "other").unwrap();
         let numbers: Vec<u64> = list(&paths).unwrap().iter().map(|checkpoint| checkpoint.number).collect();
         assert_eq!(numbers, [1, 2, 10]);
-        let newest = newest(&paths).unwrap().unwrap();
-        assert!(newest.contains("was=\"3\"") && newest.contains("epoch=\"8\""), "{newest}");
-        assert_eq!(read(&paths, 9).unwrap(), None);
-        add_restored(&paths, "<cib epoch=\"3\"><configuration/><status/></cib>").unwrap();
+    }
+
+    #[test]
+    fn an_added_configuration_outranks_the_previous_one() {
+        let (_temp, paths) = store();
+        add(&paths, &cib(3, "second")).unwrap();
+        let xml = newest(&paths).unwrap().unwrap();
+        assert!(xml.contains(r#"label="second""#) && xml.contains(r#"epoch="8""#), "{xml}");
+    }
+
+    #[test]
+    fn a_restored_configuration_keeps_its_epoch_and_is_marked() {
+        let (_temp, paths) = store();
+        add_restored(&paths, &cib(3, "backup")).unwrap();
         let restored = newest_stored(&paths).unwrap().unwrap();
         assert_eq!((restored.epoch, &restored.meta[..]), (3, RESTORED_META));
-        assert!(
-            format!("{:#}", read(&paths, 10).unwrap_err()).contains("10.xml: the header line is missing")
-        );
+    }
+
+    #[test]
+    fn a_damaged_checkpoint_is_skipped_unless_it_is_asked_for() {
+        let (_temp, paths) = store();
+        std::fs::write(path(&paths, 10), "damaged").unwrap();
+        assert!(newest(&paths).unwrap().unwrap().contains(r#"label="first""#));
+        let error = format!("{:#}", read(&paths, 10).unwrap_err());
+        assert!(error.contains("10.xml: the header line is missing"), "{error}");
+    }
+
+    #[test]
+    fn malformed_xml_is_not_added() {
+        let (_temp, paths) = store();
         assert!(add(&paths, "<cib").is_err());
     }
 }

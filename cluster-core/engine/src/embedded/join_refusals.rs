@@ -5,10 +5,14 @@ use super::{Embedded, storage};
 use crate::Engine;
 use rhapsody_api::core::{Event, EventData};
 use rhapsody_status::Warning;
+use std::collections::BTreeSet;
 
-/// Returns no warnings once the node has a view.
+/// The view number that the core reports until it has joined or formed a membership.
+const NO_VIEW: u64 = 0;
+
+/// One warning for each reason why the node was refused. There are none once the node has a view.
 pub async fn warnings(engine: &Embedded) -> Vec<Warning> {
-    if !engine.members().await.is_ok_and(|members| members.view == 0) {
+    if !engine.members().await.is_ok_and(|members| members.view == NO_VIEW) {
         return Vec::new();
     }
     let directory = engine.paths.log();
@@ -16,7 +20,7 @@ pub async fn warnings(engine: &Embedded) -> Vec<Warning> {
         is_refusal(event)
             || matches!(event.data(), EventData::Started { .. } | EventData::ViewInstalled { .. })
     };
-    let read = move || storage::journal(&directory, &(0..=u64::MAX), is_relevant);
+    let read = move || storage::read_journal(&directory, &(0..=u64::MAX), is_relevant);
     current_refusals(tokio::task::spawn_blocking(read).await.unwrap_or_default())
 }
 
@@ -27,7 +31,7 @@ fn is_refusal(event: &Event) -> bool {
 /// The refusals since the last start or view, each once.
 fn current_refusals(events: Vec<Event>) -> Vec<Warning> {
     let refusals = events.into_iter().rev().take_while(is_refusal);
-    let texts: std::collections::BTreeSet<String> = refusals.map(|event| event.text).collect();
+    let texts: BTreeSet<String> = refusals.map(|event| event.text).collect();
     texts.into_iter().map(|text| Warning { code: "CANNOT_JOIN", text }).collect()
 }
 
@@ -48,7 +52,7 @@ mod tests {
         let events =
             [("refused", "old"), ("started", ""), ("refused", "n2"), ("refused", "n1"), ("refused", "n2")];
         let texts: Vec<String> =
-            current_refusals(events.map(event).to_vec()).into_iter().map(|w| w.text).collect();
+            current_refusals(events.map(event).to_vec()).into_iter().map(|warning| warning.text).collect();
         assert_eq!(texts, ["n1", "n2"]);
     }
 }

@@ -1,19 +1,27 @@
 //! The embedded engine: implements [`Engine`] with requests to the local socket of `rhapsody-core`.
+//!
+//! `service` starts and stops the core, and `storage` reads and writes its files.
 
 mod checkpoints;
+mod connection;
 mod drop_ins;
 mod join_refusals;
-mod link;
+mod leftovers;
 mod process;
 mod service;
+mod start_failure;
 mod storage;
+mod subscription;
+mod supervisor;
 mod unit;
 
+use crate::timeout::{self, FENCE_TIMEOUT};
 use crate::{
-    AttributeUpdate, Capabilities, Change, Engine, EngineError, EngineKind, LinkState, LinkStatistics,
-    Members, Pending, Scope, Snapshot, Subscription, TicketValues, VersionKey,
+    AttributeUpdate, Capabilities, Change, Coalesced, Engine, EngineError, EngineKind, LinkState,
+    LinkStatistics, Members, Pending, Result, Scope, Snapshot, Subscription, TicketValues, VersionKey,
+    fence_history,
 };
-use link::Link;
+use connection::Connection;
 use process::CoreProcess;
 use rhapsody_api::core::{
     AttributeValue, ConfigVersion, CoreError, FenceAction, FenceEvent, Quorum, Request, Response,
@@ -25,6 +33,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use supervisor::Supervisor;
+use tokio::sync::{Mutex, RwLock};
 
 /// The timeout of requests that the core serves from memory. In `read` it applies only while the core responds to no
 /// request at all.
@@ -33,23 +43,26 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const APPLY_TIMEOUT: Duration = Duration::from_secs(150);
 /// A change is abandoned earlier if the core responds to no other request for this long.
 const APPLY_LIVENESS_TIMEOUT: Duration = Duration::from_secs(30);
+/// The timeout of all requests that have no more specific one.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
-/// A fence device may have to power-cycle a machine.
-const FENCE_TIMEOUT: Duration = Duration::from_secs(600);
 /// The longest time by which auditing may delay a command.
 const AUDIT_TIMEOUT: Duration = Duration::from_millis(500);
+/// The length to which an unexpected response is cut in an error message.
+const RESPONSE_CHARS_MAX: usize = 60;
 
 pub struct Embedded {
     paths: Paths,
     socket: PathBuf,
-    link: tokio::sync::Mutex<Option<Arc<Link>>>,
-    pub core: Arc<CoreProcess>,
-    version: crate::Coalesced<Result<Option<VersionKey>, EngineError>>,
+    /// Opened at the first request, and again after the core has closed it.
+    connection: Mutex<Option<Arc<Connection>>>,
+    core: CoreProcess,
+    pub supervisor: Arc<Supervisor>,
+    version: Coalesced<Result<Option<VersionKey>>>,
     /// Set if the running core does not support `Request::Version`.
     lacks_version_request: AtomicBool,
     /// Stops take this lock shared, and a start takes it exclusively. Otherwise a start could find a core that has
     /// not yet received its stop request, and report it as started.
-    lifecycle: tokio::sync::RwLock<()>,
+    lifecycle: RwLock<()>,
 }
 
 impl Embedded {
@@ -57,33 +70,65 @@ impl Embedded {
         Embedded {
             paths: paths.clone(),
             socket: paths.core_socket(),
-            link: tokio::sync::Mutex::default(),
-            core: Arc::new(CoreProcess::new(paths.clone())),
-            version: Default::default(),
+            connection: Mutex::default(),
+            core: CoreProcess::new(paths),
+            supervisor: Arc::new(Supervisor::new(paths)),
+            version: Coalesced::default(),
             lacks_version_request: AtomicBool::new(false),
-            lifecycle: tokio::sync::RwLock::default(),
+            lifecycle: RwLock::default(),
         }
     }
 
-    async fn link(&self) -> Result<Arc<Link>, EngineError> {
-        let mut cached = self.link.lock().await;
-        if let Some(link) = cached.as_ref().filter(|link| !link.is_closed()) {
-            return Ok(link.clone());
+    async fn connection(&self) -> Result<Arc<Connection>> {
+        let mut cached = self.connection.lock().await;
+        if let Some(connection) = cached.as_ref().filter(|connection| !connection.is_closed()) {
+            return Ok(connection.clone());
         }
         *cached = None;
-        let (link, _) = Link::connect(&self.socket).await?;
+        let connection = Arc::new(Connection::open(&self.socket).await?);
+        // The core behind a new connection may be of a newer version.
         self.lacks_version_request.store(false, Ordering::Relaxed);
-        let link = Arc::new(link);
-        *cached = Some(link.clone());
-        Ok(link)
+        *cached = Some(connection.clone());
+        Ok(connection)
     }
 
-    async fn check_version(&self) -> Result<Option<VersionKey>, EngineError> {
-        let link = self.link().await?;
+    async fn call(&self, request: Request, timeout: Duration) -> Result<Response> {
+        self.connection().await?.call(request, timeout).await
+    }
+
+    /// Sends a request whose response carries no data.
+    fn perform(&self, request: Request, timeout: Duration) -> Pending<'_, ()> {
+        Box::pin(async move { self.call(request, timeout).await.map(drop) })
+    }
+
+    /// Sends a request that only reads. A busy core gets more time than one that hangs.
+    async fn read(&self, request: Request) -> Result<Response> {
+        self.call_while_alive(request, READ_TIMEOUT, REQUEST_TIMEOUT).await
+    }
+
+    /// Waits up to `limit` for the response, but gives up if the core responds to no other request for
+    /// `liveness_timeout`. The user's timeout replaces `liveness_timeout`, and can extend `limit`.
+    async fn call_while_alive(
+        &self,
+        request: Request,
+        liveness_timeout: Duration,
+        limit: Duration,
+    ) -> Result<Response> {
+        let connection = self.connection().await?;
+        let liveness_timeout = timeout::requested_or(liveness_timeout);
+        tokio::select! {
+            biased;
+            response = connection.call(request, limit.max(liveness_timeout)) => response,
+            () = until_unresponsive(&connection, liveness_timeout) => Err(EngineError::Timeout(liveness_timeout)),
+        }
+    }
+
+    async fn request_version(&self) -> Result<Option<VersionKey>> {
+        let connection = self.connection().await?;
         if self.lacks_version_request.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        match link.call(Request::Version, crate::timeout::or(READ_TIMEOUT)).await {
+        match connection.call(Request::Version, timeout::requested_or(READ_TIMEOUT)).await {
             Ok(Response::Version { admin_epoch, epoch, num_updates, event }) => {
                 Ok(Some((admin_epoch, epoch, num_updates, event)))
             }
@@ -95,56 +140,33 @@ impl Embedded {
             Err(error) => Err(error),
         }
     }
+}
 
-    /// Sends a request whose response carries no data.
-    fn perform(&self, request: Request, timeout: Duration) -> Pending<'_, ()> {
-        Box::pin(async move { self.call(request, timeout).await.map(drop) })
-    }
+/// Whether the core is running on this host.
+pub fn is_running(paths: &Paths) -> bool {
+    CoreProcess::new(paths).is_running()
+}
 
-    async fn call(&self, request: Request, timeout: Duration) -> Result<Response, EngineError> {
-        self.link().await?.call(request, timeout).await
-    }
-
-    /// Waits up to `limit`, or the user's timeout, but gives up if the core responds to no other request for
-    /// `liveness_timeout`.
-    async fn call_while_alive(
-        &self,
-        request: Request,
-        liveness_timeout: Duration,
-        limit: Duration,
-    ) -> Result<Response, EngineError> {
-        let link = self.link().await?;
-        let liveness_timeout = crate::timeout::or(liveness_timeout);
-        let unresponsive = async {
-            loop {
-                tokio::time::sleep(liveness_timeout / 10).await;
-                if let Err(EngineError::Timeout(_)) =
-                    link.call(Request::Version, liveness_timeout * 9 / 10).await
-                {
-                    return Err(EngineError::Timeout(liveness_timeout));
-                }
-            }
-        };
-        tokio::select! {
-            biased;
-            response = link.call(request, limit.max(liveness_timeout)) => response,
-            timeout = unresponsive => timeout,
+/// Polls the core with a cheap request, and returns when it has not responded for `timeout`.
+async fn until_unresponsive(connection: &Connection, timeout: Duration) {
+    // The pause between two requests counts towards the timeout.
+    let (pause, response_timeout) = (timeout / 10, timeout * 9 / 10);
+    loop {
+        tokio::time::sleep(pause).await;
+        if let Err(EngineError::Timeout(_)) = connection.call(Request::Version, response_timeout).await {
+            return;
         }
-    }
-
-    async fn read(&self, request: Request) -> Result<Response, EngineError> {
-        self.call_while_alive(request, READ_TIMEOUT, REQUEST_TIMEOUT).await
     }
 }
 
-pub fn is_running(paths: &Paths) -> bool {
-    CoreProcess::new(paths.clone()).is_running()
+/// Whether a change that ended with this error may have been applied by the other nodes, or may still be.
+fn leaves_outcome_unknown(error: &EngineError) -> bool {
+    matches!(error, EngineError::Lost(_) | EngineError::Timeout(_) | EngineError::Core(CoreError::Timeout))
 }
 
 fn unexpected(response: &Response) -> EngineError {
-    let text = format!("{response:?}");
-    let short: String = text.chars().take(60).collect();
-    EngineError::Failed(format!("unexpected response from the core: {short}"))
+    let excerpt: String = format!("{response:?}").chars().take(RESPONSE_CHARS_MAX).collect();
+    EngineError::Failed(format!("unexpected response from the core: {excerpt}"))
 }
 
 impl Engine for Embedded {
@@ -164,7 +186,7 @@ impl Engine for Embedded {
     }
 
     fn version(&self) -> Pending<'_, Option<VersionKey>> {
-        Box::pin(self.version.get(self.check_version()))
+        Box::pin(self.version.get(self.request_version()))
     }
 
     fn apply(&self, change: Change) -> Pending<'_, ConfigVersion> {
@@ -174,51 +196,18 @@ impl Engine for Embedded {
             let request = Request::Apply { patch, base, force, user: Some(user), groups };
             match self.call_while_alive(request, APPLY_LIVENESS_TIMEOUT, APPLY_TIMEOUT).await {
                 Ok(Response::Applied { version }) => Ok(version),
+                // An empty patch only checks its base. An older core rejects such a patch as invalid.
                 Ok(Response::Done) | Err(EngineError::Core(CoreError::Invalid { .. })) if is_empty => {
                     Ok(base)
                 }
-                // The other nodes may have applied the change, or may still apply it.
-                Err(
-                    error @ (EngineError::Lost(_)
-                    | EngineError::Timeout(_)
-                    | EngineError::Core(CoreError::Timeout)),
-                ) if !is_empty => {
-                    let text = format!("{error}; check whether the request took effect");
-                    Err(EngineError::Core(CoreError::Uncertain { text }))
-                }
+                Err(error) if !is_empty && leaves_outcome_unknown(&error) => Err(error.into_uncertain()),
                 other => Err(unexpected(&other?)),
             }
         })
     }
 
     fn subscribe(&self, since: u64) -> Pending<'_, Subscription> {
-        Box::pin(async move {
-            // A subscription has its own connection, which closes when the subscription ends.
-            let (link, _) = Link::connect(&self.socket).await?;
-            let mut responses = link.stream(Request::Events { since }).await?;
-            // Once the first response has arrived, no event can be missed.
-            let first = tokio::time::timeout(READ_TIMEOUT, responses.recv()).await;
-            let mut next = first.map_err(|_| EngineError::Timeout(READ_TIMEOUT))?;
-            if let Some(Response::Error(error)) = next {
-                return Err(EngineError::Core(error));
-            }
-            let (sender, subscription) = tokio::sync::mpsc::channel(16);
-            tokio::spawn(async move {
-                while let Some(response) = next {
-                    if let Response::Event(event) = response
-                        && sender.send(event).await.is_err()
-                    {
-                        break;
-                    }
-                    next = tokio::select! {
-                        response = responses.recv() => response,
-                        () = sender.closed() => None,
-                    };
-                }
-                drop(link);
-            });
-            Ok(subscription)
-        })
+        Box::pin(subscription::open(&self.socket, since))
     }
 
     fn wait_idle(&self, timeout: Duration) -> Pending<'_, ()> {
@@ -229,7 +218,9 @@ impl Engine for Embedded {
     fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>> {
         Box::pin(async move {
             match self.read(Request::FenceHistory).await {
-                Ok(Response::FenceHistory { events }) => Ok(crate::without_hidden(&self.paths, events)),
+                Ok(Response::FenceHistory { events }) => {
+                    Ok(fence_history::without_hidden(&self.paths, events))
+                }
                 // During an upgrade, an older core that keeps no fencing history may still be running.
                 Err(EngineError::Core(CoreError::Unsupported)) => Ok(Vec::new()),
                 other => Err(unexpected(&other?)),
@@ -245,13 +236,12 @@ impl Engine for Embedded {
 
     fn simulate(&self, cib: Cib) -> Pending<'_, String> {
         Box::pin(async move {
-            let simulated =
-                tokio::task::spawn_blocking(move || effects::of(&cib, rhapsody_host::unix_seconds() as i64))
-                    .await;
-            simulated
-                .unwrap_or_else(|error| Err(error.to_string()))
-                .map(|effects| effects.text)
-                .map_err(EngineError::Failed)
+            let simulate = move || effects::of(&cib, rhapsody_host::unix_seconds() as i64);
+            match tokio::task::spawn_blocking(simulate).await {
+                Ok(Ok(effects)) => Ok(effects.text),
+                Ok(Err(reason)) => Err(EngineError::Failed(reason)),
+                Err(error) => Err(EngineError::Failed(error.to_string())),
+            }
         })
     }
 
@@ -286,7 +276,7 @@ impl Engine for Embedded {
             let values = self.statistics().await?;
             let counter = |name: &str| values["links"][name].as_u64().unwrap_or(0);
             Ok(LinkStatistics {
-                links: LinkState::all(&self.members().await?),
+                links: LinkState::to_peers(&self.members().await?),
                 sent_packets: counter("sent"),
                 received_packets: counter("received"),
                 send_errors: counter("send_errors"),

@@ -1,7 +1,11 @@
-//! Starts and stops the core.
+//! Implements [`Service`] for the embedded core. Where the core's systemd unit is installed, systemd runs the core;
+//! elsewhere the [supervisor](super::supervisor) does.
 
-use super::{Embedded, READ_TIMEOUT};
-use crate::{EngineError, Leftovers, Pending, Service, programs, systemd};
+use super::supervisor::TargetState;
+use super::unit::Unit;
+use super::{Embedded, READ_TIMEOUT, leftovers, process, start_failure};
+use crate::timeout::{KILL_TIMEOUT, STOP_TIMEOUT};
+use crate::{EngineError, Leftovers, Pending, Result, Service, files, node_state, programs, systemd};
 use rhapsody_api::core::{Request, Response};
 use rhapsody_host::system;
 use std::time::Duration;
@@ -10,15 +14,13 @@ use tokio::time::Instant;
 /// The longest time from spawning a core until its socket responds.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// Resources may be slow to stop. The client's own timeout is usually shorter.
-const STOP_TIMEOUT: Duration = Duration::from_secs(3600);
 /// The interval at which the stop request is repeated until the core has exited.
 const STOP_RETRY_INTERVAL: Duration = Duration::from_secs(1);
-const KILL_TIMEOUT: Duration = Duration::from_secs(120);
 
 impl Service for Embedded {
-    fn check_installed(&self) -> Result<(), EngineError> {
-        Ok(programs::find("rhapsody-core").map(drop)?)
+    fn check_installed(&self) -> Result<()> {
+        programs::find(process::PROGRAM)?;
+        Ok(())
     }
 
     fn start(&self) -> Pending<'_, ()> {
@@ -27,8 +29,8 @@ impl Service for Embedded {
             let started = self.try_start().await;
             // A core that has failed is not restarted. One that is only slow is left to finish its start.
             if started.as_ref().is_err_and(|error| !matches!(error, EngineError::Unresponsive(..))) {
-                self.core.record_stop_request();
-                if let Some(unit) = self.core.unit() {
+                self.supervisor.set_target_state_or_log(TargetState::Stopped);
+                if let Some(unit) = self.unit() {
                     let _ = unit.stop(START_TIMEOUT).await;
                 }
             }
@@ -46,44 +48,16 @@ impl Service for Embedded {
     fn stop(&self) -> Pending<'_, ()> {
         Box::pin(async move {
             // A start that waits for other units holds the lock until its job is cancelled.
-            if let Some(unit) = self.core.unit().filter(|_| !self.core.is_running()) {
+            if let Some(unit) = self.unit().filter(|_| !self.core.is_running()) {
                 unit.stop(STOP_TIMEOUT).await?;
             }
             let _lifecycle = self.lifecycle.read().await;
-            self.core.record_stop_request();
+            self.supervisor.set_target_state_or_log(TargetState::Stopped);
             // This also cancels a restart that systemd has scheduled after a crash.
-            if let Some(unit) = self.core.unit() {
+            if let Some(unit) = self.unit() {
                 unit.stop(STOP_TIMEOUT).await?;
             }
-            let executor_pid = self.core.pid();
-            if executor_pid.is_none() {
-                return Ok(());
-            }
-            // If one of the core's two processes dies, the other continues the shutdown.
-            let node_pid = self.core.node_pid();
-            let is_still_running = || {
-                self.core.pid() == executor_pid || (node_pid.is_some() && self.core.node_pid() == node_pid)
-            };
-            match self.call(Request::Stop, STOP_TIMEOUT).await {
-                Ok(_) | Err(EngineError::Lost(_)) => {}
-                Err(EngineError::NotRunning) => self.core.terminate(),
-                Err(error) => return Err(error),
-            }
-            let deadline = Instant::now() + STOP_TIMEOUT;
-            let mut retry_at = Instant::now() + STOP_RETRY_INTERVAL;
-            // Only these processes are awaited. A core that was started since then was not asked to stop.
-            while is_still_running() && Instant::now() < deadline {
-                tokio::time::sleep(POLL_INTERVAL).await;
-                if Instant::now() >= retry_at {
-                    // If the node process has died meanwhile, its replacement has not received the request.
-                    let _ = self.call(Request::Stop, READ_TIMEOUT).await;
-                    retry_at = Instant::now() + STOP_RETRY_INTERVAL;
-                }
-            }
-            if is_still_running() {
-                return Err(EngineError::Timeout(STOP_TIMEOUT));
-            }
-            Ok(())
+            self.shut_down_core().await
         })
     }
 
@@ -94,9 +68,10 @@ impl Service for Embedded {
 
     fn kill(&self) -> Pending<'_, ()> {
         Box::pin(async move {
+            self.supervisor.set_target_state(TargetState::Stopped)?;
             self.core.kill()?;
             // Otherwise systemd would treat the kill as a crash and restart the core.
-            if let Some(unit) = self.core.unit() {
+            if let Some(unit) = self.unit() {
                 let _ = unit.stop(KILL_TIMEOUT).await;
             }
             Ok(())
@@ -112,33 +87,27 @@ impl Service for Embedded {
     }
 
     fn is_enabled(&self) -> bool {
-        self.core.is_enabled()
+        self.unit().map_or_else(|| self.supervisor.is_enabled(), Unit::is_enabled)
     }
 
     fn set_enabled(&self, enabled: bool) -> Pending<'_, ()> {
         Box::pin(async move {
-            match self.core.unit() {
+            match self.unit() {
                 Some(unit) => unit.set_enabled(enabled).await,
-                None => Ok(self.core.set_enabled(enabled)?),
+                None => Ok(self.supervisor.set_enabled(enabled)?),
             }
         })
     }
 
     fn leftovers(&self) -> Leftovers {
-        if self.core.was_interrupted() {
-            Leftovers::Interrupted
-        } else if self.core.has_leftovers() {
-            Leftovers::Unmanaged
-        } else {
-            Leftovers::None
-        }
+        leftovers::find(&self.core, &self.paths)
     }
 
     fn release_units(&self) -> Pending<'_, ()> {
         Box::pin(async move {
             // Otherwise the resources would count as leftovers that only a core can stop.
-            crate::files::remove_tree(&self.paths.run().join("executor"))?;
-            match self.core.unit() {
+            files::remove_tree(&leftovers::executor_directory(&self.paths))?;
+            match self.unit() {
                 Some(_) => systemd::remove_drop_ins(system::DROP_IN).await,
                 None => Ok(()),
             }
@@ -152,24 +121,29 @@ impl Service for Embedded {
 }
 
 impl Embedded {
+    fn unit(&self) -> Option<Unit> {
+        Unit::find(&self.paths)
+    }
+
+    async fn try_start(&self) -> Result<()> {
+        self.await_earlier_shutdown().await?;
+        // For a core that is running already, the supervisor only records the request.
+        let unit = self.unit().filter(|_| !self.core.is_running());
+        match unit {
+            Some(unit) => self.start_unit(unit).await?,
+            None => self.start_supervised().await?,
+        }
+        self.await_socket(unit).await
+    }
+
     /// Waits for a shutdown that is in progress. A core completes its shutdown even if the requester has gone, and
     /// another core can start only afterwards.
-    async fn await_shutdown(&self) -> Result<(), EngineError> {
-        if !self.core.is_running() {
+    async fn await_earlier_shutdown(&self) -> Result<()> {
+        if !self.core.is_running() || !self.is_shutting_down().await {
             return Ok(());
         }
-        let Ok(Response::Members { local, .. }) = self.call(Request::Members, READ_TIMEOUT).await else {
-            return Ok(());
-        };
-        let request = Request::GetAttribute { name: "shutdown".to_owned(), node: Some(local) };
-        let is_shutting_down = match self.call(request, READ_TIMEOUT).await {
-            Ok(Response::Attributes { values }) => {
-                values.iter().any(|attribute| attribute.value.as_deref().is_some_and(|value| value != "0"))
-            }
-            _ => false,
-        };
         let deadline = Instant::now() + STOP_TIMEOUT;
-        while is_shutting_down && self.core.is_running() {
+        while self.core.is_running() {
             if Instant::now() >= deadline {
                 return Err(EngineError::Failed("the cluster is still stopping on this node".to_owned()));
             }
@@ -178,42 +152,87 @@ impl Embedded {
         Ok(())
     }
 
-    async fn try_start(&self) -> Result<(), EngineError> {
-        self.await_shutdown().await?;
-        let unit = self.core.unit().filter(|_| !self.core.is_running());
-        if let Some(unit) = unit {
-            self.core.check_set_up()?;
-            if let Err(error) = unit.start().await {
-                // systemctl's error only refers to the journal, so the reason is read from there.
-                let reason =
-                    if error.to_string().contains("journalctl") { unit.exit_reason().await } else { None };
-                return Err(reason.map_or(error, EngineError::Failed));
-            }
-        } else {
-            let core = self.core.clone();
-            tokio::task::spawn_blocking(move || core.start())
-                .await
-                .map_err(|error| EngineError::Failed(error.to_string()))??;
+    /// Whether the local node has announced its shutdown. False if the core does not respond.
+    async fn is_shutting_down(&self) -> bool {
+        let Ok(Response::Members { local, .. }) = self.call(Request::Members, READ_TIMEOUT).await else {
+            return false;
+        };
+        let request = Request::GetAttribute { name: node_state::SHUTDOWN.to_owned(), node: Some(local) };
+        let Ok(Response::Attributes { values }) = self.call(request, READ_TIMEOUT).await else {
+            return false;
+        };
+        values
+            .iter()
+            .filter_map(|attribute| attribute.value.as_deref())
+            .any(|value| node_state::announces_shutdown(node_state::SHUTDOWN, value))
+    }
+
+    async fn start_unit(&self, unit: Unit) -> Result<()> {
+        start_failure::check_set_up(&self.paths)?;
+        let Err(error) = unit.start().await else { return Ok(()) };
+        // systemctl's error only refers to the journal, so the reason is read from there.
+        let refers_to_journal = error.to_string().contains("journalctl");
+        let reason = if refers_to_journal { unit.exit_reason().await } else { None };
+        Err(reason.map_or(error, EngineError::Failed))
+    }
+
+    async fn start_supervised(&self) -> Result<()> {
+        let supervisor = self.supervisor.clone();
+        match tokio::task::spawn_blocking(move || supervisor.start()).await {
+            Ok(started) => started.map_err(EngineError::from),
+            Err(error) => Err(EngineError::Failed(error.to_string())),
         }
+    }
+
+    /// Waits until the core responds, if only with a refusal. `unit` is set if systemd has started the core.
+    async fn await_socket(&self, unit: Option<Unit>) -> Result<()> {
         let deadline = Instant::now() + START_TIMEOUT;
         loop {
-            match self.call(Request::Members, READ_TIMEOUT).await {
+            let error = match self.call(Request::Members, READ_TIMEOUT).await {
                 Ok(_) | Err(EngineError::Core(_)) => return Ok(()),
-                Err(error) => {
-                    let exit_reason = match unit {
-                        Some(unit) => unit.exit_reason().await,
-                        None => self.core.exit_reason(),
-                    };
-                    if let Some(reason) = exit_reason {
-                        return Err(EngineError::Failed(reason));
-                    }
-                    if Instant::now() >= deadline {
-                        let core = format!("the core ({error}; see {})", self.core.log().display());
-                        return Err(EngineError::Unresponsive(core, START_TIMEOUT));
-                    }
-                }
+                Err(error) => error,
+            };
+            let exit_reason = match unit {
+                Some(unit) => unit.exit_reason().await,
+                None => self.supervisor.exit_reason(),
+            };
+            if let Some(reason) = exit_reason {
+                return Err(EngineError::Failed(reason));
+            }
+            if Instant::now() >= deadline {
+                let subject = format!("the core ({error}; see {})", self.supervisor.log_path().display());
+                return Err(EngineError::Unresponsive(subject, START_TIMEOUT));
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// Asks a running core to stop, and waits until it has exited.
+    async fn shut_down_core(&self) -> Result<()> {
+        let Some(executor_pid) = self.core.executor_pid() else { return Ok(()) };
+        let node_pid = self.core.node_pid();
+        // Both processes are awaited, because if one dies, the other continues the shutdown. They are identified by
+        // their pids, because a core that starts later was not asked to stop.
+        let is_still_running = || {
+            self.core.executor_pid() == Some(executor_pid)
+                || (node_pid.is_some() && self.core.node_pid() == node_pid)
+        };
+        match self.call(Request::Stop, STOP_TIMEOUT).await {
+            Ok(_) | Err(EngineError::Lost(_)) => {}
+            // The executor runs, but no node process serves the socket.
+            Err(EngineError::NotRunning) => self.core.terminate(),
+            Err(error) => return Err(error),
+        }
+        let deadline = Instant::now() + STOP_TIMEOUT;
+        let mut retry_at = Instant::now() + STOP_RETRY_INTERVAL;
+        while is_still_running() && Instant::now() < deadline {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            if Instant::now() >= retry_at {
+                // If the node process has died meanwhile, its replacement has not received the request.
+                let _ = self.call(Request::Stop, READ_TIMEOUT).await;
+                retry_at = Instant::now() + STOP_RETRY_INTERVAL;
+            }
+        }
+        if is_still_running() { Err(EngineError::Timeout(STOP_TIMEOUT)) } else { Ok(()) }
     }
 }

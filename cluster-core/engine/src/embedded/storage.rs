@@ -1,6 +1,6 @@
 //! Implements [`Storage`] for the embedded core: its checkpoints, state and journal.
 
-use super::{Embedded, checkpoints};
+use super::{Embedded, checkpoints, leftovers};
 use crate::files::{modified, names_in, remove_tree, tail};
 use crate::{Checkpoint, Storage};
 use rhapsody_api::core::Event;
@@ -30,10 +30,9 @@ impl Storage for Embedded {
 
     fn erase(&self) -> anyhow::Result<()> {
         let paths = &self.paths;
-        // The executor's directory has what the core keeps for its next start, such as tickets.
         let state = [
             paths.cib(),
-            paths.run().join("executor"),
+            leftovers::executor_directory(paths),
             paths.node_name(),
             paths.corosync_conf_in_force(),
             paths.corosync_conf_changed(),
@@ -50,31 +49,38 @@ impl Storage for Embedded {
     }
 
     fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event> {
-        journal(&self.paths.log(), period, filter)
+        read_journal(&self.paths.log(), period, filter)
     }
 }
 
 /// Reads the events of `period` (in seconds since 1970) that `filter` accepts, from the journal and its rotated files.
-pub fn journal(
+pub fn read_journal(
     directory: &Path,
     period: &RangeInclusive<u64>,
     filter: impl Fn(&Event) -> bool,
 ) -> Vec<Event> {
-    let mut names: Vec<String> =
-        names_in(directory).into_iter().filter(|name| name.starts_with("journal.jsonl")).collect();
-    // Oldest first: the oldest file has the highest suffix, and the newest has none.
-    names.sort_unstable_by(|a, b| b.cmp(a));
     let mut selected = Vec::new();
-    for path in names.iter().map(|name| directory.join(name)) {
+    for path in journal_files(directory) {
         if modified(&path).is_some_and(|modified| modified >= *period.start()) {
             let bytes = tail(&path).unwrap_or_default();
-            let events =
-                bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok());
             let is_selected = |event: &Event| period.contains(&(event.wall_ms / 1000)) && filter(event);
-            selected.extend(events.filter(is_selected));
+            selected.extend(parse_events(&bytes).filter(is_selected));
         }
     }
     selected
+}
+
+/// The journal and its rotated files, oldest first. The oldest has the highest suffix, and the newest has none.
+fn journal_files(directory: &Path) -> Vec<PathBuf> {
+    let mut names = names_in(directory);
+    names.retain(|name| name.starts_with("journal.jsonl"));
+    names.sort_unstable();
+    names.iter().rev().map(|name| directory.join(name)).collect()
+}
+
+/// Skips the lines that are not events, such as a first line that was cut.
+fn parse_events(bytes: &[u8]) -> impl Iterator<Item = Event> {
+    bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok())
 }
 
 #[cfg(test)]
@@ -91,7 +97,7 @@ mod tests {
         std::fs::write(directory.join("journal.jsonl.2"), line(20)).unwrap();
         std::fs::write(directory.join("journal.jsonl.1"), line(21) + &line(22)).unwrap();
         std::fs::write(directory.join("journal.jsonl"), line(23)).unwrap();
-        let events = journal(directory, &(21..=30), |_| true);
+        let events = read_journal(directory, &(21..=30), |_| true);
         assert_eq!(events.iter().map(|event| event.wall_ms / 1000).collect::<Vec<_>>(), [21, 22, 23]);
     }
 }

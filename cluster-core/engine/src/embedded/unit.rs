@@ -1,55 +1,56 @@
 //! Controls the core's systemd unit. Where systemd runs, it starts, stops and enables the core. The core then has its
 //! own control group, and systemd stops it in the right order at shutdown.
 
+use super::start_failure;
 use crate::Result;
-use crate::systemd::{self, QUERY_TIMEOUT, systemctl};
+use crate::systemd::{self, CORE_UNIT, QUERY_TIMEOUT, systemctl};
 use rhapsody_host::Paths;
 use std::time::Duration;
 
-const NAME: &str = "rhapsody-core.service";
-
+/// The installed unit `rhapsody-core.service`.
 #[derive(Debug, Clone, Copy)]
 pub struct Unit;
 
 impl Unit {
     /// Returns `None` unless systemd is running and the unit is installed.
     pub fn find(paths: &Paths) -> Option<Unit> {
-        systemd::is_installed(paths, NAME).then_some(Unit)
+        systemd::is_installed(paths, CORE_UNIT).then_some(Unit)
     }
 
     pub async fn start(self) -> Result<()> {
-        systemd::start(NAME).await
+        systemd::start(CORE_UNIT).await
     }
 
     /// Returns when the core has shut down cleanly.
     pub async fn stop(self, timeout: Duration) -> Result<()> {
-        systemctl(&["stop", NAME], timeout).await.map(drop)
+        systemctl(&["stop", CORE_UNIT], timeout).await.map(drop)
     }
 
     pub fn is_enabled(self) -> bool {
-        systemd::is_enabled(NAME)
+        systemd::is_enabled(CORE_UNIT)
     }
 
     pub async fn set_enabled(self, enabled: bool) -> Result<()> {
-        systemd::set_enabled(&[NAME], enabled).await
+        systemd::set_enabled(&[CORE_UNIT], enabled).await
     }
 
     /// If the core has exited, returns the reason from the end of its journal.
     pub async fn exit_reason(self) -> Option<String> {
         let state =
-            systemctl(&["show", "-p", "ActiveState,SubState,Result", NAME], QUERY_TIMEOUT).await.ok()?;
+            systemctl(&["show", "-p", "ActiveState,SubState,Result", CORE_UNIT], QUERY_TIMEOUT).await.ok()?;
         if !has_exited(&state) {
             return None;
         }
-        let log = systemd::journal_tail(NAME).await;
-        Some(format!("the core ended: {}", super::process::failure_reason(&log)))
+        let log = systemd::journal_tail(CORE_UNIT).await;
+        Some(format!("the core ended: {}", start_failure::reason_in_log(&log)))
     }
 }
 
 /// Whether the output of `systemctl show` means that the core has exited, even if a restart is scheduled.
 fn has_exited(state: &str) -> bool {
-    let has = |line: &str| state.lines().any(|l| l == line);
-    has("ActiveState=failed") || has("ActiveState=inactive") || has("SubState=auto-restart")
+    state
+        .lines()
+        .any(|line| matches!(line, "ActiveState=failed" | "ActiveState=inactive" | "SubState=auto-restart"))
 }
 
 #[cfg(test)]
@@ -65,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tree_below_a_root_has_no_units() {
+    fn paths_below_another_root_have_no_unit() {
         let temp = tempfile::tempdir().unwrap();
         assert!(Unit::find(&Paths::below(temp.path())).is_none());
     }

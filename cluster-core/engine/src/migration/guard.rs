@@ -15,6 +15,7 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Guard {
+    /// No switch is in progress, and nothing is refused.
     Off,
     /// Only ending maintenance mode is refused.
     Maintenance,
@@ -27,6 +28,7 @@ fn path(paths: &Paths) -> PathBuf {
 }
 
 impl Guard {
+    /// Reads this node's guard. A file with unknown content counts as the strictest one.
     pub fn load(paths: &Paths) -> Guard {
         match std::fs::read(path(paths)).as_deref() {
             Ok(b"maintenance") => Guard::Maintenance,
@@ -35,6 +37,7 @@ impl Guard {
         }
     }
 
+    /// Makes this the node's guard. The file is in the runtime directory, so a reboot removes it.
     pub fn store(self, paths: &Paths) -> io::Result<()> {
         match self {
             Guard::Off => files::remove(&path(paths)).map(drop),
@@ -73,7 +76,7 @@ impl Guard {
         }
     }
 
-    /// Checks a request other than `Apply`. Fencing stays possible.
+    /// Checks a request other than `Apply`, for which there is [`Self::check_change`]. Fencing stays possible.
     pub fn check_request(self, request: &Request) -> Result<(), Message> {
         match request {
             Request::SetAttribute { .. }
@@ -90,33 +93,57 @@ mod tests {
     use super::*;
     use crate::migration::set_maintenance;
 
-    #[test]
-    fn each_guard_refuses_its_changes() {
+    const EVERY_GUARD: [Guard; 3] = [Guard::All, Guard::Maintenance, Guard::Off];
+
+    /// Stores and loads each guard, and returns those under which `check` passes.
+    fn guards_that_allow(check: impl Fn(Guard) -> Result<(), Message>) -> Vec<Guard> {
         let temp = tempfile::tempdir().unwrap();
         let paths = Paths::below(temp.path());
-        let (managed, mut frozen) = (Cib::empty(), Cib::empty());
-        set_maintenance(&mut frozen, Some("true"));
-        let mut edited = frozen.clone();
-        let root = edited.root();
-        let configuration = edited.child(root, "configuration").unwrap();
-        edited.append(configuration, "tags");
-        let ticket = Request::SetTicket { ticket: "t".to_owned(), values: None };
-        for (guard, expected) in [
-            (Guard::All, [true, true, false, false, false]),
-            (Guard::Maintenance, [true, true, false, true, true]),
-            (Guard::Off, [true; 5]),
-        ] {
+        let allows = |guard: &Guard| {
             guard.store(&paths).unwrap();
-            let guard = Guard::load(&paths);
-            let allowed = [
-                guard.check_change(&managed, &frozen),
-                guard.check_change(&frozen, &frozen),
-                guard.check_change(&frozen, &managed),
-                guard.check_change(&frozen, &edited),
-                guard.check_request(&ticket),
-            ];
-            assert_eq!(allowed.map(|outcome| outcome.is_ok()), expected, "{guard:?}");
-            assert!(guard.check_request(&Request::ConfirmFenced { node: "n1".to_owned() }).is_ok());
+            check(Guard::load(&paths)).is_ok()
+        };
+        EVERY_GUARD.into_iter().filter(allows).collect()
+    }
+
+    fn in_maintenance() -> Cib {
+        let mut cib = Cib::empty();
+        set_maintenance(&mut cib, Some("true"));
+        cib
+    }
+
+    #[test]
+    fn maintenance_mode_can_always_be_entered_and_kept() {
+        for old in [Cib::empty(), in_maintenance()] {
+            assert_eq!(guards_that_allow(|guard| guard.check_change(&old, &in_maintenance())), EVERY_GUARD);
         }
+    }
+
+    #[test]
+    fn maintenance_mode_cannot_be_ended_during_a_switch() {
+        let allowing = guards_that_allow(|guard| guard.check_change(&in_maintenance(), &Cib::empty()));
+        assert_eq!(allowing, [Guard::Off]);
+    }
+
+    #[test]
+    fn only_the_strictest_guard_refuses_other_configuration_changes() {
+        let mut edited = in_maintenance();
+        let configuration = edited.configuration_mut();
+        edited.append(configuration, "tags");
+        let allowing = guards_that_allow(|guard| guard.check_change(&in_maintenance(), &edited));
+        assert_eq!(allowing, [Guard::Maintenance, Guard::Off]);
+    }
+
+    #[test]
+    fn only_the_strictest_guard_refuses_ticket_changes() {
+        let request = Request::SetTicket { ticket: "t".to_owned(), values: None };
+        let allowing = guards_that_allow(|guard| guard.check_request(&request));
+        assert_eq!(allowing, [Guard::Maintenance, Guard::Off]);
+    }
+
+    #[test]
+    fn fencing_stays_possible() {
+        let request = Request::ConfirmFenced { node: "n1".to_owned() };
+        assert_eq!(guards_that_allow(|guard| guard.check_request(&request)), EVERY_GUARD);
     }
 }

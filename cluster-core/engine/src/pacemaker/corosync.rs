@@ -1,9 +1,34 @@
-//! Membership, quorum and links, from Corosync's tools.
+//! Reads the quorum and the statistics of Corosync, and makes it check and reload its file, with its tools.
 
 use super::tools::Tool;
 use crate::{EngineError, Result};
-use rhapsody_api::core::{Member, Quorum, QuorumMember};
+use rhapsody_api::core::{CoreError, Quorum, QuorumMember};
 use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The node id in the quorum device's own row of `corosync-quorumtool`.
+const QDEVICE_ID: u32 = 0;
+/// The prefix of the statistics of links. It is followed by `ID.linkNUMBER.COUNTER`.
+const LINK_KEY_PREFIX: &str = "stats.knet.node";
+
+/// The reason why Corosync refuses corosync.conf, if it does. It is stricter about the file than the embedded core.
+pub async fn conf_problem() -> Result<Option<String>> {
+    let output = Tool::new("corosync", &["-t"]).output().await?;
+    if output.is_success() {
+        return Ok(None);
+    }
+    Ok(Some(format!("Corosync refuses corosync.conf: {}", output.reason().replace('\n', "; "))))
+}
+
+/// Makes all members load corosync.conf again.
+pub async fn reload(timeout: Duration) -> Result<()> {
+    let output = Tool::new("corosync-cfgtool", &["-R"]).timeout(timeout).output().await?;
+    if output.is_success() {
+        Ok(())
+    } else {
+        Err(EngineError::Core(CoreError::Refused { text: output.reason() }))
+    }
+}
 
 pub async fn quorum() -> Result<Quorum> {
     // The exit status is ignored, because it also encodes whether there is quorum.
@@ -14,18 +39,6 @@ pub async fn quorum() -> Result<Quorum> {
 fn parse_quorum(text: &str) -> Option<Quorum> {
     let value = |label: &str| text.lines().find_map(|line| line.strip_prefix(label)).map(str::trim);
     let number = |label: &str| value(label)?.split(' ').next()?.parse().ok();
-    let member = |row: &str| {
-        // The columns are node id, votes, quorum device state and name. The device's own row has id 0.
-        let words: Vec<&str> = row.split_whitespace().collect();
-        let id = words.first()?.parse().ok().filter(|id| *id != 0)?;
-        let name = (*words.get(3)?).to_owned();
-        Some(QuorumMember {
-            id,
-            name,
-            votes: words.get(1)?.parse().ok()?,
-            local: words.last() == Some(&"(local)"),
-        })
-    };
     Some(Quorum {
         quorate: value("Quorate:")? == "Yes",
         expected_votes: number("Expected votes:")?,
@@ -33,13 +46,30 @@ fn parse_quorum(text: &str) -> Option<Quorum> {
         total_votes: number("Total votes:")?,
         quorum: number("Quorum:")?,
         flags: value("Flags:")?.split_whitespace().map(str::to_owned).collect(),
-        view: u64::from_str_radix(value("Ring ID:")?.rsplit(['.', '/']).next()?, 16).ok()?,
-        members: text.lines().filter_map(member).collect(),
+        view: ring_sequence(value("Ring ID:")?)?,
+        members: text.lines().filter_map(parse_member).collect(),
+    })
+}
+
+/// The hexadecimal sequence number at the end of a ring id such as `1.1a`. It serves as the view number.
+fn ring_sequence(ring_id: &str) -> Option<u64> {
+    u64::from_str_radix(ring_id.rsplit(['.', '/']).next()?, 16).ok()
+}
+
+/// Parses a row of the membership table; `None` for any other line.
+fn parse_member(row: &str) -> Option<QuorumMember> {
+    let words: Vec<&str> = row.split_whitespace().collect();
+    let [id, votes, _qdevice_state, name, ..] = words[..] else { return None };
+    Some(QuorumMember {
+        id: id.parse::<u32>().ok().filter(|id| *id != QDEVICE_ID)?,
+        name: name.to_owned(),
+        votes: votes.parse().ok()?,
+        local: words.last() == Some(&"(local)"),
     })
 }
 
 /// The numeric keys of Corosync's statistics map.
-pub struct Counters(pub BTreeMap<String, u64>);
+pub struct Counters(BTreeMap<String, u64>);
 
 impl Counters {
     pub async fn read() -> Result<Counters> {
@@ -47,56 +77,64 @@ impl Counters {
     }
 
     fn parse(text: &str) -> Counters {
-        let entry =
-            |line: &str| Some((line.split_once(' ')?.0.to_owned(), line.rsplit_once(" = ")?.1.parse().ok()?));
-        Counters(text.lines().filter_map(entry).collect())
+        Counters(text.lines().filter_map(parse_counter).collect())
     }
 
     /// Sums a counter over all links.
     pub fn total(&self, suffix: &str) -> u64 {
         self.0
             .iter()
-            .filter(|(key, _)| key.starts_with("stats.knet.node") && key.ends_with(suffix))
+            .filter(|(key, _)| key.starts_with(LINK_KEY_PREFIX) && key.ends_with(suffix))
             .map(|(_, count)| count)
             .sum()
     }
 
-    pub fn member(&self, node: rhapsody_conf::Node, quorum: &Quorum) -> Member {
-        let present = quorum.members.iter().find(|member| member.id == node.id);
-        let is_up = |link: &u8| match self.0.get(&format!("stats.knet.node{}.link{link}.connected", node.id))
-        {
-            Some(connected) => *connected == 1,
-            // Only the knet transport reports the state of links.
-            None => present.is_some(),
-        };
-        let (link_numbers, addresses): (Vec<u8>, _) = node.addresses.into_iter().unzip();
-        let links = link_numbers.iter().map(is_up).collect();
-        Member {
-            id: node.id,
-            name: node.name,
-            addresses,
-            online: present.is_some(),
-            incarnation: 0,
-            cannot_persist: false,
-            links,
-            link_numbers,
-        }
+    /// Whether a link to a node is up; `None` if that is unknown. Only the knet transport reports the state of links.
+    pub fn is_connected(&self, node_id: u32, link: u8) -> Option<bool> {
+        let connected = self.0.get(&format!("{LINK_KEY_PREFIX}{node_id}.link{link}.connected"))?;
+        Some(*connected == 1)
     }
+
+    pub fn into_json(self) -> serde_json::Value {
+        self.0.into_iter().collect()
+    }
+}
+
+/// Parses a line `KEY (TYPE) = VALUE`; `None` if the value is not a number.
+fn parse_counter(line: &str) -> Option<(String, u64)> {
+    let (key, _) = line.split_once(' ')?;
+    let (_, value) = line.rsplit_once(" = ")?;
+    Some((key.to_owned(), value.parse().ok()?))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const QUORUM: &str = "Ring ID: 1.1a\nQuorate: No\nExpected votes: 5\nHighest expected: 5\nTotal votes: 2\n\
-        Quorum: 3 Activity blocked\nFlags: Qdevice \n Nodeid Votes Qdevice Name\n 1 2 A,NV,NMW n1 (local)\n 0 0  Qdevice (votes 1)\n";
+    const QUORUM: &str = concat!(
+        "Ring ID: 1.1a\n",
+        "Quorate: No\n",
+        "Expected votes: 5\n",
+        "Highest expected: 5\n",
+        "Total votes: 2\n",
+        "Quorum: 3 Activity blocked\n",
+        "Flags: Qdevice \n",
+        " Nodeid Votes Qdevice  Name\n",
+        " 1      2     A,NV,NMW n1 (local)\n",
+        " 0      0              Qdevice (votes 1)\n",
+    );
 
     #[test]
     fn quorum_is_read_without_the_row_of_its_device() {
         let quorum = parse_quorum(QUORUM).unwrap();
-        assert_eq!((quorum.quorate, quorum.quorum, quorum.view), (false, 3, 26));
-        let members: Vec<_> = quorum.members.iter().map(|m| (m.name.as_str(), m.votes, m.local)).collect();
+        assert_eq!((quorum.quorate, quorum.quorum, quorum.view), (false, 3, 0x1a));
+        let members: Vec<_> =
+            quorum.members.iter().map(|member| (member.name.as_str(), member.votes, member.local)).collect();
         assert_eq!(members, [("n1", 2, true)]);
+    }
+
+    #[test]
+    fn output_that_ends_before_the_flags_is_rejected() {
         for end in 0..QUORUM.len() {
             assert_eq!(parse_quorum(&QUORUM[..end]).is_some(), QUORUM[..end].contains("Flags:"));
         }
@@ -104,7 +142,12 @@ mod tests {
 
     #[test]
     fn counters_are_summed_over_links() {
-        let text = "stats.knet.node2.link0.tx (u64) = 8\nstats.knet.node3.link1.tx (u64) = 1\nstats.srp.tx (u64) = 5\nx (str) = y";
+        let text = concat!(
+            "stats.knet.node2.link0.tx (u64) = 8\n",
+            "stats.knet.node3.link1.tx (u64) = 1\n",
+            "stats.srp.tx (u64) = 5\n",
+            "x (str) = y",
+        );
         assert_eq!(Counters::parse(text).total(".tx"), 9);
     }
 }

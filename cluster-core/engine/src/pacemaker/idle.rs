@@ -23,29 +23,45 @@ pub struct Observation {
     conclusive_at: Instant,
 }
 
+impl Observation {
+    /// Runs our scheduler, so it blocks.
+    fn new(cib: &Cib) -> Observation {
+        let transition_delay_ms = cib.property("transition-delay").and_then(duration::parse_ms).unwrap_or(0);
+        let delay = if has_work(cib) {
+            SETTLE_DELAY + Duration::from_millis(transition_delay_ms)
+        } else {
+            Duration::ZERO
+        };
+        Observation {
+            version: cib.version(),
+            dc: node_state::dc(cib).map(str::to_owned),
+            conclusive_at: Instant::now() + delay,
+        }
+    }
+}
+
 impl Pacemaker {
+    /// Returns when the DC is idle, and has had the time to notice the last change of the CIB.
     pub(super) async fn await_idle(&self, timeout: Duration) -> Result<()> {
         let deadline = Instant::now() + timeout;
         loop {
-            let mirror = self.mirror().await?;
+            let mirror = self.ensure_mirror().await?;
             let Observation { version, dc, conclusive_at } = self.observe().await?;
             if let Some(dc) = dc
                 && Instant::now() >= conclusive_at
-                && is_idle(&dc).await?
+                && is_dc_idle(&dc).await?
             {
                 return Ok(());
             }
             if Instant::now() >= deadline {
                 return Err(EngineError::Core(CoreError::Timeout));
             }
-            let _ = tokio::time::timeout_at(
-                deadline.min(Instant::now() + POLL_INTERVAL),
-                mirror.changed_from(version),
-            )
-            .await;
+            let next_poll = deadline.min(Instant::now() + POLL_INTERVAL);
+            let _ = tokio::time::timeout_at(next_poll, mirror.changed_from(version)).await;
         }
     }
 
+    /// Examines the current CIB, unless its version was examined before.
     async fn observe(&self) -> Result<Observation> {
         let mut last = self.observation.lock().await;
         let header = self.client.header().await?;
@@ -53,8 +69,11 @@ impl Pacemaker {
             return Ok(last.clone());
         }
         let cib = self.cib_at(&header).await?;
-        let observed = tokio::task::spawn_blocking(move || observe(&cib)).await;
-        Ok(last.insert(observed.map_err(|error| EngineError::Failed(error.to_string()))?).clone())
+        let observation = tokio::task::spawn_blocking(move || Observation::new(&cib))
+            .await
+            .map_err(|error| EngineError::Failed(error.to_string()))?;
+        *last = Some(observation.clone());
+        Ok(observation)
     }
 }
 
@@ -64,18 +83,9 @@ pub fn has_work(cib: &Cib) -> bool {
     schedule_document(cib, &options).transition.actions.iter().any(|action| action.node.is_some())
 }
 
-fn observe(cib: &Cib) -> Observation {
-    let delay_ms = cib.property("transition-delay").and_then(duration::parse_ms).unwrap_or(0);
-    let settle = if has_work(cib) { SETTLE_DELAY + Duration::from_millis(delay_ms) } else { Duration::ZERO };
-    Observation {
-        version: cib.version(),
-        dc: node_state::dc(cib).map(str::to_owned),
-        conclusive_at: Instant::now() + settle,
-    }
-}
-
-/// A DC that has just died does not respond, and does not count as idle.
-async fn is_idle(dc: &str) -> Result<bool> {
-    let output = Tool::new("crmadmin", &["--timeout=3s"]).option("--status", Some(dc)).output().await?;
+/// Whether the DC's controller is in the state `S_IDLE`. A DC that has just died does not respond, and does not count
+/// as idle.
+async fn is_dc_idle(dc: &str) -> Result<bool> {
+    let output = Tool::new("crmadmin", &["--timeout=3s"]).option("--status", dc).output().await?;
     Ok(output.stdout.contains(" S_IDLE"))
 }

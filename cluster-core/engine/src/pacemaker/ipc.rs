@@ -13,20 +13,28 @@ use tokio::sync::{mpsc, oneshot};
 
 /// How often a thread that waits for a reply checks that its caller still wants it.
 const REPLY_SLICE_MS: i32 = 200;
+/// How often a thread that waits for notifications checks that its subscriber still exists.
 const EVENT_SLICE_MS: i32 = 60_000;
+/// The maximum number of requests, or of notifications, that wait between a thread and its callers.
 const QUEUE_MAX: usize = 64;
 
+/// How to reach one of Pacemaker's daemons.
 pub struct Daemon {
+    /// The name in error messages.
     pub name: &'static str,
+    /// The name of the daemon's libqb server.
     pub server: &'static CStr,
+    /// The size of the message buffer to ask for.
     pub message_bytes: usize,
     /// The first request on a connection.
     pub registration: &'static str,
 }
 
+/// A registered connection. Its calls block until they end or `is_cancelled` returns true.
 struct Session {
     daemon: &'static Daemon,
     connection: Connection,
+    /// The id of the last request.
     last_id: u32,
 }
 
@@ -50,7 +58,7 @@ impl Session {
         self.receive(Queue::Replies, REPLY_SLICE_MS, is_cancelled)
     }
 
-    /// After an error the session is dropped, so a late reply cannot be mistaken for the reply to the next request.
+    /// Waits for the next message of a queue, and checks for cancellation every `slice_ms`.
     fn receive(&mut self, queue: Queue, slice_ms: i32, is_cancelled: &dyn Fn() -> bool) -> Result<Document> {
         let lost =
             |error: &dyn std::fmt::Display| EngineError::Lost(format!("{}: {error}", self.daemon.name));
@@ -64,15 +72,20 @@ impl Session {
     }
 }
 
+/// A daemon's reply to a request.
 pub struct Reply {
     pub document: Document,
     /// Counts the connections to the daemon, so it changes when the daemon restarts.
     pub generation: u64,
 }
 
-type Job = (String, oneshot::Sender<Result<Reply>>);
+/// A request for the connection's thread.
+struct Job {
+    request: String,
+    caller: oneshot::Sender<Result<Reply>>,
+}
 
-/// Connects at the first request, and again after the daemon has gone away.
+/// A client of one daemon. It connects at the first request, and again after the daemon has gone away.
 pub struct Client {
     daemon: &'static Daemon,
     jobs: OnceLock<mpsc::Sender<Job>>,
@@ -87,34 +100,51 @@ impl Client {
         let daemon = self.daemon;
         let jobs = self.jobs.get_or_init(|| {
             let (jobs, queue) = mpsc::channel(QUEUE_MAX);
-            spawn(move || serve(daemon, queue));
+            spawn_thread(move || serve(daemon, queue));
             jobs
         });
-        let (sender, reply) = oneshot::channel();
+        let (caller, reply) = oneshot::channel();
         let exchange = async {
-            let _ = jobs.send((request, sender)).await;
+            // If the thread is gone, the job is dropped, and so `reply` fails.
+            let _ = jobs.send(Job { request, caller }).await;
             reply.await
         };
         await_response(daemon, timeout, exchange).await
     }
 }
 
+/// Runs the jobs one at a time, until the [`Client`] is dropped.
 fn serve(daemon: &'static Daemon, mut queue: mpsc::Receiver<Job>) {
-    let (mut open_session, mut generation) = (None::<Session>, 0);
-    while let Some((request, reply)) = queue.blocking_recv() {
-        let is_cancelled = || reply.is_closed();
-        if is_cancelled() {
-            continue;
+    let mut worker = Worker { daemon, session: None, generation: 0 };
+    while let Some(Job { request, caller }) = queue.blocking_recv() {
+        if !caller.is_closed() {
+            let result = worker.call(&request, &|| caller.is_closed());
+            let _ = caller.send(result);
         }
-        let session = open_session.take().filter(|session| !session.connection.is_closed());
-        generation += u64::from(session.is_none());
-        let result =
-            session.map_or_else(|| Session::open(daemon, &is_cancelled), Ok).and_then(|mut session| {
-                let document = session.call(&request, &is_cancelled)?;
-                open_session = Some(session);
-                Ok(Reply { document, generation })
-            });
-        let _ = reply.send(result);
+    }
+}
+
+/// The state of a [`Client`]'s thread.
+struct Worker {
+    daemon: &'static Daemon,
+    session: Option<Session>,
+    /// See [`Reply::generation`].
+    generation: u64,
+}
+
+impl Worker {
+    /// After an error the session is dropped, so a late reply cannot be mistaken for the reply to the next request.
+    fn call(&mut self, request: &str, is_cancelled: &dyn Fn() -> bool) -> Result<Reply> {
+        let mut session = match self.session.take().filter(|session| !session.connection.is_closed()) {
+            Some(session) => session,
+            None => {
+                self.generation += 1;
+                Session::open(self.daemon, is_cancelled)?
+            }
+        };
+        let document = session.call(request, is_cancelled)?;
+        self.session = Some(session);
+        Ok(Reply { document, generation: self.generation })
     }
 }
 
@@ -126,7 +156,7 @@ pub async fn listen(
 ) -> Result<mpsc::Receiver<Document>> {
     let (sender, notifications) = mpsc::channel(QUEUE_MAX);
     let (confirm, confirmed) = oneshot::channel();
-    spawn(move || {
+    spawn_thread(move || {
         let is_cancelled = || sender.is_closed();
         let subscribed = Session::open(daemon, &is_cancelled)
             .and_then(|mut session| session.call(request, &is_cancelled).map(|_| session));
@@ -140,7 +170,7 @@ pub async fn listen(
 }
 
 /// If the thread cannot be created, the caller finds its channel closed.
-fn spawn(work: impl FnOnce() + Send + 'static) {
+fn spawn_thread(work: impl FnOnce() + Send + 'static) {
     let _ = std::thread::Builder::new().name("pacemaker-ipc".to_owned()).spawn(work);
 }
 

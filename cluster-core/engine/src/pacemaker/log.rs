@@ -3,15 +3,15 @@
 //! Its messages are not a stable interface. Errors are passed on as they are; other unknown lines are skipped.
 
 use super::events::{self, OCF_ERR_GENERIC, OCF_NOT_RUNNING, OCF_RUNNING_PROMOTED, OCF_SUCCESS};
+use super::log_line::{Line, capture};
+use crate::node_state;
 use rhapsody_api::core::{Event, EventData};
-use rhapsody_cib::time;
 use std::collections::{BTreeMap, BTreeSet};
 
-const MONTHS: [&str; 12] =
-    ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-
+/// Converts log files into events. Its state carries over from one file to the next, so they must be read in order.
 #[derive(Default)]
 pub struct Reader {
+    /// The members after the last line that was read.
     members: BTreeSet<String>,
     /// When the running operation of each resource began.
     began_ms: BTreeMap<String, u64>,
@@ -20,9 +20,9 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// `modified` is the file's modification time in seconds since 1970. It supplies the year, which the lines lack.
+    /// `modified` is the file's modification time in seconds since 1970.
     pub fn read(&mut self, text: &str, modified: i64) -> Vec<Event> {
-        let mut events: Vec<Event> = Vec::new();
+        let mut events = Vec::new();
         // The index of the last diff's first event. Pacemaker 3.0.0 logs a diff before validating it, so the events
         // of a rejected diff must be removed again.
         let mut diff_start = None;
@@ -30,15 +30,10 @@ impl Reader {
             if line.contains("\tinfo: Diff: --- ") {
                 diff_start = Some(events.len());
             } else if line.contains(": Completed cib_")
-                && let Some(begin) = diff_start.take()
+                && let Some(start) = diff_start.take()
                 && !line.contains("(rc=0,")
             {
-                let since = events.split_off(begin);
-                events.extend(
-                    since
-                        .into_iter()
-                        .filter(|event| !matches!(event.data(), EventData::ElementChanged { .. })),
-                );
+                remove_element_changes(&mut events, start);
             }
             events.extend(self.read_line(line, modified));
         }
@@ -46,48 +41,58 @@ impl Reader {
     }
 
     fn read_line(&mut self, line: &str, modified: i64) -> Option<Event> {
-        let (prefix, rest) = line.split_once('\t')?;
-        let (level, message) = rest.split_once(": ")?;
-        let is_section = message.starts_with("++ /cib/configuration:");
-        if std::mem::replace(&mut self.in_new_section, is_section)
-            && let Some([_, id, _]) = capture(message, "++  * id=\"*\"*")
-        {
-            return Some(Event { wall_ms: timestamp(prefix, modified)?, ..element_changed(id, "added") });
+        let line = Line::parse(line)?;
+        let adds_section = line.text.starts_with("++ /cib/configuration:");
+        let follows_new_section = std::mem::replace(&mut self.in_new_section, adds_section);
+        if follows_new_section && let Some([_, id, _]) = capture(line.text, "++  * id=\"*\"*") {
+            return Some(Event { wall_ms: line.wall_ms(modified)?, ..element_changed(id, "added") });
         }
-        if level == "info" && !message.contains(" /cib/configuration") && !message.starts_with("Set DC") {
+        // At the level `info`, only changes of the configuration and of the DC are of interest.
+        if line.level == "info"
+            && !line.text.contains(" /cib/configuration")
+            && !line.text.starts_with("Set DC")
+        {
             return None;
         }
-        let wall_ms = timestamp(prefix, modified)?;
-        // The text after the bar is detail for developers.
-        let (message, detail) = message.split_once(" | ").unwrap_or((message, ""));
+        let wall_ms = line.wall_ms(modified)?;
         let event = self
-            .operation(message, detail, wall_ms)
-            .or_else(|| self.membership(prefix, message))
-            .or_else(|| stateless_event(level, message))?;
+            .operation_start(line.message, wall_ms)
+            .or_else(|| self.operation_result(&line, wall_ms))
+            .or_else(|| self.membership_event(&line))
+            .or_else(|| attribute_event(line.message))
+            .or_else(|| fencing_event(line.message))
+            .or_else(|| dc_event(line.message))
+            .or_else(|| diff_or_status_event(&line))?;
         Some(Event { wall_ms, ..event })
     }
 
-    fn operation(&mut self, message: &str, detail: &str, wall_ms: u64) -> Option<Event> {
-        if let Some([task, resource, node]) =
-            capture(message, "Requesting local execution of * operation for * on *")
-        {
-            self.began_ms.insert(resource.to_owned(), wall_ms);
-            let (node, resource, operation) = (node.to_owned(), resource.to_owned(), task.to_owned());
-            return Some(Event::new(
-                message,
-                EventData::OperationStarted { node, resource, operation, interval_ms: None, view: None },
-            ));
-        }
-        let [task, resource, node, result] = capture(message, "Result of * operation for * on *: *")?;
+    fn operation_start(&mut self, message: &str, wall_ms: u64) -> Option<Event> {
+        let [task, resource, node] =
+            capture(message, "Requesting local execution of * operation for * on *")?;
+        self.began_ms.insert(resource.to_owned(), wall_ms);
+        let data = EventData::OperationStarted {
+            node: node.to_owned(),
+            resource: resource.to_owned(),
+            operation: task.to_owned(),
+            interval_ms: None,
+            view: None,
+        };
+        Some(Event::new(message, data))
+    }
+
+    fn operation_result(&mut self, line: &Line, wall_ms: u64) -> Option<Event> {
+        let [task, resource, node, result] = capture(line.message, "Result of * operation for * on *: *")?;
         if result.starts_with("Cancelled") {
             return None;
         }
-        let field = |name: &str| detail.split(' ').find_map(|word| word.strip_prefix(name));
-        let rc: i32 = field("rc=").and_then(|rc| rc.parse().ok()).unwrap_or(OCF_ERR_GENERIC);
-        let interval_ms = field("key=").and_then(|key| key.rsplit('_').next()?.parse::<u64>().ok());
+        let rc: i32 = line.field("rc").and_then(|rc| rc.parse().ok()).unwrap_or(OCF_ERR_GENERIC);
+        // The key is `RESOURCE_TASK_INTERVAL`.
+        let interval_ms = line.field("key").and_then(|key| key.rsplit('_').next()?.parse::<u64>().ok());
         let (task, target_rc) =
             if task == "probe" { ("monitor", OCF_NOT_RUNNING) } else { (task, OCF_SUCCESS) };
-        let failed = rc != OCF_SUCCESS && rc != target_rc && (task, rc) != ("monitor", OCF_RUNNING_PROMOTED);
+        // The line does not name the expected role, so a promoted resource never counts as failed.
+        let is_promoted = task == "monitor" && rc == OCF_RUNNING_PROMOTED;
+        let failed = rc != OCF_SUCCESS && rc != target_rc && !is_promoted;
         let data = EventData::OperationDone {
             node: node.to_owned(),
             resource: resource.to_owned(),
@@ -101,17 +106,19 @@ impl Reader {
             reason: failed.then(|| result.to_owned()),
             stderr: None,
         };
-        Some(Event::new(message, data))
+        Some(Event::new(line.message, data))
     }
 
-    fn membership(&mut self, prefix: &str, message: &str) -> Option<Event> {
-        if prefix.contains(" pacemakerd") && message.starts_with("Starting Pacemaker") {
+    fn membership_event(&mut self, line: &Line) -> Option<Event> {
+        if line.prefix.contains(" pacemakerd") && line.message.starts_with("Starting Pacemaker") {
             self.members.clear();
-            return Some(Event::new(message, EventData::Started { incarnation: None, epoch: None }));
+            return Some(Event::new(line.message, EventData::Started { incarnation: None, epoch: None }));
         }
-        // Every daemon logs this message, so only the controller's copy is used.
-        let [node, state] =
-            capture(message, "Node * state is now *").filter(|_| prefix.contains("pacemaker-controld"))?;
+        // Every daemon logs the state of nodes, so only the controller's copy is used.
+        if !line.prefix.contains("pacemaker-controld") {
+            return None;
+        }
+        let [node, state] = capture(line.message, "Node * state is now *")?;
         let mut before = self.members.clone();
         if state == "member" {
             self.members.insert(node.to_owned());
@@ -131,83 +138,95 @@ fn element_changed(id: &str, verb: &str) -> Event {
     )
 }
 
-/// Converts the messages whose meaning does not depend on earlier lines.
-fn stateless_event(level: &str, message: &str) -> Option<Event> {
-    let with = |data| Some(Event::new(message, data));
-    if let Some([name, node, _, value]) = capture(message, "Setting *[*]* -> *") {
-        let value = Some(value).filter(|value| *value != "(unset)");
-        let is_leaving = name == "shutdown" && value.is_some_and(|time| time != "0");
-        return Some(if is_leaving { events::left(node) } else { events::attribute(node, name, value) });
-    }
-    if let Some([action, node]) = capture(message, "Requesting peer fencing (*) targeting *") {
+/// Removes the changes of configuration elements among the events from index `start` on.
+fn remove_element_changes(events: &mut Vec<Event>, start: usize) {
+    let mut recent = events.split_off(start);
+    recent.retain(|event| !matches!(event.data(), EventData::ElementChanged { .. }));
+    events.append(&mut recent);
+}
+
+fn attribute_event(message: &str) -> Option<Event> {
+    let [name, node, _, value] = capture(message, "Setting *[*]* -> *")?;
+    Some(if value == "(unset)" {
+        events::attribute(node, name, None)
+    } else if node_state::announces_shutdown(name, value) {
+        events::left(node)
+    } else {
+        events::attribute(node, name, Some(value))
+    })
+}
+
+fn fencing_event(message: &str) -> Option<Event> {
+    let data = if let Some([action, node]) = capture(message, "Requesting peer fencing (*) targeting *") {
         let (node, action) = (node.to_owned(), action.to_owned());
-        return with(EventData::FenceStarted { node, action, wait_ms: None, reason: None });
-    }
-    if let Some([node, _]) = capture(message, "Peer * was terminated *") {
-        return with(EventData::Fenced { node: node.to_owned() });
-    }
-    if let Some([node, _]) = capture(message, "Peer * was not terminated *") {
-        return with(EventData::FenceFailed {
-            node: node.to_owned(),
-            action: None,
-            attempt: None,
-            reason: None,
-        });
-    }
-    if let Some([node, _]) = capture(message, "Set DC to * *") {
-        return Some(events::dc(node));
-    }
-    if let Some([sign @ ("++" | "--" | "+ "), rest]) = capture(message, "* /cib/configuration*") {
-        // The rest of the line has values, which may be secrets.
-        let (path, content) = rest.split_once(":  ").unwrap_or((rest, ""));
-        let (id, verb) = match (sign, capture(content, "<* id=\"*\"*")) {
-            ("++", Some([_, id, _])) => (id, "added"),
-            ("--", _) => (events::last_id(path), "removed"),
-            _ => (events::last_id(path), "changed"),
-        };
-        let name = if id.is_empty() { path.strip_prefix('/')? } else { id };
-        return Some(element_changed(name, verb));
-    }
-    match message {
-        "Quorum acquired" => Some(events::quorum(true)),
-        "Quorum lost" => Some(events::quorum(false)),
-        _ if message.starts_with("Calculated transition") => Some(events::transition_started(message)),
-        _ if message.ends_with("-> S_IDLE") => Some(events::transition_ended(message)),
-        _ if matches!(level, "error" | "crit") => {
-            Some(Event::new(format!("Pacemaker {level}: {message}"), EventData::EngineError {}))
-        }
-        _ => None,
+        EventData::FenceStarted { node, action, wait_ms: None, reason: None }
+    } else if let Some([node, _]) = capture(message, "Peer * was terminated *") {
+        EventData::Fenced { node: node.to_owned() }
+    } else {
+        let [node, _] = capture(message, "Peer * was not terminated *")?;
+        EventData::FenceFailed { node: node.to_owned(), action: None, attempt: None, reason: None }
+    };
+    Some(Event::new(message, data))
+}
+
+fn dc_event(message: &str) -> Option<Event> {
+    let [node, _] = capture(message, "Set DC to * *")?;
+    Some(events::dc(node))
+}
+
+/// A line of a diff is never passed on as it is, because it has values, which may be secrets.
+fn diff_or_status_event(line: &Line) -> Option<Event> {
+    match capture(line.message, "* /cib/configuration*") {
+        Some([sign @ ("++" | "--" | "+ "), change]) => diff_event(sign, change),
+        _ => status_event(line.level, line.message),
     }
 }
 
-/// Returns the shortest text that each `*` of `pattern` matches. The pattern must end with a `*`.
-fn capture<'a, const N: usize>(text: &'a str, pattern: &str) -> Option<[&'a str; N]> {
-    let mut literals = pattern.split('*');
-    let mut rest = text.strip_prefix(literals.next()?)?;
-    let mut captures = [""; N];
-    for (slot, literal) in captures.iter_mut().zip(literals) {
-        (*slot, rest) = if literal.is_empty() { (rest, "") } else { rest.split_once(literal)? };
-    }
-    Some(captures)
+/// `sign` is `++` for an addition, `--` for a removal and `+ ` for a modification. `change` is `PATH:  CONTENT`, with
+/// a path below the configuration.
+fn diff_event(sign: &str, change: &str) -> Option<Event> {
+    let (path, content) = change.split_once(":  ").unwrap_or((change, ""));
+    let (id, verb) = match (sign, capture(content, "<* id=\"*\"*")) {
+        ("++", Some([_, id, _])) => (id, "added"),
+        ("--", _) => (events::last_id(path), "removed"),
+        _ => (events::last_id(path), "changed"),
+    };
+    let name = if id.is_empty() { path.strip_prefix('/')? } else { id };
+    Some(element_changed(name, verb))
 }
 
-/// Parses a line's `Dec 28 03:38:03.094 ...` into milliseconds since 1970.
-fn timestamp(prefix: &str, modified: i64) -> Option<u64> {
-    let mut words = prefix.split_whitespace();
-    let (month, day, clock) = (words.next()?, words.next()?, words.next()?);
-    let month = MONTHS.iter().position(|name| *name == month)? as i8 + 1;
-    let (clock, ms) = clock.split_once('.').unwrap_or((clock, "0"));
-    let last = time::civil(modified, time::local_offset_s(modified))?;
-    // A month after that of the last write belongs to the previous year.
-    let year = last.year() - i16::from(month > last.month());
-    let seconds = time::parse_local(&format!("{year}-{month}-{day} {clock}"))?;
-    Some(u64::try_from(seconds).ok()? * 1000 + u64::from(ms.parse::<u16>().ok()?))
+/// Converts the messages about quorum and transitions, and errors.
+fn status_event(level: &str, message: &str) -> Option<Event> {
+    if message == "Quorum acquired" {
+        Some(events::quorum(true))
+    } else if message == "Quorum lost" {
+        Some(events::quorum(false))
+    } else if message.starts_with("Calculated transition") {
+        Some(events::transition_started(message))
+    } else if message.ends_with("-> S_IDLE") {
+        Some(events::transition_ended(message))
+    } else if matches!(level, "error" | "crit") {
+        Some(Event::new(format!("Pacemaker {level}: {message}"), EventData::EngineError {}))
+    } else {
+        None
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rhapsody_cib::time;
     use serde_json::json;
+
+    /// A modification time for the tests in which the year does not matter.
+    const MODIFIED: i64 = 1_800_000_000;
+    /// The messages for the first alert of a cluster, which adds the section too.
+    const NEW_ALERT: [&str; 4] = [
+        "info: Diff: --- 0.5.6 2",
+        "info: ++ /cib/configuration:  <alerts/>",
+        "info: ++                        <alert id=\"a\" path=\"/x\"/>",
+        "info: Completed cib_create operation for section configuration: OK (rc=0, origin=n1)",
+    ];
 
     fn log() -> String {
         let messages = [
@@ -223,36 +242,61 @@ mod tests {
         messages.iter().enumerate().map(line).collect()
     }
 
+    /// The events of [`log`], if it was last written on 2 January 2027.
+    fn events_of_log() -> Vec<Event> {
+        Reader::default().read(&log(), time::parse_local("2027-1-2").unwrap())
+    }
+
+    fn texts_of_cib_manager(messages: &[&str]) -> Vec<String> {
+        let prefix = "Dec 31 03:38:03.100 n1 pacemaker-based [30] (f) \t";
+        let log = messages.iter().map(|message| format!("{prefix}{message}\n")).collect::<Vec<_>>().concat();
+        Reader::default().read(&log, MODIFIED).into_iter().map(|event| event.text).collect()
+    }
+
     #[test]
-    fn a_refused_change_is_left_out_and_a_first_alert_is_named() {
-        let lines = [
-            "info: Diff: --- 0.5.6 2",
-            "info: ++ /cib/configuration:  <alerts/>",
-            "info: ++                        <alert id=\"a\" path=\"/x\"/>",
-            "info: Completed cib_create operation for section configuration: OK (rc=0, origin=n1)",
-            "info: Diff: --- 0.6.0 2",
-            "info: ++ /cib/configuration/resources:  <primitive id=\"bad\"/>",
-            "warning: Completed cib_create operation for section resources: invalid (rc=-203, origin=n1)",
-        ];
-        let log =
-            lines.map(|text| format!("Dec 31 03:38:03.100 n1 pacemaker-based [30] (f) \t{text}\n")).concat();
-        let texts: Vec<String> =
-            Reader::default().read(&log, 1_800_000_000).into_iter().map(|event| event.text).collect();
+    fn a_new_section_is_named_by_its_first_object() {
+        let texts = texts_of_cib_manager(&NEW_ALERT);
         assert_eq!(texts, ["Configuration: a was added"]);
     }
 
     #[test]
-    fn lines_become_events_of_the_right_year() {
-        let events = Reader::default().read(&log(), time::parse_local("2027-1-2").unwrap());
-        assert_eq!(events.len(), 5);
-        assert_eq!(events[0].wall_ms as i64, time::parse_local("2026-12-31 3:38:03").unwrap() * 1000);
-        assert_eq!((&events[1].fields["exec_ms"], &events[1].fields["failed"]), (&json!(100), &json!(false)));
-        assert_eq!(
-            (&events[2].fields["interval_ms"], &events[2].fields["failed"]),
-            (&json!(2000), &json!(true))
-        );
-        assert_eq!(events[3].fields["before"], json!(["n2"]));
-        assert_eq!(events[4].text, "Configuration: f-password was changed");
+    fn only_the_refused_change_is_left_out() {
+        let refused = [
+            "info: Diff: --- 0.6.0 2",
+            "info: ++ /cib/configuration/resources:  <primitive id=\"bad\"/>",
+            "warning: Completed cib_create operation for section resources: invalid (rc=-203, origin=n1)",
+        ];
+        let texts = texts_of_cib_manager(&[&NEW_ALERT[..], &refused[..]].concat());
+        assert_eq!(texts, ["Configuration: a was added"]);
+    }
+
+    #[test]
+    fn unknown_lines_are_skipped() {
+        assert_eq!(events_of_log().len(), 5);
+    }
+
+    #[test]
+    fn a_line_from_december_belongs_to_the_previous_year() {
+        let expected_ms = time::parse_local("2026-12-31 3:38:03").unwrap() * 1000;
+        assert_eq!(events_of_log()[0].wall_ms as i64, expected_ms);
+    }
+
+    #[test]
+    fn results_have_their_duration_interval_and_outcome() {
+        let events = events_of_log();
+        let (start, monitor) = (&events[1].fields, &events[2].fields);
+        assert_eq!((&start["exec_ms"], &start["failed"]), (&json!(100), &json!(false)));
+        assert_eq!((&monitor["interval_ms"], &monitor["failed"]), (&json!(2000), &json!(true)));
+    }
+
+    #[test]
+    fn a_lost_node_was_a_member_before() {
+        assert_eq!(events_of_log()[3].fields["before"], json!(["n2"]));
+    }
+
+    #[test]
+    fn a_change_is_reported_without_its_value() {
+        assert_eq!(events_of_log()[4].text, "Configuration: f-password was changed");
     }
 
     #[test]
@@ -262,7 +306,7 @@ mod tests {
             let mut bytes = log().into_bytes();
             let at = random.usize(..bytes.len());
             bytes[at] = random.u8(..);
-            assert!(Reader::default().read(&String::from_utf8_lossy(&bytes), 1_800_000_000).len() >= 3);
+            assert!(Reader::default().read(&String::from_utf8_lossy(&bytes), MODIFIED).len() >= 3);
         }
     }
 }

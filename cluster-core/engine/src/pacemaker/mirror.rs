@@ -1,11 +1,12 @@
 //! A copy of the CIB that follows Pacemaker's notifications. It is the source of events, and spares the daemon
 //! from compressing a large CIB for every query.
 
-use super::cib_client::{CibClient, Header};
-use super::events::{self, CibState};
-use super::history::History;
+use super::cib_client::{self, CibClient, Header};
+use super::cib_state::{self, CibState};
+use super::event_log::EventLog;
+use super::{events, idle};
 use crate::Result;
-use rhapsody_api::core::EventData;
+use rhapsody_api::core::{Event, EventData};
 use rhapsody_cib::patch::Patch;
 use rhapsody_cib::{Cib, Version};
 use rhapsody_xml::Document;
@@ -17,10 +18,10 @@ use tokio::sync::{mpsc, watch};
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest wait for notifications to catch up with a queried version. Beyond it, querying the CIB is cheaper.
 const LAG_MAX: Duration = Duration::from_millis(100);
-/// Removed elements stay in a document's arena until it is copied.
-const PATCHES_BETWEEN_COPIES: u32 = 200;
+/// The CIB is copied after this many changes, because removed elements stay in a document's arena until then.
+const CHANGES_BETWEEN_COPIES: u32 = 200;
 
-/// The mirror lives as long as its connection to pacemaker-based.
+/// A handle to the copy. A background task updates the copy as long as its connection to pacemaker-based lasts.
 #[derive(Clone)]
 pub struct Mirror {
     cib: watch::Receiver<Cib>,
@@ -28,18 +29,20 @@ pub struct Mirror {
 }
 
 impl Mirror {
-    pub async fn start(client: Arc<CibClient>, history: Arc<History>) -> Result<Mirror> {
+    pub async fn start(client: Arc<CibClient>, event_log: Arc<EventLog>) -> Result<Mirror> {
         let notifications = client.notifications().await?;
         let has_notifications = notifications.is_some();
         let (sender, cib) = watch::channel(client.cib().await?);
         tokio::spawn(async move {
-            if let Err(error) = follow(&client, notifications, &sender, &history).await {
+            let mut follower = Follower::new(client, notifications, sender, event_log);
+            if let Err(error) = follower.run().await {
                 tracing::debug!("no longer following Pacemaker's CIB: {error}");
             }
         });
         Ok(Mirror { cib, has_notifications })
     }
 
+    /// Whether the mirror still follows the CIB.
     pub fn is_alive(&self) -> bool {
         self.cib.has_changed().is_ok()
     }
@@ -49,12 +52,13 @@ impl Mirror {
         while self.cib.changed().await.is_ok() {}
     }
 
+    /// Returns when the mirrored CIB is newer than `version`, or the mirror has ended.
     pub async fn changed_from(mut self, version: Version) {
         let _ = self.cib.wait_for(|cib| cib.version() > version).await;
     }
 
     /// Returns the mirrored CIB if its version is that of `header`.
-    pub async fn at(mut self, header: &Header) -> Option<Cib> {
+    pub async fn cib_at(mut self, header: &Header) -> Option<Cib> {
         let version = header.version();
         let lag = if self.has_notifications { LAG_MAX } else { Duration::ZERO };
         let reached = tokio::time::timeout(lag, self.cib.wait_for(|cib| cib.version() >= version));
@@ -68,76 +72,130 @@ impl Mirror {
     }
 }
 
-/// Updates the mirror and publishes the events of each change, until the connection or the mirror is closed.
-async fn follow(
-    client: &CibClient,
-    mut notifications: Option<mpsc::Receiver<Document>>,
-    mirror: &watch::Sender<Cib>,
-    history: &History,
-) -> Result<()> {
-    let mut state = CibState::new(&mirror.borrow());
-    let (mut patches, mut in_transition) = (0u32, false);
-    while !mirror.is_closed() {
-        let mut diff = None;
-        match &mut notifications {
-            Some(notifications) => {
-                let Some(notification) = notifications.recv().await else { break };
-                diff = diff_of(&notification);
-            }
-            None => tokio::time::sleep(POLL_INTERVAL).await,
+/// The background task, which updates the mirror and publishes the events of each change.
+struct Follower {
+    client: Arc<CibClient>,
+    /// `None` without IPC, in which case the CIB is polled.
+    notifications: Option<mpsc::Receiver<Document>>,
+    mirror: watch::Sender<Cib>,
+    event_log: Arc<EventLog>,
+    /// The state up to which events have been published.
+    published: CibState,
+    changes_since_copy: u32,
+    in_transition: bool,
+}
+
+impl Follower {
+    fn new(
+        client: Arc<CibClient>,
+        notifications: Option<mpsc::Receiver<Document>>,
+        mirror: watch::Sender<Cib>,
+        event_log: Arc<EventLog>,
+    ) -> Follower {
+        let published = CibState::new(&mirror.borrow());
+        Follower {
+            client,
+            notifications,
+            mirror,
+            event_log,
+            published,
+            changes_since_copy: 0,
+            in_transition: false,
         }
-        let is_patched = diff.as_ref().is_some_and(|diff| mirror.send_if_modified(|cib| apply(diff, cib)));
-        if !is_patched {
-            if client.header().await?.version() == state.version {
-                continue;
-            }
-            mirror.send_replace(client.cib().await?);
-        }
-        patches = (patches + 1) % PATCHES_BETWEEN_COPIES;
-        if patches == 0 {
-            mirror.send_modify(compact);
-        }
-        let next = CibState::new(&mirror.borrow());
-        if next.version.base() != state.version.base() {
-            let header = client.header().await?;
-            let user =
-                header.attribute("update-user").filter(|_| header.version().base() == next.version.base());
-            history.publish(events::change(user, diff.as_ref()));
-        }
-        let events = events::between(&state, &next);
-        let is_active = events.iter().any(|event| {
-            matches!(
-                event.data(),
-                EventData::OperationStarted { .. }
-                    | EventData::OperationDone { .. }
-                    | EventData::ViewInstalled { .. }
-            )
-        });
-        events.into_iter().for_each(|event| history.publish(event));
-        // Pacemaker does not announce transitions, so one lasts from the first sign of work until none is left.
-        if is_active && !std::mem::replace(&mut in_transition, true) {
-            history.publish(events::transition_started("start of a transition"));
-        }
-        if in_transition && !next.has_pending() && notifications.as_ref().is_none_or(mpsc::Receiver::is_empty)
-        {
-            let cib = mirror.subscribe();
-            in_transition = tokio::task::spawn_blocking(move || super::idle::has_work(&cib.borrow()))
-                .await
-                .unwrap_or(false);
-            if !in_transition {
-                history.publish(events::transition_ended("end of a transition"));
-            }
-        }
-        state = next;
     }
-    Ok(())
+
+    /// Returns when the connection is closed, or no [`Mirror`] is left.
+    async fn run(&mut self) -> Result<()> {
+        while !self.mirror.is_closed() {
+            let diff = match &mut self.notifications {
+                Some(notifications) => {
+                    let Some(notification) = notifications.recv().await else { break };
+                    diff_of(&notification)
+                }
+                None => {
+                    tokio::time::sleep(POLL_INTERVAL).await;
+                    None
+                }
+            };
+            let has_changed = self.update_mirror(diff.as_ref()).await?;
+            if has_changed {
+                self.publish_events(diff.as_ref()).await?;
+                self.detect_end_of_transition().await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Applies the diff if possible, and otherwise reads the CIB again. Returns whether the CIB has changed.
+    async fn update_mirror(&mut self, diff: Option<&Document>) -> Result<bool> {
+        let is_patched = diff.is_some_and(|diff| self.mirror.send_if_modified(|cib| apply(diff, cib)));
+        if !is_patched {
+            if self.client.header().await?.version() == self.published.version {
+                return Ok(false);
+            }
+            let cib = self.client.cib().await?;
+            self.mirror.send_replace(cib);
+        }
+        self.changes_since_copy += 1;
+        if self.changes_since_copy == CHANGES_BETWEEN_COPIES {
+            self.changes_since_copy = 0;
+            self.mirror.send_modify(compact);
+        }
+        Ok(true)
+    }
+
+    async fn publish_events(&mut self, diff: Option<&Document>) -> Result<()> {
+        let current = CibState::new(&self.mirror.borrow());
+        if current.version.base() != self.published.version.base() {
+            // Only the header names the author, and only until the next change of the configuration.
+            let header = self.client.header().await?;
+            let is_same_change = header.version().base() == current.version.base();
+            let user = header.attribute("update-user").filter(|_| is_same_change);
+            self.event_log.publish(events::change(user, diff));
+        }
+        let changes = cib_state::events_between(&self.published, &current);
+        // Pacemaker does not announce transitions, so one lasts from the first sign of work until none is left.
+        let starts_transition = !self.in_transition && changes.iter().any(is_sign_of_work);
+        for event in changes {
+            self.event_log.publish(event);
+        }
+        if starts_transition {
+            self.in_transition = true;
+            self.event_log.publish(events::transition_started("start of a transition"));
+        }
+        self.published = current;
+        Ok(())
+    }
+
+    /// Publishes the end of a transition once no operation is pending, and our scheduler finds nothing left to do.
+    async fn detect_end_of_transition(&mut self) {
+        let is_behind = self.notifications.as_ref().is_some_and(|queue| !queue.is_empty());
+        if !self.in_transition || self.published.has_pending_operations() || is_behind {
+            return;
+        }
+        let cib = self.mirror.subscribe();
+        let has_work = tokio::task::spawn_blocking(move || idle::has_work(&cib.borrow())).await;
+        if !has_work.unwrap_or(false) {
+            self.in_transition = false;
+            self.event_log.publish(events::transition_ended("end of a transition"));
+        }
+    }
+}
+
+fn is_sign_of_work(event: &Event) -> bool {
+    matches!(
+        event.data(),
+        EventData::OperationStarted { .. }
+            | EventData::OperationDone { .. }
+            | EventData::ViewInstalled { .. }
+    )
 }
 
 /// Extracts the diff of a successful change. Pacemaker also sends notifications for refused changes.
 fn diff_of(notification: &Document) -> Option<Document> {
     let root = notification.root();
     let diff = notification.child(notification.child(root, "cib_update_result")?, "diff")?;
-    (notification.attr(root, "cib_rc") == Some("0")).then(|| notification.extract(diff))
+    cib_client::is_success(notification).then(|| notification.extract(diff))
 }
 
 /// Applies a diff to the mirror. Returns false if the CIB has to be read again.
@@ -149,6 +207,7 @@ fn apply(diff: &Document, cib: &mut Cib) -> bool {
     !reorders && patch.source() == Some(cib.version()) && patch.apply(cib).is_ok()
 }
 
+/// Replaces the CIB with a copy, to free the memory of its removed elements.
 fn compact(cib: &mut Cib) {
     if let Ok(copy) = Cib::try_from(cib.extract(cib.root())) {
         *cib = copy;

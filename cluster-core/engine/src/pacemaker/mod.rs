@@ -1,58 +1,68 @@
-//! The engine for the distribution's Corosync and Pacemaker. Frequent requests use Pacemaker's IPC; the rest use its
-//! tools.
+//! The engine for the distribution's Corosync and Pacemaker.
+//!
+//! Frequent requests use Pacemaker's IPC where possible (`ipc`, `frame`, `qb`); the rest use its command-line `tools`.
+//! Pacemaker has no stream of events, so live events are derived from changes of the CIB (`mirror`, `cib_state`), and
+//! past ones from its `log`.
 
+mod attributes;
 mod cib_client;
+mod cib_state;
 mod corosync;
+mod event_log;
 mod events;
 mod fencing;
+mod former_names;
 mod frame;
-mod history;
 mod hold;
 mod idle;
 mod import;
+mod installation;
 mod ipc;
 mod log;
+mod log_line;
+mod membership;
 mod mirror;
 mod patch;
 mod qb;
 mod service;
+mod snapshot;
 mod storage;
 mod tools;
 
-pub use service::{check_installed, is_remote_node, is_running};
+pub use installation::{check_installed, is_remote_node, is_replaced, is_running};
 pub use storage::cib_path;
-pub use tools::is_replaced;
 
 use crate::{
     AttributeUpdate, Capabilities, Change, Engine, EngineError, EngineKind, LinkState, LinkStatistics,
-    Members, Pending, Result, Scope, Snapshot, Subscription, TicketValues, VersionKey, node_state,
+    Members, Pending, Result, Scope, Snapshot, Subscription, TicketValues, VersionKey, fence_history,
 };
 use anyhow::Context;
-use cib_client::{CibClient, Header, config_version};
+use cib_client::CibClient;
 use corosync::Counters;
+use event_log::EventLog;
 use mirror::Mirror;
-use rhapsody_api::core::{
-    AttributeValue, ConfigVersion, CoreError, FenceAction, FenceEvent, PRIVATE, Quorum, REPORT_FAILURE,
-};
+use rhapsody_api::core::{AttributeValue, ConfigVersion, CoreError, FenceAction, FenceEvent, Quorum};
 use rhapsody_cib::Cib;
 use rhapsody_conf::Conf;
-use rhapsody_host::{Paths, files, text_file};
+use rhapsody_host::{Paths, text_file};
 use rhapsody_status::Warning;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
 use tools::Tool;
 
-/// The maximum number of attempts at a change that conflicts with concurrent changes.
-const ATTEMPTS_MAX: usize = 20;
+/// The exit status of `crm_resource` for an unknown resource.
+const EXIT_NO_SUCH_OBJECT: i32 = 105;
 
 pub struct Pacemaker {
     paths: Paths,
     client: Arc<CibClient>,
     fencer: ipc::Client,
-    history: Arc<history::History>,
+    event_log: Arc<EventLog>,
+    /// Started on demand, because a short-lived process does not profit from it.
     mirror: Mutex<Option<Mirror>>,
     last_snapshot: Mutex<Option<Snapshot>>,
+    /// The last result of examining the CIB for [`Engine::wait_idle`].
     observation: Mutex<Option<idle::Observation>>,
 }
 
@@ -62,7 +72,7 @@ impl Pacemaker {
             paths: paths.clone(),
             client: Arc::new(CibClient::new()),
             fencer: ipc::Client::new(&fencing::FENCED),
-            history: Arc::default(),
+            event_log: Arc::default(),
             mirror: Mutex::default(),
             last_snapshot: Mutex::default(),
             observation: Mutex::default(),
@@ -75,53 +85,26 @@ impl Pacemaker {
         Conf::parse(&text_file::read(&path).with_context(context)?).with_context(context)
     }
 
-    /// Returns the mirror, and starts it if necessary.
-    async fn mirror(&self) -> Result<Mirror> {
-        let mut slot = self.mirror.lock().await;
-        match slot.clone().filter(Mirror::is_alive) {
-            Some(mirror) => Ok(mirror),
-            None => Ok(slot.insert(Mirror::start(self.client.clone(), self.history.clone()).await?).clone()),
-        }
+    /// Corosync neither starts nor accepts its file without this directory. It reports a failure itself.
+    fn create_corosync_log_directory(&self) {
+        let _ = std::fs::create_dir_all(self.paths.at(self.paths.corosync_log_directory()));
     }
 
-    /// Returns a CIB that is at least as new as `header`.
-    async fn cib_at(&self, header: &Header) -> Result<Cib> {
-        let mirror = self.mirror.lock().await.clone().filter(Mirror::is_alive);
-        if let Some(mirror) = mirror
-            && let Some(cib) = mirror.at(header).await
-        {
-            return Ok(cib);
-        }
-        self.client.cib().await
-    }
-
-    async fn cib(&self) -> Result<Cib> {
-        self.cib_at(&self.client.header().await?).await
-    }
-
-    /// Fails for an unknown node. Some tools accept any name, and make Pacemaker remember it as a node.
-    async fn check_node(&self, node: Option<&str>) -> Result<()> {
-        let Some(node) = node else { return Ok(()) };
-        if self.conf()?.settings().nodes.iter().any(|listed| listed.name == node)
-            || self.cib().await?.node_state(node).is_some()
-        {
-            return Ok(());
-        }
-        Err(EngineError::Core(CoreError::UnknownNode { node: node.to_owned() }))
-    }
-
-    async fn clear_history(&self, tool: Tool, Scope { resource, node, strict }: Scope) -> Result<()> {
-        const NO_SUCH_OBJECT: i32 = 105;
+    /// Runs `crm_resource --cleanup` or `--refresh` on a scope.
+    async fn clear_history(&self, crm_resource: Tool, scope: Scope) -> Result<()> {
+        let Scope { resource, node, strict } = scope;
         self.check_node(node.as_deref()).await?;
-        let output = tool
-            .option("--resource", resource.as_ref())
-            .option("--node", node)
+        let output = crm_resource
+            .optional("--resource", resource.as_ref())
+            .optional("--node", node)
             .flag("--force", strict)
             .output()
             .await?;
-        match resource.filter(|_| output.code == Some(NO_SUCH_OBJECT)) {
-            Some(resource) => Err(EngineError::Core(CoreError::UnknownResource { resource })),
-            None => output.success().map(drop),
+        match resource {
+            Some(resource) if output.code == Some(EXIT_NO_SUCH_OBJECT) => {
+                Err(EngineError::Core(CoreError::UnknownResource { resource }))
+            }
+            _ => output.success().map(drop),
         }
     }
 }
@@ -132,33 +115,16 @@ impl Engine for Pacemaker {
     }
 
     fn snapshot(&self) -> Pending<'_, Snapshot> {
-        Box::pin(async move {
-            if !tools::use_ipc() {
-                // Without IPC, reading the version costs as much as reading the CIB, so nothing is cached.
-                return Ok(Snapshot {
-                    cib: hold::hidden(self.client.cib().await?).to_xml().into(),
-                    key: None,
-                });
-            }
-            let header = self.client.header().await?;
-            let key = Some(header.key());
-            let mut last = self.last_snapshot.lock().await;
-            match &*last {
-                Some(snapshot) if snapshot.key == key => return Ok(snapshot.clone()),
-                // A process that reads a second version will probably read more, so start the mirror.
-                Some(_) => drop(self.mirror().await?),
-                None => {}
-            }
-            Ok(last
-                .insert(Snapshot { cib: hold::hidden(self.cib_at(&header).await?).to_xml().into(), key })
-                .clone())
-        })
+        Box::pin(self.read_snapshot())
     }
 
     fn version(&self) -> Pending<'_, Option<VersionKey>> {
-        Box::pin(
-            async move { Ok(if tools::use_ipc() { Some(self.client.header().await?.key()) } else { None }) },
-        )
+        Box::pin(async move {
+            if !installation::use_ipc() {
+                return Ok(None);
+            }
+            Ok(Some(self.client.header().await?.key()))
+        })
     }
 
     fn apply(&self, change: Change) -> Pending<'_, ConfigVersion> {
@@ -172,7 +138,10 @@ impl Engine for Pacemaker {
     }
 
     fn subscribe(&self, since: u64) -> Pending<'_, Subscription> {
-        Box::pin(async move { Ok(self.history.subscribe(since, self.mirror().await?.ended())) })
+        Box::pin(async move {
+            let mirror = self.ensure_mirror().await?;
+            Ok(self.event_log.subscribe(since, mirror.ended()))
+        })
     }
 
     fn wait_idle(&self, timeout: Duration) -> Pending<'_, ()> {
@@ -184,59 +153,25 @@ impl Engine for Pacemaker {
     }
 
     fn simulate(&self, cib: Cib) -> Pending<'_, String> {
-        Box::pin(
-            Tool::new("crm_simulate", &["--xml-pipe", "--run"]).input(import::prepare(cib).to_xml()).text(),
-        )
+        let xml = import::prepare(cib).to_xml();
+        Box::pin(Tool::new("crm_simulate", &["--xml-pipe", "--run"]).input(xml).text())
     }
 
     fn obstacles(&self, cib: Cib, node: String) -> Pending<'_, Vec<String>> {
         Box::pin(async move {
             let mut obstacles = import::obstacles(cib, &node).await?;
-            // Corosync is stricter about its file than the embedded core, and checks the directory of its log too.
-            let _ = std::fs::create_dir_all(self.paths.at(self.paths.corosync_log_directory()));
-            let test = Tool::new("corosync", &["-t"]).output().await?;
-            if test.code != Some(0) {
-                obstacles
-                    .push(format!("Corosync refuses corosync.conf: {}", test.reason().replace('\n', "; ")));
-            }
+            self.create_corosync_log_directory();
+            obstacles.extend(corosync::conf_problem().await?);
             Ok(obstacles)
         })
     }
 
     fn local_node(&self) -> Pending<'_, String> {
-        Box::pin(async move {
-            let nodes = self.conf()?.settings().nodes;
-            let cached = std::fs::read_to_string(self.paths.node_name()).ok();
-            if let Some(name) = cached.filter(|name| nodes.iter().any(|node| node.name == *name)) {
-                return Ok(name);
-            }
-            let local = corosync::quorum()
-                .await?
-                .members
-                .into_iter()
-                .find(|member| member.local)
-                .ok_or(EngineError::NotRunning)?;
-            let name =
-                nodes.into_iter().find(|node| node.id == local.id).map_or(local.name, |node| node.name);
-            let _ = files::write_volatile(&self.paths.node_name(), name.as_bytes(), 0o644);
-            Ok(name)
-        })
+        Box::pin(self.find_local_node())
     }
 
     fn members(&self) -> Pending<'_, Members> {
-        Box::pin(async move {
-            let dc = node_state::dc(&self.cib().await?).map(str::to_owned);
-            let (quorum, counters, local) =
-                tokio::try_join!(corosync::quorum(), Counters::read(), self.local_node())?;
-            let members = self
-                .conf()?
-                .settings()
-                .nodes
-                .into_iter()
-                .map(|node| counters.member(node, &quorum))
-                .collect();
-            Ok(Members { view: quorum.view, dc, local, members })
-        })
+        Box::pin(self.read_members())
     }
 
     fn quorum(&self) -> Pending<'_, Quorum> {
@@ -247,7 +182,7 @@ impl Engine for Pacemaker {
         Box::pin(async move {
             let (members, counters) = tokio::try_join!(self.members(), Counters::read())?;
             Ok(LinkStatistics {
-                links: LinkState::all(&members),
+                links: LinkState::to_peers(&members),
                 sent_packets: counters.total(".tx_total_packets"),
                 received_packets: counters.total(".rx_total_packets"),
                 send_errors: counters.total(".tx_total_errors"),
@@ -256,18 +191,11 @@ impl Engine for Pacemaker {
     }
 
     fn statistics(&self) -> Pending<'_, serde_json::Value> {
-        Box::pin(async { Ok(Counters::read().await?.0.into_iter().collect()) })
+        Box::pin(async { Ok(Counters::read().await?.into_json()) })
     }
 
     fn reload(&self, timeout: Duration) -> Pending<'_, ()> {
-        Box::pin(async move {
-            let output = Tool::new("corosync-cfgtool", &["-R"]).timeout(timeout).output().await?;
-            if output.code == Some(0) {
-                Ok(())
-            } else {
-                Err(EngineError::Core(CoreError::Refused { text: output.reason() }))
-            }
-        })
+        Box::pin(corosync::reload(timeout))
     }
 
     fn set_expected_votes(&self, votes: u32) -> Pending<'_, ()> {
@@ -275,29 +203,17 @@ impl Engine for Pacemaker {
     }
 
     fn cancel_wait_for_all(&self) -> Pending<'_, ()> {
-        Box::pin(async move {
-            let quorum = corosync::quorum().await?;
-            if quorum.quorate || !quorum.flags.iter().any(|flag| flag == "WaitForAll") {
-                return Err(EngineError::Failed(
-                    "the cluster is not waiting for nodes to establish quorum".to_owned(),
-                ));
-            }
-            // The caller has declared the missing nodes down.
-            for member in self.members().await?.members.into_iter().filter(|member| !member.online) {
-                self.confirm_fenced(member.name).await?;
-            }
-            Tool::new("corosync-cmapctl", &["-s", "quorum.cancel_wait_for_all", "u8", "1"]).run().await
-        })
+        Box::pin(self.unblock_quorum())
     }
 
     fn purge_node(&self, node: String) -> Pending<'_, ()> {
-        Box::pin(Tool::new("crm_node", &["--force"]).option("--remove", Some(node)).run())
+        Box::pin(Tool::new("crm_node", &["--force"]).option("--remove", node).run())
     }
 
     fn cleanup(&self, scope: Scope, operation: Option<String>, interval_ms: Option<u64>) -> Pending<'_, ()> {
         let tool = Tool::new("crm_resource", &["--cleanup"])
-            .option("--operation", operation)
-            .option("--interval", interval_ms.map(|ms| format!("{ms}ms")));
+            .optional("--operation", operation)
+            .optional("--interval", interval_ms.map(|ms| format!("{ms}ms")));
         Box::pin(self.clear_history(tool, scope))
     }
 
@@ -306,79 +222,23 @@ impl Engine for Pacemaker {
     }
 
     fn keep_stopped(&self, resources: Vec<String>, lease: Duration, holder: u64) -> Pending<'_, ()> {
-        Box::pin(async move {
-            let mut result = Ok(());
-            for _ in 0..ATTEMPTS_MAX {
-                let old = self.cib().await?;
-                let mut new = old.clone();
-                hold::update(
-                    &mut new,
-                    &resources,
-                    lease.as_secs_f64().ceil() as i64,
-                    holder,
-                    rhapsody_host::unix_seconds() as i64,
-                );
-                let Some(patch) = rhapsody_cib::patch::diff(&old, &new) else { return Ok(()) };
-                let base = config_version(old.version());
-                result = self
-                    .apply(Change { patch, base, force: false, user: "root".to_owned(), groups: Vec::new() })
-                    .await
-                    .map(drop);
-                if !matches!(result, Err(EngineError::Core(CoreError::Stale { .. }))) {
-                    break;
-                }
-            }
-            result
-        })
+        let lease_s = lease.as_secs_f64().ceil() as i64;
+        Box::pin(self.update_holds(hold::Request { resources, lease_s, holder }))
     }
 
     fn attribute(&self, name: String, node: Option<String>) -> Pending<'_, Vec<AttributeValue>> {
-        Box::pin(async move {
-            let query = Tool::new("attrd_updater", &["--query", "--all", "--output-as=xml"]);
-            let output = query.option("--name", Some(&name)).output().await?;
-            if output.code != Some(0) && output.stdout.contains("does not exist") {
-                return Ok(Vec::new());
-            }
-            let response = tools::parse(&output.success()?)?;
-            let value = |element| {
-                let host = response
-                    .attr(element, "host")
-                    .filter(|host| node.as_deref().is_none_or(|node| node == *host))?;
-                let value =
-                    response.attr(element, "value").filter(|value| !value.is_empty()).map(str::to_owned);
-                Some(AttributeValue { node: host.to_owned(), name: name.clone(), value })
-            };
-            Ok(response.descendants(response.root()).filter_map(value).collect())
-        })
+        Box::pin(attributes::query(name, node))
     }
 
     fn set_attribute(&self, update: AttributeUpdate) -> Pending<'_, ()> {
         Box::pin(async move {
-            let AttributeUpdate { node, name, value, dampen_ms } = update;
-            self.check_node(node.as_deref()).await?;
-            let tool = match name.strip_prefix(REPORT_FAILURE) {
-                Some(resource) => Tool::new("crm_resource", &["--fail"]).option("--resource", Some(resource)),
-                None => Tool::new("attrd_updater", &[])
-                    .option("--name", Some(&name))
-                    .flag("--delete", value.is_none())
-                    .option("--update", value)
-                    .flag("--private", dampen_ms == Some(PRIVATE))
-                    .option("--delay", dampen_ms.filter(|ms| *ms != PRIVATE).map(|ms| format!("{ms}ms"))),
-            };
-            tool.option("--node", node).run().await
+            self.check_node(update.node.as_deref()).await?;
+            attributes::set(update).await
         })
     }
 
     fn set_ticket(&self, ticket: String, values: Option<TicketValues>) -> Pending<'_, ()> {
-        Box::pin(async move {
-            let tool = || Tool::new("crm_ticket", &["--force"]).option("--ticket", Some(&ticket));
-            let Some(values) = values else { return tool().flag("--cleanup", true).run().await };
-            for (name, value) in values {
-                let option = if value.is_some() { "--set-attr" } else { "--delete-attr" };
-                tool().option(option, Some(name)).option("--attr-value", value).run().await?;
-            }
-            Ok(())
-        })
+        Box::pin(attributes::set_ticket(ticket, values))
     }
 
     fn fence(&self, node: String, action: FenceAction) -> Pending<'_, ()> {
@@ -388,24 +248,24 @@ impl Engine for Pacemaker {
     fn confirm_fenced(&self, node: String) -> Pending<'_, ()> {
         Box::pin(async move {
             self.check_node(Some(&node)).await?;
-            Tool::new("stonith_admin", &[]).option("--confirm", Some(node)).run().await
+            Tool::new("stonith_admin", &[]).option("--confirm", node).run().await
         })
     }
 
     fn fence_history(&self) -> Pending<'_, Vec<FenceEvent>> {
-        Box::pin(async move { Ok(crate::without_hidden(&self.paths, fencing::history(&self.fencer).await?)) })
+        Box::pin(async move {
+            let events = fencing::history(&self.fencer).await?;
+            Ok(fence_history::without_hidden(&self.paths, events))
+        })
     }
 
     fn clean_fence_history(&self, node: Option<String>) -> Pending<'_, ()> {
-        Box::pin(
-            Tool::new("stonith_admin", &["--cleanup"])
-                .option("--history", node.as_deref().or(Some("*")))
-                .run(),
-        )
+        let target = node.as_deref().unwrap_or("*");
+        Box::pin(Tool::new("stonith_admin", &["--cleanup"]).option("--history", target).run())
     }
 
     fn audit(&self, user: String, command: String) -> Pending<'_, ()> {
-        self.history.publish(events::command(&user, &command));
+        self.event_log.publish(events::command(&user, &command));
         Box::pin(async { Ok(()) })
     }
 }

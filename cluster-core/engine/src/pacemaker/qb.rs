@@ -11,9 +11,12 @@ use std::os::fd::BorrowedFd;
 use std::ptr::NonNull;
 use std::sync::LazyLock;
 
+/// A `qb_ipcc_connection_t *`.
 type Handle = NonNull<c_void>;
+/// Takes the connection, a buffer, its length and a timeout in milliseconds.
 type Receive = unsafe extern "C" fn(Handle, *mut u8, usize, i32) -> isize;
 
+/// The functions of libqb that a client needs.
 struct Functions {
     connect: unsafe extern "C" fn(*const c_char, usize) -> Option<Handle>,
     disconnect: unsafe extern "C" fn(Handle),
@@ -40,13 +43,16 @@ static FUNCTIONS: LazyLock<Option<Functions>> = LazyLock::new(|| unsafe {
     })
 });
 
+/// Whether libqb is installed. The first call loads it.
 pub fn is_available() -> bool {
     FUNCTIONS.is_some()
 }
 
+/// The two channels on which a server sends.
 #[derive(Clone, Copy)]
 pub enum Queue {
     Replies,
+    /// Notifications that no request is waiting for.
     Events,
 }
 
@@ -58,6 +64,7 @@ pub struct Connection {
 }
 
 impl Connection {
+    /// Connects to a server, and asks for a buffer of `message_bytes`.
     pub fn open(server: &CStr, message_bytes: usize) -> io::Result<Connection> {
         let functions = FUNCTIONS.as_ref().ok_or_else(|| io::Error::other("libqb is not installed"))?;
         // SAFETY: the name is NUL-terminated.
@@ -77,12 +84,14 @@ impl Connection {
         }
         // SAFETY: the descriptor lives as long as the handle.
         let descriptor = unsafe { BorrowedFd::borrow_raw(raw) };
-        poll(&mut [PollFd::new(&descriptor, PollFlags::RDHUP)], Some(&Timespec::default())) != Ok(0)
+        let no_wait = Timespec::default();
+        poll(&mut [PollFd::new(&descriptor, PollFlags::RDHUP)], Some(&no_wait)) != Ok(0)
     }
 
     pub fn send(&mut self, message: &[u8]) -> io::Result<()> {
         // SAFETY: the handle is open, and the length is the slice's.
-        length(unsafe { (self.functions.send)(self.handle, message.as_ptr(), message.len()) }).map(drop)
+        let result = unsafe { (self.functions.send)(self.handle, message.as_ptr(), message.len()) };
+        to_length(result).map(drop)
     }
 
     /// Returns `None` if no message arrived in time.
@@ -92,8 +101,8 @@ impl Connection {
             Queue::Events => self.functions.event,
         };
         // SAFETY: the handle is open, and the length is the buffer's.
-        match length(unsafe { receive(self.handle, self.buffer.as_mut_ptr(), self.buffer.len(), timeout_ms) })
-        {
+        let result = unsafe { receive(self.handle, self.buffer.as_mut_ptr(), self.buffer.len(), timeout_ms) };
+        match to_length(result) {
             Ok(length) => Ok(self.buffer.get(..length)),
             Err(error) if is_transient(&error) && !self.is_closed() => Ok(None),
             Err(error) if is_transient(&error) => Err(io::ErrorKind::NotConnected.into()),
@@ -109,7 +118,8 @@ impl Drop for Connection {
     }
 }
 
-fn length(result: isize) -> io::Result<usize> {
+/// libqb returns a number of bytes, or a negated `errno`.
+fn to_length(result: isize) -> io::Result<usize> {
     usize::try_from(result).map_err(|_| io::Error::from_raw_os_error(-result as i32))
 }
 

@@ -1,82 +1,42 @@
-//! Starts and stops Corosync and Pacemaker through their systemd units.
+//! Implements [`Service`] for Corosync and Pacemaker, through their systemd units.
 
-use super::{Pacemaker, tools};
-use crate::systemd::{self, QUERY_TIMEOUT, systemctl};
+use super::{Pacemaker, installation};
+use crate::systemd::{self, COROSYNC_UNIT, PACEMAKER_UNIT, QDEVICE_UNIT, QUERY_TIMEOUT, systemctl};
+use crate::timeout::{self, KILL_TIMEOUT, STOP_TIMEOUT};
 use crate::{Engine, EngineError, Leftovers, Pending, Result, Service};
 use anyhow::Context;
-use rhapsody_host::{Paths, Process, files, system};
+use rhapsody_host::{Process, files, system};
+use rustix::process::Signal;
 use std::path::Path;
 use std::time::Duration;
 use tokio::time::Instant;
 
-pub const COROSYNC: &str = "corosync.service";
-pub const PACEMAKER: &str = "pacemaker.service";
-const QDEVICE: &str = "corosync-qdevice.service";
+/// All units of the engine, in start order.
+const UNITS: [&str; 3] = [COROSYNC_UNIT, QDEVICE_UNIT, PACEMAKER_UNIT];
 /// Pacemaker's own name for the drop-in, so that Pacemaker removes the file when it stops the unit.
 const DROP_IN: &str = "50-pacemaker.conf";
 
+/// The time that the daemons get to respond after systemd has started them.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 const START_POLL: Duration = Duration::from_millis(100);
-/// Resources may be slow to stop.
-const STOP_TIMEOUT: Duration = Duration::from_secs(3600);
 /// The number of journal lines that the error of a failed start includes.
 const FAILURE_LOG_LINES: usize = 6;
 
-pub fn check_installed(paths: &Paths) -> Result<()> {
-    for (program, package, unit) in [
-        ("corosync", "corosync", COROSYNC),
-        ("pacemakerd", "pacemaker", PACEMAKER),
-        ("cibadmin", "pacemaker-cli-utils", PACEMAKER),
-    ] {
-        if !tools::is_installed(program) {
-            return Err(EngineError::Failed(format!(
-                "the pacemaker engine needs the distribution's package '{package}'"
-            )));
-        }
-        if !systemd::is_installed(paths, unit) {
-            return Err(EngineError::Failed(format!(
-                "the pacemaker engine needs systemd and its unit {unit}"
-            )));
-        }
-    }
-    Ok(())
-}
-
-pub fn is_running() -> bool {
-    systemd::is_active(COROSYNC) || systemd::is_active(PACEMAKER)
-}
-
-/// Whether this host is a remote node. pacemaker-remoted forwards requests, so the CIB is reachable without Corosync.
-pub fn is_remote_node(paths: &Paths) -> bool {
-    paths.is_system() && systemd::is_active("pacemaker_remote.service") && tools::is_installed("cibadmin")
-}
-
 impl Service for Pacemaker {
     fn check_installed(&self) -> Result<()> {
-        check_installed(&self.paths)
+        installation::check_installed(&self.paths)
     }
 
     fn start(&self) -> Pending<'_, ()> {
         Box::pin(async move {
             self.check_installed()?;
-            // Corosync does not start without the directory of its log file.
-            let _ = std::fs::create_dir_all(self.paths.at(self.paths.corosync_log_directory()));
-            for unit in self.units()? {
+            self.create_corosync_log_directory();
+            for unit in self.needed_units()? {
                 if let Err(error) = systemd::start(unit).await {
                     return Err(start_failure(unit, &error).await);
                 }
             }
-            let deadline = Instant::now() + crate::timeout::or(START_TIMEOUT).max(START_TIMEOUT);
-            // The fencer is started after the CIB manager, and a status needs both.
-            while let Err(error) =
-                self.fence_history().await.and(self.version().await).and(self.local_node().await)
-            {
-                if Instant::now() >= deadline || !systemd::is_active(PACEMAKER) {
-                    return Err(start_failure(PACEMAKER, &error).await);
-                }
-                tokio::time::sleep(START_POLL).await;
-            }
-            Ok(())
+            self.await_daemons().await
         })
     }
 
@@ -86,48 +46,48 @@ impl Service for Pacemaker {
     }
 
     fn stop(&self) -> Pending<'_, ()> {
-        Box::pin(self.stop_unit(PACEMAKER))
+        Box::pin(self.stop_unit(PACEMAKER_UNIT))
     }
 
     fn stop_membership(&self) -> Pending<'_, ()> {
         Box::pin(async move {
-            self.stop_unit(QDEVICE).await?;
-            self.stop_unit(COROSYNC).await
+            self.stop_unit(QDEVICE_UNIT).await?;
+            self.stop_unit(COROSYNC_UNIT).await
         })
     }
 
     fn kill(&self) -> Pending<'_, ()> {
         Box::pin(async move {
-            let daemons =
-                [daemons(PACEMAKER, "pacemaker").await?, daemons(COROSYNC, "corosync").await?].concat();
+            let mut daemons = daemons_of(PACEMAKER_UNIT, "pacemaker").await?;
+            daemons.extend(daemons_of(COROSYNC_UNIT, "corosync").await?);
             // All daemons are frozen first, so that none reacts to the death of another.
-            for signal in [rustix::process::Signal::STOP, rustix::process::Signal::KILL] {
+            for signal in [Signal::STOP, Signal::KILL] {
                 daemons.iter().for_each(|daemon| daemon.signal(signal));
             }
             // Otherwise systemd would treat the kill as a crash and restart them.
-            systemctl(&["stop", PACEMAKER, COROSYNC], START_TIMEOUT).await.map(drop)
+            systemctl(&["stop", PACEMAKER_UNIT, COROSYNC_UNIT], KILL_TIMEOUT).await.map(drop)
         })
     }
 
     fn is_running(&self) -> bool {
-        is_running()
+        installation::is_running()
     }
 
     fn uptime(&self) -> Option<Duration> {
-        systemd::uptime(PACEMAKER)
+        systemd::uptime(PACEMAKER_UNIT)
     }
 
     /// Only Pacemaker's unit is checked, because it pulls in Corosync.
     fn is_enabled(&self) -> bool {
-        systemd::is_enabled(PACEMAKER)
+        systemd::is_enabled(PACEMAKER_UNIT)
     }
 
     fn set_enabled(&self, enabled: bool) -> Pending<'_, ()> {
         Box::pin(async move {
             let units = if enabled {
-                self.units()?
+                self.needed_units()?
             } else {
-                [COROSYNC, QDEVICE, PACEMAKER].into_iter().filter(|unit| systemd::is_enabled(unit)).collect()
+                UNITS.into_iter().filter(|unit| systemd::is_enabled(unit)).collect()
             };
             if units.is_empty() { Ok(()) } else { systemd::set_enabled(&units, enabled).await }
         })
@@ -146,14 +106,7 @@ impl Service for Pacemaker {
     fn adopt_units(&self, units: Vec<String>) -> Pending<'_, ()> {
         Box::pin(async move {
             for unit in units.iter().filter(|unit| systemd::is_active(unit)) {
-                let service = if unit.ends_with(".service") { "[Service]\nRestart=no\n" } else { "" };
-                let path = Path::new(system::RUNTIME_UNITS).join(format!("{unit}.d")).join(DROP_IN);
-                files::write_volatile(
-                    &path,
-                    format!("[Unit]\nBefore={PACEMAKER}\n{service}").as_bytes(),
-                    0o644,
-                )
-                .with_context(|| format!("cannot write {}", path.display()))?;
+                write_drop_in(unit)?;
             }
             systemctl(&["daemon-reload"], QUERY_TIMEOUT).await.map(drop)
         })
@@ -162,9 +115,29 @@ impl Service for Pacemaker {
 
 impl Pacemaker {
     /// The units that this node needs, in start order.
-    fn units(&self) -> Result<Vec<&'static str>> {
+    fn needed_units(&self) -> Result<Vec<&'static str>> {
         let has_device = self.conf()?.settings().quorum.device.is_some();
-        Ok([COROSYNC, QDEVICE, PACEMAKER].into_iter().filter(|unit| has_device || *unit != QDEVICE).collect())
+        Ok(UNITS.into_iter().filter(|unit| has_device || *unit != QDEVICE_UNIT).collect())
+    }
+
+    /// Waits until the daemons respond, or Pacemaker's unit has ended.
+    async fn await_daemons(&self) -> Result<()> {
+        let deadline = Instant::now() + timeout::at_least(START_TIMEOUT);
+        while let Err(error) = self.query_daemons().await {
+            if Instant::now() >= deadline || !systemd::is_active(PACEMAKER_UNIT) {
+                return Err(start_failure(PACEMAKER_UNIT, &error).await);
+            }
+            tokio::time::sleep(START_POLL).await;
+        }
+        Ok(())
+    }
+
+    /// Makes the requests that a status needs. The fencer is started after the CIB manager, so both are asked.
+    async fn query_daemons(&self) -> Result<()> {
+        let fencer = self.fence_history().await;
+        let cib_manager = self.version().await;
+        let local_node = self.local_node().await;
+        fencer.and(cib_manager).and(local_node).map(drop)
     }
 
     async fn stop_unit(&self, unit: &str) -> Result<()> {
@@ -175,6 +148,18 @@ impl Pacemaker {
     }
 }
 
+/// Makes systemd leave the unit to Pacemaker: at shutdown it stops Pacemaker first, and it never restarts a service.
+fn write_drop_in(unit: &str) -> anyhow::Result<()> {
+    let mut text = format!("[Unit]\nBefore={PACEMAKER_UNIT}\n");
+    if unit.ends_with(".service") {
+        text += "[Service]\nRestart=no\n";
+    }
+    let path = Path::new(system::RUNTIME_UNITS).join(format!("{unit}.d")).join(DROP_IN);
+    files::write_volatile(&path, text.as_bytes(), 0o644)
+        .with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// The error for a unit that did not start, with the end of its journal.
 async fn start_failure(unit: &str, error: &EngineError) -> EngineError {
     let log = systemd::journal_tail(unit).await;
     let lines: Vec<&str> = log.lines().collect();
@@ -186,12 +171,13 @@ async fn start_failure(unit: &str, error: &EngineError) -> EngineError {
 
 /// The processes of a unit whose names begin with `prefix`. The filter is needed because services that OCF agents
 /// have started are in Pacemaker's unit too.
-async fn daemons(unit: &str, prefix: &str) -> Result<Vec<Process>> {
+async fn daemons_of(unit: &str, prefix: &str) -> Result<Vec<Process>> {
     let group = systemctl(&["show", "--value", "-p", "ControlGroup", unit], QUERY_TIMEOUT).await?;
     if group.trim().is_empty() {
         return Ok(Vec::new());
     }
     let read = |mount: &str| std::fs::read_to_string(format!("{mount}{}/cgroup.procs", group.trim()));
+    // The first mount point is that of cgroup v2, and the second is systemd's under cgroup v1.
     let pids = read("/sys/fs/cgroup")
         .or_else(|_| read("/sys/fs/cgroup/systemd"))
         .with_context(|| format!("cannot list the processes of {unit}"))?;

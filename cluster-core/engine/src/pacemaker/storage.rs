@@ -5,15 +5,17 @@ use crate::files::{modified, names_in, remove_tree, tail};
 use crate::{Checkpoint, Storage};
 use anyhow::Context;
 use rhapsody_api::core::Event;
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, Version};
 use rhapsody_host::{Paths, files};
 use std::ops::RangeInclusive;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 const CIB_DIRECTORY: &str = "/var/lib/pacemaker/cib";
-const LOGS: &str = "/var/log/pacemaker";
+const SCHEDULER_INPUT_DIRECTORY: &str = "/var/lib/pacemaker/pengine";
+const LOG_DIRECTORY: &str = "/var/log/pacemaker";
 
+/// The file from which Pacemaker loads its configuration.
 pub fn cib_path(paths: &Paths) -> PathBuf {
     paths.at(CIB_DIRECTORY).join("cib.xml")
 }
@@ -33,11 +35,11 @@ impl Storage for Pacemaker {
     }
 
     fn checkpoint(&self, number: u64) -> anyhow::Result<Option<String>> {
-        read(&self.paths.at(CIB_DIRECTORY).join(format!("cib-{number}.raw")))
+        read_optional_text(&self.paths.at(CIB_DIRECTORY).join(format!("cib-{number}.raw")))
     }
 
     fn stored_cib(&self) -> anyhow::Result<Option<String>> {
-        read(&cib_path(&self.paths))
+        read_optional_text(&cib_path(&self.paths))
     }
 
     fn store_cib(&self, xml: &str) -> anyhow::Result<()> {
@@ -47,7 +49,7 @@ impl Storage for Pacemaker {
             && stored.version().base() >= cib.version().base()
         {
             let (admin_epoch, epoch) = stored.version().base();
-            cib.set_version(rhapsody_cib::Version::new(admin_epoch, epoch + 1, 0));
+            cib.set_version(Version::new(admin_epoch, epoch + 1, 0));
         }
         self.store_old_cib(&cib.to_xml())
     }
@@ -56,6 +58,7 @@ impl Storage for Pacemaker {
         let cib = import::prepare(Cib::parse(xml).context("the CIB cannot be read")?);
         let path = cib_path(&self.paths);
         let write = || {
+            // The CIB manager does not run as root, so the file gets the owner of its directory.
             let owner = self.paths.at(CIB_DIRECTORY).metadata()?;
             // Pacemaker accepts a file without a signature, but none with a wrong one.
             files::remove(&path.with_extension("xml.sig"))?;
@@ -66,31 +69,32 @@ impl Storage for Pacemaker {
     }
 
     fn erase(&self) -> anyhow::Result<()> {
-        for (directory, prefix) in
-            [(self.paths.at(CIB_DIRECTORY), "cib"), (self.transitions_directory(), "pe-")]
-        {
-            for name in names_in(&directory).into_iter().filter(|name| name.starts_with(prefix)) {
-                remove_tree(&directory.join(name))?;
-            }
-        }
+        remove_by_prefix(&self.paths.at(CIB_DIRECTORY), "cib")?;
+        remove_by_prefix(&self.transitions_directory(), "pe-")?;
         remove_tree(&self.paths.node_name())
     }
 
     fn transitions_directory(&self) -> PathBuf {
-        self.paths.at("/var/lib/pacemaker/pengine")
+        self.paths.at(SCHEDULER_INPUT_DIRECTORY)
     }
 
     fn log_directories(&self) -> Vec<PathBuf> {
-        vec![self.paths.log(), self.paths.at(LOGS), self.paths.at(self.paths.corosync_log_directory())]
+        vec![
+            self.paths.log(),
+            self.paths.at(LOG_DIRECTORY),
+            self.paths.at(self.paths.corosync_log_directory()),
+        ]
     }
 
     fn journal(&self, period: &RangeInclusive<u64>, filter: &dyn Fn(&Event) -> bool) -> Vec<Event> {
-        let (current, mut reader, mut events) = (log_file(&self.paths), log::Reader::default(), Vec::new());
-        for path in [format!("{current}.1"), current].map(|path| self.paths.at(&path)) {
+        let current = log_file(&self.paths);
+        let rotated = format!("{current}.1");
+        let mut reader = log::Reader::default();
+        let mut events = Vec::new();
+        for path in [self.paths.at(&rotated), self.paths.at(&current)] {
             if let Some(written) = modified(&path).filter(|written| written >= period.start()) {
-                events.extend(
-                    reader.read(&String::from_utf8_lossy(&tail(&path).unwrap_or_default()), written as i64),
-                );
+                let bytes = tail(&path).unwrap_or_default();
+                events.extend(reader.read(&String::from_utf8_lossy(&bytes), written as i64));
             }
         }
         events.retain(|event| period.contains(&(event.wall_ms / 1000)) && filter(event));
@@ -98,14 +102,26 @@ impl Storage for Pacemaker {
     }
 }
 
-fn log_file(paths: &Paths) -> String {
-    let settings = paths.agent_environment().iter().find_map(|path| read(path).ok()?).unwrap_or_default();
-    let configured = settings.lines().rev().find_map(|line| line.trim().strip_prefix("PCMK_logfile="));
-    configured
-        .map_or_else(|| format!("{LOGS}/pacemaker.log"), |path| path.trim_matches(['"', '\'']).to_owned())
+/// Removes the entries of a directory whose names begin with `prefix`.
+fn remove_by_prefix(directory: &Path, prefix: &str) -> anyhow::Result<()> {
+    for name in names_in(directory).into_iter().filter(|name| name.starts_with(prefix)) {
+        remove_tree(&directory.join(name))?;
+    }
+    Ok(())
 }
 
-fn read(path: &Path) -> anyhow::Result<Option<String>> {
+/// The path of the detail log: `PCMK_logfile` from Pacemaker's environment file, or else the default.
+fn log_file(paths: &Paths) -> String {
+    let environment =
+        paths.agent_environment().iter().find_map(|path| read_optional_text(path).ok()?).unwrap_or_default();
+    match environment.lines().rev().find_map(|line| line.trim().strip_prefix("PCMK_logfile=")) {
+        Some(path) => path.trim_matches(['"', '\'']).to_owned(),
+        None => format!("{LOG_DIRECTORY}/pacemaker.log"),
+    }
+}
+
+/// Returns `None` if the file does not exist.
+fn read_optional_text(path: &Path) -> anyhow::Result<Option<String>> {
     let bytes = files::read_optional(path).with_context(|| format!("cannot read {}", path.display()))?;
     Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
 }

@@ -1,0 +1,264 @@
+//! Finds the settings that the target engine of a switch cannot run, or would ignore.
+
+use super::carry_over::is_carried_over;
+use crate::{Capabilities, Feature, resources};
+use rhapsody_cib::{Cib, Element, boolean, nvpair, sbd, unsupported};
+use rhapsody_conf::{Conf, Settings, defaults};
+use rhapsody_status::Status;
+use std::collections::BTreeSet;
+
+/// The result of [`check`].
+#[derive(Debug, Default, PartialEq)]
+pub struct Findings {
+    /// Problems that prevent the switch.
+    pub obstacles: Vec<String>,
+    /// Problems that are reported, but do not prevent the switch.
+    pub warnings: Vec<String>,
+}
+
+/// Finds the settings that the target engine cannot run or would ignore. `conf` is corosync.conf as written, without
+/// any discovered nodes.
+pub fn check(target: &Capabilities, cib: &Cib, conf: &Conf) -> Findings {
+    let settings = conf.settings();
+    let mut findings = Findings::default();
+    findings.check_watchdog(cib);
+    findings.check_features(target, cib, conf, &settings);
+    findings.check_blocked_resources(cib);
+    findings.check_clones(cib);
+    findings.check_whitespace(target, cib);
+    findings.check_node_count(target, &settings);
+    findings.check_unsupported_settings(target, cib, conf);
+    findings.check_token_timeout(target, &settings);
+    findings
+}
+
+/// The resources that an engine cannot run. Each is given as `resource 'ID'`, with the feature that it needs.
+pub fn unsupported_resources(engine: &Capabilities, cib: &Cib) -> Vec<(String, Feature)> {
+    resources::elements(cib)
+        .filter(|element| matches!(cib.name(*element), "primitive" | "bundle"))
+        .filter_map(|resource| {
+            let feature = required_feature(cib, resource).filter(|feature| !engine.has(*feature))?;
+            Some((resource_label(cib, resource), feature))
+        })
+        .collect()
+}
+
+impl Findings {
+    fn check_watchdog(&mut self, cib: &Cib) {
+        let has_watchdog = cib.property("have-watchdog").is_some_and(boolean::is_true);
+        if has_watchdog || !sbd::watchdog_waits(cib).is_empty() {
+            let text = "have-watchdog: an armed watchdog cannot be handed over; \
+                        run 'rhapsody stonith sbd disable', restart the cluster, \
+                        and enable sbd again after the switch";
+            self.obstacles.push(text.to_owned());
+        }
+    }
+
+    fn check_features(&mut self, target: &Capabilities, cib: &Cib, conf: &Conf, settings: &Settings) {
+        for element in resources::elements(cib) {
+            if let Some(feature) = required_feature(cib, element) {
+                self.require(target, feature, &resource_label(cib, element));
+            }
+        }
+        if settings.quorum.device.is_some() {
+            self.require(target, Feature::QuorumDevice, "corosync.conf");
+        }
+        if !conf.searches().is_empty() {
+            self.require(target, Feature::NodeDiscovery, "corosync.conf");
+        }
+    }
+
+    /// Adds an obstacle if the target lacks a feature that `subject` needs.
+    fn require(&mut self, target: &Capabilities, feature: Feature, subject: &str) {
+        if !target.has(feature) {
+            let (engine, feature) = (target.engine, feature.description());
+            self.obstacles.push(format!("{subject}: the {engine} engine does not support {feature}"));
+        }
+    }
+
+    fn check_blocked_resources(&mut self, cib: &Cib) {
+        for id in blocked_resources(cib) {
+            self.obstacles.push(format!(
+                "resource '{id}' is blocked by a failure that the new engine would not know of; \
+                 repair it and run 'rhapsody resource cleanup'"
+            ));
+        }
+    }
+
+    fn check_clones(&mut self, cib: &Cib) {
+        let clones = resources::elements(cib).filter(|element| is_implicitly_unique(cib, *element));
+        for id in clones.filter_map(|clone| cib.attr(clone, "id")) {
+            self.obstacles.push(format!(
+                "clone '{id}' has a clone-node-max above 1, for which the engines differ; \
+                 set globally-unique on it"
+            ));
+        }
+    }
+
+    fn check_whitespace(&mut self, target: &Capabilities, cib: &Cib) {
+        if target.keeps_whitespace {
+            return;
+        }
+        let engine = target.engine;
+        for id in ids_with_tab_or_line_break(cib) {
+            self.obstacles.push(format!(
+                "'{id}' has a tab or line break in its value, which the {engine} engine would change"
+            ));
+        }
+    }
+
+    fn check_node_count(&mut self, target: &Capabilities, settings: &Settings) {
+        if let Some(max) = target.nodes_max
+            && settings.nodes.len() > max
+        {
+            self.obstacles.push(format!("the {} engine supports at most {max} nodes", target.engine));
+        }
+    }
+
+    /// A setting that the target would ignore is an obstacle if it affects safety, and a warning otherwise.
+    fn check_unsupported_settings(&mut self, target: &Capabilities, cib: &Cib, conf: &Conf) {
+        if target.all_settings {
+            return;
+        }
+        self.obstacles.extend(conf.witness_problem().map(|problem| problem.to_string()));
+        for setting in unsupported::all(cib) {
+            let list = if setting.affects_safety { &mut self.obstacles } else { &mut self.warnings };
+            list.push(setting.to_string());
+        }
+        for option in conf.ignored() {
+            let list = if option.affects_safety { &mut self.obstacles } else { &mut self.warnings };
+            list.push(option.problem().to_string());
+        }
+    }
+
+    fn check_token_timeout(&mut self, target: &Capabilities, settings: &Settings) {
+        if target.token_ring && settings.token_ms < defaults::TOKEN_MS {
+            self.warnings.push(format!(
+                "The token timeout is short for Corosync; \
+                 consider 'rhapsody cluster config update totem token={}'",
+                defaults::TOKEN_MS
+            ));
+        }
+    }
+}
+
+/// The optional feature that an element of the `resources` section needs, if any.
+fn required_feature(cib: &Cib, element: Element) -> Option<Feature> {
+    if cib.name(element) == "bundle" && cib.child(element, "primitive").is_some() {
+        return Some(Feature::Bundles);
+    }
+    let is_guest_node = nvpair::value(cib, element, "meta_attributes", "remote-node").is_some();
+    if is_guest_node {
+        return Some(Feature::RemoteNodes);
+    }
+    let attribute = |name| cib.attr(element, name).unwrap_or_default();
+    match (attribute("class"), attribute("provider"), attribute("type")) {
+        ("ocf", "pacemaker", "remote") => Some(Feature::RemoteNodes),
+        // The daemons behind these agents link Corosync's libraries.
+        ("ocf", "pacemaker", "controld")
+        | ("ocf", _, "o2cb" | "clvm")
+        | ("systemd" | "service", _, "dlm" | "dlm.service") => Some(Feature::CorosyncApi),
+        ("nagios" | "upstart", ..) => Some(Feature::LegacyAgents),
+        _ => None,
+    }
+}
+
+fn resource_label(cib: &Cib, resource: Element) -> String {
+    format!("resource '{}'", cib.attr(resource, "id").unwrap_or_default())
+}
+
+/// Whether a clone has `clone-node-max` above 1 and no `globally-unique`. Pacemaker 2 runs one instance of such a
+/// clone on a node; Pacemaker 3 and the embedded core run several.
+fn is_implicitly_unique(cib: &Cib, clone: Element) -> bool {
+    let meta = |name| nvpair::value(cib, clone, "meta_attributes", name);
+    let node_max = meta("clone-node-max").and_then(|max| max.parse::<u32>().ok());
+    node_max.is_some_and(|max| max > 1) && meta("globally-unique").is_none()
+}
+
+/// The ids of the resources that have failed and are blocked.
+fn blocked_resources(cib: &Cib) -> BTreeSet<String> {
+    let status = Status::new(cib, rhapsody_host::unix_seconds() as i64);
+    let primitives = status.resources.iter().flat_map(|entry| entry.primitives());
+    primitives
+        .filter(|resource| resource.failed && resource.blocked)
+        .map(|resource| resource.id.to_string())
+        .collect()
+}
+
+/// The ids of parameters, attributes and expressions that are carried over and contain a tab or a line break.
+fn ids_with_tab_or_line_break(cib: &Cib) -> impl Iterator<Item = &str> {
+    cib.descendants(cib.root())
+        .filter(|element| cib.attr(*element, "name").is_none_or(is_carried_over))
+        .filter(|element| cib.attr(*element, "value").is_some_and(|value| value.contains(['\t', '\n', '\r'])))
+        .filter_map(|element| cib.attr(element, "id"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::EngineKind::{self, Embedded, Pacemaker};
+    use crate::migration::test_cib;
+
+    fn obstacles(target: EngineKind, cib: &Cib) -> Vec<String> {
+        check(Capabilities::of(target), cib, &Conf::new()).obstacles
+    }
+
+    #[test]
+    fn unsupported_resources_are_obstacles() {
+        for resource in [
+            "<bundle id='x'><primitive id='p'/></bundle>",
+            "<primitive id='x' class='ocf' provider='pacemaker' type='remote'/>",
+            "<clone id='c'><primitive id='x' class='ocf' provider='pacemaker' type='controld'/></clone>",
+            "<primitive id='x'>
+               <meta_attributes><nvpair name='remote-node' value='guest'/></meta_attributes>
+             </primitive>",
+        ] {
+            let cib = test_cib(resource, "");
+            assert!(obstacles(Embedded, &cib)[0].starts_with("resource 'x'"), "{resource}");
+            assert!(obstacles(Pacemaker, &cib).is_empty(), "{resource}");
+        }
+    }
+
+    #[test]
+    fn an_armed_watchdog_is_an_obstacle_both_ways() {
+        let mut cib = Cib::empty();
+        let section = cib.crm_config_mut();
+        let set = cib.append(section, "cluster_property_set");
+        nvpair::set(&mut cib, set, "have-watchdog", "true");
+        for target in [Embedded, Pacemaker] {
+            assert!(obstacles(target, &cib)[0].contains("sbd disable"));
+        }
+    }
+
+    #[test]
+    fn a_value_that_the_target_would_change_is_an_obstacle() {
+        let resource = "<primitive id='r'>
+              <instance_attributes><nvpair id='p' name='p' value='a&#10;b'/></instance_attributes>
+            </primitive>";
+        let cib = test_cib(resource, "");
+        assert!(obstacles(Pacemaker, &cib)[0].starts_with("'p' has a tab or line break"));
+        assert!(obstacles(Embedded, &cib).is_empty());
+    }
+
+    #[test]
+    fn a_blocked_resource_is_an_obstacle() {
+        let failed_stop = "<cib have-quorum='1'>
+              <configuration>
+                <nodes><node id='1' uname='n1'/></nodes>
+                <resources><primitive id='r' class='lsb' type='x'>
+                  <operations><op id='o' name='stop' interval='0' on-fail='block'/></operations>
+                </primitive></resources>
+              </configuration>
+              <status>
+                <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'>
+                  <lrm><lrm_resources><lrm_resource id='r' class='lsb' type='x'>
+                    <lrm_rsc_op id='r_last_0' operation='stop' call-id='2' interval='0'
+                                op-status='0' rc-code='1' transition-key='1:1:0:x'/>
+                  </lrm_resource></lrm_resources></lrm>
+                </node_state>
+              </status>
+            </cib>";
+        let obstacles = obstacles(Embedded, &Cib::parse(failed_stop).unwrap());
+        assert!(obstacles[0].starts_with("resource 'r' is blocked"), "{obstacles:?}");
+    }
+}

@@ -1,0 +1,78 @@
+//! The nodes of the cluster and their state, combined from corosync.conf, Corosync and the CIB.
+
+use super::Pacemaker;
+use super::corosync::{self, Counters};
+use super::tools::Tool;
+use crate::{Engine, EngineError, Members, Result, node_state};
+use rhapsody_api::core::{CoreError, Member, Quorum};
+use rhapsody_conf::Node;
+use rhapsody_host::files;
+
+impl Pacemaker {
+    /// This node's name. Corosync is asked once, and the name is cached in the runtime directory.
+    pub(super) async fn find_local_node(&self) -> Result<String> {
+        let nodes = self.conf()?.settings().nodes;
+        let cached = std::fs::read_to_string(self.paths.node_name()).ok();
+        if let Some(name) = cached.filter(|name| nodes.iter().any(|node| node.name == *name)) {
+            return Ok(name);
+        }
+        let members = corosync::quorum().await?.members;
+        let local = members.into_iter().find(|member| member.local).ok_or(EngineError::NotRunning)?;
+        let name = nodes.into_iter().find(|node| node.id == local.id).map_or(local.name, |node| node.name);
+        let _ = files::write_volatile(&self.paths.node_name(), name.as_bytes(), 0o644);
+        Ok(name)
+    }
+
+    pub(super) async fn read_members(&self) -> Result<Members> {
+        let dc = node_state::dc(&self.current_cib().await?).map(str::to_owned);
+        let (quorum, counters, local) =
+            tokio::try_join!(corosync::quorum(), Counters::read(), self.local_node())?;
+        let nodes = self.conf()?.settings().nodes;
+        let members = nodes.into_iter().map(|node| to_member(node, &quorum, &counters)).collect();
+        Ok(Members { view: quorum.view, dc, local, members })
+    }
+
+    /// Fails for an unknown node. Some tools accept any name, and make Pacemaker remember it as a node.
+    pub(super) async fn check_node(&self, node: Option<&str>) -> Result<()> {
+        let Some(node) = node else { return Ok(()) };
+        let is_in_nodelist = self.conf()?.settings().nodes.iter().any(|listed| listed.name == node);
+        // Remote and guest nodes are only in the CIB.
+        if is_in_nodelist || self.current_cib().await?.node_state(node).is_some() {
+            return Ok(());
+        }
+        Err(EngineError::Core(CoreError::UnknownNode { node: node.to_owned() }))
+    }
+
+    /// Confirms the missing nodes as fenced, because the caller has declared them down, and cancels `wait_for_all`.
+    pub(super) async fn unblock_quorum(&self) -> Result<()> {
+        let quorum = corosync::quorum().await?;
+        if quorum.quorate || !quorum.flags.iter().any(|flag| flag == "WaitForAll") {
+            let reason = "the cluster is not waiting for nodes to establish quorum";
+            return Err(EngineError::Failed(reason.to_owned()));
+        }
+        for member in self.members().await?.members {
+            if !member.online {
+                self.confirm_fenced(member.name).await?;
+            }
+        }
+        Tool::new("corosync-cmapctl", &["-s", "quorum.cancel_wait_for_all", "u8", "1"]).run().await
+    }
+}
+
+fn to_member(node: Node, quorum: &Quorum, counters: &Counters) -> Member {
+    let id = node.id;
+    let online = quorum.members.iter().any(|member| member.id == id);
+    let (link_numbers, addresses): (Vec<u8>, _) = node.addresses.into_iter().unzip();
+    let links = link_numbers.iter().map(|link| counters.is_connected(id, *link).unwrap_or(online)).collect();
+    Member {
+        id,
+        name: node.name,
+        addresses,
+        online,
+        links,
+        link_numbers,
+        // Only the embedded core has these.
+        incarnation: 0,
+        cannot_persist: false,
+    }
+}
