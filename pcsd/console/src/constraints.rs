@@ -1,4 +1,4 @@
-//! Constraints as sentences.
+//! Describes constraints as sentences of a subject, a verb and an object, such as `web never runs on n1`.
 
 use crate::Context;
 use crate::widgets::{self, button};
@@ -6,20 +6,43 @@ use maud::{Markup, html};
 use rhapsody_cib::Cib;
 use rhapsody_ops::objects::{ConstraintSpec, ConstraintType, Kind};
 
+/// A constraint of the configuration.
 pub struct Constraint<'a> {
     pub id: &'a str,
     pub spec: ConstraintSpec,
 }
 
+/// The meaning of a location or colocation score.
+enum Preference {
+    Never,
+    Avoid,
+    Prefer,
+    Always,
+}
+
+impl Preference {
+    fn from_score(score: &str) -> Preference {
+        let is_infinite = score.ends_with("INFINITY");
+        if score.starts_with('-') {
+            if is_infinite { Preference::Never } else { Preference::Avoid }
+        } else if is_infinite {
+            Preference::Always
+        } else {
+            Preference::Prefer
+        }
+    }
+}
+
 /// Reads all constraints of a configuration. One whose spec cannot be parsed is left out.
-pub fn all(cib: &Cib) -> Vec<Constraint<'_>> {
-    let read = |(id, element)| {
+pub fn read(cib: &Cib) -> Vec<Constraint<'_>> {
+    let parse = |(id, element)| {
         Some(Constraint { id, spec: serde_json::from_value(Kind::Constraint.spec(cib, element)).ok()? })
     };
-    Kind::Constraint.elements(cib).into_iter().filter_map(read).collect()
+    Kind::Constraint.elements(cib).into_iter().filter_map(parse).collect()
 }
 
 impl Constraint<'_> {
+    /// The ids of all resources and tags that the constraint names, including those in its sets.
     pub fn resources(&self) -> impl Iterator<Item = &str> {
         let spec = &self.spec;
         let in_sets = spec.sets.iter().flatten().flat_map(|set| &set.ids);
@@ -30,7 +53,7 @@ impl Constraint<'_> {
             .map(String::as_str)
     }
 
-    pub fn kind(&self) -> &'static str {
+    fn kind(&self) -> &'static str {
         match self.spec.kind {
             ConstraintType::Location => "Location",
             ConstraintType::Colocation => "Colocation",
@@ -46,22 +69,21 @@ impl Constraint<'_> {
 
     /// The phrase between the subject and the object, such as `never runs on`.
     pub fn verb(&self) -> String {
-        let score = self.spec.score.as_deref().unwrap_or_default();
         if self.spec.sets.is_some() {
             return format!("{} set", self.kind().to_lowercase());
         }
-        let (is_negative, is_mandatory) = (score.starts_with('-'), score.ends_with("INFINITY"));
-        let verb = match (self.spec.kind, is_negative, is_mandatory) {
-            (ConstraintType::Order, ..) => {
+        let preference = Preference::from_score(self.spec.score.as_deref().unwrap_or_default());
+        let verb = match (self.spec.kind, preference) {
+            (ConstraintType::Order, _) => {
                 return format!("{}s after", self.spec.then_action.as_deref().unwrap_or("start"));
             }
-            (ConstraintType::Ticket, ..) => "needs ticket",
-            (ConstraintType::Location, true, true) => "never runs on",
-            (ConstraintType::Location, false, _) => "prefers",
-            (ConstraintType::Colocation, true, true) => "never runs with",
-            (ConstraintType::Colocation, false, true) => "runs with",
-            (ConstraintType::Colocation, false, false) => "prefers to join",
-            (_, true, false) => "avoids",
+            (ConstraintType::Ticket, _) => "needs ticket",
+            (ConstraintType::Location | ConstraintType::Colocation, Preference::Avoid) => "avoids",
+            (ConstraintType::Location, Preference::Never) => "never runs on",
+            (ConstraintType::Location, Preference::Prefer | Preference::Always) => "prefers",
+            (ConstraintType::Colocation, Preference::Never) => "never runs with",
+            (ConstraintType::Colocation, Preference::Prefer) => "prefers to join",
+            (ConstraintType::Colocation, Preference::Always) => "runs with",
         };
         verb.to_owned()
     }
@@ -78,10 +100,12 @@ impl Constraint<'_> {
 
     fn sentence(&self) -> Markup {
         let spec = &self.spec;
+        // The role or action of the object. `start` is the default action, so it is not shown.
         let qualifier =
             spec.with_role.as_ref().or(spec.first_action.as_ref().filter(|action| *action != "start"));
+        let subject = self.subject().or(spec.resource_pattern.as_deref());
         html! {
-            @if let Some(subject) = self.subject().or(spec.resource_pattern.as_deref()) { b { (subject) } " " }
+            @if let Some(subject) = subject { b { (subject) } " " }
             @if let Some(role) = &spec.role { "(" (role) ") " }
             (self.verb()) " " b { (self.object()) }
             @if let Some(qualifier) = qualifier { " (" (qualifier) ")" }
@@ -89,6 +113,7 @@ impl Constraint<'_> {
     }
 }
 
+/// Renders a table of these constraints, with buttons to edit and delete them.
 pub fn table(context: &Context, constraints: &[Constraint]) -> Markup {
     let rows = html! {
         @for constraint in constraints {
@@ -111,8 +136,11 @@ pub fn table(context: &Context, constraints: &[Constraint]) -> Markup {
 
 /// Renders a button for each kind of new constraint. `resource` is preselected in the forms.
 pub fn add_buttons(context: &Context, resource: &str) -> Markup {
+    // Each type of constraint, with the form field that holds its subject.
+    const SUBJECT_FIELDS: [(&str, &str); 4] =
+        [("location", "resource"), ("colocation", "resource"), ("order", "then"), ("ticket", "resource")];
     html! {
-        @for (kind, field) in [("location", "resource"), ("colocation", "resource"), ("order", "then"), ("ticket", "resource")] {
+        @for (kind, field) in SUBJECT_FIELDS {
             (button(context, &format!("Add {kind}"), "constraint", &[("type", kind), (field, resource)]))
         }
     }

@@ -1,5 +1,6 @@
 //! The interface between the console and the server that hosts it.
 
+use crate::http_status;
 use rhapsody_api::core::Quorum;
 use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::Cib;
@@ -19,8 +20,8 @@ pub trait Backend {
     /// Lists the failovers, newest first.
     fn failovers(&self) -> Result<Vec<Failover>, Error>;
 
-    /// Like `failovers`, and adds to each how the node's loss was detected, as the API names it, or `threshold` if a
-    /// node attribute caused it.
+    /// Like [`Backend::failovers`], and adds to each how the loss of the node was detected: `timeout`, `power_off` or
+    /// `new_boot`. A failover that a node attribute caused has `threshold` instead.
     fn failovers_with_detection(&self) -> Result<Vec<(Failover, Option<String>)>, Error> {
         Ok(self.failovers()?.into_iter().map(|failover| (failover, None)).collect())
     }
@@ -35,6 +36,7 @@ pub trait Backend {
 pub enum Mode {
     /// Computes the change and its effects, without making it.
     DryRun,
+    /// Runs the command unconditionally.
     Run,
     /// Fails with status 412 unless the configuration still has this version.
     RunIfVersion(String),
@@ -43,6 +45,7 @@ pub enum Mode {
 /// The result and reports of a command that succeeded.
 #[derive(Default)]
 pub struct Outcome {
+    /// The command's response, as JSON.
     pub result: Value,
     pub reports: Vec<Report>,
     /// The change to the configuration. Set only by a dry run.
@@ -59,16 +62,18 @@ pub struct Error {
 }
 
 impl Error {
+    /// An error with a single report.
     pub fn new(status: u16, message: Message) -> Error {
         Error { status, reports: vec![Report::error(message)] }
     }
 
+    /// An error with a text that the console has worded itself.
     pub(crate) fn refused(status: u16, text: impl Into<String>) -> Error {
         Error::new(status, Message { message: text.into(), ..messages::request_refused("") })
     }
 
     pub(crate) fn not_found(noun: &str, id: &str) -> Error {
-        Error::refused(404, format!("There is no {noun} '{id}'."))
+        Error::refused(http_status::NOT_FOUND, format!("There is no {noun} '{id}'."))
     }
 }
 
@@ -78,9 +83,9 @@ pub struct Failover {
     pub node: String,
     /// The resource that failed, if that is the cause.
     pub resource: Option<String>,
-    /// Milliseconds since 1970.
+    /// When the failover began, in milliseconds since 1970.
     pub started_ms: u64,
-    /// `None` while it is in progress.
+    /// `None` while the failover is in progress.
     pub duration_ms: Option<u64>,
     pub phases: Vec<Phase>,
     /// The new node of each resource.
@@ -89,6 +94,7 @@ pub struct Failover {
 
 /// One stage of a failover, drawn as a bar of its timeline.
 pub struct Phase {
+    /// The label of the bar, which is also its CSS class.
     pub name: &'static str,
     /// The offset from the start of the failover.
     pub start_ms: u64,
@@ -110,8 +116,11 @@ pub struct Cluster<'a> {
 #[derive(Default)]
 pub struct Session {
     pub user: String,
+    /// The value that the browser must send with each form, against cross-site request forgery.
     pub csrf_token: String,
+    /// Whether the user may change the cluster. Otherwise pages have no buttons, and dialogs are refused.
     pub may_write: bool,
+    /// Whether the navigation offers the page of API tokens.
     pub may_manage_tokens: bool,
 }
 
@@ -121,9 +130,9 @@ pub struct Context<'a> {
     pub session: Session,
     /// The node that serves the console.
     pub node: &'a str,
-    /// Seconds since 1970.
+    /// The current time, in seconds since 1970.
     pub now: u64,
-    /// An error while the cluster is stopped on this node.
+    /// An error if the cluster is stopped on this node, or if the user may not read it.
     pub cluster: Result<Cluster<'a>, Error>,
 }
 
@@ -139,6 +148,7 @@ impl<'a> Context<'a> {
         request: &R,
     ) -> Result<T, Error> {
         let outcome = self.backend.run(call.name, call.params(request), Mode::Run)?;
-        call.answer(outcome.result).map_err(|reason| Error::refused(500, reason))
+        call.answer(outcome.result)
+            .map_err(|reason| Error::refused(http_status::INTERNAL_SERVER_ERROR, reason))
     }
 }

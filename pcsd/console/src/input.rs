@@ -11,6 +11,7 @@ impl Input {
         Input(form_urlencoded::parse(encoded).into_owned().collect())
     }
 
+    /// Returns a field's value, which may be empty.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)
     }
@@ -24,6 +25,7 @@ impl Input {
         self.get(name).filter(|value| !value.is_empty())
     }
 
+    /// Returns a copy with only the fields for which `keep(name, value)` is true.
     pub(crate) fn filter(&self, keep: impl Fn(&str, &str) -> bool) -> Input {
         let remaining = self.iter().filter(|(name, value)| keep(name, value));
         Input(remaining.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
@@ -34,6 +36,7 @@ impl Input {
     }
 }
 
+/// Encodes pairs of name and value as a query string.
 pub fn encode(fields: &[(&str, &str)]) -> String {
     form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish()
 }

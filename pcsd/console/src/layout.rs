@@ -3,6 +3,22 @@
 use crate::Context;
 use maud::{DOCTYPE, Markup, html};
 
+/// An entry of the main navigation.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct Section {
+    label: &'static str,
+    path: &'static str,
+}
+
+impl Section {
+    pub const OVERVIEW: Section = Section { label: "Overview", path: "/" };
+    pub const RESOURCES: Section = Section { label: "Resources", path: "/ui/resources" };
+    pub const CONSTRAINTS: Section = Section { label: "Constraints", path: "/ui/constraints" };
+    pub const SETTINGS: Section = Section { label: "Settings", path: "/ui/settings" };
+    pub const HISTORY: Section = Section { label: "History", path: "/ui/failovers" };
+    pub const TOKENS: Section = Section { label: "Tokens", path: "/ui/tokens" };
+}
+
 /// The content type and text of a file below `/ui/assets/`.
 pub fn asset(name: &str) -> Option<(&'static str, &'static str)> {
     const SCRIPT: &str = "text/javascript; charset=utf-8";
@@ -39,49 +55,66 @@ fn document(title: &str, head: Markup, body: Markup) -> Markup {
     }
 }
 
-/// Renders a whole page around `content`. `section` is the navigation entry that the page belongs to.
-pub fn frame(context: &Context, section: &str, title: &str, content: Markup) -> Markup {
-    let session = &context.session;
-    let name = context
+/// Renders a whole page around `content`. `section` is the navigation entry that the page belongs to, if any.
+pub fn frame(context: &Context, section: Option<Section>, title: &str, content: Markup) -> Markup {
+    let cluster_name = context
         .cluster()
         .ok()
         .and_then(|cluster| cluster.cib.property("cluster-name"))
         .unwrap_or(context.node);
-    let mut sections = vec![
-        ("Overview", "/"),
-        ("Resources", "/ui/resources"),
-        ("Constraints", "/ui/constraints"),
-        ("Settings", "/ui/settings"),
-        ("History", "/ui/failovers"),
-    ];
-    sections.extend(session.may_manage_tokens.then_some(("Tokens", "/ui/tokens")));
     let head = html! {
-        meta name="csrf-token" content=(session.csrf_token);
+        meta name="csrf-token" content=(context.session.csrf_token);
         script type="module" src="/ui/assets/live.js" {}
         script type="module" src="/ui/assets/actions.js" {}
     };
     let body = html! {
         header.top {
             a.skip href="#main" { "Skip to content" }
-            a.brand href="/" { img src="/ui/assets/icon.svg" alt="" width="26" height="26"; (name) }
-            nav.tabs aria-label="Main" {
-                @for (label, path) in sections {
-                    a href=(path) aria-current=[(label == section).then_some("page")] { (label) }
-                }
-            }
+            a.brand href="/" { img src="/ui/assets/icon.svg" alt="" width="26" height="26"; (cluster_name) }
+            (navigation(context, section))
             span.badge.idle id="connection" role="status" { "Connecting" }
-            form.account method="post" action="/ui/logout" {
-                span.muted { (session.user) " on " (context.node) @if !session.may_write { ", read-only" } }
-                input type="hidden" name="csrf" value=(session.csrf_token);
-                button.quiet { "Log out" }
-            }
+            (logout_form(context))
         }
         div id="stale" role="alert" {}
-        noscript { p.notice.warn { "Without JavaScript this page does not update, and its buttons do not work." } }
+        noscript {
+            p.notice.warn { "Without JavaScript this page does not update, and its buttons do not work." }
+        }
         main id="main" tabindex="-1" { (content) }
         div id="toast" role="status" {}
     };
-    document(&format!("{title} · {name}"), head, body)
+    document(&format!("{title} · {cluster_name}"), head, body)
+}
+
+fn navigation(context: &Context, current: Option<Section>) -> Markup {
+    let mut sections = vec![
+        Section::OVERVIEW,
+        Section::RESOURCES,
+        Section::CONSTRAINTS,
+        Section::SETTINGS,
+        Section::HISTORY,
+    ];
+    if context.session.may_manage_tokens {
+        sections.push(Section::TOKENS);
+    }
+    html! {
+        nav.tabs aria-label="Main" {
+            @for section in sections {
+                @let is_current = current == Some(section);
+                a href=(section.path) aria-current=[is_current.then_some("page")] { (section.label) }
+            }
+        }
+    }
+}
+
+fn logout_form(context: &Context) -> Markup {
+    let session = &context.session;
+    html! {
+        form.account method="post" action="/ui/logout" {
+            span.muted { (session.user) " on " (context.node) @if !session.may_write { ", read-only" } }
+            input type="hidden" name="csrf" value=(session.csrf_token);
+            button.quiet { "Log out" }
+        }
+    }
 }
 
 /// Renders the login page. `next` is the address to open after the login.
@@ -95,8 +128,8 @@ pub fn login(next: &str, user: &str, error: Option<&str>) -> String {
                 input type="hidden" name="next" value=(next);
                 div.field {
                     label for="username" { "User name" }
-                    input id="username" name="username" value=(user) autocomplete="username" autocapitalize="none"
-                        required autofocus[user.is_empty()];
+                    input id="username" name="username" value=(user) autocomplete="username"
+                        autocapitalize="none" required autofocus[user.is_empty()];
                 }
                 div.field {
                     label for="password" { "Password" }

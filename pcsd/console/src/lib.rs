@@ -1,7 +1,7 @@
 //! The web console: HTML pages and dialogs as functions of the cluster's state.
 //!
-//! This crate knows no HTTP and keeps no state. pcsd authenticates a request and calls [`page`] or [`dialog`]. Every
-//! change is a command of the tables, which the [`Backend`] runs with the user's permissions. The script in `assets/`
+//! This crate does no I/O and keeps no state. pcsd authenticates a request and calls [`page`] or [`dialog`]. Every
+//! change is a command of the API, which the [`Backend`] runs with the user's permissions. The script in `assets/`
 //! fetches the open page again after each event, and patches the document.
 //!
 //! All markup comes from `maud`, which escapes every value. Start reading at [`page`], which maps paths to pages.
@@ -9,6 +9,7 @@
 mod constraints;
 mod context;
 mod dialogs;
+mod http_status;
 mod input;
 mod layout;
 mod levels;

@@ -1,25 +1,30 @@
 //! Renders the result of `cluster check`, on the overview and on a node's page.
 
 use crate::state::Tone;
-use crate::widgets::{commas, count, node_link, resource_link, table};
+use crate::widgets::{base_id, commas, node_link, resource_link, table};
 use crate::{Cluster, Context};
 use maud::{Markup, html};
 use rhapsody_readiness::{FailureKind, PredictedFailure, Readiness, Verdict, assumptions, text};
 use rhapsody_rest::readiness::Check;
-use rhapsody_status::Entry;
+use rhapsody_status::{Entry, Status};
 use std::collections::BTreeSet;
 
+/// Begins the id of the finding that a node cannot be fenced. The node's name follows.
+pub const UNFENCEABLE_PREFIX: &str = "unfenceable@";
+
 /// Fetches the cached result. Returns `None` if the query fails, as it does for a user whom ACLs restrict.
-pub fn get(context: &Context) -> Option<Readiness> {
+pub fn fetch(context: &Context) -> Option<Readiness> {
     context.query(rhapsody_rest::CLUSTER_CHECK, &Check { cached: true, ..Check::default() }).ok()
 }
 
 /// Renders the predicted outcome of a failure. Losses that have all been acknowledged are shown as neutral.
 fn outcome(failure: &PredictedFailure) -> Markup {
-    let tone = match (text::unacknowledged(failure).is_empty(), failure.lost.is_empty()) {
-        (false, _) => Tone::Bad,
-        (true, false) => Tone::Idle,
-        (true, true) => Tone::Good,
+    let tone = if !text::unacknowledged(failure).is_empty() {
+        Tone::Bad
+    } else if failure.lost.is_empty() {
+        Tone::Good
+    } else {
+        Tone::Idle
     };
     html! {
         @for (index, line) in text::outcome(failure).iter().enumerate() {
@@ -63,53 +68,22 @@ pub fn card(readiness: &Readiness) -> Markup {
                     (finding.text) "." @if let Some(fix) = &finding.fix { " Fix: " code { (fix) } }
                 }
             }
-            @for what in assumptions(readiness) { p.muted { "Unknown: " (what) "." } }
-            @for what in &readiness.unchecked { p.muted { "Not checked: " (what) "." } }
+            @for assumption in assumptions(readiness) { p.muted { "Unknown: " (assumption) "." } }
+            @for check in &readiness.unchecked { p.muted { "Not checked: " (check) "." } }
         }
     }
 }
 
-/// The overview's indicators for the witness and the watchdogs, if the cluster has them.
-pub fn vitals(readiness: &Readiness) -> Vec<(&'static str, (Tone, String))> {
-    let witness = readiness.witness.iter().map(|witness| match witness.problems.len() {
-        0 => ("Witness", (Tone::Good, format!("{} votes", witness.host))),
-        nodes => ("Witness", (Tone::Warn, format!("No vote for {}", count(nodes, "node")))),
-    });
-    let watchdogs = &readiness.watchdogs;
-    let armed = watchdogs.iter().filter(|watchdog| watchdog.timeout_s.is_some()).count();
-    let disks_are_readable = watchdogs.iter().all(|watchdog| watchdog.readable_disks == watchdog.disks);
-    let tone = if armed == watchdogs.len() && disks_are_readable { Tone::Good } else { Tone::Warn };
-    let text = format!(
-        "{armed} of {} armed{}",
-        watchdogs.len(),
-        if disks_are_readable { "" } else { ", a disk is lost" }
-    );
-    witness.chain((!watchdogs.is_empty()).then_some(("Watchdogs", (tone, text)))).collect()
-}
-
 /// Renders the predicted placement after the loss of this node.
 pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Markup {
-    let mut failures = get(context).into_iter().flat_map(|readiness| readiness.failures);
+    let mut failures = fetch(context).into_iter().flat_map(|readiness| readiness.failures);
     let Some(failure) = failures.find(|failure| failure.kind == FailureKind::Node && failure.name == name)
     else {
         return html! {};
     };
-    // The services that would run on a node: its current ones that are not placed anew, and those placed on it.
-    let services = |node: &str| -> BTreeSet<String> {
-        let instances = cluster.status.resources.iter().flat_map(Entry::primitives);
-        let on_node = instances.filter(|instance| {
-            !instance.agent.starts_with("stonith:")
-                && instance.nodes.iter().any(|location| location.name == node)
-        });
-        let staying = on_node
-            .map(|instance| crate::widgets::base_id(&instance.id).to_owned())
-            .filter(|id| !failure.placement.contains_key(id));
-        let placed = failure.placement.iter().filter(|(_, nodes)| nodes.iter().any(|target| target == node));
-        staying.chain(placed.map(|(id, _)| id.clone())).collect()
-    };
     let rows = html! {
         @for node in cluster.status.nodes.iter().filter(|node| node.online && node.name != name) {
-            @let ids = services(&node.name);
+            @let ids = services_after(&failure, cluster.status, &node.name);
             tr {
                 td { (node_link(&node.name)) }
                 td {
@@ -127,4 +101,19 @@ pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Markup {
             (table("Remaining nodes", &["Node", "Would run"], rows))
         }
     }
+}
+
+/// The ids of the resources that would run on `node` after `failure`: those that stay there, except fence devices, and
+/// those that the prediction places there.
+fn services_after(failure: &PredictedFailure, status: &Status, node: &str) -> BTreeSet<String> {
+    let staying = status
+        .resources
+        .iter()
+        .flat_map(Entry::primitives)
+        .filter(|instance| !instance.agent.starts_with("stonith:"))
+        .filter(|instance| instance.nodes.iter().any(|location| location.name == node))
+        .map(|instance| base_id(&instance.id).to_owned())
+        .filter(|id| !failure.placement.contains_key(id));
+    let placed = failure.placement.iter().filter(|(_, nodes)| nodes.iter().any(|target| target == node));
+    staying.chain(placed.map(|(id, _)| id.clone())).collect()
 }

@@ -3,6 +3,23 @@
 use maud::{Markup, Render, html};
 use rhapsody_status::{Node, Resource};
 
+/// The labels of resources that other modules react to.
+pub mod label {
+    pub const BLOCKED: &str = "Blocked";
+    pub const FAILED: &str = "Failed";
+    pub const STOPPED: &str = "Stopped";
+    pub const PARTLY_STARTED: &str = "Partly started";
+    pub const UNMANAGED: &str = "Unmanaged";
+    // A healthy resource is labelled with its role, as `rhapsody_status` spells it.
+    pub const STARTED: &str = "Started";
+    pub const PROMOTED: &str = "Promoted";
+    pub const UNPROMOTED: &str = "Unpromoted";
+}
+
+pub fn is_promoted(instance: &Resource) -> bool {
+    instance.role == label::PROMOTED
+}
+
 /// A severity, ordered with the most urgent first. The style sheet gives each a colour and a shape.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tone {
@@ -49,20 +66,21 @@ impl State {
     pub fn of_resource(resource: &Resource) -> State {
         let (tone, label) = match resource {
             Resource { unclean: true, .. } => (Tone::Bad, "Unknown"),
-            Resource { blocked: true, .. } => (Tone::Bad, "Blocked"),
-            Resource { failed: true, .. } => (Tone::Bad, "Failed"),
+            Resource { blocked: true, .. } => (Tone::Bad, label::BLOCKED),
+            Resource { failed: true, .. } => (Tone::Bad, label::FAILED),
+            // A monitor does not change the state, so it does not make the resource busy.
             Resource { pending: Some(action), .. } if *action != "Monitoring" => (Tone::Busy, *action),
             Resource { active: false, disabled: true, .. } => (Tone::Idle, "Disabled"),
-            Resource { active: false, .. } => (Tone::Warn, "Stopped"),
+            Resource { active: false, .. } => (Tone::Warn, label::STOPPED),
             Resource { maintenance: true, .. } => (Tone::Warn, "Maintenance"),
-            Resource { managed: false, .. } => (Tone::Warn, "Unmanaged"),
+            Resource { managed: false, .. } => (Tone::Warn, label::UNMANAGED),
             _ => (Tone::Good, resource.role),
         };
         State { tone, label }
     }
 
     /// The combined state of a group or clone. A clone's stopped instances do not count while another instance runs.
-    pub fn of_all(instances: &[&Resource]) -> State {
+    pub fn of_instances(instances: &[&Resource]) -> State {
         let is_spare = |instance: &Resource| {
             instance.nodes.is_empty() && instances.iter().any(|other| other.active && other.id == instance.id)
         };
@@ -72,10 +90,12 @@ impl State {
             .map(|instance| State::of_resource(instance))
             .min();
         match worst {
-            Some(State { tone, label: "Stopped" }) if instances.iter().any(|instance| instance.active) => {
-                State { tone, label: "Partly started" }
+            Some(State { tone, label: label::STOPPED })
+                if instances.iter().any(|instance| instance.active) =>
+            {
+                State { tone, label: label::PARTLY_STARTED }
             }
-            _ => worst.unwrap_or(State { tone: Tone::Idle, label: "Stopped" }),
+            _ => worst.unwrap_or(State { tone: Tone::Idle, label: label::STOPPED }),
         }
     }
 }

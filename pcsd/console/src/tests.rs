@@ -1,5 +1,6 @@
 //! Pages and dialogs on a CIB in memory, with the real operations. `tests/console` covers pcsd and the browser.
 
+use crate::http_status::{FORBIDDEN, OK, UNPROCESSABLE_CONTENT};
 use crate::{Backend, Cluster, Context, Error, Failover, Input, Mode, Outcome, Reply, Session};
 use rhapsody_agents_catalog::NoAgents;
 use rhapsody_cib::Cib;
@@ -9,6 +10,8 @@ use rhapsody_status::Status;
 use serde_json::{Value, from_value, json};
 use std::cell::RefCell;
 
+/// A backend that runs commands on its own copy of `testdata/cluster.xml`. There, `web` runs on `n1`, `db` has failed to
+/// start, and the name of the second node, the description of `db` and its stderr all begin with `<i>`.
 struct Console {
     cib: RefCell<Cib>,
     may_write: bool,
@@ -26,7 +29,7 @@ impl Backend for Console {
         if done {
             Ok(Outcome { result, reports, ..Outcome::default() })
         } else {
-            Err(Error { status: 422, reports })
+            Err(Error { status: UNPROCESSABLE_CONTENT, reports })
         }
     }
 
@@ -40,7 +43,7 @@ impl Console {
         Console { cib: Cib::parse(include_str!("../testdata/cluster.xml")).unwrap().into(), may_write: true }
     }
 
-    /// `target` is the path of a page, or the name of a dialog.
+    /// Renders `target`, which is the path of a page or the name of a dialog. `fields` is a query string.
     fn request(&self, target: &str, fields: &str) -> Reply {
         let cib = &self.cib.borrow().clone();
         let quorum = json!({
@@ -69,7 +72,7 @@ impl Console {
 const PAGES: [&str; 5] = ["/", "/ui/resources", "/ui/resource", "/ui/constraints", "/ui/node"];
 
 #[test]
-fn names_descriptions_and_agent_output_stay_text() {
+fn html_in_names_descriptions_and_agent_output_is_escaped() {
     let console = Console::new();
     for path in PAGES {
         let html = console.request(path, if path == "/ui/node" { "id=<i>n2" } else { "id=db" }).html;
@@ -79,27 +82,27 @@ fn names_descriptions_and_agent_output_stay_text() {
 }
 
 #[test]
-fn a_failure_is_a_problem_with_its_next_step() {
+fn the_overview_lists_a_failure_with_a_cleanup_button() {
     let html = Console::new().request("/", "").html;
     assert!(html.contains("Resource db is not running."), "{html}");
     assert!(html.contains(r#"data-dialog="cleanup" data-fields="id=db&amp;node=n1""#), "{html}");
 }
 
 #[test]
-fn a_reader_has_no_buttons_and_no_dialogs() {
+fn a_read_only_user_gets_no_buttons_and_no_dialogs() {
     let console = Console { may_write: false, ..Console::new() };
     for path in PAGES {
         let html = console.request(path, if path == "/ui/node" { "id=n1" } else { "id=web" }).html;
         assert!(!html.contains("data-dialog") && !html.contains("data-move"), "{path}: {html}");
     }
-    assert_eq!(console.request("disable", "id=web&step=apply").status, 403);
+    assert_eq!(console.request("disable", "id=web&step=apply").status, FORBIDDEN);
 }
 
 #[test]
 fn an_invalid_form_marks_the_field_and_changes_nothing() {
     let console = Console::new();
     let before = console.cib.borrow().to_xml();
-    for (dialog, fields, wrong) in [
+    for (dialog, fields, invalid_field) in [
         ("group", "name=&members=web", "name"),
         ("group", "name=1st&members=web&description=1st", "name"),
         ("group", "name=g&members=web%0Aabsent", "members"),
@@ -110,9 +113,9 @@ fn an_invalid_form_marks_the_field_and_changes_nothing() {
         ("delete", "id=web&confirm=db", "confirm"),
     ] {
         let Reply { status, html } = console.request(dialog, &format!("{fields}&step=apply"));
-        assert_eq!(status, 422, "{fields}");
+        assert_eq!(status, UNPROCESSABLE_CONTENT, "{fields}");
         assert!(
-            html.contains(&format!(r#"aria-invalid="true" aria-describedby="notes-{wrong}""#)),
+            html.contains(&format!(r#"aria-invalid="true" aria-describedby="notes-{invalid_field}""#)),
             "{fields}: {html}"
         );
     }
@@ -132,7 +135,7 @@ fn only_the_last_step_creates_an_object() {
     ] {
         for step in ["edit", "review", "apply"] {
             let reply = console.request(dialog, &format!("name={name}&{fields}&step={step}"));
-            assert_eq!(reply.status, 200, "{fields}: {}", reply.html);
+            assert_eq!(reply.status, OK, "{fields}: {}", reply.html);
             assert_eq!(console.spec(kind, name).is_some(), step == "apply", "{fields}: {step}");
         }
     }
@@ -153,46 +156,90 @@ fn fingerprint(form: &str) -> String {
     crate::input::encode(&[("fingerprint", &value.replace("&amp;", "&"))])
 }
 
+/// A dialog that edits existing values, with two of its options.
+struct EditCase {
+    dialog: &'static str,
+    kind: Kind,
+    id: &'static str,
+    /// The prefix of the options' field names.
+    prefix: &'static str,
+    options: [&'static str; 2],
+}
+
+const EDIT_CASES: [EditCase; 2] = [
+    EditCase {
+        dialog: "resource",
+        kind: Kind::Resource,
+        id: "web",
+        prefix: "meta",
+        options: ["resource-stickiness", "migration-threshold"],
+    },
+    EditCase {
+        dialog: "properties",
+        kind: Kind::Properties,
+        id: "",
+        prefix: "properties",
+        options: ["batch-limit", "migration-limit"],
+    },
+];
+
+impl EditCase {
+    /// Submits both options from a form with this `fingerprint`. With an empty one, both count as edited.
+    fn save(&self, console: &Console, values: [&str; 2], fingerprint: &str) -> Reply {
+        let EditCase { dialog, id, prefix, options: [first, second], .. } = self;
+        let fields = format!("{prefix}.{first}={}&{prefix}.{second}={}", values[0], values[1]);
+        console.request(dialog, &format!("id={id}&{fields}&{fingerprint}&step=apply"))
+    }
+
+    fn saved_values(&self, console: &Console) -> [String; 2] {
+        let spec = console.spec(self.kind, self.id).unwrap();
+        // Meta attributes are in a map of the spec, but properties are the spec itself.
+        let values = spec.get(self.prefix).unwrap_or(&spec);
+        self.options.map(|name| values[name].as_str().unwrap().to_owned())
+    }
+}
+
 #[test]
 fn a_form_keeps_a_concurrent_edit_and_asks_before_it_replaces_one() {
-    for (dialog, kind, id, [first, second], group) in [
-        ("resource", Kind::Resource, "web", ["resource-stickiness", "migration-threshold"], "meta"),
-        ("properties", Kind::Properties, "", ["batch-limit", "migration-limit"], "properties"),
-    ] {
+    for case in EDIT_CASES {
         let console = Console::new();
-        let save = |values: [&str; 2], opened: &str| {
-            let fields = format!("{group}.{first}={}&{group}.{second}={}", values[0], values[1]);
-            console.request(dialog, &format!("id={id}&{fields}&{opened}&step=apply"))
-        };
-        let saved = || {
-            let spec = console.spec(kind, id).unwrap();
-            [first, second].map(|name| spec.get(group).unwrap_or(&spec)[name].as_str().unwrap().to_owned())
-        };
-        assert_eq!(save(["1", "1"], "").status, 200);
-        let opened = fingerprint(&console.request(dialog, &format!("id={id}")).html);
-        save(["2", "1"], "");
-        assert_eq!(save(["1", "3"], &opened).status, 200);
-        assert_eq!(saved(), ["2", "3"]);
+        assert_eq!(case.save(&console, ["1", "1"], "").status, OK);
+        let stale_form = fingerprint(&console.request(case.dialog, &format!("id={}", case.id)).html);
+        // Another user changes the first option while the form is open.
+        case.save(&console, ["2", "1"], "");
 
-        let conflict = save(["4", "3"], &opened);
-        assert!(conflict.status == 422 && conflict.html.contains("changed this to '2'"), "{}", conflict.html);
-        assert_eq!(saved(), ["2", "3"]);
-        save(["4", "3"], &fingerprint(&conflict.html));
-        assert_eq!(saved(), ["4", "3"]);
+        // An edit of only the second option keeps that change.
+        assert_eq!(case.save(&console, ["1", "3"], &stale_form).status, OK);
+        assert_eq!(case.saved_values(&console), ["2", "3"]);
+
+        // An edit of the first option is refused once, and accepted when it is submitted again.
+        let conflict = case.save(&console, ["4", "3"], &stale_form);
+        assert_eq!(conflict.status, UNPROCESSABLE_CONTENT, "{}", conflict.html);
+        assert!(conflict.html.contains("changed this to '2'"), "{}", conflict.html);
+        assert_eq!(case.saved_values(&console), ["2", "3"]);
+        case.save(&console, ["4", "3"], &fingerprint(&conflict.html));
+        assert_eq!(case.saved_values(&console), ["4", "3"]);
     }
 }
 
 #[test]
 fn fencing_levels_are_added_listed_and_deleted() {
     let console = Console::new();
-    let fields =
-        "target=rack%3D1&target_type=a+node+attribute,+as+name%3Dvalue&level=2&devices=a%0Ab&step=apply";
-    let refused = console.request("level", fields);
-    assert!(refused.status == 422 && refused.html.contains("Override these errors"), "{}", refused.html);
-    assert_eq!(console.request("level", &format!("{fields}&force=on")).status, 200);
+    let fields = crate::input::encode(&[
+        ("target", "rack=1"),
+        ("target_type", "a node attribute, as name=value"),
+        ("level", "2"),
+        ("devices", "a\nb"),
+        ("step", "apply"),
+    ]);
+    // The devices do not exist, so the level has to be forced.
+    let refused = console.request("level", &fields);
+    assert_eq!(refused.status, UNPROCESSABLE_CONTENT, "{}", refused.html);
+    assert!(refused.html.contains("Override these errors"), "{}", refused.html);
+    assert_eq!(console.request("level", &format!("{fields}&force=on")).status, OK);
     let is_listed =
         || console.request("/ui/settings", "").html.contains("<td>nodes with rack=1</td><td>2</td>");
     assert!(is_listed());
-    assert_eq!(console.request("delete-level", "id=fl-rack-2&confirm=fl-rack-2&step=apply").status, 200);
+    assert_eq!(console.request("delete-level", "id=fl-rack-2&confirm=fl-rack-2&step=apply").status, OK);
     assert!(!is_listed());
 }

@@ -4,7 +4,7 @@ use crate::input::encode;
 use crate::{Context, Error};
 use maud::{Markup, html};
 
-/// A button that opens a dialog. It is omitted for read-only users.
+/// A button that opens `dialog` with these initial `fields`. It is omitted for read-only users.
 pub fn button(context: &Context, label: &str, dialog: &str, fields: &[(&str, &str)]) -> Markup {
     html! {
         @if context.session.may_write {
@@ -34,6 +34,7 @@ pub fn node_link(name: &str) -> Markup {
     html! { a href=(node_url(name)) { (name) } }
 }
 
+/// Joins the items with commas.
 pub fn commas(items: impl IntoIterator<Item = Markup>) -> Markup {
     html! { @for (index, item) in items.into_iter().enumerate() { @if index > 0 { ", " } (item) } }
 }
@@ -43,6 +44,7 @@ pub fn time(seconds: u64) -> Markup {
     html! { time data-seconds=(seconds) { (rhapsody_cib::time::format_local(seconds as i64)) } }
 }
 
+/// Formats a duration in milliseconds, in seconds, or from two minutes on in minutes and seconds.
 pub fn duration(ms: u64) -> String {
     match ms {
         0..1000 => format!("{ms} ms"),
@@ -51,6 +53,7 @@ pub fn duration(ms: u64) -> String {
     }
 }
 
+/// Formats a number with its noun, such as `1 node` or `2 nodes`.
 pub fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
@@ -60,7 +63,7 @@ pub fn filter(label: &str) -> Markup {
     html! { input id="filter" type="search" aria-label=(label) placeholder=(label); }
 }
 
-/// Renders a table, or a sentence that there are no `label` if `rows` is empty.
+/// Renders a table, or `No LABEL.` if `rows` is empty. A column with an empty title gets no header cell.
 pub fn table(label: &str, columns: &[&str], rows: Markup) -> Markup {
     html! {
         @if rows.0.is_empty() {
@@ -76,6 +79,7 @@ pub fn table(label: &str, columns: &[&str], rows: Markup) -> Markup {
     }
 }
 
+/// Renders the lines of a diff, marking those that are added or removed.
 pub fn diff(lines: &[String]) -> Markup {
     html! {
         pre.diff {
@@ -88,6 +92,7 @@ pub fn diff(lines: &[String]) -> Markup {
     }
 }
 
+/// Renders a notice for each error among the reports.
 pub fn error(error: &Error) -> Markup {
     html! {
         @for report in error.reports.iter().filter(|report| report.is_error()) {

@@ -3,8 +3,8 @@
 //! A browser submits every field, edited or not. So a form carries a hash of each value that it was opened with, and
 //! only the fields that differ from that count as edited.
 
+use super::errors::Errors;
 use super::field::{Control, Field};
-use super::form::Errors;
 use crate::Input;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -18,7 +18,7 @@ fn hash(value: &str) -> String {
     format!("{:x}", hasher.finish())
 }
 
-/// Encodes the hashes of the fields' current values.
+/// Encodes the hashes of the values that the fields now have in the configuration.
 pub fn fingerprint(fields: &[Field]) -> String {
     let pairs = fields.iter().map(|field| (&field.name, hash(&field.initial)));
     form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
@@ -39,17 +39,21 @@ pub fn edits(input: &Input) -> Input {
 /// these errors has the current hashes, so submitting it again overwrites the other value.
 pub fn add_conflicts(fields: &[Field], edits: &Input, errors: &mut Errors) {
     let hashes = submitted_hashes(edits);
-    for field in fields.iter().filter(|field| field.value(edits) != field.initial) {
+    for field in fields.iter().filter(|field| field.is_edited(edits)) {
         if hashes.get(&field.name).is_some_and(|original| original != hash(&field.initial)) {
-            let change = match field.control {
-                _ if field.initial.is_empty() => "removed this".to_owned(),
-                Control::Password => "changed this".to_owned(),
-                _ => format!("changed this to '{}'", field.initial),
-            };
-            errors.add(
-                &field.name,
-                format!("Somebody {change} while you were editing. Review again to replace it."),
-            );
+            errors.add(&field.name, conflict_text(field));
         }
     }
+}
+
+/// Describes the concurrent change of a field, without revealing a password.
+fn conflict_text(field: &Field) -> String {
+    let change = if field.initial.is_empty() {
+        "removed this".to_owned()
+    } else if field.control == Control::Password {
+        "changed this".to_owned()
+    } else {
+        format!("changed this to '{}'", field.initial)
+    };
+    format!("Somebody {change} while you were editing. Review again to replace it.")
 }

@@ -1,12 +1,13 @@
 //! The forms of resources and fence devices, generated from their agents' metadata.
 
+use super::editor::Editor;
+use super::errors::Errors;
 use super::field::{Control, Field};
-use super::form::{Errors, Form};
-use super::objects::add_common;
-use super::spec::Editor;
+use super::form::Form;
+use super::objects::add_common_fields;
 use crate::widgets::{self, button};
 use crate::{Context, Error, Input};
-use maud::html;
+use maud::{Markup, html};
 use rhapsody_agents_catalog::{Metadata, Parameter};
 use rhapsody_cib::secrets;
 use rhapsody_ops::agents::{DescribeRequest, ListRequest, Listed};
@@ -14,7 +15,7 @@ use rhapsody_ops::objects::Kind;
 use rhapsody_ops::{Call, table};
 use serde_json::json;
 
-/// Offered as buttons, if they are installed.
+/// The agents that get a button of their own if they are installed, as pairs of label and agent name.
 const COMMON_AGENTS: &[(&str, &str)] = &[
     ("Virtual IP", "ocf:heartbeat:IPaddr2"),
     ("File system", "ocf:heartbeat:Filesystem"),
@@ -33,9 +34,19 @@ const COMMON_PARAMETERS: &[&str] =
 /// The differences between the dialogs of resources and of fence devices.
 struct Catalog {
     kind: Kind,
+    /// The name of the dialog.
     dialog: &'static str,
+    /// The command that lists the installed agents.
     list: Call<ListRequest, Vec<Listed>>,
+    /// The command that returns an agent's metadata.
     describe: Call<DescribeRequest, Metadata>,
+}
+
+/// The agents that the user chooses from.
+#[derive(Clone, Copy, PartialEq)]
+enum Choices {
+    AllAgents,
+    SystemdUnits,
 }
 
 pub fn resource(context: &Context, input: &Input) -> Result<Form, Error> {
@@ -48,41 +59,49 @@ pub fn fence_device(context: &Context, input: &Input) -> Result<Form, Error> {
     form(context, input, &Catalog { kind: Kind::FenceDevice, dialog: "fence-device", list, describe })
 }
 
+/// Builds the form with the agent's parameters. For a new object without a usable agent, asks for the agent first.
 fn form(context: &Context, input: &Input, catalog: &Catalog) -> Result<Form, Error> {
     let editor = Editor::open(context, catalog.kind, input, json!({"agent": input.text("agent").trim()}))?;
     if editor.id.is_none() && input.get("agent").is_none() {
-        return choose_agent(context, catalog, input.get("units").is_some(), Errors::default());
+        let choices = if input.get("units").is_some() { Choices::SystemdUnits } else { Choices::AllAgents };
+        return choose_agent(context, catalog, choices, Errors::default());
     }
     let agent = editor.spec["agent"].as_str().unwrap_or_default();
-    let (introduction, parameters) =
-        match context.query(catalog.describe, &DescribeRequest { agent_name: agent.to_owned() }) {
-            Ok(metadata) => (
-                html! { p.muted { code.tag { (agent) } " " (metadata.shortdesc.unwrap_or_default()) } },
-                metadata.parameters,
-            ),
-            // The agent of an existing resource may be installed only on other nodes.
-            Err(error) if editor.id.is_some() => (widgets::error(&error), Vec::new()),
-            Err(error) => {
-                let texts: Vec<_> = error.reports.into_iter().map(|report| report.message.message).collect();
-                return choose_agent(context, catalog, false, Errors::at("agent", texts.join("\n")));
-            }
-        };
+    let request = DescribeRequest { agent_name: agent.to_owned() };
+    let (introduction, parameters) = match context.query(catalog.describe, &request) {
+        Ok(metadata) => {
+            let summary = metadata.shortdesc.unwrap_or_default();
+            (html! { p.muted { code.tag { (agent) } " " (summary) } }, metadata.parameters)
+        }
+        // The agent of an existing resource may be installed only on other nodes.
+        Err(error) if editor.id.is_some() => (widgets::error(&error), Vec::new()),
+        Err(error) => {
+            let texts: Vec<_> = error.reports.into_iter().map(|report| report.message.message).collect();
+            let errors = Errors::single("agent", texts.join("\n"));
+            return choose_agent(context, catalog, Choices::AllAgents, errors);
+        }
+    };
+    let mut fields = parameter_fields(&editor, &parameters);
+    if catalog.kind == Kind::Resource && editor.id.is_none() {
+        fields.push(group_field(&editor));
+    }
+    add_common_fields(&editor, &mut fields);
+    fields.push(operations_field());
+    Ok(Form { introduction, ..editor.into_form(catalog.kind.noun(), fields) })
+}
+
+/// Builds a field for each parameter that is not deprecated, and for each other one that the object has set.
+fn parameter_fields(editor: &Editor, parameters: &[Parameter]) -> Vec<Field> {
     let mut fields: Vec<Field> = Vec::new();
     for parameter in parameters.iter().filter(|parameter| !parameter.deprecated) {
-        if fields.iter().all(|field| field.key() != parameter.name) {
-            fields.push(parameter_field(parameter, editor.spec["parameters"][&parameter.name].is_string()));
+        let is_duplicate = fields.iter().any(|field| field.key() == parameter.name);
+        if !is_duplicate {
+            let is_set = editor.spec["parameters"][&parameter.name].is_string();
+            fields.push(parameter_field(parameter, is_set));
         }
     }
-    editor.add_existing(&mut fields, "parameters", None);
-    if catalog.kind == Kind::Resource && editor.id.is_none() {
-        let groups = Kind::Group.elements(editor.cib).into_iter().map(|(id, _)| id.to_owned()).collect();
-        let help = "It starts after the group's other members, on their node. A new name creates a group.";
-        fields.push(Field { control: Control::Suggest(groups), ..Field::new("group", "Group", help) });
-    }
-    add_common(&editor, &mut fields);
-    let help = "One on each line, such as: monitor interval=10s timeout=20s. A new resource also gets the agent's defaults.";
-    fields.push(Field::new("operations", "Operations", help).lines().folded("Monitoring and timeouts"));
-    Ok(Form { introduction, ..editor.form(catalog.kind.noun(), fields) })
+    editor.add_missing_fields(&mut fields, "parameters", None);
+    fields
 }
 
 /// Builds the field for an agent's parameter. One that is neither required, set nor common is in a folded section.
@@ -113,36 +132,59 @@ fn parameter_field(parameter: &Parameter, is_set: bool) -> Field {
     }
 }
 
-/// Builds the first form for a new object, which asks for its agent. With `only_units`, it offers only systemd units.
+fn group_field(editor: &Editor) -> Field {
+    let groups = Kind::Group.elements(editor.cib).into_iter().map(|(id, _)| id.to_owned()).collect();
+    let help = "It starts after the group's other members, on their node. A new name creates a group.";
+    Field::new("group", "Group", help).suggest(groups)
+}
+
+fn operations_field() -> Field {
+    let help = "One on each line, such as: monitor interval=10s timeout=20s. \
+                A new resource also gets the agent's defaults.";
+    Field::new("operations", "Operations", help).lines().folded("Monitoring and timeouts")
+}
+
+/// Builds the first form for a new object, which asks for its agent.
 fn choose_agent(
     context: &Context,
     catalog: &Catalog,
-    only_units: bool,
+    choices: Choices,
     errors: Errors,
 ) -> Result<Form, Error> {
     let installed = context.query(catalog.list, &ListRequest { describe: false, search: None })?;
-    let is_unit = |name: &str| name.starts_with("systemd:");
-    let offered = installed.iter().filter(|agent| !only_units || is_unit(&agent.name));
-    let names: Vec<String> =
-        offered.map(|agent| agent.name.trim_start_matches("stonith:").to_owned()).collect();
-    let introduction = html! {
-        div.buttons {
-            @for (label, agent) in COMMON_AGENTS.iter().filter(|(_, agent)| names.iter().any(|name| name == agent)) {
-                (button(context, label, catalog.dialog, &[("agent", agent)]))
-            }
-            @if !only_units && names.iter().any(|name| is_unit(name)) {
-                (button(context, "systemd unit", catalog.dialog, &[("units", "only")]))
-            }
-        }
+    let agents: Vec<String> = installed
+        .iter()
+        .filter(|agent| choices == Choices::AllAgents || is_systemd_unit(&agent.name))
+        .map(|agent| agent.name.trim_start_matches("stonith:").to_owned())
+        .collect();
+    let noun = match choices {
+        Choices::AllAgents => "agent",
+        Choices::SystemdUnits => "systemd unit",
     };
-    let noun = if only_units { "systemd unit" } else { "agent" };
-    let help = format!("Type to search the {} on {}.", widgets::count(names.len(), noun), context.node);
-    let fields = vec![Field { control: Control::Suggest(names), ..Field::new("agent", "Agent", &help) }];
+    let help = format!("Type to search the {} on {}.", widgets::count(agents.len(), noun), context.node);
+    let introduction = shortcut_buttons(context, catalog, choices, &agents);
     Ok(Form {
         title: format!("Add {}", catalog.kind.noun()),
         introduction,
-        fields,
+        fields: vec![Field::new("agent", "Agent", &help).suggest(agents)],
         errors,
         ..Form::default()
     })
+}
+
+/// Renders a button for each common agent among `agents`, and one that narrows the choices to systemd units.
+fn shortcut_buttons(context: &Context, catalog: &Catalog, choices: Choices, agents: &[String]) -> Markup {
+    let offered = COMMON_AGENTS.iter().filter(|(_, common)| agents.iter().any(|agent| agent == common));
+    html! {
+        div.buttons {
+            @for (label, agent) in offered { (button(context, label, catalog.dialog, &[("agent", agent)])) }
+            @if choices == Choices::AllAgents && agents.iter().any(|agent| is_systemd_unit(agent)) {
+                (button(context, "systemd unit", catalog.dialog, &[("units", "only")]))
+            }
+        }
+    }
+}
+
+fn is_systemd_unit(agent: &str) -> bool {
+    agent.starts_with("systemd:")
 }

@@ -2,15 +2,17 @@
 
 use super::{Page, history_page};
 use crate::widgets::{self, button, table, time};
-use crate::{Context, Error, Input};
+use crate::{Context, Error, Input, http_status};
 use maud::{Markup, html};
 use rhapsody_cib::{Cib, secrets};
 use rhapsody_ops::cib_diff;
-use rhapsody_rest::files::CheckpointOf;
+use rhapsody_rest::files::{Checkpoint, CheckpointOf};
 use std::cmp::Reverse;
 
+/// Names the live configuration in a query, where a checkpoint is named by its number.
 const CURRENT: &str = "current";
 
+/// Lists the checkpoints, and compares the configurations that the query names as `from` and `to`.
 pub fn page(context: &Context, query: &Input) -> Result<Page, Error> {
     let mut checkpoints = context.query(rhapsody_rest::CONFIG_CHECKPOINTS, &Default::default())?.checkpoints;
     checkpoints.sort_by_key(|checkpoint| Reverse((checkpoint.written, checkpoint.number)));
@@ -18,41 +20,56 @@ pub fn page(context: &Context, query: &Input) -> Result<Page, Error> {
     // By default, compare with the second newest checkpoint, to show the latest change.
     let from = query.get("from").or(names.get(1).or(names.first()).map(String::as_str)).unwrap_or(CURRENT);
     let to = query.get("to").unwrap_or(CURRENT);
-    let choice = |label: &str, name: &str, chosen: &str| {
-        html! {
-            label for=(name) { (label) }
-            select id=(name) name=(name) {
-                @for option in [CURRENT].into_iter().chain(names.iter().map(String::as_str)) {
-                    option data-key=(option) selected[option == chosen] { (option) }
-                }
-            }
-        }
-    };
-    let rows = html! {
-        @for (index, (checkpoint, name)) in checkpoints.iter().zip(&names).enumerate() {
-            tr data-key=(name) {
-                td { b { (name) } }
-                td { (time(checkpoint.written)) }
-                td { div.buttons {
-                    @if let Some(previous) = names.get(index + 1) { a href={ "?from=" (previous) "&to=" (name) } { "What changed" } }
-                    (button(context, "Restore", "restore", &[("id", name)]))
-                } }
-            }
-        }
-    };
     let content = html! {
         div.columns.wide-left {
             section.card {
                 div.heading {
                     h2 { "Difference" }
-                    form.buttons { (choice("From", "from", from)) (choice("to", "to", to)) button { "Compare" } }
+                    form.buttons {
+                        label for="from" { "From" } (configuration_select("from", &names, from))
+                        label for="to" { "to" } (configuration_select("to", &names, to))
+                        button { "Compare" }
+                    }
                 }
                 (difference(context, from, to).unwrap_or_else(|error| widgets::error(&error)))
             }
-            section.card { h2 { "Checkpoints on " (context.node) } (table("Checkpoints", &["Number", "Written", ""], rows)) }
+            section.card {
+                h2 { "Checkpoints on " (context.node) }
+                (checkpoint_table(context, &checkpoints))
+            }
         }
     };
     Ok(history_page("Configurations", content))
+}
+
+/// Renders a choice between the current configuration and the checkpoints.
+fn configuration_select(field: &str, checkpoint_names: &[String], chosen: &str) -> Markup {
+    let options = [CURRENT].into_iter().chain(checkpoint_names.iter().map(String::as_str));
+    html! {
+        select id=(field) name=(field) {
+            @for option in options { option data-key=(option) selected[option == chosen] { (option) } }
+        }
+    }
+}
+
+/// Renders the checkpoints, which must be sorted with the newest first.
+fn checkpoint_table(context: &Context, checkpoints: &[Checkpoint]) -> Markup {
+    let rows = html! {
+        @for (index, checkpoint) in checkpoints.iter().enumerate() {
+            @let name = checkpoint.number.to_string();
+            tr data-key=(name) {
+                td { b { (name) } }
+                td { (time(checkpoint.written)) }
+                td { div.buttons {
+                    @if let Some(previous) = checkpoints.get(index + 1) {
+                        a href={ "?from=" (previous.number) "&to=" (name) } { "What changed" }
+                    }
+                    (button(context, "Restore", "restore", &[("id", name.as_str())]))
+                } }
+            }
+        }
+    };
+    table("Checkpoints", &["Number", "Written", ""], rows)
 }
 
 /// Reads a checkpoint by its number, or the current CIB, with its passwords hidden.
@@ -62,8 +79,12 @@ fn load(context: &Context, name: &str) -> Result<Cib, Error> {
     } else {
         let number = name.parse().map_err(|_| Error::not_found("checkpoint", name))?;
         let xml = context.query(rhapsody_rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
-        Cib::parse(&xml)
-            .map_err(|error| Error::refused(500, format!("Checkpoint {name} is damaged: {error}")))?
+        Cib::parse(&xml).map_err(|error| {
+            Error::refused(
+                http_status::INTERNAL_SERVER_ERROR,
+                format!("Checkpoint {name} is damaged: {error}"),
+            )
+        })?
     };
     secrets::hide(&mut cib);
     Ok(cib)
@@ -77,6 +98,7 @@ fn difference(context: &Context, from: &str, to: &str) -> Result<Markup, Error> 
         @if let Some((user, node)) = attribute("update-user").zip(attribute("update-origin")) {
             p.muted { "The second was written by " (user) " on " (node) "." }
         }
-        @if lines.is_empty() { p.empty { "No difference. Passwords are not compared." } } @else { (widgets::diff(&lines)) }
+        @if lines.is_empty() { p.empty { "No difference. Passwords are not compared." } }
+        @else { (widgets::diff(&lines)) }
     })
 }

@@ -2,7 +2,7 @@
 
 use super::{Page, history_page};
 use crate::widgets::{base_id, commas, duration, resource_link, time};
-use crate::{Cluster, Context, Error, Failover};
+use crate::{Cluster, Context, Error, Failover, Phase};
 use maud::{Markup, html};
 use rhapsody_ops::resource::tree;
 use rhapsody_story::failover::STAY_UP_MS;
@@ -10,15 +10,71 @@ use rhapsody_story::failover::STAY_UP_MS;
 /// The number of recovered resources that are named. Further ones are only counted.
 const RECOVERED_SHOWN: usize = 12;
 
+/// The share of the timeline's width that the bars span. The rest leaves room for a very short last phase.
+const TIMELINE_PERCENT: f64 = 99.0;
+/// The least width of a bar, so that every phase is visible.
+const BAR_PERCENT_MIN: f64 = 1.0;
+
 pub fn page(context: &Context) -> Result<Page, Error> {
     let failovers = context.backend.failovers_with_detection()?;
     let content = html! {
         @for (failover, detected_by) in &failovers {
-            article.card data-key=(failover.started_ms) { (timeline(context, failover, detected_by.as_deref())) }
+            article.card data-key=(failover.started_ms) {
+                (timeline(context, failover, detected_by.as_deref()))
+            }
         }
         @if failovers.is_empty() { p.card.empty { "This node has seen no failover." } }
     };
     Ok(history_page("Failovers", content))
+}
+
+/// Renders one failover. `detected_by` is as in [`crate::Backend::failovers_with_detection`].
+pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Markup {
+    html! {
+        div.heading {
+            b { (cause(failover, detected_by)) }
+            (result_badge(context, failover))
+            span.more { (time(failover.started_ms / 1000)) }
+        }
+        (phase_bars(&failover.phases))
+        @match detected_by {
+            Some("power_off") => { p.muted { "Its fence device reported it as off." } }
+            Some("new_boot") => { p.muted { "It was heard from a new boot." } }
+            Some("timeout") => { p.muted { "It was silent until the timeout." } }
+            _ => {}
+        }
+        @if !failover.recovered.is_empty() { (recovered_resources(failover)) }
+    }
+}
+
+fn cause(failover: &Failover, detected_by: Option<&str>) -> String {
+    let node = &failover.node;
+    if let Some(resource) = &failover.resource {
+        format!("{resource} failed on {node}")
+    } else if detected_by == Some("threshold") {
+        format!("An attribute banned resources from {node}")
+    } else {
+        format!("Node {node} was lost")
+    }
+}
+
+fn result_badge(context: &Context, failover: &Failover) -> Markup {
+    let not_recovered = context.backend.not_recovered(failover.started_ms);
+    let Some(duration_ms) = failover.duration_ms else {
+        return html! { span.badge.busy { "In progress" } };
+    };
+    let elapsed = duration(duration_ms);
+    html! {
+        @if !not_recovered.is_empty() {
+            span.badge.bad { "Not recovered: " (not_recovered.join(", ")) }
+        } @else if is_unproven(context, failover, duration_ms) {
+            span.badge.busy { "Started in " (elapsed) }
+        } @else if failover.recovered.is_empty() {
+            span.badge.idle { "Ended after " (elapsed) ", nothing started" }
+        } @else {
+            span.badge.good { "Recovered in " (elapsed) }
+        }
+    }
 }
 
 /// Whether the failover started a systemd unit so recently that the unit may still turn out to have failed.
@@ -31,52 +87,31 @@ fn is_unproven(context: &Context, failover: &Failover, duration_ms: u64) -> bool
         && failover.recovered.keys().any(is_systemd_unit)
 }
 
-/// Renders one failover. `detected_by` is as in [`crate::Backend::failovers_with_detection`].
-pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Markup {
-    let not_recovered = context.backend.not_recovered(failover.started_ms);
-    let total_ms = failover.phases.last().map_or(0, |phase| phase.start_ms + phase.duration_ms).max(1);
-    // Scale to 99%, so that a very short last phase still has room for a visible bar.
-    let percent =
-        |ms: u64, minimum: f64| format!("{:.1}%", (ms as f64 * 99.0 / total_ms as f64).max(minimum));
-    let recovered = failover.recovered.iter().map(|(id, node)| html! { (resource_link(id)) " on " (node) });
+fn phase_bars(phases: &[Phase]) -> Markup {
+    let total_ms = phases.last().map_or(0, |phase| phase.start_ms + phase.duration_ms).max(1);
+    let percent = |ms: u64| ms as f64 * TIMELINE_PERCENT / total_ms as f64;
     html! {
-        div.heading {
-            b {
-                @if let Some(resource) = &failover.resource { (resource) " failed on " (failover.node) }
-                @else if detected_by == Some("threshold") { "An attribute banned resources from " (failover.node) }
-                @else { "Node " (failover.node) " was lost" }
-            }
-            @match failover.duration_ms {
-                None => { span.badge.busy { "In progress" } }
-                Some(_) if !not_recovered.is_empty() => { span.badge.bad { "Not recovered: " (not_recovered.join(", ")) } }
-                Some(ms) if is_unproven(context, failover, ms) => { span.badge.busy { "Started in " (duration(ms)) } }
-                Some(ms) if failover.recovered.is_empty() => { span.badge.idle { "Ended after " (duration(ms)) ", nothing started" } }
-                Some(ms) => { span.badge.good { "Recovered in " (duration(ms)) } }
-            }
-            span.more { (time(failover.started_ms / 1000)) }
-        }
         ol.timeline aria-label="Phases" {
-            @for phase in &failover.phases {
+            @for phase in phases {
+                @let left = format!("{:.1}%", percent(phase.start_ms));
+                @let width = format!("{:.1}%", percent(phase.duration_ms).max(BAR_PERCENT_MIN));
                 li.(phase.name) {
                     span { (phase.name) }
-                    svg aria-hidden="true" {
-                        rect x=(percent(phase.start_ms, 0.0)) width=(percent(phase.duration_ms, 1.0)) height="100%" rx="3" {}
-                    }
+                    svg aria-hidden="true" { rect x=(left) width=(width) height="100%" rx="3" {} }
                     span { (duration(phase.duration_ms)) }
                 }
             }
         }
-        @match detected_by {
-            Some("power_off") => { p.muted { "Its fence device reported it as off." } }
-            Some("new_boot") => { p.muted { "It was heard from a new boot." } }
-            Some("timeout") => { p.muted { "It was silent until the timeout." } }
-            _ => {}
-        }
-        @if !failover.recovered.is_empty() {
-            p.muted {
-                "Recovered " (commas(recovered.take(RECOVERED_SHOWN)))
-                @if failover.recovered.len() > RECOVERED_SHOWN { " and " (failover.recovered.len() - RECOVERED_SHOWN) " more" }
-            }
+    }
+}
+
+fn recovered_resources(failover: &Failover) -> Markup {
+    let placements = failover.recovered.iter().map(|(id, node)| html! { (resource_link(id)) " on " (node) });
+    let omitted = failover.recovered.len().saturating_sub(RECOVERED_SHOWN);
+    html! {
+        p.muted {
+            "Recovered " (commas(placements.take(RECOVERED_SHOWN)))
+            @if omitted > 0 { " and " (omitted) " more" }
         }
     }
 }

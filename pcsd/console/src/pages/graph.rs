@@ -1,21 +1,35 @@
 //! A resource's constraints as a graph. Each arrow reads as a sentence from left to right: the resource's dependents
-//! are on the left, and its dependencies on the right.
+//! are on the left, and its dependencies on the right. All lengths are in pixels.
 
 use crate::constraints::Constraint;
 use crate::widgets::{node_url, resource_url};
 use maud::{Markup, html};
 
 const BOX_WIDTH: usize = 160;
-/// The horizontal space for an arrow and its label. All lengths are in pixels.
-const GAP: usize = 230;
-const ROW_HEIGHT: usize = 54;
-const LABEL_CHARS_MAX: usize = 19;
 const BOX_HEIGHT: usize = 36;
-/// Resources have slightly rounded corners. Nodes, rules and tickets have round ends.
-const RESOURCE_RADIUS: usize = 8;
-const OTHER_RADIUS: usize = BOX_HEIGHT / 2;
+const ROW_HEIGHT: usize = 54;
+/// The horizontal space between two columns, for an arrow and its verbs.
+const GAP: usize = 230;
 /// Keeps the outline of the outermost boxes inside the image.
 const MARGIN: usize = 2;
+
+/// Resources have slightly rounded corners.
+const RESOURCE_RADIUS: usize = 8;
+/// Nodes, rules and tickets have round ends.
+const OTHER_RADIUS: usize = BOX_HEIGHT / 2;
+
+/// A longer name is cut to fit its box.
+const NAME_CHARS_MAX: usize = 19;
+/// The distance from the centre line of a box down to the baseline of its name.
+const NAME_BASELINE: usize = 5;
+/// The distance from an arrow up to the baseline of its verbs.
+const VERB_BASELINE: usize = 7;
+
+#[derive(Clone, Copy)]
+struct Point {
+    x: usize,
+    y: usize,
+}
 
 /// A resource, node, rule or ticket at the other end of one or more constraints.
 struct Neighbour {
@@ -25,71 +39,124 @@ struct Neighbour {
     verbs: Vec<String>,
 }
 
+#[derive(Default)]
+struct Neighbours {
+    dependents: Vec<Neighbour>,
+    dependencies: Vec<Neighbour>,
+}
+
 /// Renders the graph around the resource `id`. `family` has the ids that count as that resource itself.
 pub fn render(id: &str, family: &[&str], constraints: &[Constraint]) -> Markup {
     if constraints.is_empty() {
         return html! {};
     }
-    let (left, right) = neighbours(family, constraints);
-    let column = |side: &[Neighbour]| if side.is_empty() { 0 } else { BOX_WIDTH + GAP };
-    let (centre, height) = (column(&left) + MARGIN, left.len().max(right.len()) * ROW_HEIGHT);
-    let (width, middle) = (centre + BOX_WIDTH + column(&right) + MARGIN, height / 2);
-    // The centre line of a row, in a column that is centred vertically.
-    let row = |index: usize, rows: usize| (height - rows * ROW_HEIGHT + ROW_HEIGHT) / 2 + index * ROW_HEIGHT;
+    let Neighbours { dependents, dependencies } = neighbours(family, constraints);
+    let height = dependents.len().max(dependencies.len()) * ROW_HEIGHT;
+    // The middles of the left and right edges of the resource's own box.
+    let left_edge = Point { x: MARGIN + column_width(&dependents), y: height / 2 };
+    let right_edge = Point { x: left_edge.x + BOX_WIDTH, y: left_edge.y };
+    let width = right_edge.x + column_width(&dependencies) + MARGIN;
     html! {
         div.graph tabindex="0" role="group" aria-label={ "Constraint graph of " (id) } {
             svg width=(width) height=(height) {
-                marker id="arrow" markerWidth="6" markerHeight="6" refX="6" refY="3" orient="auto" { path d="M0 0L6 3L0 6z" {} }
-                @for (index, other) in left.iter().enumerate() {
-                    @let (x, y, bend) = (centre - GAP, row(index, left.len()), centre - 38);
-                    (neighbour(other, x - BOX_WIDTH, y))
-                    path.edge d=(format!("M{x} {y}H{}C{bend} {y} {bend} {middle} {} {middle}h12", bend - 26, bend + 26))
-                        marker-end="url(#arrow)" {}
-                    text.verb x=(x + 10) y=(y - 7) { (other.verbs.join(", ")) }
+                marker id="arrow" markerWidth="6" markerHeight="6" refX="6" refY="3" orient="auto" {
+                    path d="M0 0L6 3L0 6z" {}
                 }
-                g.focus { (vertex(id, centre, middle, RESOURCE_RADIUS)) }
-                @for (index, other) in right.iter().enumerate() {
-                    @let (x, y) = (centre + BOX_WIDTH, row(index, right.len()));
-                    path.edge d=(format!("M{x} {middle}C{0} {middle} {0} {y} {1} {y}H{2}", x + 28, x + 56, x + GAP))
-                        marker-end="url(#arrow)" {}
-                    text.verb x=(x + GAP - 16) y=(y - 7) text-anchor="end" { (other.verbs.join(", ")) }
-                    (neighbour(other, x + GAP, y))
+                @for (row, neighbour) in dependents.iter().enumerate() {
+                    (dependent(neighbour, row_centre(row, dependents.len(), height), left_edge))
+                }
+                g.focus { (labelled_box(id, left_edge, RESOURCE_RADIUS)) }
+                @for (row, neighbour) in dependencies.iter().enumerate() {
+                    (dependency(neighbour, row_centre(row, dependencies.len(), height), right_edge))
                 }
             }
         }
     }
 }
 
-/// Returns the resource's dependents and its dependencies.
-fn neighbours(family: &[&str], constraints: &[Constraint]) -> (Vec<Neighbour>, Vec<Neighbour>) {
-    let (mut left, mut right) = (Vec::<Neighbour>::new(), Vec::new());
+/// Collects the other ends of the constraints. Constraints with the same neighbour share one arrow.
+fn neighbours(family: &[&str], constraints: &[Constraint]) -> Neighbours {
+    let mut neighbours = Neighbours::default();
     for constraint in constraints {
         let spec = &constraint.spec;
-        let (side, name) = match constraint.subject().filter(|subject| !family.contains(subject)) {
-            Some(dependent) => (&mut left, dependent.to_owned()),
-            None => (&mut right, constraint.object()),
+        let (column, name) = match constraint.subject().filter(|subject| !family.contains(subject)) {
+            Some(subject) => (&mut neighbours.dependents, subject.to_owned()),
+            None => (&mut neighbours.dependencies, constraint.object()),
         };
         let is_resource = spec.with.is_some() || spec.first.is_some();
         let url = if is_resource { Some(resource_url(&name)) } else { spec.node.as_deref().map(node_url) };
-        match side.iter_mut().find(|known| known.name == name && known.url == url) {
-            Some(known) => known.verbs.push(constraint.verb()),
-            None => side.push(Neighbour { name, url, is_resource, verbs: vec![constraint.verb()] }),
+        match column.iter_mut().find(|neighbour| neighbour.name == name && neighbour.url == url) {
+            Some(neighbour) => neighbour.verbs.push(constraint.verb()),
+            None => column.push(Neighbour { name, url, is_resource, verbs: vec![constraint.verb()] }),
         }
     }
-    (left, right)
+    neighbours
 }
 
-fn neighbour(other: &Neighbour, x: usize, y: usize) -> Markup {
-    let shape = vertex(&other.name, x, y, if other.is_resource { RESOURCE_RADIUS } else { OTHER_RADIUS });
-    html! { @if let Some(url) = &other.url { a href=(url) { (shape) } } @else { g { (shape) } } }
+fn column_width(column: &[Neighbour]) -> usize {
+    if column.is_empty() { 0 } else { BOX_WIDTH + GAP }
 }
 
-/// Renders a labelled box whose left edge is at `x` and whose centre line is at `y`.
-fn vertex(name: &str, x: usize, y: usize, radius: usize) -> Markup {
-    let label: String = name.chars().take(LABEL_CHARS_MAX).collect();
+/// The centre line of a row, in a column of `rows` that is centred in an image of this `height`.
+fn row_centre(row: usize, rows: usize, height: usize) -> usize {
+    (height - rows * ROW_HEIGHT + ROW_HEIGHT) / 2 + row * ROW_HEIGHT
+}
+
+/// Renders a box of the left column at the height `y`, with its arrow to `target`. The arrow runs level under its
+/// verbs, curves to the height of `target`, and ends level again.
+fn dependent(neighbour: &Neighbour, y: usize, target: Point) -> Markup {
+    const CURVE_WIDTH: usize = 52;
+    const TIP_LENGTH: usize = 12;
+    const VERB_INDENT: usize = 10;
+    let start_x = target.x - GAP;
+    let curve_end = Point { x: target.x - TIP_LENGTH, y: target.y };
+    let curve_start = Point { x: curve_end.x - CURVE_WIDTH, y };
+    let path = format!("M{start_x} {y}H{}{}h{TIP_LENGTH}", curve_start.x, s_curve(curve_start, curve_end));
+    let box_edge = Point { x: start_x - BOX_WIDTH, y };
+    html! {
+        (neighbour_box(neighbour, box_edge))
+        path.edge d=(path) marker-end="url(#arrow)" {}
+        text.verb x=(start_x + VERB_INDENT) y=(y - VERB_BASELINE) { (neighbour.verbs.join(", ")) }
+    }
+}
+
+/// Renders a box of the right column at the height `y`, with the arrow from `source`. The arrow curves to that height,
+/// and then runs level under its verbs.
+fn dependency(neighbour: &Neighbour, y: usize, source: Point) -> Markup {
+    const CURVE_WIDTH: usize = 56;
+    const VERB_INDENT: usize = 16;
+    let curve_end = Point { x: source.x + CURVE_WIDTH, y };
+    let box_edge = Point { x: source.x + GAP, y };
+    let path = format!("M{} {}{}H{}", source.x, source.y, s_curve(source, curve_end), box_edge.x);
+    html! {
+        path.edge d=(path) marker-end="url(#arrow)" {}
+        text.verb x=(box_edge.x - VERB_INDENT) y=(y - VERB_BASELINE) text-anchor="end" {
+            (neighbour.verbs.join(", "))
+        }
+        (neighbour_box(neighbour, box_edge))
+    }
+}
+
+/// The SVG path command for a curve from left to right that is level at both ends.
+fn s_curve(from: Point, to: Point) -> String {
+    let middle_x = from.x + (to.x - from.x) / 2;
+    format!("C{middle_x} {} {middle_x} {} {} {}", from.y, to.y, to.x, to.y)
+}
+
+fn neighbour_box(neighbour: &Neighbour, left_edge: Point) -> Markup {
+    let radius = if neighbour.is_resource { RESOURCE_RADIUS } else { OTHER_RADIUS };
+    let shape = labelled_box(&neighbour.name, left_edge, radius);
+    html! { @if let Some(url) = &neighbour.url { a href=(url) { (shape) } } @else { g { (shape) } } }
+}
+
+/// Renders a box, given the middle of its left edge.
+fn labelled_box(name: &str, Point { x, y }: Point, radius: usize) -> Markup {
+    let label: String = name.chars().take(NAME_CHARS_MAX).collect();
     html! {
         title { (name) }
         rect x=(x) y=(y - BOX_HEIGHT / 2) width=(BOX_WIDTH) height=(BOX_HEIGHT) rx=(radius) {}
-        text x=(x + BOX_WIDTH / 2) y=(y + 5) text-anchor="middle" { (label) @if label != name { "…" } }
+        text x=(x + BOX_WIDTH / 2) y=(y + NAME_BASELINE) text-anchor="middle" {
+            (label) @if label != name { "…" }
+        }
     }
 }

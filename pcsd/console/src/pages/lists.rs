@@ -1,7 +1,7 @@
 //! The tables of all resources, constraints and tokens.
 
 use super::Page;
-use crate::state::State;
+use crate::state::{State, is_promoted};
 use crate::widgets::{base_id, button, commas, filter, node_link, resource_link, table, time};
 use crate::{Context, Error, constraints};
 use maud::{Markup, html};
@@ -31,7 +31,7 @@ pub fn resources(context: &Context) -> Result<Page, Error> {
 pub fn nodes_of(instances: &[&Resource]) -> Markup {
     let nodes: BTreeSet<_> = instances
         .iter()
-        .flat_map(|instance| instance.nodes.iter().map(|node| (&node.name, instance.role == "Promoted")))
+        .flat_map(|instance| instance.nodes.iter().map(|node| (&node.name, is_promoted(instance))))
         .collect();
     commas(
         nodes.into_iter().map(|(name, promoted)| html! { (node_link(name)) @if promoted { " (promoted)" } }),
@@ -41,17 +41,20 @@ pub fn nodes_of(instances: &[&Resource]) -> Markup {
 /// Renders one row for a group, clone or bundle, and one for each of its primitives.
 fn resource_rows(entry: &Entry) -> Markup {
     let row = |id: &str, kind: &str, description: &Option<String>, instances: &[&Resource]| {
+        let is_member = id != entry.id();
         html! {
             tr data-filter data-key=(id) {
-                td.member[id != entry.id()] { (resource_link(id)) @if let Some(text) = description { small { (text) } } }
-                td { (State::of_all(instances)) }
+                td.member[is_member] {
+                    (resource_link(id))
+                    @if let Some(text) = description { small { (text) } }
+                }
+                td { (State::of_instances(instances)) }
                 td { (nodes_of(instances)) }
                 td.muted { (kind) }
             }
         }
     };
     let primitives = entry.primitives();
-    let mut seen = BTreeSet::new();
     html! {
         @match entry {
             Entry::Resource(_) => {}
@@ -59,17 +62,30 @@ fn resource_rows(entry: &Entry) -> Markup {
             Entry::Clone(clone) => { (row(&clone.id, "clone", &clone.description, &primitives)) }
             Entry::Bundle(bundle) => { (row(&bundle.id, "bundle", &bundle.description, &primitives)) }
         }
-        @for first in primitives.iter().filter(|instance| seen.insert(base_id(&instance.id))) {
-            @let id = base_id(&first.id);
-            @let instances = primitives.iter().copied().filter(|instance| base_id(&instance.id) == id).collect::<Vec<_>>();
-            (row(id, &first.agent, &first.description, &instances))
+        @for instances in group_by_primitive(&primitives) {
+            @let first = instances[0];
+            (row(base_id(&first.id), &first.agent, &first.description, &instances))
         }
     }
 }
 
+/// Groups the instances of each primitive, in the order in which the primitives first appear. No group is empty.
+fn group_by_primitive<'a>(instances: &[&'a Resource]) -> Vec<Vec<&'a Resource>> {
+    let mut groups: Vec<Vec<&'a Resource>> = Vec::new();
+    for &instance in instances {
+        match groups.iter_mut().find(|group| base_id(&group[0].id) == base_id(&instance.id)) {
+            Some(group) => group.push(instance),
+            None => groups.push(vec![instance]),
+        }
+    }
+    groups
+}
+
 pub fn constraints(context: &Context) -> Result<Page, Error> {
-    let all = constraints::all(context.cluster()?.cib);
-    Ok(list_page("Constraints", constraints::add_buttons(context, ""), constraints::table(context, &all)))
+    let table = constraints::table(context, &constraints::read(context.cluster()?.cib));
+    // No resource is preselected.
+    let buttons = constraints::add_buttons(context, "");
+    Ok(list_page("Constraints", buttons, table))
 }
 
 pub fn tokens(context: &Context) -> Result<Page, Error> {

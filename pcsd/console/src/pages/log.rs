@@ -5,12 +5,14 @@ use crate::state::Tone;
 use crate::widgets::{self, count, filter, time};
 use crate::{Context, Error};
 use maud::{Markup, html};
-use rhapsody_api::core::{EventData, Topic};
+use rhapsody_api::core::{Event, EventData, Topic};
 use rhapsody_rest::journal::Log;
 use rhapsody_story::{Line, Priority, Story};
 use std::cmp::Reverse;
 
+/// The most entries that a page shows.
 const ENTRIES_MAX: usize = 500;
+/// The number of entries on the overview.
 const RECENT_ENTRIES: usize = 7;
 /// How far back failures and changes are listed.
 const HISTORY_DAYS: usize = 30;
@@ -18,15 +20,45 @@ const SECONDS_PER_DAY: u64 = 86_400;
 /// Entries with the same text within this time are shown once.
 const DUPLICATE_WINDOW_MS: u64 = 1000;
 
+/// One event of the journal, formatted.
 struct Entry {
     time_ms: u64,
+    /// Whether the event records an audited command or a change of the configuration.
     is_change: bool,
     /// Whether this is routine progress, which the overview's board and timeline already show.
     is_progress: bool,
+    /// The most urgent priority of the lines.
     priority: Priority,
     lines: Vec<Line>,
 }
 
+impl Entry {
+    /// Returns `None` if the formatter has no lines for the event.
+    fn new(event: &Event, formatter: &mut Story) -> Option<Entry> {
+        let lines = formatter.tell(event);
+        let priority = lines.iter().map(|line| line.priority).min()?;
+        let data = event.data();
+        let is_start = matches!(data, EventData::OperationStarted { .. } | EventData::FenceStarted { .. });
+        Some(Entry {
+            time_ms: event.wall_ms,
+            is_progress: !is_problem(priority) && (is_start || data.topic() == Topic::Transition),
+            is_change: data.topic() == Topic::Audit || matches!(data, EventData::ElementChanged { .. }),
+            priority,
+            lines,
+        })
+    }
+
+    fn duplicates(&self, other: &Entry) -> bool {
+        self.lines == other.lines && self.time_ms.abs_diff(other.time_ms) < DUPLICATE_WINDOW_MS
+    }
+}
+
+/// Whether this is a warning or an error. As in syslog, a more urgent priority is smaller.
+fn is_problem(priority: Priority) -> bool {
+    priority <= Priority::Warning
+}
+
+/// The journals to read, and how far back.
 #[derive(Clone, Copy)]
 struct Scope {
     days: usize,
@@ -34,32 +66,21 @@ struct Scope {
 }
 
 impl Scope {
-    const TODAY: Scope = Scope { days: 1, all_nodes: false };
+    const LAST_DAY: Scope = Scope { days: 1, all_nodes: false };
 }
 
+/// Reads the entries of the journals, newest first.
 fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<Vec<Entry>, Error> {
     let request = Log {
         from: context.now.saturating_sub(days as u64 * SECONDS_PER_DAY),
+        // Includes the events of the current second.
         to: context.now + 1,
         all: all_nodes,
     };
     let mut entries = Vec::new();
     for journal in context.query(rhapsody_rest::LOG, &request)? {
         let mut formatter = Story::default();
-        entries.extend(journal.events.iter().filter_map(|event| {
-            let lines = formatter.tell(event);
-            let priority = lines.iter().map(|line| line.priority).min()?;
-            let data = event.data();
-            let is_start =
-                matches!(data, EventData::OperationStarted { .. } | EventData::FenceStarted { .. });
-            Some(Entry {
-                time_ms: event.wall_ms,
-                is_progress: priority > Priority::Warning && (is_start || data.topic() == Topic::Transition),
-                is_change: data.topic() == Topic::Audit || matches!(data, EventData::ElementChanged { .. }),
-                priority,
-                lines,
-            })
-        }));
+        entries.extend(journal.events.iter().filter_map(|event| Entry::new(event, &mut formatter)));
     }
     // The sort is stable, so this puts the later of two entries with the same time first.
     entries.reverse();
@@ -68,13 +89,12 @@ fn read(context: &Context, Scope { days, all_nodes }: Scope) -> Result<Vec<Entry
 }
 
 pub fn page(context: &Context) -> Result<Page, Error> {
-    filtered_page(context, "Log", Scope::TODAY, |_| true)
+    filtered_page(context, "Log", Scope::LAST_DAY, |_| true)
 }
 
 pub fn failures(context: &Context) -> Result<Page, Error> {
-    filtered_page(context, "Failures", Scope { days: HISTORY_DAYS, all_nodes: false }, |entry| {
-        entry.priority <= Priority::Warning
-    })
+    let scope = Scope { days: HISTORY_DAYS, all_nodes: false };
+    filtered_page(context, "Failures", scope, |entry| is_problem(entry.priority))
 }
 
 pub fn changes(context: &Context) -> Result<Page, Error> {
@@ -86,19 +106,21 @@ fn filtered_page(
     context: &Context,
     title: &str,
     scope: Scope,
-    is_wanted: fn(&Entry) -> bool,
+    is_listed: fn(&Entry) -> bool,
 ) -> Result<Page, Error> {
     let mut entries = read(context, scope)?;
-    entries.retain(is_wanted);
+    entries.retain(is_listed);
     // With Pacemaker, every node records a change.
-    entries.dedup_by(|a, b| a.lines == b.lines && a.time_ms.abs_diff(b.time_ms) < DUPLICATE_WINDOW_MS);
+    entries.dedup_by(|entry, previous| entry.duplicates(previous));
     let content = html! {
         div.card {
             div.heading {
                 p.muted {
                     "From " @if scope.all_nodes { "all nodes that answer" } @else { (context.node) }
                     ", going back up to " (count(scope.days, "day")) "."
-                    @if entries.len() > ENTRIES_MAX { " These are the newest " (ENTRIES_MAX) " of " (entries.len()) " entries." }
+                    @if entries.len() > ENTRIES_MAX {
+                        " These are the newest " (ENTRIES_MAX) " of " (entries.len()) " entries."
+                    }
                 }
                 div.buttons { (filter("Filter")) }
             }
@@ -110,13 +132,13 @@ fn filtered_page(
 
 /// The list of recent events on the overview.
 pub fn recent(context: &Context) -> Markup {
-    read(context, Scope::TODAY).map_or_else(
-        |error| widgets::error(&error),
-        |mut entries| {
+    match read(context, Scope::LAST_DAY) {
+        Ok(mut entries) => {
             entries.retain(|entry| !entry.is_progress);
             render_entries(&entries, RECENT_ENTRIES)
-        },
-    )
+        }
+        Err(error) => widgets::error(&error),
+    }
 }
 
 fn render_entries(entries: &[Entry], limit: usize) -> Markup {
@@ -131,7 +153,9 @@ fn render_entries(entries: &[Entry], limit: usize) -> Markup {
             @for entry in entries.iter().take(limit) {
                 li data-filter {
                     (time(entry.time_ms / 1000))
-                    div.mark.(tone(entry.priority)) { div { @for line in &entry.lines { p { (line.text) } } } }
+                    div.mark.(tone(entry.priority)) {
+                        div { @for line in &entry.lines { p { (line.text) } } }
+                    }
                 }
             }
         }

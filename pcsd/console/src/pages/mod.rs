@@ -12,11 +12,14 @@ mod placement;
 mod resource;
 mod settings;
 mod units;
+mod vitals;
 
+use crate::layout::{self, Section};
 use crate::widgets::{self, button};
-use crate::{Context, Error, Input, Reply, layout};
+use crate::{Context, Error, Input, Reply, http_status};
 use maud::{Markup, html};
 
+/// A page without the frame that all pages share.
 struct Page {
     title: String,
     content: Markup,
@@ -25,37 +28,39 @@ struct Page {
 /// Renders the page at `path`, or an error page. `/ui/recent` is only a fragment, which the overview includes.
 pub fn page(context: &Context, path: &str, query: &Input) -> Reply {
     let (section, page) = match path {
-        "/" | "/ui" | "/ui/" => ("Overview", overview::page(context)),
-        "/ui/node" => ("Overview", node::page(context, query.text("id"))),
-        "/ui/resources" => ("Resources", lists::resources(context)),
-        "/ui/resource" => ("Resources", resource::page(context, query.text("id"))),
-        "/ui/constraints" => ("Constraints", lists::constraints(context)),
-        "/ui/settings" => ("Settings", settings::page(context)),
-        "/ui/failovers" => ("History", failovers::page(context)),
-        "/ui/failures" => ("History", log::failures(context)),
-        "/ui/changes" => ("History", log::changes(context)),
-        "/ui/log" => ("History", log::page(context)),
-        "/ui/configurations" => ("History", configurations::page(context, query)),
-        "/ui/tokens" => ("Tokens", lists::tokens(context)),
-        "/ui/recent" => return Reply::new(200, log::recent(context)),
-        _ => ("", Err(Error::not_found("page", path))),
+        "/" | "/ui" | "/ui/" => (Some(Section::OVERVIEW), overview::page(context)),
+        "/ui/node" => (Some(Section::OVERVIEW), node::page(context, query.text("id"))),
+        "/ui/resources" => (Some(Section::RESOURCES), lists::resources(context)),
+        "/ui/resource" => (Some(Section::RESOURCES), resource::page(context, query.text("id"))),
+        "/ui/constraints" => (Some(Section::CONSTRAINTS), lists::constraints(context)),
+        "/ui/settings" => (Some(Section::SETTINGS), settings::page(context)),
+        "/ui/failovers" => (Some(Section::HISTORY), failovers::page(context)),
+        "/ui/failures" => (Some(Section::HISTORY), log::failures(context)),
+        "/ui/changes" => (Some(Section::HISTORY), log::changes(context)),
+        "/ui/log" => (Some(Section::HISTORY), log::page(context)),
+        "/ui/configurations" => (Some(Section::HISTORY), configurations::page(context, query)),
+        "/ui/tokens" => (Some(Section::TOKENS), lists::tokens(context)),
+        "/ui/recent" => return Reply::new(http_status::OK, log::recent(context)),
+        _ => (None, Err(Error::not_found("page", path))),
     };
-    let (status, page) =
-        page.map_or_else(|error| (error.status, error_page(context, &error)), |page| (200, page));
+    let (status, page) = match page {
+        Ok(page) => (http_status::OK, page),
+        Err(error) => (error.status, error_page(context, &error)),
+    };
     Reply::new(status, layout::frame(context, section, &page.title, page.content))
 }
 
 fn error_page(context: &Context, error: &Error) -> Page {
     let title = match error.status {
-        403 => "Not permitted".to_owned(),
-        404 => "Not found".to_owned(),
-        503 => format!("The cluster is not available on {}", context.node),
+        http_status::FORBIDDEN => "Not permitted".to_owned(),
+        http_status::NOT_FOUND => "Not found".to_owned(),
+        http_status::SERVICE_UNAVAILABLE => format!("The cluster is not available on {}", context.node),
         _ => "This page cannot be shown".to_owned(),
     };
     let content = html! {
         h1 { (title) }
         (widgets::error(error))
-        @if error.status == 503 {
+        @if error.status == http_status::SERVICE_UNAVAILABLE {
             p { "Other nodes may still run the cluster. Each has its own console." }
             div.buttons {
                 (button(context, "Start node", "start-node", &[("id", context.node)]))
@@ -72,7 +77,8 @@ fn history_page(title: &str, content: Markup) -> Page {
         h1 { "History" }
         nav.tabs aria-label="History" {
             @for tab in ["Failovers", "Failures", "Changes", "Configurations", "Log"] {
-                a href={ "/ui/" (tab.to_lowercase()) } aria-current=[(tab == title).then_some("page")] { (tab) }
+                @let is_current = tab == title;
+                a href={ "/ui/" (tab.to_lowercase()) } aria-current=[is_current.then_some("page")] { (tab) }
             }
         }
         (content)

@@ -3,28 +3,56 @@
 use super::Page;
 use crate::state::{State, Tone};
 use crate::widgets::{button, resource_link, table, time};
-use crate::{Cluster, Context, Error};
+use crate::{Cluster, Context, Error, readiness};
 use maud::{Markup, html};
-use rhapsody_status::{Entry, Node};
+use rhapsody_status::{Entry, Node, Status};
 
 pub fn page(context: &Context, name: &str) -> Result<Page, Error> {
     let cluster = context.cluster()?;
     let status = cluster.status;
     let node =
         status.nodes.iter().find(|node| node.name == name).ok_or_else(|| Error::not_found("node", name))?;
-    let instances = status.resources.iter().flat_map(Entry::primitives);
-    let resources = html! {
-        @for instance in instances.filter(|instance| instance.nodes.iter().any(|location| location.name == name)) {
-            tr { td { (resource_link(&instance.id)) } td { (State::of_resource(instance)) } td { (instance.agent) } }
+    let content = html! {
+        div.heading { h1 { (name) } (State::of_node(node)) div.buttons { (page_buttons(context, node)) } }
+        (links(cluster, node))
+        section.card { h2 { "Resources" } (resource_table(status, name)) }
+        (readiness::without_node(context, cluster, name))
+        div.columns {
+            section.card { h2 { "Attributes" } (attribute_table(status, name)) }
+            section.card { h2 { "Fencing" } (fencing_table(status, name)) }
         }
     };
-    let attributes = html! {
-        @for attribute in status.node_attributes.iter().filter(|set| set.node == name).flat_map(|set| &set.attributes) {
+    Ok(Page { title: name.to_owned(), content })
+}
+
+fn resource_table(status: &Status, node: &str) -> Markup {
+    let instances = status.resources.iter().flat_map(Entry::primitives);
+    let on_node = instances.filter(|instance| instance.nodes.iter().any(|location| location.name == node));
+    let rows = html! {
+        @for instance in on_node {
+            tr {
+                td { (resource_link(&instance.id)) }
+                td { (State::of_resource(instance)) }
+                td { (instance.agent) }
+            }
+        }
+    };
+    table("Resources", &["Name", "State", "Agent"], rows)
+}
+
+fn attribute_table(status: &Status, node: &str) -> Markup {
+    let sets = status.node_attributes.iter().filter(|set| set.node == node);
+    let rows = html! {
+        @for attribute in sets.flat_map(|set| &set.attributes) {
             tr { td { (attribute.name) } td { (attribute.value) } }
         }
     };
-    let fencing = html! {
-        @for event in status.fencing.iter().filter(|event| event.target == name) {
+    table("Attributes", &["Name", "Value"], rows)
+}
+
+fn fencing_table(status: &Status, node: &str) -> Markup {
+    let rows = html! {
+        @for event in status.fencing.iter().filter(|event| event.target == node) {
             tr {
                 td { @if let Some(seconds) = event.completed { (time(seconds as u64)) } }
                 td { (event.action) }
@@ -32,28 +60,7 @@ pub fn page(context: &Context, name: &str) -> Result<Page, Error> {
             }
         }
     };
-    let content = html! {
-        div.heading {
-            h1 { (name) }
-            (State::of_node(node))
-            div.buttons {
-                @if !node.is_remote() {
-                    @if node.standby { (button(context, "Return", "return", &[("id", name)])) }
-                    @else if node.online { (button(context, "Drain", "drain", &[("id", name)])) }
-                }
-                (buttons(context, node))
-                @if node.unclean { (button(context, "Confirm it is off", "confirm-off", &[("id", name)])) }
-            }
-        }
-        (links(cluster, node))
-        section.card { h2 { "Resources" } (table("Resources", &["Name", "State", "Agent"], resources)) }
-        (crate::readiness::without_node(context, cluster, name))
-        div.columns {
-            section.card { h2 { "Attributes" } (table("Attributes", &["Name", "Value"], attributes)) }
-            section.card { h2 { "Fencing" } (table("Fencing actions", &["Time", "Action", "Result"], fencing)) }
-        }
-    };
-    Ok(Page { title: name.to_owned(), content })
+    table("Fencing actions", &["Time", "Action", "Result"], rows)
 }
 
 /// Renders a node's addresses, with the state of each link as seen from the node that serves the console.
@@ -66,8 +73,9 @@ pub fn links(cluster: Cluster, node: &Node) -> Markup {
             @for (index, address) in member.addresses.iter().enumerate() {
                 span {
                     (address)
-                    @if let Some(up) = member.links.get(index).map(|up| *up && member.online) {
-                        " · " span.state.(if up { Tone::Idle } else { Tone::Bad }) { @if up { "link up" } @else { "link down" } }
+                    @if let Some(is_up) = member.links.get(index).map(|is_up| *is_up && member.online) {
+                        @let tone = if is_up { Tone::Idle } else { Tone::Bad };
+                        " · " span.state.(tone) { @if is_up { "link up" } @else { "link down" } }
                     }
                 }
             }
@@ -75,6 +83,20 @@ pub fn links(cluster: Cluster, node: &Node) -> Markup {
     }
 }
 
+/// Renders the buttons of the node's page, which has more than its card on the overview.
+fn page_buttons(context: &Context, node: &Node) -> Markup {
+    let action = |label, dialog| button(context, label, dialog, &[("id", &node.name)]);
+    html! {
+        @if !node.is_remote() {
+            @if node.standby { (action("Return", "return")) }
+            @else if node.online { (action("Drain", "drain")) }
+        }
+        (buttons(context, node))
+        @if node.unclean { (action("Confirm it is off", "confirm-off")) }
+    }
+}
+
+/// Renders the buttons that both the node's page and its card on the overview have.
 pub fn buttons(context: &Context, node: &Node) -> Markup {
     let action = |label, dialog| button(context, label, dialog, &[("id", &node.name)]);
     html! {

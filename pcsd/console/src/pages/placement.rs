@@ -6,7 +6,7 @@ use rhapsody_cib::Score;
 use rhapsody_scheduler::explain::{NodeReasons, Part, Reasons};
 use std::cmp::Reverse;
 
-/// One explanation for each member or instance; all but the first are folded.
+/// Renders one explanation for each member or instance. All but the first are folded.
 pub fn render(explanations: &[Reasons]) -> Markup {
     html! {
         @for (index, reasons) in explanations.iter().enumerate() {
@@ -20,8 +20,10 @@ pub fn render(explanations: &[Reasons]) -> Markup {
                         @if let Some(reason) = &change.reason { ", due to " (reason) }
                     }
                 }
-                @if let Some(score) = reasons.promotion_score { p.muted { "Promotion score: " (Score(score)) } }
-                (scores(reasons))
+                @if let Some(score) = reasons.promotion_score {
+                    p.muted { "Promotion score: " (Score(score)) }
+                }
+                (score_table(reasons))
             }
         }
     }
@@ -36,42 +38,48 @@ fn verdict(reasons: &Reasons) -> String {
         };
     };
     let rivals = reasons.nodes.iter().filter(|node| !node.is_chosen && node.obstacles.is_empty());
-    let cause = match rivals.filter_map(|node| node.score).filter(|score| *score >= 0).max() {
+    // A negative score bans the resource from a node.
+    let best_rival_score = rivals.filter_map(|node| node.score).filter(|score| *score >= 0).max();
+    let cause = match best_rival_score {
         None => ", the only node that is open to it",
         best if best < chosen.score => ", which has the highest score",
         best if best == chosen.score => {
             ". Other nodes have the same score, so load and current placement decide"
         }
+        // The scores alone do not explain the choice.
         _ => "",
     };
     format!("is assigned to {}{cause}.", chosen.node)
 }
 
-fn scores(reasons: &Reasons) -> Markup {
+/// Renders the score of each node: the chosen node first, and unavailable nodes last.
+fn score_table(reasons: &Reasons) -> Markup {
     let mut nodes: Vec<&NodeReasons> = reasons.nodes.iter().collect();
     nodes.sort_by_key(|node| Reverse((node.is_chosen, node.obstacles.is_empty(), node.score)));
-    let rows = html! {
-        @for node in nodes {
-            tr {
-                td.nowrap { (node_link(&node.node)) @if node.is_chosen { " " span.badge.good { "Chosen" } } }
-                td.nowrap { @if let Some(score) = node.score { (Score(score)) } @else { "none" } }
-                td {
-                    @for obstacle in &node.obstacles { p { (obstacle) } }
-                    // On an unavailable node, omit the scores inherited from other resources, which only repeat that it
-                    // is unavailable.
-                    @for part in node.parts.iter().filter(|part| node.obstacles.is_empty() || part.other.is_none()) { (contribution(part)) }
-                    @if node.obstacles.is_empty() && node.parts.is_empty() { span.muted { "no preference" } }
-                }
+    table("Scores", &["Node", "Score", "Because"], html! { @for node in nodes { (score_row(node)) } })
+}
+
+fn score_row(node: &NodeReasons) -> Markup {
+    let is_available = node.obstacles.is_empty();
+    // On an unavailable node, the scores inherited from other resources only repeat that it is unavailable.
+    let terms = node.parts.iter().filter(|term| is_available || term.other.is_none());
+    html! {
+        tr {
+            td.nowrap { (node_link(&node.node)) @if node.is_chosen { " " span.badge.good { "Chosen" } } }
+            td.nowrap { @if let Some(score) = node.score { (Score(score)) } @else { "none" } }
+            td {
+                @for obstacle in &node.obstacles { p { (obstacle) } }
+                @for term in terms { (score_term(term)) }
+                @if is_available && node.parts.is_empty() { span.muted { "no preference" } }
             }
         }
-    };
-    table("Scores", &["Node", "Score", "Because"], rows)
+    }
 }
 
 /// Renders one term of a node's score, with its cause.
-fn contribution(part: &Part) -> Markup {
+fn score_term(term: &Part) -> Markup {
     html! {
-        p { code.tag { @if part.score >= 0 { "+" } (Score(part.score)) } " " (part.text) }
-        @for origin in &part.origins { small { (origin.resource) " cannot run here: " (origin.part.text) } }
+        p { code.tag { @if term.score >= 0 { "+" } (Score(term.score)) } " " (term.text) }
+        @for origin in &term.origins { small { (origin.resource) " cannot run here: " (origin.part.text) } }
     }
 }

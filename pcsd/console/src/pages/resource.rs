@@ -1,63 +1,50 @@
 //! One resource, group or clone: its failures, placement, constraints and settings.
 
-use super::{Page, board, graph, lists, placement};
+use super::{Page, board, graph, lists, placement, units};
+use crate::constraints::{self, Constraint};
 use crate::problems::failure_text;
 use crate::state::State;
 use crate::widgets::{base_id, button, commas, resource_link, time};
-use crate::{Cluster, Context, Error, constraints};
+use crate::{Cluster, Context, Error};
 use maud::{Markup, html};
 use rhapsody_cib::{Cib, Element, secrets};
 use rhapsody_ops::resource::tree;
-use rhapsody_scheduler::explain::explain;
-use rhapsody_status::{AgentStderr, Entry, Resource};
+use rhapsody_scheduler::explain::{Reasons, explain};
+use rhapsody_status::{AgentStderr, Entry, Resource, Status};
 
 pub fn page(context: &Context, id: &str) -> Result<Page, Error> {
     let cluster = context.cluster()?;
     let Cluster { cib, status, .. } = cluster;
-    // Orphans and the parts of a bundle have a state, but no configuration.
+    // Orphans and the implicit resources of a bundle have instances, but no element in the configuration.
     let element = tree::find(cib, id);
-    let mut instances = status.find(id);
-    if instances.is_empty() {
-        instances.extend(
-            status
-                .resources
-                .iter()
-                .flat_map(Entry::primitives)
-                .filter(|instance| base_id(&instance.id) == id),
-        );
-    }
+    let instances = find_instances(status, id);
     if element.is_none() && instances.is_empty() {
         return Err(Error::not_found("resource", id));
     }
-    let reasons = explain(cib, context.now as i64, id);
+    let is_active = instances.iter().any(|instance| instance.active);
+    let description = element.and_then(|element| cib.attr(element, "description"));
+    let explanations = explain(cib, context.now as i64, id);
     let family = element.map(|element| family(cluster, element)).unwrap_or_default();
-    // The scheduler also names the constraints that match by pattern.
-    let parts = reasons.iter().flatten().flat_map(|reasons| &reasons.nodes).flat_map(|node| &node.parts);
-    let causes: Vec<&str> = parts.filter_map(|part| part.cause.id()).collect();
-    let mut related = constraints::all(cib);
-    related.retain(|constraint| {
-        constraint.resources().any(|id| family.contains(&id))
-            || (constraint.spec.resource_pattern.is_some() && causes.contains(&constraint.id))
-    });
+    let related = related_constraints(cib, &family, explanations.as_deref().unwrap_or_default());
     let content = html! {
         div.heading {
             h1 { (id) }
-            (State::of_all(&instances))
-            @if instances.iter().any(|instance| instance.active) { span { "on " (lists::nodes_of(&instances)) } }
+            (State::of_instances(&instances))
+            @if is_active { span { "on " (lists::nodes_of(&instances)) } }
             div.buttons id="actions" {
                 @if let Some(element) = element { (buttons(context, cluster, element, &instances)) }
                 @else { (button(context, "Clean up", "cleanup", &[])) }
             }
         }
-        @if let Some(text) = element.and_then(|element| cib.attr(element, "description")) { p.muted { (text) } }
+        @if let Some(text) = description { p.muted { (text) } }
         (failures(cluster, &instances))
-        (super::units::failures(context, status, id))
+        (units::failures(context, status, id))
         div.columns.wide-left id="details" {
             section.card id="why" {
-                h2 { @if instances.iter().any(|instance| instance.active) { "Why it runs here" } @else { "Why it is not running" } }
-                @match &reasons {
-                    Ok(reasons) => { (placement::render(reasons)) }
-                    Err(reason) => { p.empty { (reason) } }
+                h2 { @if is_active { "Why it runs here" } @else { "Why it is not running" } }
+                @match &explanations {
+                    Ok(explanations) => { (placement::render(explanations)) }
+                    Err(error) => { p.empty { (error) } }
                 }
             }
             @if let Some(element) = element { section.card { h2 { "Settings" } (settings(cib, element)) } }
@@ -71,6 +58,16 @@ pub fn page(context: &Context, id: &str) -> Result<Page, Error> {
     Ok(Page { title: id.to_owned(), content })
 }
 
+/// The primitives that `id` stands for in the status, or else the numbered instances of the primitive `id`.
+fn find_instances<'a>(status: &'a Status, id: &str) -> Vec<&'a Resource> {
+    let instances = status.find(id);
+    if !instances.is_empty() {
+        return instances;
+    }
+    let primitives = status.resources.iter().flat_map(Entry::primitives);
+    primitives.filter(|instance| base_id(&instance.id) == id).collect()
+}
+
 /// The ids whose constraints apply to a resource: its own, its parents', its members' and their tags.
 fn family(Cluster { cib, status, .. }: Cluster<'_>, element: Element) -> Vec<&str> {
     let upwards = std::iter::successors(Some(element), |child| tree::parent(cib, *child));
@@ -80,50 +77,61 @@ fn family(Cluster { cib, status, .. }: Cluster<'_>, element: Element) -> Vec<&st
     tags.map(|(tag, _)| tag.as_str()).chain(ids.iter().copied()).collect()
 }
 
-fn buttons(
-    context: &Context,
-    Cluster { cib, status, .. }: Cluster,
-    element: Element,
-    instances: &[&Resource],
-) -> Markup {
-    let (id, top) = (tree::id(cib, element), tree::id(cib, tree::top(cib, element)));
+/// The constraints that name a member of `family`, and those with a pattern that the scheduler has applied.
+fn related_constraints<'a>(cib: &'a Cib, family: &[&str], explanations: &[Reasons]) -> Vec<Constraint<'a>> {
+    let score_terms = explanations.iter().flat_map(|reasons| &reasons.nodes).flat_map(|node| &node.parts);
+    let applied_ids: Vec<&str> = score_terms.filter_map(|term| term.cause.id()).collect();
+    let mut related = constraints::read(cib);
+    related.retain(|constraint| {
+        constraint.resources().any(|id| family.contains(&id))
+            || (constraint.spec.resource_pattern.is_some() && applied_ids.contains(&constraint.id))
+    });
+    related
+}
+
+fn buttons(context: &Context, cluster: Cluster, element: Element, instances: &[&Resource]) -> Markup {
+    let Cluster { cib, status, .. } = cluster;
+    let id = tree::id(cib, element);
+    // A member is moved together with its whole group or clone.
+    let top_id = tree::id(cib, tree::top(cib, element));
+    let is_movable =
+        status.resources.iter().any(|entry| entry.id() == top_id && board::is_movable(entry, instances));
+    let is_fence_device = tree::is_stonith(cib, element);
     let action = |label, dialog| button(context, label, dialog, &[("id", &id)]);
     html! {
-        @if status.resources.iter().any(|entry| entry.id() == top && board::is_movable(entry, instances)) {
-            (button(context, "Move", "move", &[("id", &top)]))
-        }
+        @if is_movable { (button(context, "Move", "move", &[("id", &top_id)])) }
         @if instances.iter().any(|instance| instance.active) { (action("Restart", "restart")) }
         @if instances.iter().any(|instance| instance.disabled) { (action("Enable", "enable")) }
         @if instances.iter().any(|instance| !instance.disabled) { (action("Disable", "disable")) }
-        @if instances.iter().all(|instance| instance.managed) { (action("Unmanage", "unmanage")) } @else { (action("Manage", "manage")) }
+        @if instances.iter().all(|instance| instance.managed) { (action("Unmanage", "unmanage")) }
+        @else { (action("Manage", "manage")) }
         (action("Clean up", "cleanup"))
         @match cib.name(element) {
-            "primitive" => { (action("Edit", if tree::is_stonith(cib, element) { "fence-device" } else { "resource" })) }
+            "primitive" => { (action("Edit", if is_fence_device { "fence-device" } else { "resource" })) }
             "group" => { (action("Edit", "group")) (action("Ungroup", "ungroup")) }
             "clone" | "master" => { (action("Edit", "clone")) (action("Unclone", "unclone")) }
             _ => {}
         }
-        @if !tree::is_stonith(cib, element) { (action("Add check", "check")) }
+        @if !is_fence_device { (action("Add check", "check")) }
         (action("Delete", "delete"))
     }
 }
 
+/// Renders the failed actions and failed probes of these instances, each with the agent's error output.
 fn failures(cluster: Cluster, instances: &[&Resource]) -> Markup {
-    let is_own = |id: &str| instances.iter().any(|instance| base_id(&instance.id) == base_id(id));
+    let is_on_page = |id: &str| instances.iter().any(|instance| base_id(&instance.id) == base_id(id));
     let outputs = AgentStderr::all(cluster.cib);
-    let stderr =
-        |output: &AgentStderr| html! { @if !output.lines.is_empty() { pre { (output.lines.join("\n")) } } };
     let items = html! {
-        @for failure in cluster.status.failures.iter().filter(|failure| is_own(failure.resource())) {
+        @for failure in cluster.status.failures.iter().filter(|failure| is_on_page(failure.resource())) {
             div.heading {
                 p.mark.bad { (failure_text(failure)) }
                 @if let Some(seconds) = failure.last_rc_change { span.more { (time(seconds as u64)) } }
             }
-            @for output in outputs.iter().filter(|output| output.node == failure.node && output.call == failure.call) {
-                (stderr(output))
+            @for output in &outputs {
+                @if output.node == failure.node && output.call == failure.call { (stderr(output)) }
             }
         }
-        @for output in outputs.iter().filter(|output| is_own(&output.resource)) {
+        @for output in outputs.iter().filter(|output| is_on_page(&output.resource)) {
             @if let Some(result) = &output.probe_result {
                 p.mark.bad { "The probe of " (output.resource) " failed on " (output.node) ": " (result) }
                 (stderr(output))
@@ -133,28 +141,37 @@ fn failures(cluster: Cluster, instances: &[&Resource]) -> Markup {
     html! { @if !items.0.is_empty() { section.card id="failures" { h2 { "Failures" } (items) } } }
 }
 
+fn stderr(output: &AgentStderr) -> Markup {
+    html! { @if !output.lines.is_empty() { pre { (output.lines.join("\n")) } } }
+}
+
+/// Renders the agent or the members, the parent, the attributes and the operations of a resource.
 fn settings(cib: &Cib, element: Element) -> Markup {
     let link = |resource| resource_link(&tree::id(cib, resource));
-    let entries = |name| cib.children(element).flat_map(move |set| cib.children_named(set, name));
-    let text = |entry, name| cib.attr(entry, name).unwrap_or_default();
+    let grandchildren = |name| cib.children(element).flat_map(move |set| cib.children_named(set, name));
     html! {
         dl.settings {
             @if cib.name(element) == "primitive" { dt { "Agent" } dd { (tree::agent_of(cib, element)) } }
             @else { dt { "Members" } dd { (commas(tree::members(cib, element).into_iter().map(link))) } }
             @if let Some(parent) = tree::parent(cib, element) { dt { "Part of" } dd { (link(parent)) } }
-            @for pair in entries("nvpair") {
-                dt { (text(pair, "name")) }
-                // The page may be on a screen that others can see.
-                dd { @if secrets::is_secret(text(pair, "name")) { "(hidden)" } @else { code { (text(pair, "value")) } } }
-            }
-            @for op in entries("op") {
-                dt { "op " (text(op, "name")) }
-                dd { code {
-                    @for (name, value) in cib.attrs(op).filter(|pair| !matches!(pair, ("id" | "name", _) | ("interval", "0s"))) {
-                        (name) "=" (value) " "
-                    }
-                } }
-            }
+            @for nvpair in grandchildren("nvpair") { (attribute_setting(cib, nvpair)) }
+            @for op in grandchildren("op") { (operation_setting(cib, op)) }
         }
+    }
+}
+
+/// A password is hidden from every user, because the page may be on a screen that others can see.
+fn attribute_setting(cib: &Cib, nvpair: Element) -> Markup {
+    let name = cib.attr(nvpair, "name").unwrap_or_default();
+    let value = cib.attr(nvpair, "value").unwrap_or_default();
+    html! { dt { (name) } dd { @if secrets::is_secret(name) { "(hidden)" } @else { code { (value) } } } }
+}
+
+fn operation_setting(cib: &Cib, op: Element) -> Markup {
+    // `interval=0s` only marks an operation that does not recur.
+    let options = cib.attrs(op).filter(|pair| !matches!(pair, ("id" | "name", _) | ("interval", "0s")));
+    html! {
+        dt { "op " (cib.attr(op, "name").unwrap_or_default()) }
+        dd { code { @for (name, value) in options { (name) "=" (value) " " } } }
     }
 }

@@ -3,30 +3,13 @@
 use super::Page;
 use crate::widgets::{button, commas, resource_link, table};
 use crate::{Context, Error, levels};
-use maud::html;
+use maud::{Markup, html};
+use rhapsody_cib::Cib;
 use rhapsody_ops::cib_diff::masked;
 use rhapsody_ops::objects::Kind;
 
 pub fn page(context: &Context) -> Result<Page, Error> {
     let cib = context.cluster()?.cib;
-    let properties = html! {
-        @for (name, pair) in Kind::Property.elements(cib) {
-            tr data-key=(name) {
-                td { b { (name) } @if let Some(setting) = rhapsody_options::property(name) { small { (setting.meaning) } } }
-                td { code { (masked(name, cib.attr(pair, "value").unwrap_or_default())) } }
-            }
-        }
-    };
-    let levels = html! {
-        @for level in levels::all(cib) {
-            tr data-key=(level.id) {
-                td { (level.target_text()) }
-                td { (level.index) }
-                td { (commas(level.devices.iter().map(|id| resource_link(id)))) }
-                td { div.buttons { (button(context, "Delete", "delete-level", &[("id", &level.id)])) } }
-            }
-        }
-    };
     let content = html! {
         div.heading {
             h1 { "Settings" }
@@ -35,11 +18,38 @@ pub fn page(context: &Context) -> Result<Page, Error> {
                 (button(context, "Edit properties", "properties", &[]))
             }
         }
-        section.card #properties { h2 { "Properties" } (table("Properties", &["Name", "Value"], properties)) }
-        section.card #levels {
-            h2 { "Fencing levels" }
-            (table("Fencing levels", &["Target", "Level", "Devices", ""], levels))
-        }
+        section.card #properties { h2 { "Properties" } (property_table(cib)) }
+        section.card #levels { h2 { "Fencing levels" } (level_table(context, cib)) }
     };
     Ok(Page { title: "Settings".to_owned(), content })
+}
+
+/// Renders the properties that are set, with their descriptions. Passwords are masked.
+fn property_table(cib: &Cib) -> Markup {
+    let rows = html! {
+        @for (name, nvpair) in Kind::Property.elements(cib) {
+            tr data-key=(name) {
+                td {
+                    b { (name) }
+                    @if let Some(setting) = rhapsody_options::property(name) { small { (setting.meaning) } }
+                }
+                td { code { (masked(name, cib.attr(nvpair, "value").unwrap_or_default())) } }
+            }
+        }
+    };
+    table("Properties", &["Name", "Value"], rows)
+}
+
+fn level_table(context: &Context, cib: &Cib) -> Markup {
+    let rows = html! {
+        @for level in levels::read(cib) {
+            tr data-key=(level.id) {
+                td { (level.target_text()) }
+                td { (level.index) }
+                td { (commas(level.devices.iter().map(|id| resource_link(id)))) }
+                td { div.buttons { (button(context, "Delete", "delete-level", &[("id", &level.id)])) } }
+            }
+        }
+    };
+    table("Fencing levels", &["Target", "Level", "Devices", ""], rows)
 }

@@ -7,9 +7,11 @@ use rhapsody_status::Status;
 
 /// Renders the failed units of the resource `id`. The query is skipped if the cluster has no failed action.
 pub fn failures(context: &Context, status: &Status, id: &str) -> Markup {
-    let query =
-        || context.query(rhapsody_rest::UNIT_FAILURES, &UnitFailuresOf::new(Some(id))).unwrap_or_default();
-    let failures = if status.failures.is_empty() { Vec::new() } else { query() };
+    if status.failures.is_empty() {
+        return html! {};
+    }
+    let request = UnitFailuresOf::new(Some(id));
+    let failures = context.query(rhapsody_rest::UNIT_FAILURES, &request).unwrap_or_default();
     html! {
         @if !failures.is_empty() {
             section.card id="units" {

@@ -1,0 +1,35 @@
+//! The dialogs that create and revoke API tokens.
+
+use super::action_form;
+use crate::Input;
+use crate::dialogs::field::Field;
+use crate::dialogs::form::Form;
+use rhapsody_rest::tokens::{Create, Revoke, Scope};
+use rhapsody_rest::{TOKEN_CREATE, TOKEN_REVOKE};
+
+pub fn create_form(input: &Input) -> Form {
+    let name_field = Field::new("name", "Name", "The log shows it as the user token:NAME.").required();
+    let scope_field = Field::new("scope", "Scope", "write and full are equivalent to root on all nodes.")
+        .select(&["read", "write", "full"])
+        .initially("read")
+        .required();
+    let lifetime_field = Field::new("expires", "Lifetime", "Such as 12h or 30d.").initially("90d").required();
+    let scope = Scope::parse(scope_field.value(input));
+    let request = Create {
+        name: name_field.value(input).to_owned(),
+        scope: scope.unwrap_or_default(),
+        expires: Some(lifetime_field.value(input).to_owned()),
+    };
+    let mut form = Form::new("Add token".to_owned(), "Create", TOKEN_CREATE, &request)
+        .note("The token will be valid on every node.");
+    if scope.is_none() {
+        form.errors.add(&scope_field.name, "This must be read, write or full.".to_owned());
+    }
+    Form { fields: vec![name_field, scope_field, lifetime_field], ..form }
+}
+
+pub fn revoke_form(name: &str) -> Form {
+    action_form("Revoke", name, TOKEN_REVOKE, &Revoke { name: name.to_owned() })
+        .note("Programs that use this token lose their access on every node.")
+        .destructive()
+}
