@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 pub struct Setup {
     pub cluster_name: String,
     pub nodes: Vec<setup::Node>,
+    /// Corosync's transport, such as `knet`.
     #[serde(default)]
     pub transport_type: Option<String>,
     #[serde(default)]
@@ -72,7 +73,7 @@ impl Setup {
     }
 }
 
-/// The nodes to start, stop, enable, disable or destroy.
+/// The request of the commands that start, stop, enable, disable or destroy the cluster: the nodes to do it on.
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Where {
@@ -124,13 +125,14 @@ pub struct AddNodes {
     /// Start the cluster when a new node boots.
     #[serde(default)]
     pub enable: bool,
+    /// With sbd, do not check the new nodes' watchdog devices.
     #[serde(default)]
     pub no_watchdog_validation: bool,
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
 
-/// Removes a former node from the cluster's caches.
+/// Removes a node that has left from the cluster's caches.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClearNode {
@@ -142,12 +144,12 @@ pub struct ClearNode {
     pub force_flags: ForceFlags,
 }
 
-/// A command that holds or requests the cluster-wide permit to change shared state.
+/// A command that holds or requests the cluster-wide lock on shared files, in `rhapsody.cluster.turn`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Holder {
-    /// Begins with a timestamp, so that earlier requests sort first.
+    /// Unique to one run of the command. It begins with a timestamp, so that earlier requests sort first.
     pub id: String,
-    /// A description of the command, shown to those that wait. `None` releases the permit.
+    /// A description of the command, shown to the commands that wait for it. Null releases the lock.
     pub what: Option<String>,
 }

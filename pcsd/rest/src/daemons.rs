@@ -1,5 +1,5 @@
-//! Requests for the daemons beside the engine: the quorum device, its server (qnetd), and sbd. Certificates are in
-//! base64.
+//! Requests for the daemons that run alongside the engine: the quorum device, its server (qnetd), and sbd.
+//! Certificates are in base64.
 
 use indexmap::IndexMap;
 use rhapsody_ops::work::ForceFlags;
@@ -44,7 +44,9 @@ pub struct ServiceState {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SetupServer {
+    /// Start the server when the host boots.
     pub enable: bool,
+    /// Start the server now.
     pub start: bool,
 }
 
@@ -108,6 +110,7 @@ pub struct ImportCertificate {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClientCertificate {
+    /// The host of the quorum device's server.
     pub qnetd_host: String,
     pub cluster_name: String,
 }
@@ -126,7 +129,9 @@ pub struct EnableSbd {
     pub default_device_list: Option<Vec<String>>,
     /// The shared disks, by node.
     pub node_device_dict: Option<IndexMap<String, Vec<String>>>,
+    /// Skip unreachable nodes, like the force flag `SKIP_OFFLINE_NODES`.
     pub ignore_offline_nodes: bool,
+    /// Do not check the nodes' watchdog devices.
     pub no_watchdog_validation: bool,
     pub force_flags: ForceFlags,
 }
@@ -135,7 +140,9 @@ pub struct EnableSbd {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct CheckSbd {
+    /// The path of the watchdog device to check.
     pub watchdog: Option<String>,
+    /// The paths of the shared disks to check.
     pub device_list: Option<Vec<String>>,
 }
 
@@ -153,7 +160,9 @@ pub struct SbdCheck {
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct WatchdogCheck {
     pub path: String,
+    /// Whether the path exists.
     pub exist: bool,
+    /// Whether the path is a watchdog device.
     #[serde(default)]
     pub is_supported: bool,
 }
@@ -162,7 +171,9 @@ pub struct WatchdogCheck {
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct DiskCheck {
     pub path: String,
+    /// Whether the path exists.
     pub exist: bool,
+    /// Whether the path is a block device.
     pub block_device: bool,
 }
 

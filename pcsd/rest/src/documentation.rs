@@ -3,53 +3,64 @@
 use crate::{Declaration, Effect};
 use rhapsody_ops::conf;
 
+/// Separates the page's hand-written introduction from the generated tables.
 const GENERATED_MARKER: &str = "<!-- Written by `make rest` from here on. -->\n";
 
-/// Renders a command's row of a table.
-fn line(command: &Declaration) -> String {
-    let blank = (command.signature.blank)();
-    let fields: Vec<String> = blank.as_object().unwrap().keys().map(|name| format!("`{name}`")).collect();
-    let permission = format!("{:?}", command.signature.permission).to_lowercase();
-    let flags = [
-        (command.runs_agents, ", runs agents"),
-        (command.alone, ", alone"),
-        (command.preview && command.effect != Effect::Cib, ", dry run"),
-    ];
-    let flags: String = flags.iter().filter(|(is_set, _)| *is_set).map(|(_, text)| *text).collect();
-    format!("| `{}` | {permission}{flags} | {} |\n", command.name(), fields.join(", "))
-}
-
-fn table(title: &str, mut lines: Vec<String>) -> String {
-    lines.sort();
-    format!(
-        "\n## {title}\n\n| command | permission | fields of the request |\n|---|---|---|\n{}",
-        lines.concat()
-    )
-}
-
 fn tables() -> String {
-    let cib = rhapsody_ops::signatures().filter_map(|command| crate::declaration(command.name)).map(line);
-    let conf = conf::signatures()
+    let cib_commands = rhapsody_ops::signatures().filter_map(|command| crate::declaration(command.name));
+    // An operation that pcsd overrides with a command of its own is in the last table.
+    let conf_commands = conf::signatures()
         .filter(|command| crate::find(command.name).is_none())
-        .filter_map(|command| conf::declaration(command.name).filter(|command| !command.file_only))
-        .map(line);
-    let pcsd_commands = crate::declared::ALL.iter().map(line);
+        .filter_map(|command| conf::declaration(command.name))
+        .filter(|command| !command.file_only);
     [
-        table("On the CIB", cib.collect()),
-        table("On corosync.conf", conf.collect()),
-        table("On hosts and the running cluster", pcsd_commands.collect()),
+        table("On the CIB", cib_commands),
+        table("On corosync.conf", conf_commands),
+        table("On hosts and the running cluster", crate::declared::ALL.iter()),
     ]
     .concat()
 }
 
+/// Renders a section with a table of these commands, sorted by name.
+fn table<'a>(title: &str, commands: impl Iterator<Item = &'a Declaration>) -> String {
+    const HEADER: &str = "| command | permission | fields of the request |\n|---|---|---|\n";
+    let mut rows: Vec<String> = commands.map(row).collect();
+    rows.sort();
+    format!("\n## {title}\n\n{HEADER}{}", rows.concat())
+}
+
+fn row(command: &Declaration) -> String {
+    let default_request = (command.signature.blank)();
+    let fields: Vec<String> =
+        default_request.as_object().unwrap().keys().map(|name| format!("`{name}`")).collect();
+    format!("| `{}` | {} | {} |\n", command.name(), permission_cell(command), fields.join(", "))
+}
+
+/// The command's permission, followed by the marks that the introduction explains.
+fn permission_cell(command: &Declaration) -> String {
+    let mut cell = format!("{:?}", command.signature.permission).to_lowercase();
+    if command.runs_agents {
+        cell.push_str(", runs agents");
+    }
+    if command.alone {
+        cell.push_str(", alone");
+    }
+    // Every change of the CIB has a dry run, so it needs no mark.
+    if command.preview && command.effect != Effect::Cib {
+        cell.push_str(", dry run");
+    }
+    cell
+}
+
+/// With `UPDATE` in the environment, rewrites the tables instead of checking them.
 #[test]
 fn the_documentation_is_current() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/rest.md");
     let text = std::fs::read_to_string(path).unwrap();
-    let (introduction, current) = text.split_once(GENERATED_MARKER).unwrap();
+    let (introduction, written_tables) = text.split_once(GENERATED_MARKER).unwrap();
     if std::env::var_os("UPDATE").is_some() {
         std::fs::write(path, [introduction, GENERATED_MARKER, &tables()].concat()).unwrap();
     } else {
-        assert!(current == tables(), "docs/rest.md is old; write it with: make rest");
+        assert!(written_tables == tables(), "docs/rest.md is out of date; regenerate it with: make rest");
     }
 }

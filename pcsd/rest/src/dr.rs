@@ -40,11 +40,14 @@ pub enum Role {
 }
 
 impl Sites {
-    /// Builds the configuration for a site with this role, given the nodes of the other site.
-    pub fn seen_by(role: Role, others: &[String]) -> Sites {
-        let other = if role == Role::Primary { Role::Recovery } else { Role::Primary };
-        let nodes = others.iter().map(|name| Node { name: name.clone() }).collect();
-        Sites { local: Local { role }, remote_sites: vec![Site { role: other, nodes }] }
+    /// Builds the configuration of a site that has `role`. `other_nodes` form its only remote site, in the other role.
+    pub fn seen_by(role: Role, other_nodes: &[String]) -> Sites {
+        let other_role = match role {
+            Role::Primary => Role::Recovery,
+            Role::Recovery => Role::Primary,
+        };
+        let nodes = other_nodes.iter().map(|name| Node { name: name.clone() }).collect();
+        Sites { local: Local { role }, remote_sites: vec![Site { role: other_role, nodes }] }
     }
 
     /// Lists the nodes of all other sites.
@@ -68,6 +71,7 @@ pub struct Statuses {
     pub remote: Vec<SiteStatus>,
 }
 
+/// The status of one site.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct SiteStatus {
     pub role: Role,
@@ -82,13 +86,17 @@ mod tests {
 
     #[test]
     fn a_sites_configuration_names_the_other_site_in_pcs_format() {
-        let there = Sites::seen_by(Role::Recovery, &["n1".to_owned(), "n2".to_owned()]);
+        let sites = Sites::seen_by(Role::Recovery, &["n1".to_owned(), "n2".to_owned()]);
         assert_eq!(
-            json!(there),
+            json!(sites),
             json!({"local": {"role": "RECOVERY"},
                    "remote_sites": [{"role": "PRIMARY", "nodes": [{"name": "n1"}, {"name": "n2"}]}]})
         );
-        assert_eq!(there.remote_nodes(), ["n1", "n2"]);
+        assert_eq!(sites.remote_nodes(), ["n1", "n2"]);
+    }
+
+    #[test]
+    fn an_unknown_role_is_rejected() {
         assert!(serde_json::from_str::<Sites>(r#"{"local":{"role":"other"},"remote_sites":[]}"#).is_err());
     }
 }

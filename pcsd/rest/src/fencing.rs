@@ -1,4 +1,4 @@
-//! Requests for manual fencing, fencing tests, the fencing history and sbd.
+//! Requests for manual fencing, fencing tests, the fencing history, sbd, and the unfencing of SCSI devices.
 
 use rhapsody_api::core::FenceAction;
 use rhapsody_ops::work::ForceFlags;
@@ -21,7 +21,7 @@ pub struct Fence {
 #[serde(deny_unknown_fields)]
 pub struct Confirm {
     pub node: String,
-    /// The client asks the user for confirmation; the server does not.
+    /// Only the command line asks for confirmation without `FORCE`. The server does not require it.
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
@@ -51,6 +51,7 @@ pub struct TestedNode {
     pub rejoined_after_ms: Option<u64>,
 }
 
+/// The result of the fencing test for one fencing level of a node.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct TestedLevel {
     /// Whether all devices of the level work.
@@ -58,6 +59,7 @@ pub struct TestedLevel {
     pub devices: Vec<TestedDevice>,
 }
 
+/// The result of the fencing test for one device of a level.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct TestedDevice {
     /// A stonith resource, or `watchdog`.
@@ -91,6 +93,7 @@ pub struct DeviceProbe {
     /// The node that ran the agent.
     pub from: String,
     pub result: ProbeResult,
+    /// How long the query took.
     pub elapsed_ms: u64,
     /// For an sbd device, the `msgwait` timeout in the header of its disks.
     pub msgwait_s: Option<u32>,
@@ -102,7 +105,7 @@ pub struct DeviceProbe {
 pub enum ProbeResult {
     On,
     Off,
-    /// The device answers, but has no `status` action.
+    /// The device responds, but has no `status` action.
     Reachable,
     /// The device does not list the target.
     NotListed,
@@ -124,7 +127,7 @@ pub struct ForgetHistory {
     /// The target whose history is omitted. The default is all targets.
     #[serde(default)]
     pub node: Option<String>,
-    /// Milliseconds since 1970.
+    /// The end of the omitted history, in milliseconds since 1970.
     pub until_ms: u64,
 }
 
@@ -132,13 +135,14 @@ pub struct ForgetHistory {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DisableSbd {
+    /// Skip unreachable nodes, like the force flag `SKIP_OFFLINE_NODES`.
     #[serde(default)]
     pub ignore_offline_nodes: bool,
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
 
-/// The state of sbd on a node. A field is `None` if the node did not report it.
+/// The state of sbd on a node. A field is null if the node did not report it.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct SbdState {
     pub installed: Option<bool>,
@@ -151,7 +155,9 @@ pub struct SbdState {
 #[serde(deny_unknown_fields)]
 pub struct UnfenceScsi {
     pub node: String,
+    /// The resource's devices before the change.
     pub original_devices: Vec<String>,
+    /// The resource's devices after the change.
     pub updated_devices: Vec<String>,
 }
 
@@ -159,7 +165,10 @@ pub struct UnfenceScsi {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UnfenceMpath {
+    /// The node's reservation key.
     pub key: String,
+    /// The resource's devices before the change.
     pub original_devices: Vec<String>,
+    /// The resource's devices after the change.
     pub updated_devices: Vec<String>,
 }

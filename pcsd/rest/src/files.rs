@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 pub use rhapsody_api::engine::Checkpoint;
 
-/// Copies this node's corosync.conf to all nodes.
+/// The request of `rhapsody.cluster.sync`, which copies this node's corosync.conf to all nodes.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Everywhere {
@@ -34,10 +34,11 @@ pub struct Authkey {
     pub force_flags: ForceFlags,
 }
 
-/// Requests the corosync.conf of a node, by default of the local one.
+/// The request of `rhapsody.cluster.corosync`, which returns a node's corosync.conf.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ConfOf {
+    /// The default is the local node.
     #[serde(default)]
     pub node: Option<String>,
 }
@@ -47,7 +48,7 @@ pub struct ConfOf {
 #[serde(deny_unknown_fields)]
 pub struct BoothOf {
     pub node: String,
-    #[serde(default = "default_name")]
+    #[serde(default = "default_booth_instance")]
     pub instance_name: String,
 }
 
@@ -62,7 +63,7 @@ pub struct BoothTicket {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BoothInstance {
-    /// `booth` by default.
+    /// The default is `booth`.
     pub instance_name: Option<String>,
 }
 
@@ -70,13 +71,13 @@ pub struct BoothInstance {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BoothSync {
-    #[serde(default = "default_name")]
+    #[serde(default = "default_booth_instance")]
     pub instance_name: String,
     #[serde(default)]
     pub force_flags: ForceFlags,
 }
 
-fn default_name() -> String {
+fn default_booth_instance() -> String {
     DEFAULT_NAME.to_owned()
 }
 
@@ -87,10 +88,11 @@ pub struct Checkpoints {
     pub checkpoints: Vec<Checkpoint>,
 }
 
-/// Requests the CIB of a checkpoint.
+/// The request of `rhapsody.config.checkpoint`, which returns the CIB of a checkpoint.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckpointOf {
+    /// The number under which `rhapsody.config.checkpoints` lists the checkpoint.
     pub number: u64,
 }
 

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Auth {
+    /// The login, by host name.
     pub hosts: BTreeMap<String, Credentials>,
     /// With `FORCE`, a host is accepted even if its certificate has changed.
     #[serde(default)]
@@ -32,6 +33,7 @@ pub struct Credentials {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AuthToken {
+    /// The addresses, by host name.
     pub hosts: BTreeMap<String, Addresses>,
     pub token: String,
 }
@@ -44,7 +46,7 @@ pub struct Addresses {
     pub dest_list: Vec<Destination>,
 }
 
-/// Adds and removes known hosts.
+/// The request of `auth.known_hosts_change`, which adds and removes known hosts.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Change {
@@ -69,9 +71,10 @@ pub struct PcsdStatus {
     pub nodes: Vec<String>,
 }
 
-/// A known host without its token.
+/// A known host as `rhapsody.host.list` returns it, without its token.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Known {
+    /// The addresses and ports of the host's pcsd.
     pub dest_list: Vec<Destination>,
     /// The fingerprint of the host's certificate, if it is pinned.
     pub cert_sha256: Option<String>,

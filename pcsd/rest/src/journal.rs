@@ -26,19 +26,23 @@ pub struct Page {
     pub next: u64,
 }
 
-/// A time span, in seconds since 1970.
+/// The time span for which one node returns its share of a log or a report.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Period {
+    /// The start, in seconds since 1970.
     pub from: u64,
+    /// The end, in seconds since 1970.
     pub to: u64,
 }
 
-/// Requests a diagnostic report for a time span, in seconds since 1970.
+/// The request of `rhapsody.cluster.report`, which collects a diagnostic report for a time span.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReportOf {
+    /// The start, in seconds since 1970.
     pub from: u64,
+    /// The end, in seconds since 1970.
     pub to: u64,
     /// The name of the directory that the tarball unpacks to.
     pub folder: String,
@@ -47,29 +51,31 @@ pub struct ReportOf {
 /// One node's files for a report, in base64, by name.
 pub type Files = BTreeMap<String, String>;
 
-/// Requests the journal for a time span, in seconds since 1970.
+/// The request of `rhapsody.log`, which returns the journal for a time span.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Log {
+    /// The start, in seconds since 1970.
     pub from: u64,
+    /// The end, in seconds since 1970.
     pub to: u64,
     /// Read the journals of all reachable nodes.
     #[serde(default)]
     pub all: bool,
 }
 
-/// The events in one node's journal.
+/// The events in one node's journal. `rhapsody.log` returns one for each node that it has read.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct OfNode {
     pub node: String,
     pub events: Vec<Event>,
 }
 
-/// The file names of the scheduler inputs on one node, each with the time when it was stored, in milliseconds since
-/// 1970.
+/// The scheduler inputs that one node has stored: for each file name, the time when it was written, in milliseconds
+/// since 1970.
 pub type Kept = IndexMap<String, u64>;
 
-/// Requests a stored scheduler input.
+/// The request of `rhapsody.transition_input`, which returns a stored scheduler input.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct InputOf {

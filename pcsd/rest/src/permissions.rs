@@ -1,5 +1,6 @@
 //! Requests for the permissions of users and groups, and for the synchronisation of pcsd's files.
 
+use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -15,7 +16,7 @@ pub struct Entry {
     pub allow: Vec<String>,
 }
 
-/// The permissions of all users and groups.
+/// The response of `rhapsody.permissions.list`: the permissions of all users and groups.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Listed {
     pub permissions: Vec<Entry>,
@@ -35,5 +36,5 @@ pub struct ReplacePermissions {
 #[serde(deny_unknown_fields)]
 pub struct SyncOptions {
     /// One of `sync_thread_pause` (in seconds), `sync_thread_resume`, `sync_thread_disable`, `sync_thread_enable`.
-    pub options: indexmap::IndexMap<String, String>,
+    pub options: IndexMap<String, String>,
 }

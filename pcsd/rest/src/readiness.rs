@@ -24,13 +24,14 @@ pub struct Check {
 pub struct ReadinessAnswer {
     #[serde(flatten)]
     pub readiness: Readiness,
-    /// `ready`, `not_proven` or `not_ready`. `ready` is true for the first two.
+    /// `ready`, `not_proven` or `not_ready`. The field `ready` is true for the first two.
     pub verdict: String,
-    /// The unknowns that keep the cluster from being proven.
+    /// The open questions because of which readiness is not proven.
     pub unknown: Vec<String>,
 }
 
 impl ReadinessAnswer {
+    /// Copies the result of a check, and adds the verdict and open questions that `rhapsody_readiness` derives from it.
     pub fn new(readiness: &Readiness, verdict: &str, unknown: Vec<&String>) -> ReadinessAnswer {
         let unknown = unknown.into_iter().cloned().collect();
         ReadinessAnswer { readiness: readiness.clone(), verdict: verdict.to_owned(), unknown }
@@ -45,14 +46,14 @@ pub struct CheckChange {
     pub cib: String,
 }
 
-/// Passes the results of probes to another node.
+/// The request of `rhapsody.cluster.check_share`, which passes the results of probes to another node.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Share {
     pub evidence: Evidence,
 }
 
-/// A message between the pcsd of two nodes, such as for the comparison of spares. Its format is private to pcsd.
+/// The request or response of an internal command between two nodes, as JSON in a format that is private to pcsd.
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]

@@ -13,6 +13,7 @@ pub struct Cleanup {
     pub resource: Option<String>,
     #[serde(default)]
     pub node: Option<String>,
+    /// The name of the failed operation, such as `monitor`.
     #[serde(default)]
     pub operation: Option<String>,
     /// The interval of the operation, such as `10s`.
@@ -36,9 +37,10 @@ pub struct Refresh {
     pub strict: bool,
 }
 
-/// The result of a cleanup or refresh, as the text of its report.
+/// The response of `rhapsody.resource.cleanup` and `rhapsody.resource.refresh`.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Cleaned {
+    /// A description of the result, for the user.
     pub text: String,
 }
 
@@ -70,10 +72,11 @@ pub struct Relocate {
     pub resource_ids: Vec<String>,
 }
 
-/// Stops resources that are about to be removed from the configuration.
+/// The request of `rhapsody.resource.stop_before_removal`, which stops resources that are about to be deleted.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Removed {
+    /// The ids of the resources.
     pub ids: Vec<String>,
 }
 
@@ -85,7 +88,7 @@ pub struct Restart {
     /// For a clone or bundle, restart only the instance on this node.
     #[serde(default)]
     pub node: Option<String>,
-    /// A number of seconds, or a duration such as `2min`.
+    /// How long to wait for the restart: a number of seconds, or a duration such as `2min`.
     #[serde(default)]
     pub timeout: Option<Value>,
 }
@@ -101,9 +104,11 @@ pub struct Disable {
     pub wait: Wait,
 }
 
-/// The predicted effect of disabling resources.
+/// The response of `resource.disable_simulate`: the predicted effect of disabling resources.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Simulated {
+    /// The simulation as text.
     pub plaintext_simulated_status: String,
+    /// The affected resources that the request does not name.
     pub other_affected_resource_list: Vec<String>,
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 /// The default timeout of each step, in seconds.
 pub const TIMEOUT_S: u64 = 30 * 60;
 
-/// Puts nodes into standby or maintenance, optionally with a reason and a time limit.
+/// The request of `rhapsody.node.standby` and `rhapsody.node.maintenance`, optionally with a reason and a time limit.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
@@ -18,7 +18,8 @@ pub struct NodesOut {
     pub all: bool,
     /// A note for other operators, which the status shows.
     pub reason: Option<String>,
-    /// When the state ends: a duration such as `2h`, or a time such as `2030-01-31 18:00` in the node's time zone.
+    /// When the standby or maintenance ends: a duration such as `2h`, or a time such as `2030-01-31 18:00` in the
+    /// node's time zone.
     pub until: Option<String>,
 }
 

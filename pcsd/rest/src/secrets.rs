@@ -48,6 +48,6 @@ pub struct SecretRecord {
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 pub struct SecretRecords {
     pub records: Vec<SecretRecord>,
-    /// All secrets that the sender has, also those that were written by other means.
+    /// The names of all secrets that the sender has, including those that were not written through pcsd.
     pub present: Vec<SecretName>,
 }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Requests the failures of the systemd units behind resources.
+/// The request of `rhapsody.resource.unit_failures`, which returns the failures of the systemd units of resources.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
@@ -26,6 +26,7 @@ pub struct UnitFailure {
     /// The resource whose operation failed.
     pub resource: String,
     pub node: String,
+    /// The name of the systemd unit.
     pub unit: String,
     /// How the unit's process ended, such as `exited with status 1`.
     pub exit: Option<String>,

@@ -1,9 +1,12 @@
 //! The table of pcsd's own commands: one declaration each. [`rhapsody_ops::commands!`] describes the rows.
+//!
+//! Names that begin with `rhapsody.` are our own; the others follow pcs. A command whose name ends in `_part` does one
+//! node's share of the work of another command.
 
 use crate::cluster::engine;
 use crate::{
-    Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, preview, resource, rolling,
-    secrets, state, tokens, wait,
+    Nothing, cluster, daemons, dr, fencing, files, hosts, journal, permissions, preview, readiness, resource,
+    rolling, secrets, services, state, tokens, wait,
 };
 use indexmap::IndexMap;
 use rhapsody_api::core::{Event, FenceEvent, Response};
@@ -16,50 +19,69 @@ use std::collections::BTreeMap;
 commands! {
     SCHEMAS, pub mod declared;
 
-    AUTH_AUTH_HOSTS "auth.auth_hosts" Full: hosts::Auth => () { effect: Action, alone, secret: &["password"] };
-    AUTH_KNOWN_HOSTS_CHANGE "auth.known_hosts_change" Full: hosts::Change => () { effect: Action, secret: &["token"] };
-    HOST_AUTH_TOKEN "rhapsody.host.auth_token" Full: hosts::AuthToken => () { effect: Action, alone, secret: &["token"] };
+    // Known hosts.
+    AUTH_AUTH_HOSTS "auth.auth_hosts" Full:
+        hosts::Auth => () { effect: Action, alone, secret: &["password"] };
+    AUTH_KNOWN_HOSTS_CHANGE "auth.known_hosts_change" Full:
+        hosts::Change => () { effect: Action, secret: &["token"] };
+    HOST_AUTH_TOKEN "rhapsody.host.auth_token" Full:
+        hosts::AuthToken => () { effect: Action, alone, secret: &["token"] };
     HOST_DEAUTH "rhapsody.host.deauth" Full: hosts::Deauth => () { effect: Action, alone };
     HOST_LIST "rhapsody.host.list" Read: Nothing => BTreeMap<String, hosts::Known> { effect: Read };
     PCSD_STATUS "rhapsody.pcsd.status" Read: hosts::PcsdStatus => IndexMap<String, String> { effect: Read };
 
+    // API tokens.
     TOKEN_CREATE "rhapsody.token.create" Full: tokens::Create => tokens::Created { effect: Action, creates };
     TOKEN_LIST "rhapsody.token.list" Read: Nothing => Vec<tokens::Token> { effect: Read };
     TOKEN_REVOKE "rhapsody.token.revoke" Full: tokens::Revoke => () { effect: Action };
-    // Between nodes.
-    TOKEN_SYNC "rhapsody.token.sync" Superuser: tokens::Records => tokens::Records { effect: Internal, secret: &["sha256"] };
+    TOKEN_SYNC "rhapsody.token.sync" Superuser:
+        tokens::Records => tokens::Records { effect: Internal, secret: &["sha256"] };
 
-    SECRET_SET "rhapsody.secret.set" Full: secrets::SetSecret => () { effect: Action, alone, secret: &["value"] };
+    // Secret parameters.
+    SECRET_SET "rhapsody.secret.set" Full:
+        secrets::SetSecret => () { effect: Action, alone, secret: &["value"] };
     SECRET_GET "rhapsody.secret.get" Full: secrets::SecretName => String { effect: Read, audited };
     SECRET_CHECK "rhapsody.secret.check" Read: secrets::SecretName => () { effect: Read };
     SECRET_STASH "rhapsody.secret.stash" Full: secrets::SecretName => () { effect: Action, alone };
     SECRET_UNSTASH "rhapsody.secret.unstash" Full: secrets::SecretName => () { effect: Action, alone };
     SECRET_DELETE "rhapsody.secret.delete" Full: secrets::DeleteSecret => () { effect: Action, alone };
     SECRET_SYNC "rhapsody.secret.sync" Full: Nothing => () { effect: Action, alone };
-    // Between nodes.
-    SECRET_EXCHANGE "rhapsody.secret.exchange" Superuser: secrets::SecretRecords => secrets::SecretRecords { effect: Internal, secret: &["value"] };
+    SECRET_EXCHANGE "rhapsody.secret.exchange" Superuser:
+        secrets::SecretRecords => secrets::SecretRecords { effect: Internal, secret: &["value"] };
 
-    PCSD_DEAUTH "rhapsody.pcsd.deauth" Superuser: hosts::DropTokens => () { effect: Action, secret: &["tokens"] };
-    PCSD_ACCEPT_TOKEN "rhapsody.pcsd.accept_token" Superuser: hosts::AcceptToken => () { effect: Action, secret: &["token"] };
-    PCSD_CERTKEY "rhapsody.pcsd.certkey" Full: hosts::CertKey => () { effect: Action, alone, secret: &["certificate", "key"] };
+    // pcsd's own tokens and certificate.
+    PCSD_DEAUTH "rhapsody.pcsd.deauth" Superuser:
+        hosts::DropTokens => () { effect: Action, secret: &["tokens"] };
+    PCSD_ACCEPT_TOKEN "rhapsody.pcsd.accept_token" Superuser:
+        hosts::AcceptToken => () { effect: Action, secret: &["token"] };
+    PCSD_CERTKEY "rhapsody.pcsd.certkey" Full:
+        hosts::CertKey => () { effect: Action, alone, secret: &["certificate", "key"] };
     PCSD_SYNC_CERTIFICATES "rhapsody.pcsd.sync_certificates" Full: Nothing => () { effect: Action, alone };
 
-    CLUSTER_SETUP "cluster.setup" Superuser: cluster::Setup => () { effect: Action, alone, waits: StartOnRequest };
+    // Setting up, starting and stopping the cluster.
+    CLUSTER_SETUP "cluster.setup" Superuser:
+        cluster::Setup => () { effect: Action, alone, waits: StartOnRequest };
     CLUSTER_START "rhapsody.cluster.start" Write: cluster::Where => () { effect: Action, waits: Start };
-    CLUSTER_START_WAITS_FOR "rhapsody.cluster.start_waits_for" Read: cluster::Where => BTreeMap<String, Vec<String>> { effect: Read };
+    CLUSTER_START_WAITS_FOR "rhapsody.cluster.start_waits_for" Read:
+        cluster::Where => BTreeMap<String, Vec<String>> { effect: Read };
     CLUSTER_STOP "rhapsody.cluster.stop" Write: cluster::Where => () { effect: Action, waits: Stop, preview };
     CLUSTER_ENABLE "rhapsody.cluster.enable" Write: cluster::Where => () { effect: Action };
     CLUSTER_DISABLE "rhapsody.cluster.disable" Write: cluster::Where => () { effect: Action };
     CLUSTER_DESTROY "rhapsody.cluster.destroy" Full: cluster::Where => () { effect: Action, alone };
-
     CLUSTER_KILL "rhapsody.cluster.kill" Superuser: Nothing => () { effect: Action };
 
+    // The engine.
     ENGINE "rhapsody.cluster.engine" Read: Nothing => engine::EngineInfo { effect: Read };
-    ENGINE_SWITCH "rhapsody.cluster.engine_switch" Superuser: engine::EngineSwitch => engine::SwitchProgress { effect: Action, alone };
-    ENGINE_SWITCH_PART "rhapsody.cluster.engine_switch_part" Superuser: engine::SwitchPart => Value { effect: Internal, audited };
+    ENGINE_SWITCH "rhapsody.cluster.engine_switch" Superuser:
+        engine::EngineSwitch => engine::SwitchProgress { effect: Action, alone };
+    ENGINE_SWITCH_PART "rhapsody.cluster.engine_switch_part" Superuser:
+        engine::SwitchPart => Value { effect: Internal, audited };
 
-    // Between nodes. The handler needs `Full`, and has its own message for a refusal.
-    CLUSTER_TURN "rhapsody.cluster.turn" Read: cluster::Holder => Option<cluster::Holder> { effect: Internal };
+    // The cluster-wide lock. The handler requires `Full` itself, to refuse with a message of its own.
+    CLUSTER_TURN "rhapsody.cluster.turn" Read:
+        cluster::Holder => Option<cluster::Holder> { effect: Internal };
+
+    // Membership and corosync.conf.
     CLUSTER_ADD_NODES "cluster.add_nodes" Full: cluster::AddNodes => () { effect: Action, alone };
     CLUSTER_REMOVE_NODES "cluster.remove_nodes" Full: nodes::Remove => () { effect: Action, alone };
     CLUSTER_NODE_CLEAR "cluster.node_clear" Write: cluster::ClearNode => () { effect: Action };
@@ -68,21 +90,27 @@ commands! {
     CLUSTER_SET_COROSYNC_CONF "cluster.set_corosync_conf" Full: files::SetConf => () { effect: Action };
     CLUSTER_SYNC "rhapsody.cluster.sync" Full: files::Everywhere => () { effect: Action, alone };
     CLUSTER_CONFIG_WRITE "rhapsody.cluster.config_write" Full: Nothing => () { effect: Action, alone };
-    CLUSTER_AUTHKEY "rhapsody.cluster.authkey" Superuser: files::Authkey => () { effect: Action, alone, secret: &["key"] };
+    CLUSTER_AUTHKEY "rhapsody.cluster.authkey" Superuser:
+        files::Authkey => () { effect: Action, alone, secret: &["key"] };
 
-    BOOTH_CONFIG_OF "rhapsody.booth.config_of" Full: files::BoothOf => Option<String> { effect: Read, audited };
+    // Booth.
+    BOOTH_CONFIG_OF "rhapsody.booth.config_of" Full:
+        files::BoothOf => Option<String> { effect: Read, audited };
     BOOTH_PULL "rhapsody.booth.pull" Full: files::BoothOf => () { effect: Action };
     BOOTH_SYNC "rhapsody.booth.sync" Full: files::BoothSync => () { effect: Action, alone };
     BOOTH_TICKET_STANDBY "booth.ticket_standby" Write: files::BoothTicket => () { effect: Action };
     BOOTH_TICKET_UNSTANDBY "booth.ticket_unstandby" Write: files::BoothTicket => () { effect: Action };
     BOOTH_TICKET_CLEANUP "booth.ticket_cleanup" Write: files::BoothTicket => () { effect: Action };
-    BOOTH_TICKET_CLEANUP_AUTO "booth.ticket_cleanup_auto" Write: files::BoothInstance => () { effect: Action };
+    BOOTH_TICKET_CLEANUP_AUTO "booth.ticket_cleanup_auto" Write:
+        files::BoothInstance => () { effect: Action };
 
+    // Disaster recovery.
     DR_CONFIG "rhapsody.dr.config" Read: Nothing => dr::Sites { effect: Read };
     DR_SET_RECOVERY_SITE "rhapsody.dr.set_recovery_site" Full: dr::SetSite => () { effect: Action, alone };
     DR_STATUS "rhapsody.dr.status" Read: state::StatusOf => dr::Statuses { effect: Read };
     DR_DESTROY "rhapsody.dr.destroy" Full: Nothing => () { effect: Action, alone };
 
+    // sbd and SCSI fencing.
     SBD_CONFIG "rhapsody.sbd.config" Read: Nothing => IndexMap<String, Option<String>> { effect: Read };
     SBD_STATUS "rhapsody.sbd.status" Read: Nothing => IndexMap<String, fencing::SbdState> { effect: Read };
     SBD_LOCAL_CONFIG "rhapsody.sbd.local_config" Read: Nothing => Option<String> { effect: Read, nested };
@@ -94,21 +122,29 @@ commands! {
     SCSI_UNFENCE_NODE "scsi.unfence_node" Write: fencing::UnfenceScsi => () { effect: Action };
     SCSI_UNFENCE_NODE_MPATH "scsi.unfence_node_mpath" Write: fencing::UnfenceMpath => () { effect: Action };
 
+    // The quorum device and its server.
     QDEVICE_SETUP "rhapsody.qdevice.setup" Full: daemons::SetupServer => () { effect: Action };
     QDEVICE_DESTROY "rhapsody.qdevice.destroy" Full: daemons::DestroyServer => () { effect: Action };
     QDEVICE_CONTROL "rhapsody.qdevice.control" Write: daemons::ControlServer => () { effect: Action };
     QDEVICE_STATUS "rhapsody.qdevice.status" Read: daemons::ServerStatus => String { effect: Read };
     QDEVICE_CA_CERTIFICATE "qdevice.qdevice_net_get_ca_certificate" Read: Nothing => String { effect: Read };
-    QDEVICE_SIGN "qdevice.qdevice_net_sign_certificate_request" Full: daemons::SignRequest => String { effect: Action };
+    QDEVICE_SIGN "qdevice.qdevice_net_sign_certificate_request" Full:
+        daemons::SignRequest => String { effect: Action };
     QDEVICE_CLIENT_SETUP "qdevice.client_net_setup" Full: daemons::SetupClient => () { effect: Action };
-    QDEVICE_CLIENT_IMPORT "qdevice.client_net_import_certificate" Full: daemons::ImportCertificate => () { effect: Action, secret: &["certificate"] };
+    QDEVICE_CLIENT_IMPORT "qdevice.client_net_import_certificate" Full:
+        daemons::ImportCertificate => () { effect: Action, secret: &["certificate"] };
     QDEVICE_CLIENT_DESTROY "qdevice.client_net_destroy" Full: Nothing => () { effect: Action };
-    QUORUM_DEVICE_STATUS "rhapsody.quorum.device_status" Read: daemons::ClientStatus => String { effect: Read };
-    QUORUM_CERTIFICATE_CHECK "quorum.device_net_certificate_check_local" Read: daemons::ClientCertificate => bool { effect: Read };
-    QUORUM_CERTIFICATE_SETUP "quorum.device_net_certificate_setup_local" Full: daemons::ClientCertificate => () { effect: Action };
+    QUORUM_DEVICE_STATUS "rhapsody.quorum.device_status" Read:
+        daemons::ClientStatus => String { effect: Read };
+    QUORUM_CERTIFICATE_CHECK "quorum.device_net_certificate_check_local" Read:
+        daemons::ClientCertificate => bool { effect: Read };
+    QUORUM_CERTIFICATE_SETUP "quorum.device_net_certificate_setup_local" Full:
+        daemons::ClientCertificate => () { effect: Action };
 
+    // This node's system services.
     SERVICES_QDEVICE_ENABLE "services.corosync_qdevice_enable_local" Write: Nothing => () { effect: Action };
-    SERVICES_QDEVICE_DISABLE "services.corosync_qdevice_disable_local" Write: Nothing => () { effect: Action };
+    SERVICES_QDEVICE_DISABLE "services.corosync_qdevice_disable_local" Write:
+        Nothing => () { effect: Action };
     SERVICES_QDEVICE_START "services.corosync_qdevice_start_local" Write: Nothing => () { effect: Action };
     SERVICES_QDEVICE_STOP "services.corosync_qdevice_stop_local" Write: Nothing => () { effect: Action };
     SERVICES_SBD_ENABLE "services.sbd_enable_local" Full: Nothing => () { effect: Action };
@@ -116,93 +152,154 @@ commands! {
     SERVICES_REMOTE_ON "services.pacemaker_remote_on_local" Write: Nothing => () { effect: Action };
     SERVICES_REMOTE_OFF "services.pacemaker_remote_off_local" Write: Nothing => () { effect: Action };
 
-    CLUSTER_PROPERTY_REMOVE_CLUSTER_NAME "cluster_property.remove_cluster_name" Write: Nothing => () { effect: Action };
-    CLUSTER_SET_PERMISSIONS "cluster.set_permissions" Grant: permissions::ReplacePermissions => () { effect: Action, alone };
-    UPDATE_SYNC_OPTIONS "pcs_cfgsync.update_sync_options" Full: permissions::SyncOptions => () { effect: Action };
+    // The cluster's name, permissions, and the synchronisation of pcsd's files.
+    CLUSTER_PROPERTY_REMOVE_CLUSTER_NAME "cluster_property.remove_cluster_name" Write:
+        Nothing => () { effect: Action };
+    CLUSTER_SET_PERMISSIONS "cluster.set_permissions" Grant:
+        permissions::ReplacePermissions => () { effect: Action, alone };
+    UPDATE_SYNC_OPTIONS "pcs_cfgsync.update_sync_options" Full:
+        permissions::SyncOptions => () { effect: Action };
 
+    // The configuration as a whole.
     CONFIG_CHECKPOINTS "rhapsody.config.checkpoints" Read: Nothing => files::Checkpoints { effect: Read };
     CONFIG_CHECKPOINT "rhapsody.config.checkpoint" Read: files::CheckpointOf => String { effect: Read };
-    CONFIG_APPLY "rhapsody.config.apply" Full: Configuration => () { effect: Cib, replaces_cib, secret: &["value"] };
-    CONFIG_PUT "rhapsody.config.put" Full: files::PutConfiguration => () { effect: Cib, replaces_cib, secret: &["value"] };
-    CONFIG_PUT_FILE "rhapsody.config.put_file" Full: files::PutClusterFile => () { effect: Cib, replaces_cib, secret: &["text"] };
+    CONFIG_APPLY "rhapsody.config.apply" Full:
+        Configuration => () { effect: Cib, replaces_cib, secret: &["value"] };
+    CONFIG_PUT "rhapsody.config.put" Full:
+        files::PutConfiguration => () { effect: Cib, replaces_cib, secret: &["value"] };
+    CONFIG_PUT_FILE "rhapsody.config.put_file" Full:
+        files::PutClusterFile => () { effect: Cib, replaces_cib, secret: &["text"] };
     CONFIG_WAIT "rhapsody.config.wait" Read: wait::Idle => () { effect: Read, waits: Idle };
     CONFIG_BACKUP "rhapsody.config.backup" Full: Nothing => String { effect: Read, audited };
-    CONFIG_RESTORE "rhapsody.config.restore" Full: files::Restore => () { effect: Action, alone, secret: &["tarball"] };
-
+    CONFIG_RESTORE "rhapsody.config.restore" Full:
+        files::Restore => () { effect: Action, alone, secret: &["tarball"] };
     CLUSTER_GET_COROSYNC_CONF "cluster.get_corosync_conf" Read: Nothing => String { effect: Read };
     CLUSTER_COROSYNC "rhapsody.cluster.corosync" Read: files::ConfOf => String { effect: Read };
-    CLUSTER_CHECK "rhapsody.cluster.check" Read: crate::readiness::Check => crate::readiness::Readiness { effect: Read };
-    CLUSTER_CHECK_CHANGE "rhapsody.cluster.check_change" Read: crate::readiness::CheckChange => Vec<String> { effect: Read, secret: &["cib"] };
-    CLUSTER_CHECK_NODE "rhapsody.cluster.check_node" Superuser: Nothing => crate::readiness::NodeEvidence { effect: Internal };
-    CLUSTER_CHECK_READ "rhapsody.cluster.check_read" Superuser: Nothing => crate::readiness::NodeEvidence { effect: Internal };
-    CLUSTER_CHECK_DEVICES "rhapsody.cluster.check_devices" Superuser: fencing::ProbeDevices => fencing::Probed { effect: Internal };
-    CLUSTER_CHECK_USAGE "rhapsody.cluster.check_usage" Superuser: Nothing => crate::readiness::Document { effect: Internal };
-    CLUSTER_CHECK_COMPARE "rhapsody.cluster.check_compare" Superuser: crate::readiness::Document => crate::readiness::Document { effect: Internal };
-    CLUSTER_CHECK_RESULTS "rhapsody.cluster.check_results" Superuser: crate::readiness::Document => () { effect: Internal };
-    CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: crate::readiness::Share => () { effect: Internal };
+
+    // The readiness check.
+    CLUSTER_CHECK "rhapsody.cluster.check" Read: readiness::Check => readiness::Readiness { effect: Read };
+    CLUSTER_CHECK_CHANGE "rhapsody.cluster.check_change" Read:
+        readiness::CheckChange => Vec<String> { effect: Read, secret: &["cib"] };
+    CLUSTER_CHECK_NODE "rhapsody.cluster.check_node" Superuser:
+        Nothing => readiness::NodeEvidence { effect: Internal };
+    CLUSTER_CHECK_READ "rhapsody.cluster.check_read" Superuser:
+        Nothing => readiness::NodeEvidence { effect: Internal };
+    CLUSTER_CHECK_DEVICES "rhapsody.cluster.check_devices" Superuser:
+        fencing::ProbeDevices => fencing::Probed { effect: Internal };
+    CLUSTER_CHECK_USAGE "rhapsody.cluster.check_usage" Superuser:
+        Nothing => readiness::Document { effect: Internal };
+    CLUSTER_CHECK_COMPARE "rhapsody.cluster.check_compare" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
+    CLUSTER_CHECK_RESULTS "rhapsody.cluster.check_results" Superuser:
+        readiness::Document => () { effect: Internal };
+    CLUSTER_CHECK_SHARE "rhapsody.cluster.check_share" Superuser: readiness::Share => () { effect: Internal };
+
     CLUSTER_CIB "rhapsody.cluster.cib" Read: state::CibOf => String { effect: Read };
-    RESOURCE_CLEANUP "rhapsody.resource.cleanup" Write: resource::Cleanup => resource::Cleaned { effect: Action, preview };
-    RESOURCE_REFRESH "rhapsody.resource.refresh" Write: resource::Refresh => resource::Cleaned { effect: Action };
+
+    // Resources.
+    RESOURCE_CLEANUP "rhapsody.resource.cleanup" Write:
+        resource::Cleanup => resource::Cleaned { effect: Action, preview };
+    RESOURCE_REFRESH "rhapsody.resource.refresh" Write:
+        resource::Refresh => resource::Cleaned { effect: Action };
     RESOURCE_DISABLE_SAFE "resource.disable_safe" Write: resource::Disable => () { effect: Action };
-    RESOURCE_DISABLE_SIMULATE "resource.disable_simulate" Read: resource::Disable => resource::Simulated { effect: Read };
-    RESOURCE_MOVE_AUTOCLEAN "resource.move_autoclean" Write: resource::Move => () { effect: Action, waits: Idle, preview };
-    RESOURCE_RESTART "resource.restart" Write: resource::Restart => () { effect: Action, waits: Idle, preview };
-    RESOURCE_STOP_BEFORE_REMOVAL "rhapsody.resource.stop_before_removal" Write: resource::Removed => () { effect: Action };
-    RESOURCE_RELOCATE_RUN "rhapsody.resource.relocate_run" Write: resource::Relocate => () { effect: Action, waits: Idle };
+    RESOURCE_DISABLE_SIMULATE "resource.disable_simulate" Read:
+        resource::Disable => resource::Simulated { effect: Read };
+    RESOURCE_MOVE_AUTOCLEAN "resource.move_autoclean" Write:
+        resource::Move => () { effect: Action, waits: Idle, preview };
+    RESOURCE_RESTART "resource.restart" Write:
+        resource::Restart => () { effect: Action, waits: Idle, preview };
+    RESOURCE_STOP_BEFORE_REMOVAL "rhapsody.resource.stop_before_removal" Write:
+        resource::Removed => () { effect: Action };
+    RESOURCE_RELOCATE_RUN "rhapsody.resource.relocate_run" Write:
+        resource::Relocate => () { effect: Action, waits: Idle };
     RESOURCE_RELOCATE_CLEAR "rhapsody.resource.relocate_clear" Write: Nothing => () { effect: Action };
+
+    // Fencing.
     STONITH_HISTORY "rhapsody.stonith.history" Read: Nothing => Vec<FenceEvent> { effect: Read };
     STONITH_HISTORY_PART "rhapsody.stonith.history_part" Read: Nothing => Vec<Event> { effect: Read };
-    STONITH_HISTORY_FORGET "rhapsody.stonith.history_forget" Write: fencing::ForgetHistory => () { effect: Action };
-    STONITH_HISTORY_CLEANUP "rhapsody.stonith.history_cleanup" Write: fencing::CleanHistory => () { effect: Action };
-    STONITH_FENCE "rhapsody.stonith.fence" Write: fencing::Fence => () { effect: Action, waits: Idle, preview };
+    STONITH_HISTORY_FORGET "rhapsody.stonith.history_forget" Write:
+        fencing::ForgetHistory => () { effect: Action };
+    STONITH_HISTORY_CLEANUP "rhapsody.stonith.history_cleanup" Write:
+        fencing::CleanHistory => () { effect: Action };
+    STONITH_FENCE "rhapsody.stonith.fence" Write:
+        fencing::Fence => () { effect: Action, waits: Idle, preview };
     STONITH_CONFIRM "rhapsody.stonith.confirm" Write: fencing::Confirm => () { effect: Action };
-    STONITH_TEST "rhapsody.stonith.test" Write: fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest };
-    STONITH_TEST_FORCED "rhapsody.stonith.test_forced" Write: fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest };
-    STONITH_TEST_PART "rhapsody.stonith.test_part" Write: fencing::ProbeDevices => fencing::Probed { effect: Action };
+    STONITH_TEST "rhapsody.stonith.test" Write:
+        fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest };
+    // Also queries the devices whose monitor the query could disturb.
+    STONITH_TEST_FORCED "rhapsody.stonith.test_forced" Write:
+        fencing::Test => Vec<fencing::TestedNode> { effect: Action, waits: FencingTest };
+    STONITH_TEST_PART "rhapsody.stonith.test_part" Write:
+        fencing::ProbeDevices => fencing::Probed { effect: Action };
+
+    // Status and quorum.
     STATUS "rhapsody.status" Read: state::StatusOf => state::Shown { effect: Read };
     STATUS_XML "rhapsody.status.xml" Read: Nothing => String { effect: Read };
-    STATUS_FULL_CLUSTER_STATUS_PLAINTEXT "status.full_cluster_status_plaintext" Read: state::Plaintext => String { effect: Read };
+    STATUS_FULL_CLUSTER_STATUS_PLAINTEXT "status.full_cluster_status_plaintext" Read:
+        state::Plaintext => String { effect: Read };
     QUORUM_STATUS "rhapsody.quorum.status" Read: Nothing => state::QuorumStatus { effect: Read };
     QUORUM_EXPECTED_VOTES "rhapsody.quorum.expected_votes" Full: state::Votes => () { effect: Action };
     QUORUM_UNBLOCK "rhapsody.quorum.unblock" Full: Nothing => () { effect: Action };
     QUORUM_STATUS_TEXT "quorum.status_text" Read: Nothing => String { effect: Read };
-    CLUSTER_WAIT_FOR_PCMK_IDLE "cluster.wait_for_pcmk_idle" Read: wait::Idle => () { effect: Read, waits: Idle };
+    CLUSTER_WAIT_FOR_PCMK_IDLE "cluster.wait_for_pcmk_idle" Read:
+        wait::Idle => () { effect: Read, waits: Idle };
+
+    // Standby, drains, rolling reboots and rehearsals.
     NODE_STANDBY "rhapsody.node.standby" Write: rolling::NodesOut => () { effect: Action };
     NODE_MAINTENANCE "rhapsody.node.maintenance" Write: rolling::NodesOut => () { effect: Action };
     NODE_DRAIN "rhapsody.node.drain" Write: rolling::NodeDrain => () { effect: Action, waits: Idle, preview };
     NODE_RETURN "rhapsody.node.return" Write: rolling::NodeReturn => () { effect: Action, waits: Idle };
-    CLUSTER_REBOOT "rhapsody.cluster.reboot" Write: rolling::RebootRequest => Vec<rolling::NodeReboot> { effect: Action };
-    CLUSTER_REBOOT_STATUS "rhapsody.cluster.reboot_status" Read: Nothing => Option<rolling::RollingReboot> { effect: Read };
+    CLUSTER_REBOOT "rhapsody.cluster.reboot" Write:
+        rolling::RebootRequest => Vec<rolling::NodeReboot> { effect: Action };
+    CLUSTER_REBOOT_STATUS "rhapsody.cluster.reboot_status" Read:
+        Nothing => Option<rolling::RollingReboot> { effect: Read };
     CLUSTER_REBOOT_RESUME "rhapsody.cluster.reboot_resume" Write: Nothing => () { effect: Action };
     CLUSTER_REBOOT_CANCEL "rhapsody.cluster.reboot_cancel" Write: Nothing => () { effect: Action };
-    CLUSTER_REBOOT_COMMAND_ENDED "rhapsody.cluster.reboot_command_ended" Write: rolling::CommandEnded => () { effect: Action };
-    CLUSTER_REBOOT_OBSTACLE "rhapsody.cluster.reboot_obstacle" Superuser: Nothing => Option<String> { effect: Internal };
-    CLUSTER_REHEARSAL_PLAN "rhapsody.cluster.rehearsal_plan" Write: rolling::RehearsalRequest => Vec<rolling::RehearsedMove> { effect: Action };
-    CLUSTER_REHEARSE "rhapsody.cluster.rehearse" Write: rolling::Rehearse => Vec<rolling::RehearsedMove> { effect: Action, waits: Idle };
-    CLUSTER_FINGERPRINTS "rhapsody.cluster.fingerprints" Superuser: Nothing => BTreeMap<String, String> { effect: Internal };
+    CLUSTER_REBOOT_COMMAND_ENDED "rhapsody.cluster.reboot_command_ended" Write:
+        rolling::CommandEnded => () { effect: Action };
+    CLUSTER_REBOOT_OBSTACLE "rhapsody.cluster.reboot_obstacle" Superuser:
+        Nothing => Option<String> { effect: Internal };
+    CLUSTER_REHEARSAL_PLAN "rhapsody.cluster.rehearsal_plan" Write:
+        rolling::RehearsalRequest => Vec<rolling::RehearsedMove> { effect: Action };
+    CLUSTER_REHEARSE "rhapsody.cluster.rehearse" Write:
+        rolling::Rehearse => Vec<rolling::RehearsedMove> { effect: Action, waits: Idle };
+    CLUSTER_FINGERPRINTS "rhapsody.cluster.fingerprints" Superuser:
+        Nothing => BTreeMap<String, String> { effect: Internal };
     NODE_WAIT "rhapsody.node.wait" Read: wait::Idle => () { effect: Read, waits: Idle };
-    CLUSTER_REPORT "rhapsody.cluster.report" Full: journal::ReportOf => String { effect: Read, audited };
-    CLUSTER_REPORT_PART "rhapsody.cluster.report_part" Full: journal::Period => journal::Files { effect: Read, audited };
-    ALERT_TEST "rhapsody.alert.test" Write: crate::services::AlertTest => () { effect: Action };
-    UNIT_FAILURES "rhapsody.resource.unit_failures" Read: crate::services::UnitFailuresOf => Vec<crate::services::UnitFailure> { effect: Read };
-    // Between nodes.
-    ALERT_TEST_PART "rhapsody.alert.test_part" Superuser: crate::readiness::Document => crate::readiness::Document { effect: Internal };
-    CHECK_PART "rhapsody.resource.check_part" Superuser: crate::readiness::Document => crate::readiness::Document { effect: Internal, secret: &["json"] };
-    UNIT_JOURNAL_PART "rhapsody.resource.unit_journal_part" Superuser: crate::readiness::Document => crate::readiness::Document { effect: Internal };
-    UNIT_STAYS_UP_PART "rhapsody.resource.unit_stays_up_part" Superuser: crate::readiness::Document => crate::readiness::Document { effect: Internal };
 
+    // Diagnostic reports.
+    CLUSTER_REPORT "rhapsody.cluster.report" Full: journal::ReportOf => String { effect: Read, audited };
+    CLUSTER_REPORT_PART "rhapsody.cluster.report_part" Full:
+        journal::Period => journal::Files { effect: Read, audited };
+
+    // Alerts, health checks and systemd units.
+    ALERT_TEST "rhapsody.alert.test" Write: services::AlertTest => () { effect: Action };
+    UNIT_FAILURES "rhapsody.resource.unit_failures" Read:
+        services::UnitFailuresOf => Vec<services::UnitFailure> { effect: Read };
+    ALERT_TEST_PART "rhapsody.alert.test_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
+    CHECK_PART "rhapsody.resource.check_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal, secret: &["json"] };
+    UNIT_JOURNAL_PART "rhapsody.resource.unit_journal_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
+    UNIT_STAYS_UP_PART "rhapsody.resource.unit_stays_up_part" Superuser:
+        readiness::Document => readiness::Document { effect: Internal };
+
+    // The journal and the stored transitions.
     LOG "rhapsody.log" Read: journal::Log => Vec<journal::OfNode> { effect: Read };
     LOG_PART "rhapsody.log_part" Read: journal::Period => Vec<Event> { effect: Read, nested };
     TRANSITIONS "rhapsody.transitions" Read: Nothing => IndexMap<String, journal::Kept> { effect: Read };
     TRANSITIONS_PART "rhapsody.transitions_part" Read: Nothing => journal::Kept { effect: Read };
     TRANSITION_INPUT "rhapsody.transition_input" Read: journal::InputOf => String { effect: Read };
     EVENTS "rhapsody.events" Read: journal::Events => journal::Page { effect: Read };
+
     // The core's counters, which pcsd relays without parsing them.
     CORE_STATISTICS "rhapsody.core.statistics" Read: Nothing => Value { effect: Read };
     // The handler checks the permission for each kind of request, and audits the changes.
     CORE_REQUEST "rhapsody.core.request" Read: state::Asked => Response { effect: Internal };
     // The handler checks the permission of the command that is previewed.
-    PREVIEW "rhapsody.preview" Read: preview::Request => preview::Preview { effect: Read, secret: &["params"] };
+    PREVIEW "rhapsody.preview" Read:
+        preview::Request => preview::Preview { effect: Read, secret: &["params"] };
     PERMISSIONS_LIST "rhapsody.permissions.list" Read: Nothing => permissions::Listed { effect: Read };
     PERMISSIONS_SET "rhapsody.permissions.set" Grant: permissions::Entry => () { effect: Action, alone };
     CORE_MEMBERS "rhapsody.core.members" Read: Nothing => state::Members { effect: Read };
@@ -226,7 +323,9 @@ pub static COMMANDS: &[Row] = &{
     const fn row(index: usize) -> Row {
         Row { signature: declared::ALL[index].signature, alone: declared::ALL[index].alone }
     }
-    let (mut rows, mut index) = ([row(0); declared::ALL.len()], 0);
+    // Constant evaluation has no iterators, so the array is filled with a placeholder and then overwritten.
+    let mut rows = [row(0); declared::ALL.len()];
+    let mut index = 0;
     while index < rows.len() {
         rows[index] = row(index);
         index += 1;

@@ -16,6 +16,7 @@ pub enum Scope {
 }
 
 impl Scope {
+    /// The name of the scope in requests and on the command line.
     pub fn as_str(self) -> &'static str {
         match self {
             Scope::Read => "read",
@@ -24,6 +25,7 @@ impl Scope {
         }
     }
 
+    /// The inverse of [`Scope::as_str`].
     pub fn parse(text: &str) -> Option<Scope> {
         [Scope::Read, Scope::Write, Scope::Full].into_iter().find(|scope| scope.as_str() == text)
     }
@@ -52,7 +54,7 @@ pub struct Create {
     pub expires: Option<String>,
 }
 
-/// A new token with its secret.
+/// The response of `rhapsody.token.create`: the new token with its secret.
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub struct Created {
     /// The value for the header `Authorization: Bearer`. It cannot be shown again.

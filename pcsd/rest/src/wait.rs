@@ -12,19 +12,21 @@ const SECONDS_MAX: u64 = 86_400;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Wait {
     #[default]
+    /// Return without waiting.
     No,
     /// Wait up to the command's default timeout.
     AsLongAsUsual,
+    /// Wait up to this timeout.
     For(Duration),
 }
 
 impl Wait {
-    /// Returns the timeout, where `usual` is the command's default, or `None` if the command does not wait.
-    pub fn time(self, usual: Duration) -> Option<Duration> {
+    /// Returns the timeout, or `None` if the command does not wait.
+    pub fn time(self, default_timeout: Duration) -> Option<Duration> {
         match self {
             Wait::No => None,
-            Wait::AsLongAsUsual => Some(usual),
-            Wait::For(time) => Some(time),
+            Wait::AsLongAsUsual => Some(default_timeout),
+            Wait::For(timeout) => Some(timeout),
         }
     }
 
@@ -76,12 +78,12 @@ impl Serialize for Wait {
         match self {
             Wait::No => serializer.serialize_bool(false),
             Wait::AsLongAsUsual => serializer.serialize_bool(true),
-            Wait::For(time) => serializer.serialize_u64(time.as_secs()),
+            Wait::For(timeout) => serializer.serialize_u64(timeout.as_secs()),
         }
     }
 }
 
-/// Waits until the cluster has no more actions to run.
+/// The request of the commands that wait until the cluster has no more actions to run.
 #[derive(Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Idle {
@@ -98,17 +100,24 @@ mod tests {
     use super::*;
     use serde_json::json;
 
+    fn parse(value: Value) -> Option<Wait> {
+        serde_json::from_value(value).ok()
+    }
+
     #[test]
-    fn all_spellings_of_wait() {
-        let parse = |value: Value| serde_json::from_value::<Wait>(value).ok();
+    fn wait_is_parsed_from_a_boolean_a_number_or_a_duration() {
         assert_eq!(parse(json!(false)), Some(Wait::No));
         assert_eq!(parse(json!(null)), Some(Wait::No));
         assert_eq!(parse(json!(true)), Some(Wait::AsLongAsUsual));
         assert_eq!(parse(json!(0)), Some(Wait::AsLongAsUsual));
         assert_eq!(parse(json!(7)), Some(Wait::For(Duration::from_secs(7))));
         assert_eq!(parse(json!("2min")), Some(Wait::For(Duration::from_secs(120))));
-        for bad in [json!(-1), json!("soon"), json!([]), json!(100_000_000)] {
-            assert_eq!(parse(bad), None);
+    }
+
+    #[test]
+    fn a_negative_malformed_or_too_long_wait_is_rejected() {
+        for invalid in [json!(-1), json!("soon"), json!([]), json!(100_000_000)] {
+            assert_eq!(parse(invalid), None);
         }
     }
 
