@@ -1,13 +1,15 @@
-//! The readable log of a run. Lines are formatted and stored only if `keep` is set.
-
-#[derive(Debug, Default)]
-pub struct Log {
-    pub keep: bool,
-    pub lines: Vec<String>,
-}
+//! The readable log of a run.
 
 /// The maximum number of lines. A run that logs more is broken anyway.
 const LINES_MAX: usize = 200_000;
+
+/// One line for each notable event, with its time in seconds and its source.
+#[derive(Debug, Default)]
+pub struct Log {
+    /// Whether lines are formatted and stored at all, which slows a run down.
+    pub keep: bool,
+    pub lines: Vec<String>,
+}
 
 impl Log {
     /// Appends a line. `source` is usually a node's name, and `text` is called only if the line is kept.
@@ -17,6 +19,7 @@ impl Log {
         }
     }
 
+    /// Removes and returns all lines.
     pub fn take(&mut self) -> Vec<String> {
         std::mem::take(&mut self.lines)
     }

@@ -1,5 +1,7 @@
 //! One machine: power, clocks, disk, executor, the services that really run, and the node process.
 
+pub use crate::disk::Disk;
+use crate::world::{Event, Sender, Watchdog};
 use rhapsody_node::config::CorosyncConf;
 use rhapsody_node::driver::{Driver, Purpose};
 use rhapsody_node::format::{SPEAKS, Versions};
@@ -19,13 +21,15 @@ pub struct Machine {
     pub fabric_fenced: bool,
     /// Identifies the current boot. Events of an earlier boot are ignored.
     pub boot: u64,
+    /// The origin of its monotonic clock. A pause during which the clocks stand still moves it forward.
     pub booted_at: u64,
     /// The whole machine is paused until this time.
     pub paused_until: u64,
     /// Only the node process is paused until this time.
     pub process_paused_until: u64,
-    /// The time that the node needs for each input; `busy_until` is when it will have processed the queued ones.
+    /// The time that the node needs for each input.
     pub step_ms: u64,
+    /// When the node will have processed the queued inputs.
     pub busy_until: Option<u64>,
     /// Until this time, its heartbeats keep the content that they had when the process started.
     pub advertises_from: u64,
@@ -45,22 +49,26 @@ pub struct Machine {
     /// The administrator wants the cluster to run on this machine.
     pub enabled: bool,
     pub disk: Disk,
-    pub watchdog: crate::world::Watchdog,
+    pub watchdog: Watchdog,
     /// The protocol versions that its program supports.
     pub speaks: Versions,
     /// The corosync.conf on its disk.
     pub corosync: CorosyncConf,
+
     // The executor's state, which survives a crash of the node process.
     /// The values that the node has stored in the executor.
     pub remembered: BTreeMap<String, Vec<u8>>,
     pub running: BTreeMap<OperationId, Running>,
     /// The results that the node process has not received yet.
     pub unreported: Vec<Executed>,
+    /// The purpose of each operation whose result is outstanding, which a restarted node process needs.
     pub purposes: BTreeMap<OperationId, Purpose>,
     /// The executor reports nothing until it is replaced.
     pub executor_stalls: bool,
     /// No agent can be spawned before this time.
     pub spawns_from: u64,
+
+    // The real state of the services.
     /// The resources whose services are, or may be, active.
     pub active: BTreeSet<String>,
     /// Services whose start has timed out, until the next call of their agent has ended.
@@ -71,24 +79,28 @@ pub struct Machine {
     pub sends_guest: bool,
     /// The `value` parameter with which each resource was started.
     pub values: BTreeMap<String, String>,
+
     /// When a heartbeat or data of each peer last arrived at a process that could read it.
     pub last_received: BTreeMap<usize, u64>,
     /// Events that wait for the end of a pause.
-    pub deferred: Vec<crate::world::Event>,
+    pub deferred: Vec<Event>,
 }
+
+/// The result of [`Node::cib_key`].
+type CibKey = (u64, u64, u64, u64);
 
 /// A running node process.
 pub struct Process {
     pub driver: Driver,
     pub links: PeerLinks,
     /// For each peer, the process that has completed the handshake.
-    pub sessions: BTreeMap<usize, (crate::world::Sender, Incumbent)>,
+    pub sessions: BTreeMap<usize, (Sender, Incumbent)>,
     /// The earliest wake-up that is scheduled.
     pub wake_at: u64,
     /// The node's next deadline, by its own clock.
     pub deadline: u64,
-    /// The CIB and its key at the last check.
-    pub checked_cib: Option<((u64, u64, u64, u64), CibSnapshot)>,
+    /// The key and the content of the CIB at the last check.
+    pub checked_cib: Option<(CibKey, CibSnapshot)>,
 }
 
 impl Process {
@@ -100,6 +112,7 @@ impl Process {
 /// An operation whose agent is running.
 pub struct Running {
     pub operation: Operation,
+    /// When the agent was started.
     pub begun: u64,
     /// The executor that started it has died, so its result will be lost.
     pub is_orphaned: bool,
@@ -107,84 +120,12 @@ pub struct Running {
     pub rc: Option<i32>,
 }
 
-/// A machine's stored configuration, and the faults of its disk.
-#[derive(Default)]
-pub struct Disk {
-    pub stored: Option<Document>,
-    /// The previous configuration.
-    pub older: Option<Document>,
-    /// The newest file was damaged, so the previous one is read instead.
-    pub lost: bool,
-    /// The version of the damaged file.
-    pub missed: Option<(u64, u64)>,
-    /// The disk was erased in order to add the machine to a cluster.
-    pub added: bool,
-    /// Its corosync.conf was written manually, not by a command.
-    pub edited: bool,
-    /// The number of writes that are not yet synced.
-    pub pending: usize,
-    /// The node process and the sequence number of the newest completed write.
-    written: (u64, u64),
-    pub slow_until: u64,
-    /// No write completes before this time.
-    pub stalled_until: u64,
-    pub refuses_until: u64,
-    /// The number of further writes that fit on the disk; `None` means unlimited.
-    pub room: Option<u32>,
-}
-
-impl Disk {
-    /// Completes a write as the real store does. A later write supersedes an earlier one, and the same configuration
-    /// with different persistent state replaces the current file.
-    pub fn put(&mut self, write: (u64, u64), document: Document) {
-        if write < self.written {
-            return;
-        }
-        self.roll_back(write, &document);
-        self.written = write;
-        let same = self.stored.as_ref().is_some_and(|stored| stored.xml == document.xml);
-        let before = self.stored.replace(document);
-        if !same {
-            self.older = before;
-        }
-        (self.lost, self.missed) = (false, None);
-    }
-
-    /// Removes a stored version that is above the one being written, because it was rolled back. That needs no free
-    /// space.
-    pub fn roll_back(&mut self, write: (u64, u64), next: &Document) {
-        let version = |document: &Document| (document.admin_epoch, document.epoch);
-        if write >= self.written && self.stored.as_ref().is_some_and(|stored| version(stored) > version(next))
-        {
-            self.stored = self.older.take();
-        }
-    }
-
-    /// Uses up the room for one write, and returns whether there was any.
-    pub fn claim_room(&mut self) -> bool {
-        let has_room = self.room != Some(0);
-        self.room = self.room.map(|room| room.saturating_sub(1));
-        has_room
-    }
-
-    /// Damages the newest file, so that the previous one is read at the next start.
-    pub fn damage(&mut self) {
-        self.missed = self.stored.as_ref().map(|stored| (stored.admin_epoch, stored.epoch));
-        self.stored = self.older.take();
-        self.lost = true;
-    }
-
-    /// Whether the stored configuration contains the change with this marker.
-    pub fn has(&self, marker: &str) -> bool {
-        self.stored.as_ref().is_some_and(|document| document.xml.contains(&format!("name=\"{marker}\"")))
-    }
-}
-
 impl Machine {
+    /// A machine that is switched off, with these two files on its disk.
     pub fn new(index: usize, document: Document, corosync: CorosyncConf) -> Machine {
         Machine {
-            id: index as NodeId + 1,
-            name: format!("n{}", index + 1),
+            id: node_id(index),
+            name: node_name(index),
             powered: false,
             supplies: [true; 2],
             fabric_fenced: false,
@@ -202,8 +143,8 @@ impl Machine {
             process_id: 0,
             incarnation: 0,
             enabled: true,
-            disk: Disk { stored: Some(document), ..Disk::default() },
-            watchdog: Default::default(),
+            disk: Disk::with_configuration(document),
+            watchdog: Watchdog::default(),
             speaks: SPEAKS,
             corosync,
             remembered: BTreeMap::new(),
@@ -236,4 +177,36 @@ impl Machine {
     pub fn is_up(&self) -> bool {
         self.powered && self.process.is_some()
     }
+
+    /// The node, while its process runs.
+    pub(crate) fn node(&self) -> Option<&Node> {
+        self.process.as_ref().map(Process::node)
+    }
+
+    /// Whether the node process runs and claims quorum.
+    pub(crate) fn is_quorate(&self) -> bool {
+        self.node().is_some_and(Node::is_quorate)
+    }
+
+    /// Drops the executor's operations and their results, as when it exits.
+    pub(crate) fn clear_operations(&mut self) {
+        self.running.clear();
+        self.unreported.clear();
+        self.purposes.clear();
+    }
+}
+
+/// The id of the node on machine `m`.
+pub(crate) fn node_id(m: usize) -> NodeId {
+    m as NodeId + 1
+}
+
+/// The name of the node on machine `m`.
+pub(crate) fn node_name(m: usize) -> String {
+    format!("n{}", m + 1)
+}
+
+/// The index of the machine with this node id.
+pub(crate) fn machine_index(id: NodeId) -> usize {
+    id as usize - 1
 }

@@ -6,16 +6,23 @@ use std::collections::BTreeMap;
 
 /// Heartbeats fit into this MTU, but the longest datagrams do not.
 const SMALL_MTU: usize = 1100;
+/// A packet with more jitter than this is counted as reordered.
+const REORDERING_JITTER_MS: u64 = 5;
+/// A duplicate arrives less than this long after the original.
+const DUPLICATE_LAG_MS: u64 = 200;
 
 /// The faults of one direction between two machines.
 #[derive(Debug, Clone, Default)]
 pub struct Link {
     /// All packets are dropped.
     pub cut: bool,
+    /// Heartbeats are dropped, while data passes.
     pub drops_heartbeats: bool,
     pub loss_percent: u64,
     pub duplicate_percent: u64,
+    /// The delay of every packet.
     pub delay_ms: u64,
+    /// The maximum of a random delay in addition to `delay_ms`.
     pub jitter_ms: u64,
 }
 
@@ -25,6 +32,7 @@ pub struct Uplink {
     kbit_per_s: u64,
     /// A packet that would wait longer is dropped.
     queue_ms: u64,
+    /// When the last queued packet has been sent.
     free_at_us: u64,
 }
 
@@ -39,9 +47,12 @@ impl Uplink {
     /// Returns the milliseconds until the packet has been sent; `None` if it is dropped.
     pub fn enqueue(&mut self, now: u64, bytes: usize) -> Option<u64> {
         // Bytes times 8000, divided by kbit/s, are microseconds.
-        let sent_us =
-            self.free_at_us.max(now * 1000) + (bytes as u64 + Self::HEADER_BYTES) * 8000 / self.kbit_per_s;
-        let wait_ms = Some(sent_us / 1000 - now).filter(|ms| *ms <= self.queue_ms)?;
+        let transmission_us = (bytes as u64 + Self::HEADER_BYTES) * 8000 / self.kbit_per_s;
+        let sent_us = self.free_at_us.max(now * 1000) + transmission_us;
+        let wait_ms = sent_us / 1000 - now;
+        if wait_ms > self.queue_ms {
+            return None;
+        }
         self.free_at_us = sent_us;
         Some(wait_ms)
     }
@@ -52,6 +63,7 @@ impl Uplink {
 pub struct Network {
     /// The bandwidth limits, by sending machine.
     pub uplinks: BTreeMap<usize, Uplink>,
+    /// By sending and receiving machine. A link without an entry has no faults.
     links: BTreeMap<(usize, usize), Link>,
     /// The additional delay of the second network, if there is one. The faults in [`Link`] apply to both networks.
     pub second_ms: Option<u64>,
@@ -62,12 +74,19 @@ pub struct Network {
 }
 
 impl Network {
+    /// The faults of the direction from one machine to another, for changing them.
     pub fn link(&mut self, from: usize, to: usize) -> &mut Link {
         self.links.entry((from, to)).or_default()
     }
 
+    /// Cuts the link between two machines in both directions.
+    pub(crate) fn cut_between(&mut self, a: usize, b: usize) {
+        self.link(a, b).cut = true;
+        self.link(b, a).cut = true;
+    }
+
     pub fn is_cut(&self, from: usize, to: usize) -> bool {
-        self.links.get(&(from, to)).is_some_and(|l| l.cut)
+        self.links.get(&(from, to)).is_some_and(|link| link.cut)
     }
 
     pub fn has_cuts(&self) -> bool {
@@ -83,13 +102,14 @@ impl Network {
         self.links.get(&(from, to)).is_some_and(|link| link.drops_heartbeats)
     }
 
-    /// The delay that this network adds. `None` if the network does not exist, or drops the packet.
+    /// The delay that the first (0) or the second network (1) adds to a packet between the machines `ends`. `None` if
+    /// that network does not exist, or drops the packet. `bytes` computes the packet's size, which is rarely needed.
     pub fn detour_ms(&self, network: usize, ends: [usize; 2], bytes: impl Fn() -> usize) -> Option<u64> {
         if network > 0 {
             return self.second_ms;
         }
-        let is_at = |fault: Option<usize>| fault.is_some_and(|m| ends.contains(&m));
-        let is_lost = is_at(self.unplugged) || (is_at(self.small_mtu) && bytes() > SMALL_MTU);
+        let affects_path = |fault: Option<usize>| fault.is_some_and(|m| ends.contains(&m));
+        let is_lost = affects_path(self.unplugged) || (affects_path(self.small_mtu) && bytes() > SMALL_MTU);
         (!is_lost).then_some(0)
     }
 
@@ -107,7 +127,7 @@ impl Network {
         let mut delay = link.delay_ms;
         if link.jitter_ms > 0 {
             let jitter = rng.below(link.jitter_ms + 1);
-            if jitter > 5 {
+            if jitter > REORDERING_JITTER_MS {
                 tally.count(Fault::Reorder);
             }
             delay += jitter;
@@ -115,10 +135,11 @@ impl Network {
         if link.delay_ms > 0 {
             tally.count(Fault::Delay);
         }
-        let copy = (link.duplicate_percent > 0 && rng.percent(link.duplicate_percent)).then(|| {
-            tally.count(Fault::Duplicate);
-            delay + rng.below(200)
-        });
-        [Some(delay), copy]
+        let duplicate_delay =
+            (link.duplicate_percent > 0 && rng.percent(link.duplicate_percent)).then(|| {
+                tally.count(Fault::Duplicate);
+                delay + rng.below(DUPLICATE_LAG_MS)
+            });
+        [Some(delay), duplicate_delay]
     }
 }

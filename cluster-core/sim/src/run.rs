@@ -1,6 +1,7 @@
 //! Executes one run, from power-on until the cluster has settled or an invariant is violated.
 
 use crate::checks::Checks;
+use crate::faults;
 use crate::plan::{LAST_MS, Plan};
 use crate::tally::Tally;
 use crate::world::{Event, World};
@@ -11,9 +12,11 @@ pub struct Report {
     pub tally: Tally,
     /// The number of planned faults and injections.
     pub faults: usize,
+    /// `None` if all invariants have held.
     pub failure: Option<Failure>,
     /// Simulated time.
     pub lasted_ms: u64,
+    /// The number of events that were taken from the queue.
     pub events: u64,
     /// The number of changes that were acknowledged to clients.
     pub acknowledged: usize,
@@ -39,6 +42,10 @@ const EVENTS_MAX: u64 = 20_000_000;
 const STAYS_SETTLED_MS: u64 = 1_000;
 /// The time that the checks need to notice the effects of the last fault.
 const NOTICED_MS: u64 = 200;
+/// The times after the last fault at which failures are cleaned up, so that all resources may run again.
+const FINAL_CLEANUPS_MS: [u64; 3] = [10_000, 40_000, 80_000];
+/// How often a client tries another machine if the node process on its machine is down.
+const CLIENT_RETRIES: u32 = 3;
 
 /// Executes a plan. With `log`, the report includes the readable log, which is slower.
 pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
@@ -48,60 +55,10 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         world.plan.nodes, world.plan.fencing, world.plan.policy, world.plan.token_ms, world.plan.quorum
     );
     world.log.line(0, "world", || header);
-    for (m, at) in world.plan.power_on.clone().into_iter().enumerate() {
-        world.at(at, Event::Boot { m });
-    }
-    for index in 0..world.plan.faults.len() {
-        let at = world.plan.faults[index].at;
-        world.at(at, Event::Fault(index));
-    }
-    for index in 0..world.plan.injections.len() {
-        let at = world.plan.injections[index].at;
-        world.at(at, Event::Injection(index));
-    }
-    for at in world.plan.clients.clone() {
-        let m = world.rng.below(world.plan.nodes as u64) as usize;
-        world.at(at, Event::Client { m, tries: 3 });
-    }
-    world.start_witness();
-    world.at(0, Event::Check);
-    world.at(LAST_MS, Event::EndOfFaults);
-    for after in [10_000, 40_000, 80_000] {
-        world.at(LAST_MS + after, Event::FinalCleanup);
-    }
-    let mut events = 0;
-    while world.step() {
-        events += 1;
-        if !world.checks.violations.is_empty() {
-            break;
-        }
-        if world.now > LAST_MS + NOTICED_MS
-            && world.checks.settled_for(world.now) >= STAYS_SETTLED_MS
-            && world.waiting_clients == 0
-            && world.now > world.checks.fencing_ends_at
-            && Checks::settled(&world).is_ok()
-        {
-            if !std::mem::take(&mut world.plan.ends_with_a_crash) {
-                Checks::changes_survive(&mut world);
-                break;
-            }
-            crate::faults::final_crash(&mut world);
-        }
-        if world.now > LAST_MS + SETTLE_MS {
-            let why = Checks::settled(&world).err().unwrap_or_else(|| "it did not stay settled".to_owned());
-            world
-                .checks
-                .violations
-                .push(format!("L1: not settled {} s after the last fault: {why}", SETTLE_MS / 1000));
-            break;
-        }
-        if events > EVENTS_MAX {
-            world.checks.violations.push(format!("the run has not ended after {EVENTS_MAX} events"));
-            break;
-        }
-    }
+    queue_planned_events(&mut world);
+    let events = run_to_end(&mut world);
     if let Some(fingerprint) = &world.fingerprint {
-        fingerprint.record(seed);
+        fingerprint.append_to_file(seed);
     }
     let violations = std::mem::take(&mut world.checks.violations);
     let failure = (!violations.is_empty()).then_some(Failure { violations });
@@ -115,4 +72,71 @@ pub fn run(seed: u64, plan: Plan, log: bool) -> Report {
         failure,
         events,
     }
+}
+
+fn queue_planned_events(world: &mut World) {
+    for (m, at) in world.plan.power_on.clone().into_iter().enumerate() {
+        world.at(at, Event::Boot { m });
+    }
+    for index in 0..world.plan.faults.len() {
+        let at = world.plan.faults[index].at;
+        world.at(at, Event::Fault(index));
+    }
+    for index in 0..world.plan.injections.len() {
+        let at = world.plan.injections[index].at;
+        world.at(at, Event::Injection(index));
+    }
+    for at in world.plan.clients.clone() {
+        let m = world.rng.index(world.plan.nodes);
+        world.at(at, Event::Client { m, tries: CLIENT_RETRIES });
+    }
+    world.start_witness();
+    world.at(0, Event::Check);
+    world.at(LAST_MS, Event::EndOfFaults);
+    for delay_ms in FINAL_CLEANUPS_MS {
+        world.at(LAST_MS + delay_ms, Event::FinalCleanup);
+    }
+}
+
+/// Handles events until the cluster is at rest or an invariant is violated, and returns their number.
+fn run_to_end(world: &mut World) -> u64 {
+    let mut events = 0;
+    while world.step() {
+        events += 1;
+        if !world.checks.violations.is_empty() {
+            break;
+        }
+        if is_at_rest(world) {
+            if !world.plan.ends_with_a_crash {
+                Checks::changes_survive(world);
+                break;
+            }
+            // The cluster has to come to rest once more after this crash.
+            world.plan.ends_with_a_crash = false;
+            faults::final_crash(world);
+        }
+        if let Some(violation) = exceeded_limit(world, events) {
+            world.checks.violations.push(violation);
+            break;
+        }
+    }
+    events
+}
+
+/// Whether the faults are over, the cluster has stayed settled, and no request or fencing is outstanding.
+fn is_at_rest(world: &World) -> bool {
+    world.now > LAST_MS + NOTICED_MS
+        && world.checks.settled_for(world.now) >= STAYS_SETTLED_MS
+        && world.waiting_clients == 0
+        && world.now > world.checks.fencing_ends_at
+        && Checks::settled(world).is_ok()
+}
+
+/// The violation to report if the run has taken too much time or too many events.
+fn exceeded_limit(world: &World, events: u64) -> Option<String> {
+    if world.now > LAST_MS + SETTLE_MS {
+        let reason = Checks::settled(world).err().unwrap_or_else(|| "it did not stay settled".to_owned());
+        return Some(format!("L1: not settled {} s after the last fault: {reason}", SETTLE_MS / 1000));
+    }
+    (events > EVENTS_MAX).then(|| format!("the run has not ended after {EVENTS_MAX} events"))
 }

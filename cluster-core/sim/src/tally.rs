@@ -3,43 +3,65 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The kinds of basic faults, and their consequences that are counted.
+/// The kinds of basic faults. `Reorder`, `Restart`, `DiskForgot`, `TwoNodeSplit` and `TwoNodeMerge` are not drawn, but
+/// counted as consequences of the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
+    /// All links delay packets.
     Delay,
+    /// All links lose some packets.
     Loss,
+    /// All links deliver some packets twice.
     Duplicate,
+    /// A packet is held up long enough for others to overtake it.
     Reorder,
+    /// The link between two machines drops all packets in one direction.
     OneWayCut,
+    /// The network splits into two halves.
     Partition,
+    /// The link between two machines drops all packets.
     LinkCut,
     /// The whole machine is paused.
     Pause,
+    /// Only the node process is paused.
     ProcessPause,
     /// The node process is killed.
     NodeCrash,
     /// The node process and the executor are killed.
     ExecutorCrash,
+    /// One machine loses power.
     MachineCrash,
+    /// All machines lose power.
     PowerCutAll,
     /// A machine boots again.
     Restart,
     /// A power cut loses a write that was not yet synced.
     DiskForgot,
+    /// Writes take seconds.
     DiskSlow,
     /// The disk is full.
     DiskRefused,
+    /// The scheduler takes up to seconds.
     SlowSchedule,
+    /// The next start or monitor on a machine fails.
     AgentFailed,
+    /// The next operation on a machine times out.
     AgentHung,
+    /// The next stop on a machine fails.
     StopFailed,
+    /// A fence device takes seconds to act.
     FenceSlow,
+    /// A fence device reports a failure without acting.
     FenceFailed,
+    /// A fence device times out without acting.
     FenceHung,
     /// A fence device reports success without acting.
     FenceLied,
+    /// A machine's wall clock jumps by an hour.
     ClockJump,
+    /// A partition of a two-node cluster begins.
     TwoNodeSplit,
+    /// A partition of a two-node cluster ends.
     TwoNodeMerge,
     /// The cluster is stopped cleanly on a node.
     OrderlyLeave,
@@ -47,6 +69,7 @@ pub enum Fault {
     Reconfigured,
 }
 
+/// Every kind of fault, in the order of declaration.
 pub const ALL: [Fault; 30] = [
     Fault::Delay,
     Fault::Loss,
@@ -97,12 +120,13 @@ impl Tally {
         *self.injections.entry(name).or_insert(0) += 1;
     }
 
+    /// Adds the counts of another run.
     pub fn add(&mut self, other: &Tally) {
-        for (fault, n) in &other.faults {
-            *self.faults.entry(*fault).or_insert(0) += n;
+        for (fault, count) in &other.faults {
+            *self.faults.entry(*fault).or_insert(0) += count;
         }
-        for (name, n) in &other.injections {
-            *self.injections.entry(name).or_insert(0) += n;
+        for (name, count) in &other.injections {
+            *self.injections.entry(name).or_insert(0) += count;
         }
     }
 
@@ -125,8 +149,8 @@ impl fmt::Display for Tally {
         for fault in ALL {
             writeln!(f, "{:>9}  {fault:?}", self.of(fault))?;
         }
-        for (name, n) in &self.injections {
-            writeln!(f, "{n:>9}  {name}")?;
+        for (name, count) in &self.injections {
+            writeln!(f, "{count:>9}  {name}")?;
         }
         Ok(())
     }

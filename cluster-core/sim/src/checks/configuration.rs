@@ -1,165 +1,91 @@
-//! Checks that there is only one configuration, and that acknowledged changes survive (S3).
+//! Checks that a version identifies one configuration (S3), and that the CIB's cache key identifies its content.
 
 use super::Checks;
+use crate::disk::Version;
 use crate::world::World;
-use rhapsody_node::replica::snapshot::CibSnapshot;
-use rhapsody_witness::Algorithm;
+use rhapsody_node::membership::view::ViewId;
 
 impl Checks {
     /// S3: quorate nodes with one version have one digest.
     pub fn same_configuration(world: &mut World, m: usize) {
-        let Some(process) = &world.machines[m].process else { return };
-        if !process.node().is_quorate() {
-            return;
-        }
-        let belief = process.node().belief();
-        // If several partitions may have quorum, as with `two_node`, a version has one digest only within a view.
-        let is_per_view =
-            world.checks.two_node || world.checks.ignores_quorum || world.checks.votes_overridden;
-        let is_per_view = is_per_view || world.checks.reusable_versions.contains(&belief.config);
-        let is_per_view = is_per_view || !world.checks.unrecorded.is_empty();
-        // A witness knows only acknowledged versions, so a partition with other members may reuse a later version.
-        let is_per_view = is_per_view
-            || (world.plan.quorum.device.is_some() && belief.config > world.checks.highest_acknowledged);
-        let view = belief.view.as_ref().filter(|_| is_per_view).map(|view| view.id).unwrap_or_default();
-        let digest =
-            world.checks.digests.entry((view, belief.config)).or_insert_with(|| belief.digest.clone());
+        let Some(node) = world.machines[m].node().filter(|node| node.is_quorate()) else { return };
+        let belief = node.belief();
+        let version = belief.config;
+        let scope = match &belief.view {
+            Some(view) if is_unique_only_within_view(world, version) => view.id,
+            _ => ViewId::default(),
+        };
+        let digest = world.checks.digests.entry((scope, version)).or_insert_with(|| belief.digest.clone());
         if *digest != belief.digest {
-            let text = format!(
-                "S3: n{} has a different digest for version {:?} than a quorate node had",
-                m + 1,
-                belief.config
+            // Report the difference only once.
+            *digest = belief.digest;
+            Self::fail(
+                world,
+                format!(
+                    "S3: n{} has a different digest for version {version:?} than a quorate node had",
+                    m + 1
+                ),
             );
-            world.checks.digests.insert((view, belief.config), belief.digest);
-            Self::fail(world, text);
         }
     }
 
     /// Checks that the CIB's key changes whenever its content does, because callers cache results by that key.
     pub(super) fn key_reflects_changes(world: &mut World, m: usize) {
         let Some(process) = &mut world.machines[m].process else { return };
-        let current = (process.node().cib_key(), process.node().picture());
         let previous = process.checked_cib.take();
-        let is_stale = |(key, snapshot): (_, CibSnapshot)| {
-            key == current.0
-                && !snapshot.is_like(&current.1)
-                && snapshot.write().to_xml() != process.node().cib().to_xml()
-        };
-        let is_stale = previous.is_some_and(is_stale);
-        process.checked_cib = Some(current);
+        let node = process.node();
+        let (key, snapshot) = (node.cib_key(), node.picture());
+        let is_stale = previous.is_some_and(|(old_key, old_snapshot)| {
+            old_key == key
+                && !old_snapshot.is_like(&snapshot)
+                && old_snapshot.write().to_xml() != node.cib().to_xml()
+        });
+        process.checked_cib = Some((key, snapshot));
         if is_stale {
             Self::fail(world, format!("the CIB of n{} has changed and its key has not", m + 1));
         }
     }
 
-    /// Records that node `m` has acknowledged the change with this marker to its client.
-    pub fn acknowledge(world: &mut World, m: usize, marker: String) {
-        if world.plan.witness_is_stateless {
-            let disks: Vec<usize> =
-                (0..world.plan.nodes).filter(|m| world.machines[*m].disk.has(&marker)).collect();
-            if !Self::is_majority(world, m, &disks) {
-                world.checks.unrecorded.insert(marker.clone());
-            }
+    /// Records that machine `m` has lost power before its disk had synced all writes.
+    pub(crate) fn record_lost_writes(world: &mut World, m: usize) {
+        // First record the versions that views have put in force since the last periodic check.
+        for other in 0..world.plan.nodes {
+            Self::same_configuration(world, other);
         }
-        world.checks.acknowledged.push(marker);
+        world.checks.forget_versions_above(world.machines[m].disk.version().unwrap_or_default());
     }
 
-    /// Must be called before a disk loses data. A change that `lms` let this node acknowledge alone has no other
-    /// copy, so it may be lost (docs/known-limits.md).
-    pub fn before_damage(world: &mut World, m: usize) {
-        let is_lms = world
-            .plan
-            .quorum
-            .device
-            .as_ref()
-            .is_some_and(|device| device.algorithm == Algorithm::LastManStanding);
-        let is_only_copy =
-            |marker: &String| (0..world.plan.nodes).filter(|m| world.machines[*m].disk.has(marker)).eq([m]);
-        if is_lms && world.checks.acknowledged.iter().any(is_only_copy) {
-            let checks = &mut world.checks;
-            let lost = checks.acknowledged.extract_if(.., |marker| is_only_copy(marker)).count();
-            // Another disk may have the version of a lost change for one that was never acknowledged.
-            checks.highest_acknowledged.1 = checks.highest_acknowledged.1.saturating_sub(lost as u64);
-            let others = world.machines.iter().enumerate().filter(|(other, _)| *other != m);
-            let versions = others
-                .filter_map(|(_, machine)| machine.disk.stored.as_ref())
-                .map(|stored| (stored.admin_epoch, stored.epoch));
-            checks.highest_acknowledged = checks.highest_acknowledged.min(versions.max().unwrap_or_default());
-            checks.forget_versions_above((0, 0));
-        }
+    /// Records that all machines are off.
+    pub(crate) fn record_total_power_loss(world: &mut World) {
+        let versions = world.machines.iter().filter_map(|machine| machine.disk.version());
+        // A version that only some disks have may be reused too, because the other machines may boot first.
+        world.checks.forget_versions_above(versions.clone().min().unwrap_or_default());
+        world.checks.forget_unstored_versions(versions.max().unwrap_or_default());
     }
 
-    /// Called when a change is refused. It must not be in force on the node that received the request. A partition
-    /// that was cut off with the change at that moment may still bring it back in a merge.
-    pub fn refused(world: &mut World, m: usize, marker: &str) {
-        world.checks.refused.insert(marker.to_owned());
-        let is_in_force = world.machines[m]
-            .process
-            .as_ref()
-            .is_some_and(|p| p.node().configuration().to_xml().contains(&format!("name=\"{marker}\"")));
-        if is_in_force {
-            Self::fail(world, format!("S3: {marker} was refused and is in force"));
-        }
+    /// Allows the reuse of the versions above `stored` that were never acknowledged, because a power cut has lost them.
+    pub fn forget_versions_above(&mut self, stored: Version) {
+        let durable = stored.max(self.highest_acknowledged);
+        let versions = self.digests.keys().map(|(_, version)| *version);
+        self.reusable_versions.extend(versions.filter(|version| *version > durable));
     }
 
-    /// Called when the outcome of a change is uncertain. The response must not claim that the responding node's own
-    /// disk lacks the change if the disk has it.
-    pub fn uncertain(world: &mut World, m: usize, marker: &str, text: &str) {
-        let blames =
-            text.split("not on disk on").nth(1).is_some_and(|rest| rest.contains(&format!("n{}", m + 1)));
-        // A disk with a pending write may have the change without having reported it.
-        if blames && world.machines[m].disk.pending == 0 && world.machines[m].disk.has(marker) {
-            Self::fail(world, format!("S3: {marker} is on the disk of n{}, but: {text}", m + 1));
-        }
+    /// Called when all machines are off and no disk has a later version than `newest`. Disks that missed writes do
+    /// not know the last view numbers either, so a version may be reused even within the same view number.
+    pub fn forget_unstored_versions(&mut self, newest: Version) {
+        let durable = newest.max(self.highest_acknowledged);
+        self.digests.retain(|(_, version), _| *version <= durable);
     }
+}
 
-    /// Whether this is a two-node cluster in which fencing must have prevented both halves from acknowledging
-    /// changes.
-    fn fences_in_time(world: &World) -> bool {
-        use crate::tally::Fault::{FenceFailed, FenceHung, FenceSlow};
-        let had_fence_fault =
-            [FenceFailed, FenceHung, FenceSlow].iter().any(|fault| world.tally.of(*fault) > 0);
-        let devices = &world.plan.rack.devices;
-        let devices_work = devices.iter().all(|device| {
-            device.only_from.is_none() && device.late_ms == 0 && !device.disabled && !device.broken
-        });
-        let was_upgraded =
-            world.machines.iter().any(|machine| machine.speaks != rhapsody_node::format::SPEAKS);
-        // A node that starts without having seen its peer depends on fencing it at once.
-        let waits_for_all = world.checks.wait_for_all && !world.checks.ignores_quorum;
-        let is_fenced_two_node = world.plan.fencing && world.plan.nodes == 2;
-        is_fenced_two_node
-            && !world.checks.had_false_fencing
-            && (waits_for_all || (!was_upgraded && devices_work && !had_fence_fault))
-    }
-
-    /// Checks, after the cluster has settled, that all acknowledged changes are present and no refused one has
-    /// returned.
-    pub fn changes_survive(world: &mut World) {
-        let Some(process) = &world.machines[0].process else { return };
-        let text = process.node().configuration().to_xml();
-        // Both halves of a two-node cluster may have accepted changes, unless one of them was fenced in time.
-        let may_have_diverged = (world.checks.two_node || world.checks.ignores_quorum)
-            && !Self::fences_in_time(world)
-            || world.checks.votes_overridden;
-        let missing: Vec<String> = world
-            .checks
-            .acknowledged
-            .iter()
-            .filter(|marker| {
-                let name = format!("name=\"{marker}\"");
-                let is_in_losing_cib = || world.lost_documents.iter().any(|xml| xml.contains(&name));
-                !(text.contains(&name)
-                    || (may_have_diverged || world.checks.unrecorded.contains(*marker)) && is_in_losing_cib())
-            })
-            .cloned()
-            .collect();
-        let is_back = |marker: &&String| text.contains(&format!("name=\"{marker}\""));
-        for marker in world.checks.must_stay_refused.iter().filter(is_back).cloned().collect::<Vec<_>>() {
-            Self::fail(world, format!("S3: {marker} was refused and came back"));
-        }
-        for marker in missing {
-            Self::fail(world, format!("S3: {marker} was acknowledged and is gone"));
-        }
-    }
+/// Whether different views may legitimately give this version to different configurations.
+fn is_unique_only_within_view(world: &World, version: Version) -> bool {
+    let checks = &world.checks;
+    let allows_several_quorums = checks.two_node || checks.ignores_quorum || checks.votes_overridden;
+    // A witness knows only acknowledged versions, so a partition with other members may reuse a later version.
+    let is_unknown_to_witness = world.plan.quorum.device.is_some() && version > checks.highest_acknowledged;
+    allows_several_quorums
+        || is_unknown_to_witness
+        || checks.reusable_versions.contains(&version)
+        || !checks.unrecorded.is_empty()
 }

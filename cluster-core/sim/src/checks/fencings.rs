@@ -1,33 +1,52 @@
-//! Checks that a node which is known to be fenced is not fenced again before it has rejoined.
+//! Checks that no machine is fenced or reset without a reason.
 
 use super::Checks;
 use crate::world::World;
 use rhapsody_protocol::{Event, EventData};
 
+/// The reason that a node gives for a fencing that an administrator has requested.
+const REQUESTED: &str = "it was asked for";
+
 impl Checks {
-    /// Called for each event on machine `m`.
+    /// Checks that a node which is known to be fenced is not fenced again before it has rejoined. Called for each
+    /// event in the journal of machine `m`.
     pub fn fenced_only_once(world: &mut World, m: usize, event: &Event) {
-        let known_fenced = &mut world.checks.known_fenced[m];
+        let known_fenced = &mut world.checks.machines[m].known_fenced;
         match event.data() {
             EventData::Fenced { node } => _ = known_fenced.insert(node),
-            // A node that joins, or was absent unnoticed, may know of a later incarnation.
-            EventData::ViewInstalled { members, before, anew, .. } => {
+            EventData::ViewInstalled { members, before, anew: restarted, .. } => {
                 let before = before.unwrap_or_default();
-                if members.iter().any(|member| !before.contains(member))
-                    || members == before
-                    || anew.is_some_and(|restarted| !restarted.is_empty())
-                {
+                let has_joined = members.iter().any(|member| !before.contains(member));
+                let has_restarted = restarted.is_some_and(|restarted| !restarted.is_empty());
+                let was_absent_unnoticed = members == before;
+                // Such a member may know of a later incarnation of a fenced node.
+                if has_joined || has_restarted || was_absent_unnoticed {
                     known_fenced.clear();
                 }
             }
             EventData::FenceStarted { node, action, reason, .. }
-                if action != "on"
-                    && reason.as_deref() != Some("it was asked for")
-                    && known_fenced.contains(&node) =>
+                if action != "on" && reason.as_deref() != Some(REQUESTED) && known_fenced.contains(&node) =>
             {
                 Self::fail(world, format!("n{} knows that {node} is fenced: {}", m + 1, event.text));
             }
             _ => {}
+        }
+    }
+
+    /// S11: a power switch does not fence a machine whose node has left cleanly or has never started.
+    pub(crate) fn fencing_has_a_reason(world: &mut World, m: usize) {
+        if world.checks.must_not_be_fenced.contains(&m) && world.machines[m].process.is_none() {
+            Self::fail(
+                world,
+                format!("S11: n{} is fenced, although it never started or has left cleanly", m + 1),
+            );
+        }
+    }
+
+    /// Checks that a watchdog timeout resets no machine of a healthy majority.
+    pub fn reset_has_a_reason(world: &mut World, m: usize) {
+        if Self::is_in_healthy_majority(world, m) {
+            Self::fail(world, format!("n{} is reset without a fault that calls for it", m + 1));
         }
     }
 }

@@ -1,105 +1,120 @@
 //! Checks that an idle DC has no work left (L2).
 
 use super::Checks;
+use crate::machine::{Machine, machine_index};
 use crate::topics::arrangements::is_clone;
+use crate::topics::{maintenance, upgrades};
 use crate::world::World;
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, Element};
 use rhapsody_transition::ActionKind;
 
 /// The check runs this long after a DC has become idle.
 const IDLE_MS: u64 = 3000;
+/// The ends of the ids under which a resource's history has its last operation and its last failure.
+const LAST_OPERATION: &str = "_last_0";
+const LAST_FAILURE: &str = "_last_failure_0";
 
 impl Checks {
     /// Called when the DC runs the scheduler. That ends its idle period, however soon the next one begins.
     pub fn schedule_requested(&mut self, m: usize) {
-        self.idle_since[m] = None;
+        self.machines[m].idle_since = None;
     }
 
     /// L2: the scheduler finds no action in the CIB of an idle DC.
     pub fn idle_dc_has_no_work(world: &mut World, m: usize) {
-        let machine = &world.machines[m];
-        let is_awake = world.now >= machine.resumes_at();
-        let idle = machine.process.as_ref().is_some_and(|process| {
-            let belief = process.node().belief();
-            is_awake && belief.idle && belief.quorate
-        });
         let now = world.now;
-        let since = &mut world.checks.idle_since[m];
-        if !idle {
-            *since = None;
+        let idle_since = &mut world.checks.machines[m].idle_since;
+        if !is_idle_dc(&world.machines[m], now) {
+            *idle_since = None;
             return;
         }
         // Check only once in each idle period, because scheduling is expensive.
-        if now != *since.get_or_insert(now) + IDLE_MS {
+        if now != *idle_since.get_or_insert(now) + IDLE_MS {
             return;
         }
-        let Some(process) = &world.machines[m].process else { return };
-        let pending_actions = pending_actions(world, m);
-        let is_excused = |cib: &Cib| needs_two_transitions(cib) || runs_twice(world, cib);
-        if !pending_actions.is_empty() && !is_excused(&process.node().cib()) {
+        let actions = pending_actions(world, m);
+        if !actions.is_empty() && !is_expected_to_find_work(world, m) {
             Self::fail(
                 world,
-                format!("L2: n{} is idle, but these actions are due: {}", m + 1, pending_actions.join(", ")),
+                format!("L2: n{} is idle, but these actions are due: {}", m + 1, actions.join(", ")),
             );
         }
     }
 }
 
+fn is_idle_dc(machine: &Machine, now: u64) -> bool {
+    let Some(node) = machine.node() else { return false };
+    let belief = node.belief();
+    now >= machine.resumes_at() && belief.idle && belief.quorate
+}
+
 /// The actions that the scheduler would compute for this machine's current CIB.
 pub(super) fn pending_actions(world: &World, m: usize) -> Vec<String> {
-    let Some(process) = &world.machines[m].process else { return Vec::new() };
+    let Some(node) = world.machines[m].node() else { return Vec::new() };
     let options = rhapsody_scheduler::Options {
         now: i64::try_from(world.clock(m).wall_ms / 1000).unwrap_or(i64::MAX),
         ..rhapsody_scheduler::Options::default()
     };
-    let transition = rhapsody_scheduler::schedule(&process.node().to_plan_for().write(), &options).transition;
+    let transition = rhapsody_scheduler::schedule(&node.to_plan_for().write(), &options).transition;
     // Actions on detached nodes are ignored, because those nodes are not sent any.
-    let members = process.node().belief().view.map(|view| view.members).unwrap_or_default();
-    let is_member = |name: &str| members.keys().any(|id| world.machines[*id as usize - 1].name == name);
-    let pending_actions = transition.actions.iter().filter(|action| {
+    let members = node.belief().view.map(|view| view.members).unwrap_or_default();
+    let is_member = |name: &str| members.keys().any(|id| world.machines[machine_index(*id)].name == name);
+    let actions = transition.actions.iter().filter(|action| {
         // Every transition cancels a monitor that has failed in maintenance. Every transition also notifies agents of
         // a blocked stop or start, as in crm_simulate.
         action.kind != ActionKind::Pseudo
             && !matches!(action.task.as_str(), "cancel" | "notify")
             && (action.task == "stonith" || action.node.as_deref().is_some_and(is_member))
     });
-
-    pending_actions.map(|a| format!("{} on {}", a.key, a.node.as_deref().unwrap_or("?"))).collect()
+    actions.map(|action| format!("{} on {}", action.key, action.node.as_deref().unwrap_or("?"))).collect()
 }
 
-/// Whether a resource runs twice after a split without fencing. While one copy is in maintenance or its node is
-/// detached, every transition restarts the resources that are ordered after it. That continues even if that machine
-/// is off, because the DC cannot know.
-fn runs_twice(world: &World, cib: &Cib) -> bool {
-    let recorded = |id: &String| {
-        let last = format!("{id}_last_0");
-        let ops = cib.descendants(cib.root()).filter(|e| cib.attr(*e, "id") == Some(&last));
-        ops.filter(|op| cib.attr(*op, "operation") != Some("stop") && cib.attr(*op, "rc-code") == Some("0"))
-            .count()
-    };
-    let actual = |id: &String| world.machines.iter().filter(|machine| machine.active.contains(id)).count();
-    let copies = |id: &String| actual(id).max(recorded(id));
-    let mut active = world.machines.iter().flat_map(|machine| &machine.active);
-    world.plan.injections.iter().any(|injection| matches!(injection.name, "maintenance" | "detach"))
-        && active.any(|id| !is_clone(id) && copies(id) > 1)
+/// Whether the DC's CIB is in one of the known states in which a transition leaves work for the next one.
+fn is_expected_to_find_work(world: &World, dc: usize) -> bool {
+    let Some(node) = world.machines[dc].node() else { return false };
+    let cib = node.cib();
+    let mut histories = cib.descendants(cib.root()).filter(|element| cib.name(*element) == "lrm_resource");
+    histories.any(|history| needs_two_transitions(&cib, history)) || has_unstoppable_copy(world, &cib)
 }
 
-/// Whether the scheduler is expected to find more work after its own transition. There are two such cases.
+/// Whether a resource with this history is recovered over two transitions. There are two such cases.
 ///
 /// An instance whose promotion failed, or whose reload failed in the promoted role, is skipped by only one
 /// transition.
 ///
 /// A history keeps only the last failure and the last operation. If the latter is a demote, the restart between the
 /// two is not visible, so the next transition has another one.
-fn needs_two_transitions(cib: &Cib) -> bool {
-    cib.descendants(cib.root()).filter(|e| cib.name(*e) == "lrm_resource").any(|history| {
-        let task = |slot| {
-            let op =
-                cib.children(history).find(|op| cib.attr(*op, "id").is_some_and(|id| id.ends_with(slot)));
-            cib.attr(op?, "operation")
-        };
-        task("_last_failure_0").is_some_and(|failed| {
-            matches!(failed, "promote" | "reload-agent") || task("_last_0") == Some("demote")
-        })
+fn needs_two_transitions(cib: &Cib, history: Element) -> bool {
+    recorded_task(cib, history, LAST_FAILURE).is_some_and(|failed| {
+        matches!(failed, "promote" | "reload-agent")
+            || recorded_task(cib, history, LAST_OPERATION) == Some("demote")
     })
+}
+
+/// The task of the history's entry whose id has this suffix.
+fn recorded_task<'a>(cib: &'a Cib, history: Element, suffix: &str) -> Option<&'a str> {
+    let mut entries = cib.children(history);
+    let entry = entries.find(|entry| cib.attr(*entry, "id").is_some_and(|id| id.ends_with(suffix)))?;
+    cib.attr(entry, "operation")
+}
+
+/// Whether a resource runs twice after a split without fencing. While one copy is in maintenance or its node is
+/// detached, every transition restarts the resources that are ordered after it. That continues even if that machine
+/// is off, because the DC cannot know.
+fn has_unstoppable_copy(world: &World, cib: &Cib) -> bool {
+    if !world.plan.has_injection(maintenance::BEGIN) && !world.plan.has_injection(upgrades::DETACH) {
+        return false;
+    }
+    let mut active = world.machines.iter().flat_map(|machine| &machine.active);
+    active.any(|id| !is_clone(id) && (world.hosts_of(id).len() > 1 || recorded_copies(cib, id) > 1))
+}
+
+/// The number of nodes on which the resource's last operation has succeeded and was not a stop.
+fn recorded_copies(cib: &Cib, resource: &str) -> usize {
+    let id = format!("{resource}{LAST_OPERATION}");
+    cib.descendants(cib.root())
+        .filter(|entry| cib.attr(*entry, "id") == Some(id.as_str()))
+        .filter(|entry| cib.attr(*entry, "operation") != Some("stop"))
+        .filter(|entry| cib.attr(*entry, "rc-code") == Some("0"))
+        .count()
 }

@@ -1,25 +1,18 @@
-//! No failing action is retried without backoff (L3).
+//! Checks that no failing action is retried without backoff (L3).
 
 use super::Checks;
-use crate::world::World;
+use crate::world::{World, notify_meta};
 use rhapsody_node::Operation;
 
-/// Backoff allows six attempts in this time. New views and cleanups reset it, so the limit is higher.
+/// The period over which the failures of an action are counted.
 const WINDOW_MS: u64 = 4000;
+/// Backoff allows six attempts in the window. New views and cleanups reset the backoff, so the limit is higher.
 const ATTEMPTS_MAX: usize = 16;
 
 impl Checks {
     /// Called when an agent has returned an error.
     pub fn action_failed(world: &mut World, m: usize, operation: &Operation) {
-        let notification = ["type", "operation"]
-            .iter()
-            .filter_map(|field| operation.params.get(&format!("CRM_meta_notify_{field}")));
-        let words: Vec<&str> = [&operation.task, &operation.resource.id]
-            .into_iter()
-            .chain(notification)
-            .map(String::as_str)
-            .collect();
-        let action = format!("{} on n{}", words.join(" "), m + 1);
+        let action = format!("{} on n{}", describe(operation), m + 1);
         let times = world.checks.failed_at.entry(action.clone()).or_default();
         times.retain(|at| world.now < at + WINDOW_MS);
         times.push(world.now);
@@ -30,4 +23,13 @@ impl Checks {
             );
         }
     }
+}
+
+/// The task and the resource. Notifications count as different actions if they are about different things.
+fn describe(operation: &Operation) -> String {
+    let mut words = vec![operation.task.as_str(), operation.resource.id.as_str()];
+    for field in ["type", "operation"] {
+        words.extend(notify_meta(operation, field).map(String::as_str));
+    }
+    words.join(" ")
 }

@@ -1,61 +1,93 @@
 //! Checks that the cluster settles with all resources running once the faults have ended (L1).
 
 use super::Checks;
+use crate::machine::Machine;
 use crate::world::World;
+use rhapsody_node::{Belief, Node};
 
 impl Checks {
-    /// L1: all nodes are members of the same view and agree, and each resource runs exactly once.
+    /// L1: all nodes are members of the same view and agree, and each resource runs exactly once. The error is the
+    /// first reason why that is not so.
     pub fn settled(world: &World) -> Result<(), String> {
-        let mut first: Option<rhapsody_node::Belief> = None;
-        for (m, machine) in world.machines.iter().enumerate() {
-            let Some(process) = &machine.process else { return Err(format!("n{} is down", m + 1)) };
-            let belief = process.node().belief();
-            let Some(view) = &belief.view else { return Err(format!("n{} is in no view", m + 1)) };
-            if view.members.len() != world.plan.nodes {
-                return Err(format!("n{} is in view {} of {:?}", m + 1, view.id, view.members.keys()));
+        let mut first_belief: Option<Belief> = None;
+        for machine in &world.machines {
+            let Some(node) = machine.node() else { return Err(format!("{} is down", machine.name)) };
+            let belief = node.belief();
+            check_membership(&machine.name, &belief, world.plan.nodes)?;
+            if let Some(first_belief) = &first_belief {
+                check_agreement(&machine.name, &belief, first_belief)?;
             }
-            if !belief.quorate {
-                return Err(format!("n{} is not quorate", m + 1));
-            }
-            if let Some(first) = &first {
-                if first.view != belief.view || first.digest != belief.digest || first.config != belief.config
-                {
-                    return Err(format!("n{} and n1 differ: {:?} {:?}", m + 1, first.config, belief.config));
-                }
-                if first.corosync != belief.corosync {
-                    return Err(format!("n{} has another corosync.conf: {}", m + 1, belief.corosync));
-                }
-            }
-            if let Some(rsc) = machine.half_started.intersection(&machine.active).next() {
-                return Err(format!("the start of {rsc} on n{} has timed out", m + 1));
-            }
-            let unsent = process.node().untold();
-            if !unsent.is_empty() {
-                return Err(format!("n{} has unsent status: {unsent:?}", m + 1));
-            }
-            let cib = process.node().configuration();
-            let mut listed = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes));
-            if !listed.any(|node| cib.attr(node, "uname") == Some(&machine.name)) {
-                return Err(format!("n{} is not listed in the CIB", m + 1));
-            }
-            if view.dc == machine.id && !belief.idle {
-                return Err(format!("n{} has work to do", m + 1));
-            }
-            first.get_or_insert(belief);
+            check_no_work_is_left(machine, node, &belief)?;
+            first_belief.get_or_insert(belief);
         }
-        for rsc in &world.plan.resources {
-            let hosts: Vec<&str> = world
-                .machines
-                .iter()
-                .filter(|machine| machine.powered && machine.active.contains(rsc))
-                .map(|machine| machine.name.as_str())
-                .collect();
+        for resource in &world.plan.resources {
+            let hosts = world.hosts_of(resource);
             if hosts.len() != 1 {
-                return Err(format!("{rsc} is active on {hosts:?}"));
+                return Err(format!("{resource} is active on {hosts:?}"));
             }
         }
         Self::guest_is_active_once(world)?;
         Self::collections_are_active(world)?;
         Self::runs_as_configured(world)
     }
+
+    /// Begins or ends the settled period. It also ends while an agent runs that is going to fail.
+    pub(super) fn update_settled_since(world: &mut World) {
+        let mut running = world.machines.iter().flat_map(|machine| machine.running.values());
+        let is_failing = running.any(|running| running.rc.is_some());
+        if !is_failing && Self::settled(world).is_ok() {
+            world.checks.settled_since.get_or_insert(world.now);
+        } else {
+            world.checks.settled_since = None;
+        }
+    }
+
+    /// How long the cluster has been settled without interruption.
+    pub fn settled_for(&self, now: u64) -> u64 {
+        self.settled_since.map_or(0, |since| now - since)
+    }
+}
+
+/// Checks that a node is in a quorate view with all `nodes`.
+fn check_membership(name: &str, belief: &Belief, nodes: usize) -> Result<(), String> {
+    let Some(view) = &belief.view else { return Err(format!("{name} is in no view")) };
+    if view.members.len() != nodes {
+        return Err(format!("{name} is in view {} of {:?}", view.id, view.members.keys()));
+    }
+    if !belief.quorate {
+        return Err(format!("{name} is not quorate"));
+    }
+    Ok(())
+}
+
+/// Checks that a node has the same view, configuration and corosync.conf as the first one.
+fn check_agreement(name: &str, belief: &Belief, first: &Belief) -> Result<(), String> {
+    if first.view != belief.view || first.digest != belief.digest || first.config != belief.config {
+        return Err(format!("{name} and n1 differ: {:?} {:?}", first.config, belief.config));
+    }
+    if first.corosync != belief.corosync {
+        return Err(format!("{name} has another corosync.conf: {}", belief.corosync));
+    }
+    Ok(())
+}
+
+fn check_no_work_is_left(machine: &Machine, node: &Node, belief: &Belief) -> Result<(), String> {
+    let name = machine.name.as_str();
+    if let Some(resource) = machine.half_started.intersection(&machine.active).next() {
+        return Err(format!("the start of {resource} on {name} has timed out"));
+    }
+    let unsent = node.untold();
+    if !unsent.is_empty() {
+        return Err(format!("{name} has unsent status: {unsent:?}"));
+    }
+    let cib = node.configuration();
+    let mut entries = cib.nodes().into_iter().flat_map(|nodes| cib.children(nodes));
+    if !entries.any(|entry| cib.attr(entry, "uname") == Some(name)) {
+        return Err(format!("{name} is not listed in the CIB"));
+    }
+    let is_dc = belief.view.as_ref().is_some_and(|view| view.dc == machine.id);
+    if is_dc && !belief.idle {
+        return Err(format!("{name} has work to do"));
+    }
+    Ok(())
 }

@@ -4,15 +4,18 @@ use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 
-pub const TOPIC: Topic = Topic { injections: &["a copy of a machine boots"], draw, repair: |_| {} };
+const COPY_BOOTS: &str = "a copy of a machine boots";
+
+pub const TOPIC: Topic = Topic { injections: &[COPY_BOOTS], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    if plan.faults.is_empty() || !rng.percent(3) {
+    if plan.is_scripted() || !rng.percent(3) {
         return;
     }
-    let (m, duration_ms) = (rng.below(plan.nodes as u64) as usize, rng.between(500, 6000));
-    plan.inject(rng.between(FIRST_MS, LAST_MS - duration_ms), "a copy of a machine boots", move |world| {
-        // The copy would replace the original if that fell silent.
+    let m = rng.index(plan.nodes);
+    let duration_ms = rng.between(500, 6000);
+    plan.inject(rng.between(FIRST_MS, LAST_MS - duration_ms), COPY_BOOTS, move |world| {
+        // The peers would take the copy for the machine if the original fell silent, so the original is disturbed.
         world.checks.mark_disturbed(Some(m), world.now + duration_ms);
         world.checks.record_fault(world.now, duration_ms);
         world.start_copy(m, duration_ms);

@@ -13,7 +13,7 @@ mod copies;
 mod devices;
 pub mod leaving;
 pub mod links;
-mod maintenance;
+pub(crate) mod maintenance;
 mod manual_edits;
 pub mod migration;
 mod nodes;
@@ -29,7 +29,7 @@ mod slow_agents;
 mod slow_devices;
 pub mod slowness;
 mod ties;
-mod upgrades;
+pub(crate) mod upgrades;
 mod votes;
 pub mod watchdogs;
 mod witness;
@@ -39,6 +39,9 @@ pub use operators::set as attribute;
 use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::world::World;
+
+/// The checks treat an injection as a fault of this duration.
+const INJECTION_MS: u64 = 3000;
 
 /// A family of related injections.
 pub struct Topic {
@@ -90,10 +93,13 @@ const ALL: &[(&str, Topic)] = &[
 /// Applies the first `topics` topics to a plan.
 pub fn draw(plan: &mut Plan, seed: u64, topics: usize) {
     for (name, topic) in ALL.iter().take(topics) {
-        let topic_seed =
-            name.bytes().fold(seed, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(byte)));
-        (topic.draw)(plan, &mut Rng::new(topic_seed));
+        (topic.draw)(plan, &mut Rng::new(topic_seed(seed, name)));
     }
+}
+
+/// Mixes a topic's name into the seed of the run, with a polynomial hash.
+fn topic_seed(seed: u64, name: &str) -> u64 {
+    name.bytes().fold(seed, |hash, byte| hash.wrapping_mul(31).wrapping_add(u64::from(byte)))
 }
 
 /// Undoes the lasting effects of all topics.
@@ -117,7 +123,6 @@ pub fn begin(world: &mut World, index: usize) {
     let now = world.now;
     world.log.line(now, "----", || injection.name.to_owned());
     world.tally.count_injection(injection.name);
-    // Record the injection as a fault, so that its effects are not blamed on a process crash near it.
-    world.checks.record_fault(now, 3000);
+    world.checks.record_fault(now, INJECTION_MS);
     (injection.effect)(world);
 }

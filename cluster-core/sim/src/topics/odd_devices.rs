@@ -4,17 +4,22 @@ use super::Topic;
 use crate::plan::Plan;
 use crate::rng::Rng;
 
-const INJECTIONS: [&str; 2] = ["a device takes one login", "a device's status switches off"];
+const ONE_LOGIN: &str = "a device takes one login";
+const STATUS_SWITCHES_OFF: &str = "a device's status switches off";
 
-pub const TOPIC: Topic = Topic { injections: &INJECTIONS, draw, repair: |_| {} };
+pub const TOPIC: Topic = Topic { injections: &[ONE_LOGIN, STATUS_SWITCHES_OFF], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    let is_wanted = plan.fencing && !plan.faults.is_empty() && rng.percent(12);
-    let Some(device) = plan.rack.devices.first_mut().filter(|_| is_wanted) else { return };
-    device.one_login = rng.percent(70);
-    if !device.one_login {
-        device.options.push(("pcmk_status_action", "off"));
+    if !plan.fencing || plan.is_scripted() || !rng.percent(12) {
+        return;
     }
-    let name = INJECTIONS[usize::from(!device.one_login)];
-    plan.inject(1, name, |_| {});
+    // A cluster with watchdogs has no devices.
+    let Some(device) = plan.rack.devices.first_mut() else { return };
+    device.one_login = rng.percent(70);
+    if device.one_login {
+        plan.label(ONE_LOGIN);
+    } else {
+        device.options.push(("pcmk_status_action", "off"));
+        plan.label(STATUS_SWITCHES_OFF);
+    }
 }

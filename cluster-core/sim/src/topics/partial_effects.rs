@@ -4,18 +4,25 @@ use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 
-pub const TOPIC: Topic = Topic { injections: &["dies in mid-sentence"], draw, repair: |_| {} };
+const CRASH_WITHIN_STEP: &str = "dies in mid-sentence";
+
+pub const TOPIC: Topic = Topic { injections: &[CRASH_WITHIN_STEP], draw, repair: |_| {} };
+
+/// The process carries out fewer effects than this before it dies.
+const EFFECTS_LIMIT: usize = 8;
+/// The checks excuse the machine for this long, because it dies only at the next result.
+const DISTURBED_MS: u64 = 5000;
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // A plan without basic faults is a scripted scenario, which must not be disturbed.
-    if plan.faults.is_empty() || !rng.percent(25) {
+    if plan.is_scripted() || !rng.percent(25) {
         return;
     }
     for _ in 0..rng.between(1, 3) {
-        let (m, effects) = (rng.below(plan.nodes as u64) as usize, rng.below(8) as usize);
-        plan.inject(rng.between(FIRST_MS, LAST_MS - 4000), "dies in mid-sentence", move |world| {
+        let m = rng.index(plan.nodes);
+        let effects = rng.index(EFFECTS_LIMIT);
+        plan.inject(rng.between(FIRST_MS, LAST_MS - 4000), CRASH_WITHIN_STEP, move |world| {
             world.machines[m].dies_after = Some(effects);
-            world.checks.mark_disturbed(Some(m), world.now + 5000);
+            world.checks.mark_disturbed(Some(m), world.now + DISTURBED_MS);
         });
     }
 }

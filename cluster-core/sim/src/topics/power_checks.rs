@@ -1,24 +1,37 @@
 //! Fence devices whose `status` is wrong, late or missing.
 
 use super::Topic;
-use crate::plan::{FIRST_MS, Plan};
+use crate::plan::{FIRST_MS, Plan, SETUP_MS};
 use crate::rng::Rng;
 use crate::world::StatusMode;
 
-const INJECTIONS: [&str; 5] =
-    ["status says off", "status says on", "status hangs", "status is throttled", "status is late"];
+const SAYS_OFF: &str = "status says off";
+const SAYS_ON: &str = "status says on";
+const HANGS: &str = "status hangs";
+const THROTTLES: &str = "status is throttled";
+const LATE: &str = "status is late";
 
-pub const TOPIC: Topic =
-    Topic { injections: &INJECTIONS, draw, repair: |world| world.set_status_mode(StatusMode::Works) };
+pub const TOPIC: Topic = Topic {
+    injections: &[SAYS_OFF, SAYS_ON, HANGS, THROTTLES, LATE],
+    draw,
+    repair: |world| world.set_status_mode(StatusMode::Works),
+};
+
+/// Just before the faults begin. The nodes have come to trust the device by then.
+const TRUSTED_MS: u64 = FIRST_MS - 100;
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    if plan.faults.is_empty() || !plan.fencing || !rng.percent(50) {
+    if plan.is_scripted() || !plan.fencing || !rng.percent(50) {
         return;
     }
-    let late = StatusMode::Late(rng.between(100, 4000));
-    let modes = [StatusMode::SaysOff, StatusMode::SaysOn, StatusMode::Hangs, StatusMode::Throttles, late];
-    let i = rng.below(modes.len() as u64) as usize;
-    // Usually switch the mode only after the nodes have come to trust the device.
-    let at = if rng.percent(20) { 1 } else { FIRST_MS - 100 };
-    plan.inject(at, INJECTIONS[i], move |world| world.set_status_mode(modes[i]));
+    let late_ms = rng.between(100, 4000);
+    let (name, mode) = *rng.pick(&[
+        (SAYS_OFF, StatusMode::SaysOff),
+        (SAYS_ON, StatusMode::SaysOn),
+        (HANGS, StatusMode::Hangs),
+        (THROTTLES, StatusMode::Throttles),
+        (LATE, StatusMode::Late(late_ms)),
+    ]);
+    let at = if rng.percent(20) { SETUP_MS } else { TRUSTED_MS };
+    plan.inject(at, name, move |world| world.set_status_mode(mode));
 }

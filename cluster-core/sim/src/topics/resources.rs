@@ -7,84 +7,86 @@ use crate::machine::Machine;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
 use crate::world::World;
-use rhapsody_cib::{Cib, nvpair};
+use crate::xml;
+use rhapsody_cib::{Cib, Element, nvpair};
 use rhapsody_node::Operation;
 use rhapsody_protocol::Request;
 
-pub const TOPIC: Topic = Topic {
-    injections: &["resource update", "resource refresh", "resource delete", "resource create"],
-    draw,
-    repair: |_| {},
-};
+const UPDATE: &str = "resource update";
+const REFRESH: &str = "resource refresh";
+const DELETE: &str = "resource delete";
+const CREATE: &str = "resource create";
 
-const NAME: &str = "address";
+pub const TOPIC: Topic = Topic { injections: &[UPDATE, REFRESH, DELETE, CREATE], draw, repair: |_| {} };
+
+/// The id of the resource.
+const ADDRESS: &str = "address";
+/// The times between two commands. The shorter ones overlap the work that the first command causes.
+const GAPS_MS: [u64; 5] = [5, 40, 200, 1500, 4000];
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
     if !rng.percent(40) {
         return;
     }
-    plan.extra_resources.push_str(&primitive("v0"));
-    let nodes = plan.nodes as u64;
+    plan.extra_resources += &primitive("v0");
     let mut at = rng.between(FIRST_MS, LAST_MS / 2);
     for number in 1..=rng.between(2, 6) {
-        let m = rng.below(nodes) as usize;
+        let m = rng.index(plan.nodes);
         let value = format!("v{number}");
         match rng.below(5) {
-            0 | 1 => plan.inject(at, "resource update", move |world| {
-                world.change(m, |cib| set_value(cib, &value));
-            }),
-            2 => plan.inject(at, "resource refresh", move |world| {
-                world.request(
-                    m,
-                    Request::Refresh { resource: Some(NAME.to_owned()), node: None, strict: false },
-                );
-            }),
+            0 | 1 => plan.inject(at, UPDATE, move |world| _ = world.change(m, |cib| set_value(cib, &value))),
+            2 => plan.inject(at, REFRESH, move |world| refresh(world, m)),
             _ => {
-                plan.inject(at, "resource delete", move |world| {
-                    world.change(m, delete);
-                });
+                plan.inject(at, DELETE, move |world| _ = world.change(m, delete));
                 if rng.percent(60) {
                     at += rng.between(20, 3000);
-                    plan.inject(at, "resource create", move |world| {
-                        world.change(m, |cib| create(cib, &value));
-                    });
+                    plan.inject(at, CREATE, move |world| _ = world.change(m, |cib| create(cib, &value)));
                 }
             }
         }
-        at += *rng.pick(&[5, 40, 200, 1500, 4000]);
+        at += *rng.pick(&GAPS_MS);
     }
 }
 
 fn primitive(value: &str) -> String {
-    format!(
-        "<primitive id=\"{NAME}\" class=\"ocf\" provider=\"heartbeat\" type=\"Dummy\">\
-         <instance_attributes id=\"{NAME}-i\"><nvpair id=\"{NAME}-v\" name=\"value\" value=\"{value}\"/></instance_attributes>\
-         <operations><op id=\"{NAME}-m\" name=\"monitor\" interval=\"2s\" timeout=\"5s\"/>\
-         <op id=\"{NAME}-p\" name=\"stop\" interval=\"0s\" timeout=\"5s\"/></operations></primitive>"
-    )
+    let parameter = xml::nvpair(&format!("{ADDRESS}-v"), "value", value);
+    let parameters = format!(r#"<instance_attributes id="{ADDRESS}-i">{parameter}</instance_attributes>"#);
+    let operations = [xml::monitor_every(ADDRESS, "2s"), xml::stop_within(ADDRESS, "5s")];
+    xml::dummy(ADDRESS, &parameters, &operations.concat())
 }
 
-fn find(cib: &Cib) -> Option<rhapsody_cib::Element> {
-    cib.resources().and_then(|resources| cib.children(resources).find(|e| cib.attr(*e, "id") == Some(NAME)))
+fn find_primitive(cib: &Cib) -> Option<Element> {
+    cib.children(cib.resources()?).find(|resource| cib.attr(*resource, "id") == Some(ADDRESS))
+}
+
+/// The `value` in the configuration; `None` if the resource is deleted.
+fn configured_value(cib: &Cib) -> Option<String> {
+    let block = cib.child(find_primitive(cib)?, "instance_attributes");
+    Some(block.and_then(|block| nvpair::get(cib, block, "value")).unwrap_or_default().to_owned())
+}
+
+fn refresh(world: &mut World, m: usize) {
+    world.request(m, Request::Refresh { resource: Some(ADDRESS.to_owned()), node: None, strict: false });
 }
 
 fn set_value(cib: &mut Cib, value: &str) {
-    let block = find(cib).and_then(|e| cib.child(e, "instance_attributes"));
-    if let Some(attributes) = block {
-        nvpair::set(cib, attributes, "value", value);
+    let block = find_primitive(cib).and_then(|resource| cib.child(resource, "instance_attributes"));
+    if let Some(block) = block {
+        nvpair::set(cib, block, "value", value);
     }
 }
 
 fn delete(cib: &mut Cib) {
-    if let Some(resource) = find(cib) {
+    if let Some(resource) = find_primitive(cib) {
         cib.remove(resource);
     }
 }
 
 fn create(cib: &mut Cib, value: &str) {
     let Ok(parsed) = rhapsody_cib::Document::parse(&primitive(value)) else { return };
-    if let (None, Some(resources)) = (find(cib), cib.resources()) {
-        cib.copy_from(resources, usize::MAX, &parsed, parsed.root());
+    if let (None, Some(resources)) = (find_primitive(cib), cib.resources()) {
+        let at_end = usize::MAX;
+        cib.copy_from(resources, at_end, &parsed, parsed.root());
     }
 }
 
@@ -94,7 +96,7 @@ fn value_of(operation: &Operation) -> Option<&String> {
     operation.params.get("value")
 }
 
-/// Called directly before a start makes the resource active.
+/// Records the `value` of a start, directly before the start makes the resource active.
 pub fn record_start(machine: &mut Machine, operation: &Operation) {
     let rsc = &operation.resource.id;
     if !machine.active.contains(rsc) {
@@ -104,8 +106,8 @@ pub fn record_start(machine: &mut Machine, operation: &Operation) {
 
 /// Whether the operation has the `value` with which the resource was started on the machine.
 pub fn matches_start(machine: &Machine, operation: &Operation) -> bool {
-    let active = machine.values.get(&operation.resource.id).map_or("", String::as_str);
-    value_of(operation).map_or("", String::as_str) == active
+    let start_value = machine.values.get(&operation.resource.id).map_or("", String::as_str);
+    value_of(operation).map_or("", String::as_str) == start_value
 }
 
 impl Checks {
@@ -125,25 +127,21 @@ impl Checks {
 
     /// Checks that the resource runs once with its configured value, or has left no trace if it was deleted.
     pub fn runs_as_configured(world: &World) -> Result<(), String> {
-        let Some(process) = &world.machines[0].process else { return Ok(()) };
-        let cib = process.node().configuration();
-        let configured = find(cib).map(|e| {
-            let block = cib.child(e, "instance_attributes");
-            block.and_then(|block| nvpair::get(cib, block, "value")).unwrap_or_default().to_owned()
-        });
+        let Some(node) = world.machines[0].node() else { return Ok(()) };
+        let configured = configured_value(node.configuration());
         let running: Vec<(&str, &String)> = world
             .machines
             .iter()
-            .filter(|machine| machine.powered && machine.active.contains(NAME))
-            .filter_map(|machine| Some((machine.name.as_str(), machine.values.get(NAME)?)))
+            .filter(|machine| machine.powered && machine.active.contains(ADDRESS))
+            .filter_map(|machine| Some((machine.name.as_str(), machine.values.get(ADDRESS)?)))
             .collect();
         // A node without a watchdog stays in standby, where the scheduler keeps the history of deleted resources.
         let has_unarmed_node =
             world.plan.watchdogs.as_ref().is_some_and(|watchdogs| watchdogs.timeouts_s.contains(&None));
         match (&configured, &running[..]) {
             (Some(value), [(_, active)]) if *active == value => Ok(()),
-            (None, []) if has_unarmed_node || !process.node().has_history_of(NAME) => Ok(()),
-            _ => Err(format!("{NAME} is configured with {configured:?}, but runs with {running:?}")),
+            (None, []) if has_unarmed_node || !node.has_history_of(ADDRESS) => Ok(()),
+            _ => Err(format!("{ADDRESS} is configured with {configured:?}, but runs with {running:?}")),
         }
     }
 }

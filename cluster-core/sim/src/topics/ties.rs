@@ -4,41 +4,54 @@
 use super::Topic;
 use crate::plan::Plan;
 use crate::rng::Rng;
-use crate::world::Event;
 use rhapsody_node::config::TieBreaker;
 
-pub const TOPIC: Topic =
-    Topic { injections: &["the holder of the tie is cut off", "other halves"], draw, repair: |_| {} };
+const HOLDER_CUT_OFF: &str = "the holder of the tie is cut off";
+const SPLIT: &str = "other halves";
+
+pub const TOPIC: Topic = Topic { injections: &[HOLDER_CUT_OFF, SPLIT], draw, repair: |_| {} };
+
+const NODES: usize = 4;
+/// The time for which the rebooting machine is off.
+const REBOOT_MS: u64 = 300;
+const SPLIT_MS: u64 = 5000;
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    let has_other_options = plan.quorum.two_node || plan.quorum.last_man_standing || plan.policy == "ignore";
-    if plan.faults.is_empty() || plan.nodes > 3 || has_other_options || !rng.percent(15) {
+    let has_other_options = plan.quorum.two_node || plan.quorum.last_man_standing || plan.ignores_quorum();
+    if plan.is_scripted() || plan.nodes >= NODES || has_other_options || !rng.percent(15) {
         return;
     }
     plan.quorum.auto_tie_breaker = true;
-    let (rule, holder) = rng.pick(&[(TieBreaker::Lowest, 0), (TieBreaker::Highest, 3)]).clone();
+    let (rule, holder) = rng.pick(&[(TieBreaker::Lowest, 0), (TieBreaker::Highest, NODES - 1)]).clone();
     plan.quorum.auto_tie_breaker_node = rule;
-    if plan.nodes == 2 {
-        return;
+    // Two nodes need no script, because any split of them is a tie.
+    if plan.nodes != 2 {
+        plan.nodes = NODES;
+        plan.power_on.push(0);
+        draw_split(plan, rng, holder);
     }
-    plan.nodes = 4;
-    plan.power_on.push(0);
-    let (second, reboots) = (1 + rng.below(2) as usize, rng.percent(70));
+}
+
+/// The holder of the tie breaker is cut off, and the tie breaker moves. Then another machine joins the former
+/// holder, so that there are two halves.
+fn draw_split(plan: &mut Plan, rng: &mut Rng, holder: usize) {
+    // The partner is neither the lowest nor the highest node.
+    let partner = 1 + rng.index(NODES - 2);
+    let reboots = rng.percent(70);
     let at = rng.between(7000, 12_000);
     let split_after_ms = plan.token_ms + rng.below(3000);
-    let slow_ms = *rng.pick(&[0, 0, 1500]);
-    plan.inject(at, "the holder of the tie is cut off", move |world| {
-        // After a reboot, the node knows only from its disk that the tie breaker has moved.
-        let disk = &mut world.machines[second].disk;
-        disk.slow_until = disk.slow_until.max(world.now + slow_ms);
+    let slow_disk_ms = *rng.pick(&[0, 0, 1500]);
+    plan.inject(at, HOLDER_CUT_OFF, move |world| {
+        // After a reboot, the partner knows only from its disk that the tie breaker has moved.
+        let disk = &mut world.machines[partner].disk;
+        disk.slow_until = disk.slow_until.max(world.now + slow_disk_ms);
         world.isolate(holder);
     });
-    plan.inject(at + split_after_ms, "other halves", move |world| {
+    plan.inject(at + split_after_ms, SPLIT, move |world| {
         if reboots {
-            world.power_off(second, "crash");
-            world.after(300, Event::Boot { m: second });
+            world.crash_and_boot_after(partner, REBOOT_MS);
         }
-        world.split(&[holder, second]);
-        world.later(5000, |world| world.network.heal());
+        world.split(&[holder, partner]);
+        world.heal_after(SPLIT_MS);
     });
 }

@@ -3,17 +3,19 @@
 use super::Topic;
 use crate::plan::{FIRST_MS, LAST_MS, Plan};
 use crate::rng::Rng;
+use crate::world::UPGRADE_MAX_MS;
 use rhapsody_protocol::Request;
 
-pub const TOPIC: Topic = Topic { injections: &["detach"], draw, repair: |_| {} };
+pub(crate) const DETACH: &str = "detach";
+
+pub const TOPIC: Topic = Topic { injections: &[DETACH], draw, repair: |_| {} };
 
 fn draw(plan: &mut Plan, rng: &mut Rng) {
-    // A plan without basic faults is a scripted scenario, which must not be disturbed.
-    if plan.faults.is_empty() || !rng.percent(15) {
+    if plan.is_scripted() || !rng.percent(15) {
         return;
     }
-    let m = rng.below(plan.nodes as u64) as usize;
-    plan.inject(rng.between(FIRST_MS, LAST_MS - 8000), "detach", move |world| {
+    let m = rng.index(plan.nodes);
+    plan.inject(rng.between(FIRST_MS, LAST_MS - UPGRADE_MAX_MS), DETACH, move |world| {
         if world.machines[m].is_up() {
             world.machines[m].upgrade();
             world.request(m, Request::Detach);

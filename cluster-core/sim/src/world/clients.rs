@@ -3,9 +3,16 @@
 use super::{Event, World};
 use crate::checks::Checks;
 use rhapsody_cib::{Cib, nvpair, patch};
-use rhapsody_node::Input;
+use rhapsody_node::{Input, Node};
 use rhapsody_protocol::{ConfigVersion, CoreError, Request, Response};
 use std::sync::Arc;
+
+/// The id of a request whose response is only logged. [`World::request`] assigns the ids above it.
+pub(crate) const UNTRACKED_REQUEST: u64 = 0;
+/// The time after which a client whose node is down tries another.
+const RETRY_MS: u64 = 700;
+/// The time after which a change that has not been acknowledged is sent again.
+const ACKNOWLEDGEMENT_TIMEOUT_MS: u64 = 2000;
 
 /// An edit of the configuration.
 pub type Edit = Arc<dyn Fn(&mut Cib) + Send + Sync>;
@@ -20,79 +27,71 @@ impl World {
     }
 
     /// A client adds a marker property, which must never be lost once it is acknowledged.
-    pub(super) fn client(&mut self, m: usize, tries: u32) {
+    pub(super) fn run_client(&mut self, m: usize, tries: u32) {
         if self.machines[m].process.is_some() {
             self.change(m, |_| {});
         } else if tries > 0 && !self.faults_have_ended {
-            let m = self.rng.below(self.plan.nodes as u64) as usize;
-            self.after(700, Event::Client { m, tries: tries - 1 });
+            let m = self.rng.index(self.plan.nodes);
+            self.after(RETRY_MS, Event::Client { m, tries: tries - 1 });
         }
     }
 
     /// Sends a change to node `m`, without retries. A marker property is added to it, so that the checks can see
-    /// whether it survives. Returns the marker's name.
+    /// whether it survives. Returns the marker's name, or `None` if no change was sent.
     pub fn change(&mut self, m: usize, edit: impl Fn(&mut Cib)) -> Option<String> {
         // Before its first quorum a node accepts changes alone, which is what `change_alone` is for.
-        let process =
-            self.machines[m].process.as_ref().filter(|process| !process.node().awaits_first_quorum())?;
-        let old = process.node().configuration().clone();
-        let (admin_epoch, epoch) = process.node().belief().config;
+        let node = self.machines[m].node().filter(|node| !node.awaits_first_quorum())?;
         let marker = format!("change-{}", self.next_request);
-        let mut new = old.clone();
-        edit(&mut new);
-        let config = new.crm_config_mut();
-        let set = new.children_named(config, "cluster_property_set").next()?;
-        nvpair::set(&mut new, set, &marker, "1");
-        let patch = patch::diff(&old, &new)?;
+        let mut edited = node.configuration().clone();
+        edit(&mut edited);
+        let crm_config = edited.crm_config_mut();
+        let properties = edited.children_named(crm_config, "cluster_property_set").next()?;
+        nvpair::set(&mut edited, properties, &marker, "1");
+        let request = apply_request(node, &edited)?;
         self.pending_changes.insert((m, self.next_request), marker.clone());
-        let base = ConfigVersion { admin_epoch, epoch };
-        self.request(m, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
+        self.request(m, request);
         Some(marker)
     }
 
     /// Adds a resource on a node that knows of no quorum. No quorum has acknowledged it, so it may be lost.
     pub fn change_alone(&mut self, m: usize) {
-        let process =
-            self.machines[m].process.as_ref().filter(|process| process.node().awaits_first_quorum());
-        let Some(node) = process.map(|process| process.node()) else { return };
-        let (mut new, (admin_epoch, epoch)) = (node.configuration().clone(), node.belief().config);
-        let resources = new.resources_mut();
-        let resource = new.append(resources, "primitive");
+        let Some(node) = self.machines[m].node().filter(|node| node.awaits_first_quorum()) else { return };
+        let mut edited = node.configuration().clone();
+        let resources = edited.resources_mut();
+        let resource = edited.append(resources, "primitive");
         let id = format!("alone-{}", self.next_request);
         for (name, value) in [("id", &*id), ("class", "ocf"), ("provider", "heartbeat"), ("type", "Dummy")] {
-            new.set_attr(resource, name, value);
+            edited.set_attr(resource, name, value);
         }
-        let Some(patch) = patch::diff(node.configuration(), &new) else { return };
-        let base = ConfigVersion { admin_epoch, epoch };
-        self.request(m, Request::Apply { patch, base, force: false, user: None, groups: Vec::new() });
+        if let Some(request) = apply_request(node, &edited) {
+            self.request(m, request);
+        }
     }
 
     /// Retries a change until it is acknowledged. The edit must be idempotent, because a response may be lost.
     pub fn change_until_acknowledged(&mut self, edit: Edit) {
-        let quorate = |m: &usize| self.machines[*m].process.as_ref().is_some_and(|p| p.node().is_quorate());
-        let submitted = (0..self.plan.nodes).find(quorate).and_then(|m| self.change(m, &*edit));
+        let marker = self.first_quorate().and_then(|m| self.change(m, &*edit));
         self.waiting_clients += 1;
-        self.later(2000, move |world| {
+        self.later(ACKNOWLEDGEMENT_TIMEOUT_MS, move |world| {
             world.waiting_clients -= 1;
-            if !submitted.is_some_and(|marker| world.checks.acknowledged.contains(&marker)) {
+            if !marker.is_some_and(|marker| world.checks.acknowledged.contains(&marker)) {
                 world.change_until_acknowledged(edit);
             }
         });
     }
 
     /// Handles the response of node `m` to the request `id`.
-    pub(super) fn reply(&mut self, m: usize, id: u64, response: Response) {
+    pub(super) fn handle_response(&mut self, m: usize, id: u64, response: Response) {
         let Some(marker) = self.pending_changes.remove(&(m, id)) else {
             return self.log_line(m, || format!("response: {response:?}"));
         };
         match response {
             Response::Applied { version } => {
-                self.log_line(m, || {
-                    format!("ACKNOWLEDGED {marker} as {}.{}", version.admin_epoch, version.epoch)
-                });
+                let (admin_epoch, epoch) = (version.admin_epoch, version.epoch);
+                self.log_line(m, || format!("ACKNOWLEDGED {marker} as {admin_epoch}.{epoch}"));
                 Checks::acknowledge(self, m, marker);
                 let highest = &mut self.checks.highest_acknowledged;
-                *highest = (version.admin_epoch, version.epoch).max(*highest);
+                *highest = (admin_epoch, epoch).max(*highest);
             }
             Response::Error(CoreError::NotDurable { text }) => {
                 self.log_line(m, || format!("{marker} was refused: {text}"));
@@ -114,6 +113,7 @@ impl World {
 
     /// Runs a cleanup after the faults have ended, so that all resources may run again.
     pub(super) fn final_cleanup(&mut self) {
+        // After the final crash, any start would be blamed on the crash (S8).
         if self.checks.had_final_crash {
             return;
         }
@@ -129,4 +129,12 @@ impl World {
             self.request(m, request);
         }
     }
+}
+
+/// The request that turns the node's configuration into `edited`; `None` if they are the same.
+fn apply_request(node: &Node, edited: &Cib) -> Option<Request> {
+    let patch = patch::diff(node.configuration(), edited)?;
+    let (admin_epoch, epoch) = node.belief().config;
+    let base = ConfigVersion { admin_epoch, epoch };
+    Some(Request::Apply { patch, base, force: false, user: None, groups: Vec::new() })
 }

@@ -1,13 +1,17 @@
 //! Lasting defects of agents, and crashes of their services.
 
 use super::World;
+use super::agents::is_probe;
 use rhapsody_node::{Input, Operation};
 
 /// The way in which an agent's action misbehaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Defect {
+    /// It returns a generic error.
     Fails,
+    /// It runs until its timeout.
     Hangs,
+    /// It succeeds, but takes seconds.
     Slow,
 }
 
@@ -28,20 +32,19 @@ pub fn crash(world: &mut World, resource: &str) {
         let machine = &mut world.machines[m];
         let is_awake = world.now > machine.resumes_at();
         if machine.is_up() && is_awake && machine.active.remove(resource) {
-            world.drive(
-                m,
-                Input::ServiceEvent { resource: resource.to_owned(), reason: "it crashed".to_owned() },
-            );
+            let reason = "it crashed".to_owned();
+            world.drive(m, Input::ServiceEvent { resource: resource.to_owned(), reason });
         }
     }
 }
 
 /// The defect that affects this operation, if any.
 pub fn defect(world: &World, m: usize, operation: &Operation) -> Option<Defect> {
-    let action =
-        if operation.task == "monitor" && operation.interval_ms == 0 { "probe" } else { &operation.task };
+    let action = if is_probe(operation) { "probe" } else { &operation.task };
     let applies = |broken: &&Broken| {
-        broken.action == action && broken.machine.is_none_or(|at| at == m) && world.now < broken.until
+        broken.action == action
+            && broken.machine.is_none_or(|affected| affected == m)
+            && world.now < broken.until
     };
     world.broken_agents.iter().find(applies).map(|broken| broken.defect)
 }

@@ -2,25 +2,48 @@
 
 use super::{Event, World};
 use crate::checks::Checks;
+use crate::machine::{machine_index, node_id};
 use crate::plan::Sent;
-#[cfg(debug_assertions)]
-use rhapsody_node::format::SPEAKS;
+use rhapsody_node::config::CorosyncConf;
+use rhapsody_node::format::Versions;
 use rhapsody_node::heartbeat::{Beat, interval_ms, usable_consensus_ms};
 use rhapsody_node::links::{Admission, Boot, Echo, Incumbent, PeerLinks, Routing};
-use rhapsody_node::{Config, Input, NodeId};
+use rhapsody_node::{Config, Input, NodeId, Start};
 use std::rc::Rc;
 
 /// The boot id of a copied machine.
 const COPY: u64 = u64::MAX;
-const ALL_LINKS: u8 = u8::MAX;
+/// The number of simulated networks. A node's link has the number of its network.
+const NETWORKS: usize = 2;
+/// The bit mask of all links.
+pub(super) const ALL_LINKS: u8 = u8::MAX;
+/// The first protocol version that supports `consensus`.
+const CONSENSUS_VERSION: u16 = 3;
+/// The time until a stand-in sends its first heartbeat.
+const STAND_IN_START_MS: u64 = 20;
+/// A stand-in or a copy checks at least this often whether a heartbeat is due.
+const POLL_MAX_MS: u64 = 100;
 
 /// A packet between two nodes.
 #[derive(Clone)]
 pub enum Packet {
     /// A heartbeat, with the links on which the sender receives the recipient's packets.
     Heartbeat(u8, Rc<Beat>),
+    /// Data of the cluster protocol.
     Datagram(Vec<u8>),
+    /// A ping that tests a link, or the response to one.
     Echo(Echo),
+}
+
+impl Packet {
+    /// The size in bytes, which is expensive to compute for a heartbeat.
+    fn size(&self) -> usize {
+        match self {
+            Packet::Heartbeat(_, heartbeat) => heartbeat.write().len(),
+            Packet::Datagram(bytes) => bytes.len(),
+            Packet::Echo(echo) => echo.bytes(),
+        }
+    }
 }
 
 /// The process that has sent a packet.
@@ -42,14 +65,16 @@ impl World {
         Sender { m, boot: self.machines[m].boot, process_id: self.machines[m].process_id }
     }
 
-    /// Programs before protocol version 3 do not support `consensus`.
-    pub(super) fn consensus_ms(&self, m: usize, corosync: &rhapsody_node::config::CorosyncConf) -> u64 {
-        let configured = if self.machines[m].speaks.1 >= 3 { self.plan.consensus_ms } else { 0 };
-        usable_consensus_ms(configured, corosync, self.with_watchdog(m, Default::default()).watchdog.as_ref())
+    /// The `consensus` timeout that the program on machine `m` uses with this file.
+    pub(super) fn consensus_ms(&self, m: usize, corosync: &CorosyncConf) -> u64 {
+        let Versions(_, newest) = self.machines[m].speaks;
+        let configured_ms = if newest >= CONSENSUS_VERSION { self.plan.consensus_ms } else { 0 };
+        let start = self.with_watchdog(m, Start::default());
+        usable_consensus_ms(configured_ms, corosync, start.watchdog.as_ref())
     }
 
-    /// Whether machine `m` has a session with the sender, or can establish one.
-    fn has_session(&mut self, m: usize, now_ms: u64, from: Sender) -> bool {
+    /// Continues or establishes the session of machine `m` with the sender. Returns false if there can be none.
+    fn ensure_session(&mut self, m: usize, now_ms: u64, from: Sender) -> bool {
         // Only a process that still runs can complete a handshake.
         let is_running = from.boot == COPY || from == self.sender(from.m);
         let Some(process) = &mut self.machines[m].process else { return false };
@@ -66,18 +91,18 @@ impl World {
         };
         if is_admitted {
             process.sessions.insert(from.m, (from, Incumbent::new(now_ms, from.boot_id())));
-            process.links.on_session(from.m as NodeId + 1);
+            process.links.on_session(node_id(from.m));
         }
         is_admitted
     }
 
     /// Delivers a packet to machine `m`.
-    pub(super) fn packet(&mut self, m: usize, from: Sender, link: usize, packet: Packet) {
+    pub(super) fn receive_packet(&mut self, m: usize, from: Sender, link: usize, packet: Packet) {
         let now_ms = self.clock(m).mono_ms;
-        if !self.has_session(m, now_ms, from) {
+        if !self.ensure_session(m, now_ms, from) {
             return;
         }
-        let (machine, peer) = (&mut self.machines[m], from.m as NodeId + 1);
+        let (machine, peer) = (&mut self.machines[m], node_id(from.m));
         let Some(process) = &mut machine.process else { return };
         match packet {
             Packet::Heartbeat(heard_on, heartbeat) => {
@@ -105,21 +130,15 @@ impl World {
         let (now_ms, from) = (self.clock(m).mono_ms, self.sender(m));
         let Some(links) = self.machines[m].process.as_mut().map(|process| &mut process.links) else { return };
         let (heartbeat, connectivity) = (links.next_heartbeat(now_ms), links.next_connectivity(now_ms));
-        if let Some(mut heartbeat) = heartbeat {
+        if let Some(heartbeat) = heartbeat {
             let peers: Vec<(NodeId, u8)> = links.peers().map(|id| (id, links.heard_on(now_ms, id))).collect();
             let pings = links.next_pings(now_ms * 1000);
-            if self.plan.encodes_heartbeats || self.plan.listener.is_some() {
-                match Beat::read(&self.on_wire(m, true, heartbeat.write(), peers.len())) {
-                    Some(read) => heartbeat = read,
-                    None => Checks::fail(self, format!("a heartbeat of n{} cannot be read", m + 1)),
-                }
-            }
-            let heartbeat = Rc::new(heartbeat);
+            let heartbeat = Rc::new(self.transcode_heartbeat(m, heartbeat, peers.len()));
             for (to, heard_on) in peers {
-                self.send(from, to as usize - 1, ALL_LINKS, Packet::Heartbeat(heard_on, heartbeat.clone()));
+                self.send(from, machine_index(to), ALL_LINKS, Packet::Heartbeat(heard_on, heartbeat.clone()));
             }
             for ((to, link), echo) in pings {
-                self.send(from, to as usize - 1, 1 << link, Packet::Echo(echo));
+                self.send(from, machine_index(to), 1 << link, Packet::Echo(echo));
             }
         }
         if let Some(connectivity) = connectivity {
@@ -128,70 +147,77 @@ impl World {
         self.schedule_wake(m);
     }
 
-    pub(super) fn send_data(&mut self, m: usize, to: NodeId, bytes: Vec<u8>) {
-        let (bytes, now_ms) = (self.on_wire(m, false, bytes, 1), self.clock(m).mono_ms);
-        let working =
-            self.machines[m].process.as_ref().map_or(0, |process| process.links.working(now_ms, to));
-        self.send(
-            self.sender(m),
-            to as usize - 1,
-            Routing::default().choose(working, 0),
-            Packet::Datagram(bytes),
-        );
+    /// Serializes and parses a heartbeat, if the plan asks for that.
+    fn transcode_heartbeat(&mut self, m: usize, heartbeat: Beat, recipients: usize) -> Beat {
+        if !self.plan.encodes_heartbeats && self.plan.listener.is_none() {
+            return heartbeat;
+        }
+        let bytes = self.put_on_wire(m, Sent { beat: true, bytes: heartbeat.write() }, recipients);
+        Beat::read(&bytes).unwrap_or_else(|| {
+            Checks::fail(self, format!("a heartbeat of n{} cannot be read", m + 1));
+            heartbeat
+        })
     }
 
-    /// The bytes as the sender's program version writes them. They are counted once for each of the `peers`.
-    fn on_wire(&mut self, _from: usize, is_heartbeat: bool, bytes: Vec<u8>, peers: usize) -> Vec<u8> {
-        #[cfg(debug_assertions)]
-        let is_newer = self.machines[_from].speaks.1 > SPEAKS.1;
-        #[cfg(debug_assertions)]
-        let bytes = if is_newer { rhapsody_node::format::with_more(&bytes) } else { bytes };
-        self.sent_bytes += (bytes.len() * peers) as u64;
+    /// Sends a datagram on the link that the default routing chooses.
+    pub(super) fn send_data(&mut self, m: usize, to: NodeId, bytes: Vec<u8>) {
+        let bytes = self.put_on_wire(m, Sent { beat: false, bytes }, 1);
+        let now_ms = self.clock(m).mono_ms;
+        let process = self.machines[m].process.as_ref();
+        let working = process.map_or(0, |process| process.links.working(now_ms, to));
+        let links = Routing::default().choose(working, 0);
+        self.send(self.sender(m), machine_index(to), links, Packet::Datagram(bytes));
+    }
+
+    /// Returns the bytes as the program on machine `m` writes them. Counts them, and copies them to the listener.
+    fn put_on_wire(&mut self, m: usize, mut sent: Sent, recipients: usize) -> Vec<u8> {
+        sent.bytes = imitate_version(self.machines[m].speaks, sent.bytes);
+        self.sent_bytes += (sent.bytes.len() * recipients) as u64;
         if let Some(listener) = &self.plan.listener {
-            let _ = listener.send(Sent { beat: is_heartbeat, bytes: bytes.clone() });
+            // The run goes on if the listener is gone.
+            let _ = listener.send(sent.clone());
         }
-        bytes
+        sent.bytes
     }
 
     /// Sends a packet on each link in the bit mask `links`, subject to the faults of the network.
     fn send(&mut self, from: Sender, to: usize, links: u8, packet: Packet) {
-        let bytes = || match &packet {
-            Packet::Heartbeat(_, heartbeat) => heartbeat.write().len(),
-            Packet::Datagram(bytes) => bytes.len(),
-            Packet::Echo(echo) => echo.bytes(),
-        };
         if matches!(packet, Packet::Heartbeat(..)) && self.network.drops_heartbeats(from.m, to) {
             return;
         }
-        let uplink = self.network.uplinks.get_mut(&from.m);
-        let Some(queued) = uplink.map_or(Some(0), |uplink| uplink.enqueue(self.now, bytes())) else { return };
-        for link in (0..2).filter(|link| links & 1 << link != 0) {
-            let Some(detour) = self.network.detour_ms(link, [from.m, to], bytes) else { continue };
-            for delay in self.network.carry(&mut self.rng, &mut self.tally, from.m, to).into_iter().flatten()
-            {
-                self.after(
-                    queued + detour + delay,
-                    Event::Packet { m: to, from, link, packet: packet.clone() },
-                );
+        let queue_ms = match self.network.uplinks.get_mut(&from.m) {
+            Some(uplink) => uplink.enqueue(self.now, packet.size()),
+            None => Some(0),
+        };
+        let Some(queue_ms) = queue_ms else { return };
+        for link in (0..NETWORKS).filter(|link| (links >> *link) & 1 == 1) {
+            let Some(detour_ms) = self.network.detour_ms(link, [from.m, to], || packet.size()) else {
+                continue;
+            };
+            let delays = self.network.carry(&mut self.rng, &mut self.tally, from.m, to);
+            for delay_ms in delays.into_iter().flatten() {
+                let arrival = Event::Packet { m: to, from, link, packet: packet.clone() };
+                self.after(queue_ms + detour_ms + delay_ms, arrival);
             }
         }
     }
 
     /// Starts the stand-in that sends heartbeats for a detached node. Call it after the node process has exited.
     pub(super) fn start_stand_in(&mut self, m: usize, config: &Config) {
-        let (links, from) =
-            (PeerLinks::of_stand_in(config, self.consensus_ms(m, &config.corosync)), self.sender(m));
-        self.later(20, move |world| world.send_heartbeats(from, links, u64::MAX));
+        let links = PeerLinks::of_stand_in(config, self.consensus_ms(m, &config.corosync));
+        let from = self.sender(m);
+        self.later(STAND_IN_START_MS, move |world| world.send_heartbeats(from, links, u64::MAX));
     }
 
     /// A copy of this machine boots with its identity, and sends heartbeats for a time. Its node never joins.
     pub fn start_copy(&mut self, m: usize, duration_ms: u64) {
-        let config = self.config(m, self.machines[m].incarnation.max(self.now) + 1);
+        let config = self.node_config(m, self.machines[m].incarnation.max(self.now) + 1);
         let links = PeerLinks::new(&config, self.consensus_ms(m, &config.corosync));
         self.send_heartbeats(Sender { m, boot: COPY, process_id: 0 }, links, self.now + duration_ms);
     }
 
-    /// Sends the heartbeats of a process that has no node and receives nothing.
+    /// Sends the heartbeats of a process that has no node and receives nothing. A stand-in ends when the next node
+    /// process starts, or its machine loses power.
     fn send_heartbeats(&mut self, from: Sender, mut links: PeerLinks, until: u64) {
         let is_copy = from.boot == COPY;
         if self.now >= until || (!is_copy && from != self.sender(from.m)) {
@@ -201,12 +227,24 @@ impl World {
         if (is_copy || self.now >= self.machines[from.m].paused_until)
             && let Some(heartbeat) = links.next_heartbeat(now_ms).map(Rc::new)
         {
-            links.peers().for_each(|to| {
-                self.send(from, to as usize - 1, ALL_LINKS, Packet::Heartbeat(0, heartbeat.clone()))
-            });
+            for to in links.peers() {
+                self.send(from, machine_index(to), ALL_LINKS, Packet::Heartbeat(0, heartbeat.clone()));
+            }
         }
-        self.later(interval_ms(self.plan.token_ms).min(100), move |world| {
-            world.send_heartbeats(from, links, until)
-        });
+        let poll_ms = interval_ms(self.plan.token_ms).min(POLL_MAX_MS);
+        self.later(poll_ms, move |world| world.send_heartbeats(from, links, until));
     }
+}
+
+/// Adds an unknown field to the messages of a program that is newer than this one.
+#[cfg(debug_assertions)]
+fn imitate_version(speaks: Versions, bytes: Vec<u8>) -> Vec<u8> {
+    use rhapsody_node::format::{SPEAKS, with_more};
+    if speaks.1 > SPEAKS.1 { with_more(&bytes) } else { bytes }
+}
+
+/// Only debug builds of the node crate can imitate a newer program.
+#[cfg(not(debug_assertions))]
+fn imitate_version(_speaks: Versions, bytes: Vec<u8>) -> Vec<u8> {
+    bytes
 }

@@ -5,11 +5,13 @@ use std::collections::{BTreeMap, VecDeque};
 
 #[derive(Default)]
 pub(super) struct Queue {
+    /// The time of the events in `present`.
     now: u64,
     /// The events of the current millisecond. Most packets arrive without delay, so they need no sorting.
     present: VecDeque<Event>,
     /// The future events, by time and sequence number.
     later: BTreeMap<(u64, u64), Box<Event>>,
+    /// The sequence number of the last event that was put into `later`.
     sequence: u64,
 }
 
@@ -23,10 +25,12 @@ impl Queue {
         }
     }
 
+    /// Removes the next event, and returns it with its time.
     pub fn pop(&mut self) -> Option<(u64, Event)> {
         if self.present.is_empty() {
-            self.now = self.later.first_key_value()?.0.0;
-            while let Some(next) = self.later.first_entry().filter(|next| next.key().0 == self.now) {
+            let (&(next_time, _), _) = self.later.first_key_value()?;
+            self.now = next_time;
+            while let Some(next) = self.later.first_entry().filter(|next| next.key().0 == next_time) {
                 self.present.push_back(*next.remove());
             }
         }

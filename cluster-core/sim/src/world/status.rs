@@ -1,12 +1,16 @@
 //! Simulates the `status` action of fence devices.
 
-use super::{Event, World};
+use super::fencing::{QUERY_MS, REFUSAL_MS, failure, success};
+use super::{Device, World};
 use crate::checks::Checks;
+use crate::machine::Machine;
 use rhapsody_node::{FenceRequest, FenceResult};
 use std::collections::BTreeMap;
 
 /// The exit code with which `status` reports that a machine is off.
 const STATUS_OFF: i32 = 2;
+/// The time that an agent needs to exit after a signal.
+const KILL_MS: u64 = 3;
 
 /// The behaviour of the `status` action of power devices. It does not change how they fence.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -15,17 +19,27 @@ pub enum StatusMode {
     Works,
     /// The response is this many milliseconds old when it arrives.
     Late(u64),
+    /// Every machine is reported as off.
     SaysOff,
+    /// Every machine is reported as on.
     SaysOn,
+    /// There is no response before the timeout.
     Hangs,
+    /// Queries are refused as too frequent.
     Throttles,
 }
 
+/// The calls of `status` on all machines.
 #[derive(Default)]
 pub(super) struct StatusQueries {
     mode: StatusMode,
-    /// By machine and request: the id of the querying process, and the power device.
-    running: BTreeMap<(usize, u64), (u64, String)>,
+    /// The running queries of power devices, by machine and request id.
+    running: BTreeMap<(usize, u64), Query>,
+}
+
+struct Query {
+    process_id: u64,
+    device: String,
 }
 
 impl StatusQueries {
@@ -43,57 +57,68 @@ impl World {
         self.status.mode = mode;
     }
 
+    /// Runs `status` on machine `m`, and schedules its result.
     pub(super) fn query_status(&mut self, m: usize, target: Option<usize>, request: &FenceRequest) {
-        let (process_id, id) = (self.machines[m].process_id, request.id);
         let device = self.plan.rack.device(&request.device).cloned().unwrap_or_default();
-        let is_off = target.map(|target| &self.machines[target]).is_some_and(|target| match device.feeds {
-            // A power strip knows only its own outlet.
-            [supply] => !target.supplies[*supply],
-            _ => target.fabric_fenced || !target.powered,
-        });
-        let failed = |rc, reason: &str| FenceResult::Failed { rc, reason: reason.to_owned() };
-        let state =
-            |is_off| if is_off { failed(STATUS_OFF, "") } else { FenceResult::Ok { stdout: String::new() } };
+        let true_status = match target {
+            Some(target) if appears_off(&self.machines[target], &device) => status_off(),
+            _ => success(),
+        };
         if let Some(action) = request.params.get("action").filter(|action| *action != "status") {
             Checks::fail(self, format!("n{} runs '{action}' to ask for a power state", m + 1));
         }
+        // The faults of `status` affect only power devices.
         if device.unfences || device.feeds.is_empty() {
-            return self.after(5, Event::FenceEnd { m, process_id, id, result: state(is_off) });
+            return self.end_fence_agent_after(m, request.id, QUERY_MS, true_status);
         }
-        let (delay, result) = match self.status.mode {
-            _ if device.broken || !self.plan.rack.reaches(m, device.id) => (50, failed(1, "no route")),
-            StatusMode::Works => (5, state(is_off)),
-            StatusMode::Late(ms) => (ms, state(is_off)),
-            StatusMode::SaysOff => (5, state(true)),
-            StatusMode::SaysOn => (5, state(false)),
+        let (mut duration_ms, mut result) = match self.status.mode {
+            _ if device.broken || !self.plan.rack.reaches(m, device.id) => (REFUSAL_MS, failure("no route")),
+            StatusMode::Works => (QUERY_MS, true_status),
+            StatusMode::Late(ms) => (ms, true_status),
+            StatusMode::SaysOff => (QUERY_MS, status_off()),
+            StatusMode::SaysOn => (QUERY_MS, success()),
             StatusMode::Hangs => (request.timeout_ms, FenceResult::Timeout),
-            StatusMode::Throttles => (5, failed(1, "too many requests")),
+            StatusMode::Throttles => (QUERY_MS, failure("too many requests")),
         };
-        let is_refused = !self.log_in(device.id, (m, id), delay);
-        let (delay, result) = if is_refused { (5, failed(1, "too many sessions")) } else { (delay, result) };
+        if !self.log_in(device.id, (m, request.id), duration_ms) {
+            (duration_ms, result) = (QUERY_MS, failure("too many sessions"));
+        }
         self.log_line(m, || {
             format!("STATUS of {} by {}", request.target.as_deref().unwrap_or_default(), request.device)
         });
         self.check_device_is_free(m, request);
-        self.status.running.insert((m, id), (process_id, request.device.clone()));
-        self.after(delay, Event::FenceEnd { m, process_id, id, result });
+        let query = Query { process_id: self.machines[m].process_id, device: request.device.clone() };
+        self.status.running.insert((m, request.id), query);
+        self.end_fence_agent_after(m, request.id, duration_ms, result);
     }
 
-    /// The agent keeps its session until the signal has ended it.
+    /// Kills the agent of a query. It keeps its session until it has exited.
     pub(super) fn kill_query(&mut self, m: usize, id: u64) {
-        let (process_id, result) =
-            (self.machines[m].process_id, FenceResult::Failed { rc: 1, reason: "killed".to_owned() });
-        self.after(3, Event::FenceEnd { m, process_id, id, result });
+        self.end_fence_agent_after(m, id, KILL_MS, failure("killed"));
     }
 
     /// Checks that a node does not call a device during its own query, which a device with one session would refuse.
     pub(super) fn check_device_is_free(&mut self, m: usize, request: &FenceRequest) {
-        let own_query = (self.machines[m].process_id, request.device.clone());
-        if self.status.running.iter().any(|((machine, _), query)| *machine == m && *query == own_query) {
-            Checks::fail(
-                self,
-                format!("n{} runs {} of {} during its own query", m + 1, request.action, request.device),
-            );
+        let FenceRequest { action, device, .. } = request;
+        let process_id = self.machines[m].process_id;
+        let is_querying = self.status.running.iter().any(|((machine, _), query)| {
+            *machine == m && query.process_id == process_id && query.device == *device
+        });
+        if is_querying {
+            Checks::fail(self, format!("n{} runs {action} of {device} during its own query", m + 1));
         }
     }
+}
+
+/// Whether a working device reports this machine as off.
+fn appears_off(machine: &Machine, device: &Device) -> bool {
+    match device.feeds {
+        // A power strip knows only its own outlet.
+        [supply] => !machine.supplies[*supply],
+        _ => machine.fabric_fenced || !machine.powered,
+    }
+}
+
+fn status_off() -> FenceResult {
+    FenceResult::Failed { rc: STATUS_OFF, reason: String::new() }
 }

@@ -142,7 +142,7 @@ fn conf_edited_on_a_stopped_node_gives_no_second_quorum() {
             }
             world.after(1000, Event::Boot { m: 0 });
         });
-        plan.inject(13_000, "its process starts anew", |world| {
+        plan.inject(13_000, "its process starts again", |world| {
             world.machines[0].process = None;
             start_again(world, 0);
         });

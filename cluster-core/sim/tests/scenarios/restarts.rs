@@ -248,7 +248,7 @@ fn node_with_an_outdated_incarnation_joins() {
             world.machines[2].incarnation = 3_600_000;
             restart(world, 2);
         });
-        plan.inject(10_000, "it is installed anew", |world| {
+        plan.inject(10_000, "it is reinstalled", |world| {
             world.power_off(2, "crash");
             world.machines[2].incarnation = 0;
             world.after(6000, Event::Boot { m: 2 });

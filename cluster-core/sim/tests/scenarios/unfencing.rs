@@ -105,7 +105,7 @@ fn failed_unfencing_blocks_no_other_node() {
         );
         plan.inject(16_000, "another coordinator", |world| restart(world, 0));
         plan.inject(18_000, "n2 dies", |world| world.power_off(1, "crash"));
-        plan.inject(22_000, "the path is mended", |world| {
+        plan.inject(22_000, "the path is repaired", |world| {
             let all = [world.plan.resources.clone(), vec!["r9".to_owned()]].concat();
             if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)) {
                 Checks::fail(world, format!("{down} does not run on n1"));
@@ -132,7 +132,7 @@ fn new_incarnation_is_unfenced_without_backoff() {
     let mut plan = quiet(1, 3, Rack::storage());
     plan.rack.devices[0].on_fails_for = Some(2);
     plan.inject(18_000, "stop", |world| _ = world.request(2, Request::Stop));
-    plan.inject(19_000, "the path is mended, and it is started", |world| {
+    plan.inject(19_000, "the path is repaired, and it is started", |world| {
         world.plan.rack.devices[0].on_fails_for = None;
         world.machines[2].enabled = true;
         restart(world, 2);
@@ -157,7 +157,7 @@ fn blind_probes_and_hung_unfencing_block_no_other_node() {
             world.after(3000, Event::Boot { m: 2 });
         });
         plan.inject(10_000, "n2 dies", |world| world.power_off(1, "crash"));
-        plan.inject(28_000, "the path is mended", |world| {
+        plan.inject(28_000, "the path is repaired", |world| {
             let all = world.plan.resources.clone();
             if let Some(down) = all.iter().find(|id| !world.machines[0].active.contains(*id)) {
                 Checks::fail(world, format!("{down} does not run on n1"));
@@ -187,7 +187,7 @@ fn slow_stops_on_a_fenced_node_cause_no_view_changes() {
         let mut plan = quiet(seed, 3, Rack::storage());
         plan.add_resource("r9", ("priority", "0"), "n3");
         cut_off(&mut plan, 8000, 4000);
-        plan.inject(11_900, "its stops take their time, and its process begins anew", |world| {
+        plan.inject(11_900, "its stops take their time, and its process restarts", |world| {
             world.slow_agents.extend([("stop", 4500); 3]);
             restart(world, 2);
         });

@@ -1,17 +1,21 @@
-//! Simulates each machine's watchdog around the real feeder's state machine, and the sbd disks with their fence
-//! agent.
+//! Simulates each machine's watchdog around the real feeder's state machine.
+
+mod disks;
 
 use super::{Event, World};
 use crate::checks::Checks;
-use rhapsody_node::{FenceResult, Start};
+use rhapsody_node::Start;
 use rhapsody_watchdog::feeder::{Action, Feeder, Lease, Memory, Reset};
 use rhapsody_watchdog::format::Command;
 use rhapsody_watchdog::{Announcement, majority, timing};
 use std::collections::BTreeSet;
 
-/// An order to reset reaches its target within this time.
-const RESET_ORDER_MS: u64 = 1000;
+/// A node process that reaches too few sbd disks is started again after this time.
+const ARM_RETRY_MS: u64 = 500;
+/// The checks treat a reset as a fault of this duration.
+const RESET_FAULT_MS: u64 = 3000;
 
+/// The paths of the sbd disks, of which there are at most three.
 const PATHS: [&str; 3] = ["/dev/a", "/dev/b", "/dev/c"];
 
 /// The watchdogs of a run.
@@ -19,6 +23,7 @@ const PATHS: [&str; 3] = ["/dev/a", "/dev/b", "/dev/c"];
 pub struct Watchdogs {
     /// The timeout of each machine's watchdog; `None` if it has none.
     pub timeouts_s: Vec<Option<u32>>,
+    /// The number of sbd disks.
     pub disks: usize,
     /// The time from a reset to the next boot.
     pub boot_ms: u64,
@@ -27,6 +32,7 @@ pub struct Watchdogs {
 /// When a watchdog that is not fed resets its machine.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Driver {
+    /// After one timeout.
     #[default]
     Exact,
     /// After two timeouts, like iTCO.
@@ -56,10 +62,13 @@ pub struct Watchdog {
 
 /// The state of a watchdog from its arming until it is disarmed or the machine loses power.
 pub(super) struct Armed {
+    /// The timeout and the disks, as the node announces them to its peers.
     announced: Announcement,
     /// `None` after a crash.
     feeder: Option<Feeder>,
+    /// The last lease that the node has granted.
     lease: Lease,
+    /// The state from which the next feeder resumes.
     memory: Memory,
     /// The disks that this feeder has yet to clear.
     unread: BTreeSet<usize>,
@@ -67,40 +76,50 @@ pub(super) struct Armed {
     is_open: bool,
     /// The rival program has opened the device, and feeds it.
     is_taken: bool,
+    /// A feeder has found a poison pill in this machine's slot.
     has_read_pill: bool,
     fed_at: u64,
-
     /// The time of the next read of the disks.
     read_at: u64,
 }
 
 impl Armed {
+    /// Opens the device and starts the feeder. `late_disks` are those whose slots could not be cleared yet.
+    fn new(announced: Announcement, late_disks: BTreeSet<usize>, now: u64) -> Armed {
+        let mut armed = Armed {
+            announced,
+            feeder: None,
+            lease: Lease::RELEASED,
+            memory: Memory { late_disks, ..Memory::default() },
+            unread: BTreeSet::new(),
+            is_open: true,
+            is_taken: false,
+            has_read_pill: false,
+            fed_at: now,
+            read_at: 0,
+        };
+        armed.start_feeder();
+        armed
+    }
+
     fn start_feeder(&mut self) {
         self.feeder = Some(Feeder::resume(&self.announced, self.memory.clone()));
         self.unread.clone_from(&self.memory.late_disks);
     }
 
     fn has_fired(&self, driver: Driver, now: u64) -> bool {
-        let stages = if driver == Driver::Late { 2 } else { 1 };
-        driver != Driver::Mute
-            && !self.is_taken
-            && now >= self.fed_at + stages * 1000 * u64::from(self.announced.timeout_s)
+        let timeouts = match driver {
+            Driver::Exact => 1,
+            Driver::Late => 2,
+            Driver::Mute => return false,
+        };
+        !self.is_taken && now >= self.fed_at + timeouts * 1000 * u64::from(self.announced.timeout_s)
     }
 }
 
 impl Watchdog {
     pub(super) fn has_read_pill(&self) -> bool {
         self.armed.as_ref().is_some_and(|armed| armed.has_read_pill)
-    }
-
-    fn read_slot(&mut self, disk: usize, now: u64) -> Command {
-        if let Some(Armed { feeder: Some(feeder), unread, .. }) = &mut self.armed
-            && unread.remove(&disk)
-        {
-            self.pills[disk] = None;
-            feeder.handle_cleared(disk, now);
-        }
-        self.pills[disk].unwrap_or(Command::Clear)
     }
 }
 
@@ -116,36 +135,29 @@ impl World {
             return true;
         }
         if disks > 0 && reachable.len() < majority(disks) {
-            self.after(500, Event::StartProcess { m, boot });
+            self.start_process_after(m, ARM_RETRY_MS);
             return false;
         }
         let late_disks = (0..disks).filter(|disk| !reachable.contains(disk)).collect();
-        reachable.into_iter().for_each(|disk| machine.watchdog.pills[disk] = None);
+        for disk in reachable {
+            machine.watchdog.pills[disk] = None;
+        }
         let announced = Announcement { timeout_s, disks, slot: machine.name.clone() };
-        let armed = Armed {
-            announced,
-            feeder: None,
-            lease: Lease::RELEASED,
-            is_open: true,
-            is_taken: false,
-            has_read_pill: false,
-            memory: Memory { late_disks, ..Memory::default() },
-            unread: BTreeSet::new(),
-            fed_at: self.now,
-            read_at: 0,
-        };
-        machine.watchdog.armed.insert(armed).start_feeder();
+        machine.watchdog.armed = Some(Armed::new(announced, late_disks, self.now));
         self.later(0, move |world| world.tick_watchdog(m, boot));
         true
     }
 
+    /// Adds the machine's watchdog and sbd disks to the state with which its node starts.
     pub(super) fn with_watchdog(&self, m: usize, mut start: Start) -> Start {
         start.watchdog = self.machines[m].watchdog.armed.as_ref().map(|armed| armed.announced.clone());
-        let disks = start.watchdog.as_ref().filter(|armed| !armed.is_diskless());
-        start.set_sbd_disks(disks.map(|armed| PATHS[..armed.disks].join(";")).as_deref());
+        let with_disks = start.watchdog.as_ref().filter(|announced| !announced.is_diskless());
+        let paths = with_disks.map(|announced| PATHS[..announced.disks].join(";"));
+        start.set_sbd_disks(paths.as_deref());
         start
     }
 
+    /// Passes a lease to the feeder, and starts a new feeder if the last one has crashed.
     pub(super) fn grant_lease(&mut self, m: usize, lease: Lease) {
         if let Some(armed) = &mut self.machines[m].watchdog.armed {
             armed.lease = lease;
@@ -166,6 +178,7 @@ impl World {
         }
     }
 
+    /// Kills both processes that have the device open, which closes it.
     pub fn kill_feeder_and_standby(&mut self, m: usize) {
         self.close_watchdog(m);
         self.kill_feeder(m);
@@ -174,20 +187,23 @@ impl World {
     fn close_watchdog(&mut self, m: usize) {
         let watchdog = &mut self.machines[m].watchdog;
         if let Some(armed) = watchdog.armed.as_mut().filter(|armed| armed.is_open) {
+            armed.is_open = false;
+            armed.is_taken = watchdog.has_rival;
             // Linux feeds a watchdog once when its device is closed.
-            (armed.is_open, armed.is_taken, armed.fed_at) = (false, watchdog.has_rival, self.now);
+            armed.fed_at = self.now;
         }
     }
 
-    fn reset(&mut self, m: usize, why: Reset) {
-        if why == Reset::Timeout {
+    fn reset(&mut self, m: usize, cause: Reset) {
+        if cause == Reset::Timeout {
             Checks::reset_has_a_reason(self, m);
         }
         self.power_off(m, "watchdog");
-        self.checks.record_fault(self.now, 3000);
+        self.checks.record_fault(self.now, RESET_FAULT_MS);
         self.after(self.plan.watchdogs.as_ref().map_or(0, |plan| plan.boot_ms), Event::Boot { m });
     }
 
+    /// Resets the machine if its watchdog has fired, and otherwise runs its feeder. Repeats while it is armed.
     fn tick_watchdog(&mut self, m: usize, boot: u64) {
         let (now, machine) = (self.now, &self.machines[m]);
         let Some(armed) = machine.watchdog.armed.as_ref().filter(|_| machine.boot == boot) else { return };
@@ -203,6 +219,7 @@ impl World {
         }
     }
 
+    /// Carries out one decision of the feeder.
     fn run_feeder(&mut self, m: usize) {
         let (mono_ms, machine) = (self.clock(m).mono_ms, &mut self.machines[m]);
         let Some(armed) = &mut machine.watchdog.armed else { return };
@@ -216,7 +233,8 @@ impl World {
         }
         match action {
             Action::Feed | Action::FeedAndClose => {
-                (armed.fed_at, armed.is_open) = (self.now, !armed.is_taken);
+                armed.fed_at = self.now;
+                armed.is_open = !armed.is_taken;
                 if action == Action::FeedAndClose {
                     self.close_watchdog(m);
                 }
@@ -226,45 +244,6 @@ impl World {
             Action::Disarm => machine.watchdog.armed = None,
         }
         // The run is not over while a reset may follow.
-        self.checks.fencing_ends_at = self.checks.fencing_ends_at.max(self.now + 2 * timing::TICK_MS);
-    }
-
-    fn reachable_disks(&self, m: usize) -> Vec<usize> {
-        let disks = self.plan.watchdogs.as_ref().map_or(0, |plan| plan.disks);
-        (0..disks).filter(|disk| self.now >= self.machines[m].watchdog.lost_until[*disk]).collect()
-    }
-
-    fn read_disks(&mut self, m: usize) {
-        let (started, boot) = (self.clock(m).mono_ms, self.machines[m].boot);
-        let Watchdog { read_ms, ref mut armed, .. } = self.machines[m].watchdog;
-        let Some(armed) = armed.as_mut().filter(|armed| self.now >= armed.read_at) else { return };
-        armed.read_at = self.now + read_ms + timing::disk_interval_ms(armed.announced.timeout_s);
-        for disk in self.reachable_disks(m) {
-            let command = self.machines[m].watchdog.read_slot(disk, started);
-            self.later(read_ms, move |world| {
-                let machine = &mut world.machines[m];
-                let feeder = machine.watchdog.armed.as_mut().and_then(|armed| armed.feeder.as_mut());
-                if let Some(feeder) = feeder.filter(|_| machine.boot == boot) {
-                    feeder.handle_read(disk, started, command);
-                }
-            });
-        }
-    }
-
-    /// `fence_sbd` on machine `m`: how long it takes, and its result.
-    pub(super) fn write_pill(&mut self, m: usize, victim: usize) -> (u64, FenceResult) {
-        self.log_line(m, || format!("PILL for n{}", victim + 1));
-        let reachable = self.reachable_disks(m);
-        reachable.iter().for_each(|disk| self.machines[victim].watchdog.pills[*disk] = Some(Command::Reset));
-        let Some(plan) = self.plan.watchdogs.as_ref().filter(|plan| reachable.len() >= majority(plan.disks))
-        else {
-            return (50, FenceResult::Failed { rc: 1, reason: "too few disks".to_owned() });
-        };
-        let timeout_s = plan.timeouts_s.iter().flatten().copied().max().unwrap_or(0);
-        let msgwait_ms = timing::msgwait_ms(timeout_s);
-        // The node waits longer than the agent, and then orders a target that is still a member to reset itself.
-        let ordered_at = self.now + msgwait_ms.max(timing::pill_wait_ms(timeout_s)) + RESET_ORDER_MS;
-        self.checks.fencing_ends_at = self.checks.fencing_ends_at.max(ordered_at);
-        (msgwait_ms, FenceResult::Ok { stdout: String::new() })
+        self.checks.expect_fencing_until(self.now + 2 * timing::TICK_MS);
     }
 }

@@ -1,0 +1,114 @@
+//! Checks that acknowledged changes survive, and that refused ones take no effect (S3).
+
+use super::Checks;
+use crate::machine::{Machine, node_name};
+use crate::tally::Fault;
+use crate::world::World;
+use crate::xml::has_marker;
+use rhapsody_node::format::SPEAKS;
+
+impl Checks {
+    /// Records that node `m` has acknowledged the change with this marker to its client.
+    pub fn acknowledge(world: &mut World, m: usize, marker: String) {
+        if world.plan.witness_is_stateless
+            && !Self::is_majority(world, m, &disks_with(&world.machines, &marker))
+        {
+            world.checks.unrecorded.insert(marker.clone());
+        }
+        world.checks.acknowledged.push(marker);
+    }
+
+    /// Must be called before a disk loses data. A change that `lms` let this node acknowledge alone has no other
+    /// copy, so it may be lost (docs/known-limits.md).
+    pub fn before_damage(world: &mut World, m: usize) {
+        if !world.plan.has_lms_witness() {
+            return;
+        }
+        let (checks, machines) = (&mut world.checks, &world.machines);
+        let lost = checks.acknowledged.extract_if(.., |marker| disks_with(machines, marker) == [m]).count();
+        if lost == 0 {
+            return;
+        }
+        // Another disk may have the version of a lost change for one that was never acknowledged.
+        let (admin_epoch, epoch) = checks.highest_acknowledged;
+        let without_lost = (admin_epoch, epoch.saturating_sub(lost as u64));
+        let others = (0..machines.len()).filter(|other| *other != m);
+        let newest_elsewhere = others.filter_map(|other| machines[other].disk.version()).max();
+        checks.highest_acknowledged = without_lost.min(newest_elsewhere.unwrap_or_default());
+        checks.forget_versions_above((0, 0));
+    }
+
+    /// Called when a change is refused. It must not be in force on the node that received the request. A partition
+    /// that was cut off with the change at that moment may still bring it back in a merge.
+    pub fn refused(world: &mut World, m: usize, marker: &str) {
+        world.checks.refused.insert(marker.to_owned());
+        if world.machines[m].node().is_some_and(|node| has_marker(&node.configuration().to_xml(), marker)) {
+            Self::fail(world, format!("S3: {marker} was refused and is in force"));
+        }
+    }
+
+    /// Called when the outcome of a change is uncertain. The response's `text` must not claim that the responding
+    /// node's own disk lacks the change if the disk has it.
+    pub fn uncertain(world: &mut World, m: usize, marker: &str, text: &str) {
+        let blamed_nodes = text.split("not on disk on").nth(1);
+        let blames_own_disk = blamed_nodes.is_some_and(|nodes| nodes.contains(&node_name(m)));
+        let disk = &world.machines[m].disk;
+        // A disk with a pending write may have the change without having reported it.
+        if blames_own_disk && disk.pending == 0 && disk.has(marker) {
+            Self::fail(world, format!("S3: {marker} is on the disk of n{}, but: {text}", m + 1));
+        }
+    }
+
+    /// Checks, after the cluster has settled, that all acknowledged changes are present and no refused one has
+    /// returned.
+    pub fn changes_survive(world: &mut World) {
+        let Some(node) = world.machines[0].node() else { return };
+        let configuration = node.configuration().to_xml();
+        for marker in world.checks.must_stay_refused.clone() {
+            if has_marker(&configuration, &marker) {
+                Self::fail(world, format!("S3: {marker} was refused and came back"));
+            }
+        }
+        for marker in world.checks.acknowledged.clone() {
+            if !has_marker(&configuration, &marker) && !has_lost_allowed_merge(world, &marker) {
+                Self::fail(world, format!("S3: {marker} was acknowledged and is gone"));
+            }
+        }
+    }
+}
+
+/// The machines whose stored configuration contains a change.
+fn disks_with(machines: &[Machine], marker: &str) -> Vec<usize> {
+    (0..machines.len()).filter(|m| machines[*m].disk.has(marker)).collect()
+}
+
+/// Whether another partition was allowed to replace the change, and the losing configuration was kept.
+fn has_lost_allowed_merge(world: &World, marker: &str) -> bool {
+    let checks = &world.checks;
+    // Both halves of a two-node cluster may have accepted changes, unless one of them was fenced in time.
+    let had_two_quorums = (checks.two_node || checks.ignores_quorum) && !is_fenced_in_time(world);
+    let may_have_diverged = had_two_quorums || checks.votes_overridden || checks.unrecorded.contains(marker);
+    may_have_diverged && world.lost_documents.iter().any(|document| has_marker(document, marker))
+}
+
+/// Whether this is a two-node cluster in which fencing must have prevented both halves from acknowledging changes.
+fn is_fenced_in_time(world: &World) -> bool {
+    let checks = &world.checks;
+    if !world.plan.fencing || world.plan.nodes != 2 || checks.had_false_fencing {
+        return false;
+    }
+    // A node that starts without having seen its peer depends on fencing it at once.
+    let waits_for_all = checks.wait_for_all && !checks.ignores_quorum;
+    waits_for_all || fences_at_once(world)
+}
+
+/// Whether no device, fault or upgrade of this run can have delayed a fencing.
+fn fences_at_once(world: &World) -> bool {
+    let fence_faults = [Fault::FenceFailed, Fault::FenceHung, Fault::FenceSlow];
+    let had_fence_fault = fence_faults.into_iter().any(|fault| world.tally.of(fault) > 0);
+    let devices_work = world.plan.rack.devices.iter().all(|device| {
+        device.only_from.is_none() && device.late_ms == 0 && !device.disabled && !device.broken
+    });
+    let was_upgraded = world.machines.iter().any(|machine| machine.speaks != SPEAKS);
+    devices_work && !had_fence_fault && !was_upgraded
+}

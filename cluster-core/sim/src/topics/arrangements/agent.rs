@@ -1,0 +1,66 @@
+//! Models the agent of the promotable clone.
+
+use super::{PROMOTABLE, PROMOTED, PROMOTION_SCORE, checks};
+use crate::checks::Checks;
+use crate::machine::Machine;
+use crate::world::World;
+use rhapsody_node::Operation;
+use rhapsody_protocol::Request;
+use rhapsody_scheduler::observe::rc;
+
+/// The promotion score on the first machine. Each further machine has one less.
+const FIRST_SCORE: usize = 10;
+/// The interval at which the agent tries to set its score while no node process is running.
+const SCORE_RETRY_MS: u64 = 1000;
+
+/// Called directly before any agent runs. Checks the order of operations (S10), and begins a promotion.
+pub fn before_operation(world: &mut World, m: usize, operation: &Operation) {
+    checks::keeps_order_of_group(world, m, operation);
+    checks::keeps_order_constraints(world, m, operation);
+    if operation.resource.id == PROMOTABLE && operation.task == "promote" {
+        if !world.machines[m].active.contains(PROMOTABLE) {
+            Checks::fail(
+                world,
+                format!("S10: {PROMOTABLE} is promoted on n{}, where it does not run", m + 1),
+            );
+        }
+        world.machines[m].active.insert(PROMOTED.to_owned());
+        Checks::becomes_active(world, m, PROMOTED);
+    }
+}
+
+/// Applies a successful operation to the promoted role. Returns an exit code that replaces 0, if any.
+pub fn apply_success(machine: &mut Machine, operation: &Operation) -> Option<i32> {
+    if operation.resource.id != PROMOTABLE {
+        return None;
+    }
+    match operation.task.as_str() {
+        "demote" | "stop" => {
+            machine.active.remove(PROMOTED);
+            None
+        }
+        "monitor" if machine.active.contains(PROMOTED) => Some(rc::PROMOTED),
+        _ => None,
+    }
+}
+
+/// Called when the result of a successful operation is queued. After its start, the agent sets its promotion score.
+pub fn after_success(world: &mut World, m: usize, operation: &Operation) {
+    if operation.resource.id == PROMOTABLE && operation.task == "start" {
+        set_score(world, m);
+    }
+}
+
+/// Retries while no node process is running, much as real agents set the score at each monitor.
+fn set_score(world: &mut World, m: usize) {
+    if world.machines[m].process.is_some() {
+        let (name, value) = (PROMOTION_SCORE.to_owned(), Some((FIRST_SCORE - m).to_string()));
+        world.request(m, Request::SetAttribute { node: None, name, value, dampen_ms: None });
+    } else if world.machines[m].active.contains(PROMOTABLE) {
+        world.later(SCORE_RETRY_MS, move |world| {
+            if world.machines[m].active.contains(PROMOTABLE) {
+                set_score(world, m);
+            }
+        });
+    }
+}
