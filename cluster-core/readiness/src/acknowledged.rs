@@ -1,6 +1,7 @@
 //! Reads acknowledgements of findings and losses. They are stored as cluster properties, so that all nodes and both
 //! engines keep them.
 
+use crate::findings;
 use rhapsody_api::readiness::{ACKNOWLEDGED_PREFIX, Readiness};
 use rhapsody_cib::Cib;
 use std::collections::BTreeMap;
@@ -16,21 +17,19 @@ pub fn all(cib: &Cib) -> BTreeMap<String, String> {
         let id = cib.attr(nvpair, "name")?.strip_prefix(ACKNOWLEDGED_PREFIX)?;
         Some((id.to_owned(), cib.attr(nvpair, "value")?.to_owned()))
     };
-    cib.crm_config()
-        .into_iter()
-        .flat_map(|section| cib.descendants(section))
-        .filter_map(acknowledgement)
-        .collect()
+    let elements = cib.crm_config().into_iter().flat_map(|section| cib.descendants(section));
+    elements.filter_map(acknowledgement).collect()
 }
 
-/// The ids that would acknowledge a loss or finding in this result.
+/// The ids that would acknowledge a loss or finding in this result: `SERVICE` and `SERVICE@FAILURE` for a loss, `CODE`
+/// and `CODE@SUBJECT` for a finding.
 pub fn candidates(readiness: &Readiness) -> Vec<String> {
     let mut ids = Vec::new();
     for failure in &readiness.failures {
         ids.extend(failure.lost.iter().flat_map(|id| [format!("{id}@{}", failure.name), id.clone()]));
     }
     for finding in &readiness.findings {
-        ids.extend(finding.id.split('@').take(1).chain([finding.id.as_str()]).map(str::to_owned));
+        ids.extend([findings::code(finding).to_owned(), finding.id.clone()]);
     }
     ids.sort();
     ids.dedup();

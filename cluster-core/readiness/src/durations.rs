@@ -1,7 +1,7 @@
 //! Reads the durations of operations from the history, and warns about those that are close to their timeout.
 
-use crate::probes::Obstacle;
-use crate::settle::GENERIC_ERROR;
+use crate::findings::warning;
+use crate::probes::{GENERIC_ERROR, Obstacle};
 use rhapsody_api::readiness::Finding;
 use rhapsody_cib::Cib;
 use rhapsody_scheduler::observe::{Verdict, without_instance};
@@ -13,13 +13,23 @@ const CLOSE_PERCENT: u64 = 80;
 /// Shorter operations are not compared with their timeout.
 const NOTABLE_MS: u64 = 500;
 
-/// The longest duration on any node, by primitive and operation.
+/// The recorded durations of successful operations, apart from probes.
 #[derive(Default)]
 pub struct Durations {
+    /// The longest duration on any node, by primitive and operation.
     longest_ms: BTreeMap<String, BTreeMap<String, u64>>,
+    /// A warning for each operation that came close to its timeout.
     pub findings: Vec<Finding>,
     /// Primitives whose start took longer than their current timeout.
     pub too_slow: BTreeMap<String, Obstacle>,
+}
+
+/// One successful run of an operation.
+struct Measurement<'a> {
+    id: &'a str,
+    task: &'a str,
+    interval_ms: u32,
+    took_ms: u64,
 }
 
 impl Durations {
@@ -30,54 +40,63 @@ impl Durations {
         for primitive in config.units() {
             let records = observed[primitive].histories.iter().flat_map(|history| observed.records(history));
             for record in records.filter(|record| record.result == Verdict::Done && !record.is_probe()) {
-                let Some(ms) = cib.attr(record.element, "exec-time").and_then(|ms| ms.parse::<u32>().ok())
-                else {
-                    continue;
+                let exec_time = cib.attr(record.element, "exec-time");
+                let Some(took_ms) = exec_time.and_then(|ms| ms.parse::<u32>().ok()) else { continue };
+                let measurement = Measurement {
+                    id: config[primitive].name.as_str(),
+                    task: record.name(cib),
+                    interval_ms: record.interval_ms,
+                    took_ms: took_ms.into(),
                 };
-                let (id, task, ms) = (&config[primitive].name, record.name(cib), u64::from(ms));
-                let longest = durations.longest_ms.entry(id.to_string()).or_default().entry(task.to_owned());
-                longest.and_modify(|longest| *longest = ms.max(*longest)).or_insert(ms);
-                if ms >= NOTABLE_MS {
-                    let meta =
-                        config.operation_meta(&input, primitive, task, record.interval_ms.into(), None);
-                    let timeout_ms = meta.get("timeout").and_then(|ms| ms.parse::<u64>().ok()).unwrap_or(0);
-                    if timeout_ms > 0 && ms * 100 >= timeout_ms.saturating_mul(CLOSE_PERCENT) {
-                        let finding = timeout_finding(id, task, record.interval_ms, ms, timeout_ms);
-                        if task == "start" && ms > timeout_ms {
-                            let fix = finding.fix.clone().unwrap_or_default();
-                            let obstacle = Obstacle {
-                                rc: GENERIC_ERROR,
-                                text: finding.text.replacen("The", "the", 1),
-                                fix,
-                                fails_to_stop: false,
-                            };
-                            durations.too_slow.insert(id.to_string(), obstacle);
-                        }
-                        durations.findings.push(finding);
-                    }
+                durations.update_longest(&measurement);
+                if measurement.took_ms < NOTABLE_MS {
+                    continue;
+                }
+                let meta = config.operation_meta(
+                    &input,
+                    primitive,
+                    measurement.task,
+                    record.interval_ms.into(),
+                    None,
+                );
+                if let Some(timeout_ms) = meta.get("timeout").and_then(|ms| ms.parse::<u64>().ok()) {
+                    durations.compare_with_timeout(&measurement, timeout_ms);
                 }
             }
         }
         durations
     }
 
+    fn update_longest(&mut self, measurement: &Measurement) {
+        let by_task = self.longest_ms.entry(measurement.id.to_owned()).or_default();
+        let longest_ms = by_task.entry(measurement.task.to_owned()).or_default();
+        *longest_ms = measurement.took_ms.max(*longest_ms);
+    }
+
+    /// Adds a warning if the operation came close to its timeout, and an obstacle if a start exceeded it. The fix
+    /// suggests twice the measured time.
+    fn compare_with_timeout(&mut self, measurement: &Measurement, timeout_ms: u64) {
+        let &Measurement { id, task, interval_ms, took_ms } = measurement;
+        if timeout_ms == 0 || took_ms * 100 < timeout_ms.saturating_mul(CLOSE_PERCENT) {
+            return;
+        }
+        let (took_s, timeout_s) = (took_ms as f64 / 1000.0, timeout_ms as f64 / 1000.0);
+        let problem = format!("{task} of {id} took {took_s:.1} s, and its timeout is {timeout_s} s");
+        let interval =
+            if interval_ms > 0 { format!(" interval={}s", interval_ms / 1000) } else { String::new() };
+        let suggested_s = (2 * took_ms).div_ceil(1000);
+        let fix = format!("rhapsody resource update {id} op {task}{interval} timeout={suggested_s}s");
+        if task == "start" && took_ms > timeout_ms {
+            let text = format!("the {problem}");
+            let obstacle = Obstacle { rc: GENERIC_ERROR, text, fix: fix.clone(), fails_to_stop: false };
+            self.too_slow.insert(id.to_owned(), obstacle);
+        }
+        self.findings.push(warning(format!("{task}-timeout@{id}"), format!("The {problem}"), fix));
+    }
+
     /// The longest recorded duration of the operation, or 0 if there is none.
     pub fn longest_ms(&self, resource: &str, task: &str) -> u64 {
-        self.longest_ms
-            .get(without_instance(resource))
-            .and_then(|tasks| tasks.get(task))
-            .copied()
-            .unwrap_or(0)
+        let by_task = self.longest_ms.get(without_instance(resource));
+        by_task.and_then(|by_task| by_task.get(task)).copied().unwrap_or(0)
     }
-}
-
-/// The warning about an operation that took `ms`. Its fix suggests twice that time as the timeout.
-fn timeout_finding(id: &str, task: &str, interval_ms: u32, ms: u64, timeout_ms: u64) -> Finding {
-    let (took, timeout) = (ms as f64 / 1000.0, timeout_ms as f64 / 1000.0);
-    let interval = if interval_ms > 0 { format!(" interval={}s", interval_ms / 1000) } else { String::new() };
-    crate::findings::warning(
-        format!("{task}-timeout@{id}"),
-        format!("The {task} of {id} took {took:.1} s, and its timeout is {timeout} s"),
-        format!("rhapsody resource update {id} op {task}{interval} timeout={}s", (2 * ms).div_ceil(1000)),
-    )
 }

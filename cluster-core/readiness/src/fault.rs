@@ -1,13 +1,13 @@
 //! The faults that can be predicted, and how users name them.
 
 use crate::baseline::Baseline;
-use crate::services::Names;
+use crate::services::{Names, Service};
 use rhapsody_api::readiness::FailureKind;
 use rhapsody_cib::sbd;
 use rhapsody_scheduler::config::NodeKind;
 
 /// The node attribute that lists the links on which some other node is unreachable.
-pub const LINKS_DOWN: &str = "#links-down";
+pub const LINKS_DOWN_ATTRIBUTE: &str = "#links-down";
 
 /// The failure of one component of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,6 +41,7 @@ impl Fault {
         }
     }
 
+    /// The name by which `--fail` and acknowledgements refer to the fault.
     pub fn name(&self) -> String {
         match self {
             Fault::Link { number, node: Some(node) } => format!("{node}/{number}"),
@@ -72,7 +73,7 @@ impl Fault {
 /// The links of a node that work now.
 pub fn working_links(base: &Baseline, node: &str) -> Vec<u8> {
     let cluster = &base.state.cluster;
-    let down = cluster.config.node(node).and_then(|node| cluster.observed[node].attr(LINKS_DOWN));
+    let down = cluster.config.node(node).and_then(|node| cluster.observed[node].attr(LINKS_DOWN_ATTRIBUTE));
     let down: Vec<u8> =
         down.unwrap_or_default().split_whitespace().filter_map(|link| link.parse().ok()).collect();
     base.site.links.iter().copied().filter(|link| !down.contains(link)).collect()
@@ -80,30 +81,42 @@ pub fn working_links(base: &Baseline, node: &str) -> Vec<u8> {
 
 /// One fault for each online node, link, sbd disk and fence device, and for the witness.
 pub fn infrastructure_faults(base: &Baseline) -> Vec<Fault> {
-    let (cluster, members) = (&base.state.cluster, base.state.members());
+    let cluster = &base.state.cluster;
     let nodes = cluster.config.nodes.iter().zip(&cluster.observed.nodes);
-    let nodes: Vec<_> = nodes.filter(|(node, state)| node.kind != NodeKind::Guest && state.online).collect();
-    let mut faults: Vec<Fault> = nodes.iter().map(|(node, _)| Fault::Node(node.name.to_string())).collect();
-    // If a link is some node's only one, it fails on each such node separately, as a cable would. The cluster cannot
-    // compensate for the loss of a network that all nodes depend on.
-    for &number in base.site.links.iter().filter(|_| members.len() > 1) {
-        let dependent: Vec<&String> =
-            members.iter().filter(|node| working_links(base, node) == [number]).collect();
-        faults.extend(dependent.iter().map(|&node| Fault::Link { number, node: Some(node.clone()) }));
-        faults.extend(dependent.is_empty().then_some(Fault::Link { number, node: None }));
-    }
+    let nodes = nodes.filter(|(node, state)| node.kind != NodeKind::Guest && state.online);
+    let mut faults: Vec<Fault> = nodes.map(|(node, _)| Fault::Node(node.name.to_string())).collect();
+    faults.extend(link_faults(base));
     faults.extend(base.votes.witness().map(|witness| Fault::Witness(witness.host.clone())));
     faults.extend(base.watchdogs.disks().into_iter().map(Fault::Disk));
-    let devices = base.devices.enabled().iter().filter(|device| device.agent != sbd::WATCHDOG_AGENT);
-    faults.extend(
-        devices.filter(|_| cluster.config.settings.fencing).map(|device| Fault::Device(device.id.clone())),
-    );
+    if cluster.config.settings.fencing {
+        let devices = base.devices.enabled().iter().filter(|device| device.agent != sbd::WATCHDOG_AGENT);
+        faults.extend(devices.map(|device| Fault::Device(device.id.clone())));
+    }
+    faults
+}
+
+/// Each link fails on all nodes at once. But if it is some node's only one, it fails on each such node separately, as
+/// a cable would: the cluster cannot compensate for the loss of a network that all nodes depend on.
+fn link_faults(base: &Baseline) -> Vec<Fault> {
+    let members = base.state.members();
+    if members.len() < 2 {
+        return Vec::new();
+    }
+    let mut faults = Vec::new();
+    for &number in &base.site.links {
+        let dependent: Vec<&String> =
+            members.iter().filter(|node| working_links(base, node) == [number]).collect();
+        if dependent.is_empty() {
+            faults.push(Fault::Link { number, node: None });
+        }
+        faults.extend(dependent.into_iter().map(|node| Fault::Link { number, node: Some(node.clone()) }));
+    }
     faults
 }
 
 /// One fault for each running service. In a clone it affects a promoted instance, if there is one.
 pub fn resource_faults(base: &Baseline) -> Vec<Fault> {
-    let fault = |(id, service): (&String, &crate::services::Service)| {
+    let fault = |(id, service): (&String, &Service)| {
         let node = service.promoted.first().or(service.nodes.first())?;
         Some(Fault::Resource { id: id.clone(), node: node.clone() })
     };
@@ -112,48 +125,64 @@ pub fn resource_faults(base: &Baseline) -> Vec<Fault> {
 
 /// Parses an argument of `--fail`: `KIND:NAME`, or a bare name that is tried against each kind in turn.
 pub fn parse(base: &Baseline, word: &str) -> Result<Fault, String> {
-    let kinds = ["node", "stop", "resource", "link", "disk", "device"];
-    let (kind, name) = word.split_once(':').filter(|(kind, _)| kinds.contains(kind)).unwrap_or(("", word));
-    let config = &base.state.cluster.config;
-    let node = |name: &str| config.node(name).map(|node| config[node].name.to_string());
-    let link = || {
-        let (node_name, number) =
-            name.split_once('/').map_or((None, name), |(node_name, number)| (Some(node_name), number));
-        let number = number.parse().ok().filter(|number| base.site.links.contains(number))?;
-        Some(Fault::Link {
-            number,
-            node: if let Some(node_name) = node_name { Some(node(node_name)?) } else { None },
-        })
-    };
-    let resource = || {
-        let ids: Names = config
-            .units_of(config.resource_or_instance(name)?)
-            .map(|primitive| config[primitive].name.to_string())
-            .collect();
-        resource_faults(base).into_iter().find(|fault| ids.contains(&fault.name()))
-    };
-    let find_infrastructure = |kind| {
-        infrastructure_faults(base).into_iter().find(|fault| fault.kind() == kind && fault.name() == name)
-    };
-    let witness = || {
-        let witness = base.votes.witness().filter(|witness| name == "witness" || name == witness.host);
-        witness.map(|witness| Fault::Witness(witness.host.clone()))
-    };
-    let fault = match kind {
-        "node" => node(name).map(Fault::Node),
-        "stop" => node(name).map(Fault::Stop),
-        "resource" => resource(),
-        "link" => link(),
-        "disk" => find_infrastructure(FailureKind::Disk),
-        "device" => find_infrastructure(FailureKind::FenceDevice),
-        _ => (node(name).map(Fault::Node).or_else(resource).or_else(witness).or_else(link))
-            .or_else(|| find_infrastructure(FailureKind::FenceDevice))
-            .or_else(|| find_infrastructure(FailureKind::Disk)),
+    let fault = match word.split_once(':') {
+        Some(("node", name)) => configured_node_name(base, name).map(Fault::Node),
+        Some(("stop", name)) => configured_node_name(base, name).map(Fault::Stop),
+        Some(("resource", name)) => find_resource(base, name),
+        Some(("link", name)) => find_link(base, name),
+        Some(("disk", name)) => find_infrastructure(base, FailureKind::Disk, name),
+        Some(("device", name)) => find_infrastructure(base, FailureKind::FenceDevice, name),
+        _ => find_any_kind(base, word),
     };
     fault.ok_or_else(|| {
         format!(
-            "'{}' is not a node, a running resource, an enabled fence device, an sbd disk, a link or the witness",
+            "'{}' is not a node, a running resource, an enabled fence device, an sbd disk, a link or the \
+             witness",
             word.escape_debug()
         )
     })
+}
+
+fn find_any_kind(base: &Baseline, name: &str) -> Option<Fault> {
+    configured_node_name(base, name)
+        .map(Fault::Node)
+        .or_else(|| find_resource(base, name))
+        .or_else(|| find_witness(base, name))
+        .or_else(|| find_link(base, name))
+        .or_else(|| find_infrastructure(base, FailureKind::FenceDevice, name))
+        .or_else(|| find_infrastructure(base, FailureKind::Disk, name))
+}
+
+/// The name of a node as the CIB spells it. `name` may differ in case.
+fn configured_node_name(base: &Baseline, name: &str) -> Option<String> {
+    let config = &base.state.cluster.config;
+    config.node(name).map(|node| config[node].name.to_string())
+}
+
+/// The fault of a running primitive. The id of a group or clone selects one of the running primitives in it.
+fn find_resource(base: &Baseline, id: &str) -> Option<Fault> {
+    let config = &base.state.cluster.config;
+    let primitives = config.units_of(config.resource_or_instance(id)?);
+    let ids: Names = primitives.map(|primitive| config[primitive].name.to_string()).collect();
+    resource_faults(base).into_iter().find(|fault| ids.contains(&fault.name()))
+}
+
+/// `name` is the witness's host, or the word `witness`.
+fn find_witness(base: &Baseline, name: &str) -> Option<Fault> {
+    let witness = base.votes.witness()?;
+    (name == "witness" || name == witness.host).then(|| Fault::Witness(witness.host.clone()))
+}
+
+/// `name` is `NUMBER` or `NODE/NUMBER`.
+fn find_link(base: &Baseline, name: &str) -> Option<Fault> {
+    let (node, number) = match name.split_once('/') {
+        Some((node, number)) => (Some(configured_node_name(base, node)?), number),
+        None => (None, name),
+    };
+    let number: u8 = number.parse().ok()?;
+    base.site.links.contains(&number).then_some(Fault::Link { number, node })
+}
+
+fn find_infrastructure(base: &Baseline, kind: FailureKind, name: &str) -> Option<Fault> {
+    infrastructure_faults(base).into_iter().find(|fault| fault.kind() == kind && fault.name() == name)
 }

@@ -1,10 +1,11 @@
 //! Describes where the services run, and which paths and addresses move with them. The comparison of spare nodes with
 //! active ones needs both.
 
-use crate::relations::{Relations, is_address, is_mount, may_provide_files, moving_path};
+use crate::agents::{is_address, is_mount, may_provide_files, moving_path};
 use crate::services;
-use rhapsody_cib::Cib;
-use rhapsody_scheduler::config::ResourceIdx;
+use crate::start_order::StartOrder;
+use rhapsody_cib::{Cib, Values};
+use rhapsody_scheduler::config::{Agent, Config, ResourceIdx};
 use rhapsody_scheduler::{Cluster, Input};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,38 +33,53 @@ impl Layout {
         let cib = cib.upgraded();
         let input = Input::new(&cib, now);
         let cluster = Cluster::read(&input);
-        let (config, mut layout) = (&cluster.config, Layout::default());
-        for (id, service) in services::running(&cluster, |_, _| true) {
-            let nodes = service.promoted.iter().chain(service.nodes.difference(&service.promoted));
-            layout.active.insert(id.clone(), nodes.cloned().collect());
-            if !service.promoted.is_empty() {
-                layout.promoted.insert(id, service.promoted);
-            }
-        }
-        let relations = Relations::new(&cib, config);
+        let config = &cluster.config;
+        let mut layout = Layout::default();
+        layout.add_running_services(&cluster);
+        let order = StartOrder::new(&cib, config);
+        // The first instance stands for all instances of a clone.
         for primitive in config.units().filter(|&primitive| config[primitive].instance.unwrap_or(0) == 0) {
             let Some(agent) = config[primitive].agent() else { continue };
-            let parameters = config.parameters(&input, primitive, None);
-            let parameter = |name: &str| parameters.get(name).map(|value| value.to_string());
-            layout.moving_paths.extend(moving_path(agent, &parameters));
-            layout
-                .moving_addresses
-                .extend(parameter("ip").or(parameter("ipv6addr")).filter(|_| is_address(agent)));
-            for earlier in relations
-                .predecessors(primitive)
-                .into_iter()
-                .filter_map(|predecessor: ResourceIdx| config[predecessor].agent())
-            {
-                if is_mount(earlier) {
-                    layout.after_mount.insert(config[primitive].name.to_string());
-                } else if may_provide_files(earlier) && earlier.name != "symlink" {
-                    layout.after_unknown.insert(config[primitive].name.to_string());
-                }
-            }
+            layout.add_moving_items(agent, &config.parameters(&input, primitive, None));
+            layout.classify_by_predecessors(config, &order, primitive);
         }
         layout
     }
 
+    fn add_running_services(&mut self, cluster: &Cluster) {
+        for (id, service) in services::running(cluster, |_, _| true) {
+            let nodes = service.promoted.iter().chain(service.nodes.difference(&service.promoted));
+            self.active.insert(id.clone(), nodes.cloned().collect());
+            if !service.promoted.is_empty() {
+                self.promoted.insert(id, service.promoted);
+            }
+        }
+    }
+
+    /// Adds the path or address that a resource creates.
+    fn add_moving_items(&mut self, agent: &Agent, parameters: &Values) {
+        self.moving_paths.extend(moving_path(agent, parameters));
+        if is_address(agent) {
+            let address = parameters.get("ip").or(parameters.get("ipv6addr"));
+            self.moving_addresses.extend(address.map(|address| address.to_string()));
+        }
+    }
+
+    /// Adds the primitive to `after_mount` and `after_unknown`, as far as they apply.
+    fn classify_by_predecessors(&mut self, config: &Config, order: &StartOrder, primitive: ResourceIdx) {
+        let id = &config[primitive].name;
+        for predecessor in order.predecessors(primitive) {
+            let Some(agent) = config[predecessor].agent() else { continue };
+            if is_mount(agent) {
+                self.after_mount.insert(id.to_string());
+            } else if may_provide_files(agent) && agent.name != "symlink" {
+                // A symbolic link is not unknown: its one path is in `moving_paths`.
+                self.after_unknown.insert(id.to_string());
+            }
+        }
+    }
+
+    /// Whether an instance of the service runs on the node, in any role.
     pub fn runs_on(&self, service: &str, node: &str) -> bool {
         self.active.get(service).is_some_and(|nodes| nodes.iter().any(|active| active == node))
     }

@@ -18,7 +18,8 @@ pub struct Outlook {
 /// Simulates the cluster until it has settled, starting from the status in `cib`.
 pub fn outlook(cib: &Cib, site: &Site) -> Outlook {
     let base = Baseline::new(cib, site);
-    Outlook { failed_starts: crate::failed_starts(&base), recoveries: base.state.recoveries, cib: base.cib }
+    let failed_starts = base.describe_failed_starts();
+    Outlook { cib: base.cib, recoveries: base.state.events.recoveries, failed_starts }
 }
 
 /// The findings of [`check`](crate::check), without the cost of its predictions.

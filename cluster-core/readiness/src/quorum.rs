@@ -10,6 +10,16 @@ use rhapsody_scheduler::Cluster;
 use rhapsody_witness::{Settings, TieBreaker};
 use std::collections::{BTreeMap, BTreeSet};
 
+pub const ADD_WITNESS_FIX: &str = "rhapsody quorum device add model net host=HOST algorithm=ffsplit";
+
+/// Whether the nodes can reach the witness, if one is configured.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum WitnessReach {
+    #[default]
+    Reachable,
+    Unreachable,
+}
+
 /// The quorum configuration, and the state that the quorum rules keep between memberships.
 pub struct Votes {
     config: Config,
@@ -20,46 +30,41 @@ pub struct Votes {
 }
 
 impl Votes {
+    /// Reconstructs the quorum state of a cluster in which `members` are up.
     pub fn new(site: &Site, cluster: &Cluster, members: &Names) -> Votes {
-        // Only `corosync` matters for counting votes.
-        let config = Config {
-            id: 0,
-            cluster_name: String::new(),
-            incarnation: 0,
-            corosync: site.corosync.clone().unwrap_or_else(|| assumed_corosync_conf(cluster)),
-            version: String::new(),
-            have_watchdog: false,
-            speaks: format::SPEAKS,
-            cores: 1,
-            bug: None,
+        let corosync = site.corosync.clone().unwrap_or_else(|| assumed_corosync_conf(cluster));
+        let with_problem = |node: &String| Some((node.clone(), witness_problem(site, cluster, node)?));
+        let mut votes = Votes {
+            config: node_config(corosync),
+            memory: Memory::default(),
+            consensus_ms: site.consensus_ms,
+            witness_problems: members.iter().filter_map(with_problem).collect(),
         };
-        let problem = |name: &String| {
-            let reported =
-                cluster.observed[cluster.config.node(name)?].attr(rhapsody_options::WITNESS_ATTRIBUTE);
-            let probed = site.probed(name).filter(|node| node.has_witness_vote == Some(false));
-            Some((name.clone(), reported.or(probed.map(|_| "it is not connected"))?.to_owned()))
-        };
-        let witness_problems = members.iter().filter_map(problem).collect();
-        let mut votes =
-            Votes { config, memory: Memory::default(), consensus_ms: site.consensus_ms, witness_problems };
         let ids = votes.ids(members);
-        votes.memory = Memory {
-            waited: cluster.observed.quorate,
-            last_quorate: ids.clone(),
-            met: ids.clone(),
-            ..votes.memory
-        };
-        let counted = votes.count(members, false);
-        // Corosync does not expect the votes of a device that is not registered.
-        let is_configured = |expected: &u32| {
-            [counted.expected, counted.expected.saturating_sub(counted.device)].contains(expected)
-        };
-        match site.expected_votes.filter(|expected| !is_configured(expected)) {
-            Some(_) if votes.options().last_man_standing => votes.memory.standing = ids,
-            Some(expected) => votes.memory.ordered = expected,
-            None => {}
+        // A cluster that has quorum has satisfied `wait_for_all`.
+        votes.memory.waited = cluster.observed.quorate;
+        votes.memory.last_quorate = ids.clone();
+        votes.memory.met = ids;
+        if let Some(expected) = site.expected_votes {
+            votes.adopt_expected_votes(expected, members);
         }
         votes
+    }
+
+    /// If the running cluster expects other votes than corosync.conf implies, then either `last_man_standing` has
+    /// dropped the absent nodes, or an administrator has set the number.
+    fn adopt_expected_votes(&mut self, expected: u32, members: &Names) {
+        let configured = self.count(members, WitnessReach::Unreachable);
+        // Corosync does not expect the votes of a device that is not registered.
+        let without_device = configured.expected.saturating_sub(configured.device);
+        if expected == configured.expected || expected == without_device {
+            return;
+        }
+        if self.options().last_man_standing {
+            self.memory.standing = self.ids(members);
+        } else {
+            self.memory.ordered = expected;
+        }
     }
 
     pub fn corosync(&self) -> &CorosyncConf {
@@ -85,27 +90,38 @@ impl Votes {
     }
 
     /// Counts the votes of a partition. Every node in it must reach the witness for the witness's vote to count.
-    pub fn count(&self, members: &Names, has_witness: bool) -> Verdict {
-        let is_cast = has_witness && !members.iter().any(|name| self.witness_problems.contains_key(name));
+    pub fn count(&self, members: &Names, reach: WitnessReach) -> Verdict {
+        let is_cast = reach == WitnessReach::Reachable
+            && !members.iter().any(|name| self.witness_problems.contains_key(name));
         let vote = if is_cast { DeviceVote::Cast } else { DeviceVote::Withheld };
         judge_with(&self.config, &self.memory, &self.ids(members), vote)
     }
 
     /// Whether `side` keeps quorum in a split, and `other` does not.
-    pub fn wins_split(&self, side: &Names, other: &Names, has_witness: bool) -> bool {
-        let is_quorate = |names, has_witness| self.count(names, has_witness).quorate;
-        if !is_quorate(side, has_witness) || is_quorate(other, false) {
+    pub fn wins_split(&self, side: &Names, other: &Names, reach: WitnessReach) -> bool {
+        if !self.count(side, reach).quorate || self.count(other, WitnessReach::Unreachable).quorate {
             return false;
         }
-        let Some(witness) = self.witness().filter(|_| is_quorate(other, has_witness)) else { return true };
+        match self.witness() {
+            // The witness's vote would make either side quorate, so its choice decides.
+            Some(witness) if self.count(other, reach).quorate => self.witness_prefers(witness, side, other),
+            _ => true,
+        }
+    }
+
+    /// The witness votes for the larger side of a split. Of two equal sides, it takes the one with its tie breaker.
+    fn witness_prefers(&self, witness: &Settings, side: &Names, other: &Names) -> bool {
+        if side.len() != other.len() {
+            return side.len() > other.len();
+        }
         let both = self.ids(&(side | other));
-        let preferred = match witness.tie_breaker {
+        let tie_breaker = match witness.tie_breaker {
             TieBreaker::Node(id) if both.contains(&id) => Some(id),
             TieBreaker::Highest => both.last().copied(),
+            // The lowest id also stands in for a configured node that is on neither side.
             _ => both.first().copied(),
         };
-        side.len() > other.len()
-            || (side.len() == other.len() && preferred.is_some_and(|id| self.ids(side).contains(&id)))
+        tie_breaker.is_some_and(|id| self.ids(side).contains(&id))
     }
 
     /// The time from a node's failure until the others have detected it.
@@ -115,46 +131,64 @@ impl Votes {
     }
 
     /// Explains why `members` have no quorum. `failed` are the nodes that the failure has taken down.
-    pub fn causes(&self, members: &Names, failed: &Names, has_witness: bool) -> Vec<LossCause> {
-        let cause = |code: &str, node: Option<&String>, text: String, fix: Option<String>| LossCause {
-            resource: None,
-            node: node.cloned(),
-            code: code.to_owned(),
-            text,
-            fix,
+    pub fn causes(&self, members: &Names, failed: &Names, reach: WitnessReach) -> Vec<LossCause> {
+        let text = if members.is_empty() {
+            "no node is left".to_owned()
+        } else {
+            let Verdict { total, expected, quorum, .. } = self.count(members, reach);
+            format!("quorum is lost: {total} of {expected} votes remain, and {quorum} are needed")
         };
-        if members.is_empty() {
-            return vec![cause(
-                "quorum",
-                None,
-                "no node is left".to_owned(),
-                self.quorum_fix(members, failed),
-            )];
-        }
-        let Verdict { total, expected, quorum, .. } = self.count(members, has_witness);
-        let text = format!("quorum is lost: {total} of {expected} votes remain, and {quorum} are needed");
-        let mut causes = vec![cause("quorum", None, text, self.quorum_fix(members, failed))];
+        let fix = self.quorum_fix(members, failed);
+        let mut causes = vec![LossCause { resource: None, node: None, code: "quorum".to_owned(), text, fix }];
         for (node, problem) in self.witness_problems.iter().filter(|(node, _)| members.contains(*node)) {
-            let text = format!("the witness (quorum device) gives it no vote: {problem}");
-            causes.push(cause("witness", Some(node), text, Some("rhapsody quorum device status".to_owned())));
+            causes.push(LossCause {
+                resource: None,
+                node: Some(node.clone()),
+                code: "witness".to_owned(),
+                text: format!("the witness (quorum device) gives it no vote: {problem}"),
+                fix: Some("rhapsody quorum device status".to_owned()),
+            });
         }
         causes
     }
 
+    /// Suggests starting the nodes that were down before the failure. If there are none, and the loss of one node
+    /// ends quorum, it suggests another vote.
     fn quorum_fix(&self, members: &Names, failed: &Names) -> Option<String> {
         let accounted_for = self.ids(&(members | failed));
         let absent = self.corosync().nodes.iter().filter(|peer| !accounted_for.contains(&peer.id));
         let absent: Vec<&str> = absent.map(|peer| peer.name.as_str()).collect();
         if !absent.is_empty() {
             Some(format!("rhapsody cluster start {}", absent.join(" ")))
-        } else if self.witness().is_none() && failed.len() == 1 {
-            Some(match members.is_empty() {
-                true => "rhapsody cluster node add NODE".to_owned(),
-                false => "rhapsody quorum device add model net host=HOST algorithm=ffsplit".to_owned(),
-            })
-        } else {
+        } else if self.witness().is_some() || failed.len() != 1 {
             None
+        } else if members.is_empty() {
+            Some("rhapsody cluster node add NODE".to_owned())
+        } else {
+            Some(ADD_WITNESS_FIX.to_owned())
         }
+    }
+}
+
+/// Why the witness gives no vote to a node, according to the node's attribute or else to the probes.
+fn witness_problem(site: &Site, cluster: &Cluster, node: &str) -> Option<String> {
+    let reported = cluster.observed[cluster.config.node(node)?].attr(rhapsody_options::WITNESS_ATTRIBUTE);
+    let lacks_vote = site.probed(node).is_some_and(|probed| probed.has_witness_vote == Some(false));
+    reported.or(lacks_vote.then_some("it is not connected")).map(str::to_owned)
+}
+
+/// The configuration of a node, in which only `corosync` matters for counting votes.
+fn node_config(corosync: CorosyncConf) -> Config {
+    Config {
+        id: 0,
+        cluster_name: String::new(),
+        incarnation: 0,
+        corosync,
+        version: String::new(),
+        have_watchdog: false,
+        speaks: format::SPEAKS,
+        cores: 1,
+        bug: None,
     }
 }
 

@@ -5,12 +5,32 @@ use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::{Config, Origin, ResourceIdx};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// A set of node names, resource ids or disk paths.
 pub type Names = BTreeSet<String>;
+
+/// The id of a primitive, without an instance number, and the name of a node.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ResourceOnNode {
+    pub resource: String,
+    pub node: String,
+}
+
+impl ResourceOnNode {
+    pub fn new(resource: &str, node: &str) -> ResourceOnNode {
+        ResourceOnNode { resource: resource.to_owned(), node: node.to_owned() }
+    }
+
+    pub fn matches(&self, resource: &str, node: &str) -> bool {
+        self.resource == resource && self.node == node
+    }
+}
 
 /// All instances of one primitive.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Service {
+    /// The nodes on which it runs, in any role.
     pub nodes: Names,
+    /// The nodes on which it is promoted.
     pub promoted: Names,
 }
 
@@ -23,7 +43,7 @@ impl Service {
 }
 
 /// The id under which a primitive counts as a service. Fence devices, connections and the implicit resources of bundles
-/// are not services.
+/// are not services, except for a bundle's containers, which count under the id of the bundle.
 pub fn name(config: &Config, primitive: ResourceIdx) -> Option<&str> {
     let resource = &config[primitive];
     if resource.is_fence_device() || resource.connects.is_some() || resource.is_removed() {
@@ -37,11 +57,13 @@ pub fn name(config: &Config, primitive: ResourceIdx) -> Option<&str> {
     }
 }
 
+/// The instances of a service.
 pub fn primitives<'a>(config: &'a Config, service: &'a str) -> impl Iterator<Item = ResourceIdx> + 'a {
     config.units().filter(move |&primitive| name(config, primitive) == Some(service))
 }
 
-/// The running services. `works` decides whether a service that is recorded as active on a node really works there.
+/// The running services. `works(service, node)` decides whether a service that is recorded as active on a node really
+/// works there.
 pub fn running(cluster: &Cluster, works: impl Fn(&str, &str) -> bool) -> BTreeMap<String, Service> {
     let Cluster { config, observed, .. } = cluster;
     let mut services: BTreeMap<String, Service> = BTreeMap::new();

@@ -4,6 +4,7 @@ use rhapsody_api::readiness::{Evidence, NodeEvidence};
 use rhapsody_conf::{Conf, Severity};
 use rhapsody_node::config::{CorosyncConf, TieBreaker};
 use rhapsody_node::{Peer, QuorumConfig};
+use std::collections::BTreeSet;
 
 /// The inputs of a check that are not in the CIB.
 #[derive(Debug, Clone, Default)]
@@ -11,7 +12,8 @@ use rhapsody_node::{Peer, QuorumConfig};
 pub struct Site {
     /// Seconds since 1970.
     pub now: i64,
-    /// With `None`, each node of the CIB has one vote, as after `cluster setup`.
+    /// The nodes and quorum settings of corosync.conf. With `None`, each node of the CIB has one vote, as after
+    /// `cluster setup`.
     pub corosync: Option<CorosyncConf>,
     /// The `consensus` timeout of corosync.conf.
     pub consensus_ms: u64,
@@ -22,7 +24,7 @@ pub struct Site {
     /// The results of the probes; `None` if the nodes were not probed.
     pub evidence: Option<Evidence>,
     /// Pairs of a service and a spare node that has everything the running service uses.
-    pub alike: std::collections::BTreeSet<(String, String)>,
+    pub alike: BTreeSet<(String, String)>,
     /// The errors in corosync.conf that would keep any node from starting.
     pub conf_errors: Vec<String>,
 }
@@ -41,13 +43,14 @@ impl Site {
         Site {
             now,
             conf_errors,
-            corosync: Some(corosync(conf)),
+            corosync: Some(corosync_settings(conf)),
             consensus_ms: conf.consensus_ms(),
             links: conf.settings().links.iter().map(|link| link.number).collect(),
             ..Site::default()
         }
     }
 
+    /// The results of the probes on one node.
     pub(crate) fn probed(&self, node: &str) -> Option<&NodeEvidence> {
         self.evidence.as_ref()?.nodes.get(node)
     }
@@ -59,30 +62,18 @@ impl Site {
 }
 
 /// Extracts the settings that determine quorum and its timing.
-fn corosync(conf: &Conf) -> CorosyncConf {
+fn corosync_settings(conf: &Conf) -> CorosyncConf {
     let settings = conf.settings();
     let quorum = &settings.quorum;
-    let device = conf.witness().map(|witness| rhapsody_witness::Settings {
-        lease_ms: witness.lease_ms(),
-        vote_wait_ms: witness.vote_wait_ms(settings.token_ms),
-        votes: witness.votes,
-        tie_breaker: match &witness.tie_breaker {
-            rhapsody_conf::TieBreaker::Lowest => rhapsody_witness::TieBreaker::Lowest,
-            rhapsody_conf::TieBreaker::Highest => rhapsody_witness::TieBreaker::Highest,
-            rhapsody_conf::TieBreaker::Nodes(ids) => {
-                ids.first().copied().map(rhapsody_witness::TieBreaker::Node).unwrap_or_default()
-            }
-        },
-        host: witness.host,
-        ..rhapsody_witness::Settings::default()
-    });
+    let has_provider = quorum.provider.is_some();
     let peer = |node: &rhapsody_conf::Node| Peer { id: node.id, name: node.name.clone(), votes: node.votes };
     CorosyncConf {
         nodes: settings.nodes.iter().map(peer).collect(),
         token_ms: settings.token_ms,
         quorum: QuorumConfig {
-            unasked: quorum.provider.is_none(),
-            expected_votes: if quorum.provider.is_some() { quorum.expected_votes } else { 1 },
+            // Without a quorum provider, one vote is enough.
+            unasked: !has_provider,
+            expected_votes: if has_provider { quorum.expected_votes } else { 1 },
             two_node: quorum.two_node,
             wait_for_all: Some(quorum.wait_for_all),
             last_man_standing: quorum.last_man_standing,
@@ -93,8 +84,27 @@ fn corosync(conf: &Conf) -> CorosyncConf {
                 rhapsody_conf::TieBreaker::Highest => TieBreaker::Highest,
                 rhapsody_conf::TieBreaker::Nodes(ids) => TieBreaker::List(ids),
             },
-            device,
+            device: witness_settings(conf, settings.token_ms),
         },
         ..CorosyncConf::default()
     }
+}
+
+/// The settings of the quorum device that a prediction needs. The others keep their defaults.
+fn witness_settings(conf: &Conf, token_ms: u64) -> Option<rhapsody_witness::Settings> {
+    let witness = conf.witness()?;
+    Some(rhapsody_witness::Settings {
+        lease_ms: witness.lease_ms(),
+        vote_wait_ms: witness.vote_wait_ms(token_ms),
+        votes: witness.votes,
+        tie_breaker: match &witness.tie_breaker {
+            rhapsody_conf::TieBreaker::Lowest => rhapsody_witness::TieBreaker::Lowest,
+            rhapsody_conf::TieBreaker::Highest => rhapsody_witness::TieBreaker::Highest,
+            rhapsody_conf::TieBreaker::Nodes(ids) => {
+                ids.first().copied().map(rhapsody_witness::TieBreaker::Node).unwrap_or_default()
+            }
+        },
+        host: witness.host,
+        ..rhapsody_witness::Settings::default()
+    })
 }

@@ -14,6 +14,7 @@ const TITLE_WIDTH_MAX: usize = 28;
 pub(crate) fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
     match names.len().checked_sub(NAMED_MAX) {
+        // "and 1 more" would be no shorter than the name.
         Some(more @ 2..) => format!("{} and {more} more", names[..NAMED_MAX].join(", ")),
         _ => names.join(", "),
     }
@@ -30,6 +31,7 @@ pub fn unacknowledged(failure: &PredictedFailure) -> Vec<&String> {
     failure.lost.iter().filter(|id| !failure.acknowledged.contains_key(*id)).collect()
 }
 
+/// A phrase such as "a, b stay down".
 fn stay_down(ids: &[&String]) -> String {
     format!("{} {} down", list(ids), if ids.len() == 1 { "stays" } else { "stay" })
 }
@@ -47,66 +49,53 @@ fn approximate_time(ms: u64) -> String {
     }
 }
 
-/// One line for each combination of action and node.
-fn recoveries(recoveries: &[Recovery]) -> Vec<String> {
-    let mut groups: Vec<(&Recovery, Vec<&str>, u64)> = Vec::new();
-    for recovery in recoveries {
-        match groups
-            .iter_mut()
-            .find(|(first, ..)| (&first.node, &first.action) == (&recovery.node, &recovery.action))
-        {
-            Some((_, ids, ms)) => {
-                ids.push(&recovery.resource);
-                *ms = recovery.after_ms.max(*ms);
-            }
-            None => groups.push((recovery, vec![recovery.resource.as_str()], recovery.after_ms)),
-        }
-    }
-    let line = |(first, ids, ms): (&Recovery, Vec<&str>, u64)| {
-        let verb = match (first.action.as_str(), ids.len()) {
+/// The recoveries that have the same action and node.
+struct RecoveryGroup<'a> {
+    action: &'a str,
+    node: &'a str,
+    resources: Vec<&'a str>,
+    /// The time at which the last of them ends.
+    after_ms: u64,
+}
+
+impl RecoveryGroup<'_> {
+    fn line(&self) -> String {
+        let verb = match (self.action, self.resources.len()) {
             ("promote", 1) => "is promoted".to_owned(),
             ("promote", _) => "are promoted".to_owned(),
             (action, 1) => format!("{action}s"),
             (action, _) => action.to_owned(),
         };
-        format!("{} {verb} on {}, {}", list(ids), first.node, approximate_time(ms))
-    };
-    groups.into_iter().map(line).collect()
+        format!("{} {verb} on {}, {}", list(&self.resources), self.node, approximate_time(self.after_ms))
+    }
+}
+
+/// One line for each combination of action and node, in the order of their first recovery.
+fn recovery_lines(recoveries: &[Recovery]) -> Vec<String> {
+    let mut groups: Vec<RecoveryGroup> = Vec::new();
+    for recovery in recoveries {
+        let (action, node, after_ms) = (recovery.action.as_str(), recovery.node.as_str(), recovery.after_ms);
+        let resource = recovery.resource.as_str();
+        match groups.iter_mut().find(|group| group.node == node && group.action == action) {
+            Some(group) => {
+                group.resources.push(resource);
+                group.after_ms = group.after_ms.max(after_ms);
+            }
+            None => groups.push(RecoveryGroup { action, node, resources: vec![resource], after_ms }),
+        }
+    }
+    groups.iter().map(RecoveryGroup::line).collect()
 }
 
 /// The outcome of a failure, with a line for each lost service, cause, fix and recovery.
 pub fn outcome(failure: &PredictedFailure) -> Vec<String> {
-    let mut lines = Vec::new();
-    let explain = |lines: &mut Vec<String>, resource: Option<&String>| {
-        let mut causes = failure.causes.iter().filter(|cause| cause.resource.as_ref() == resource).peekable();
-        while let Some(current) = causes.next() {
-            lines.push(cause(current));
-            if causes.peek().is_none_or(|next| next.fix != current.fix) {
-                lines.extend(current.fix.iter().map(|fix| format!("fix: {fix}")));
-            }
-        }
-    };
-    let has_own_causes =
-        |id: &&String| failure.causes.iter().any(|cause| cause.resource.as_ref() == Some(*id));
-    let (explained, others): (Vec<&String>, Vec<&String>) =
-        unacknowledged(failure).into_iter().partition(has_own_causes);
-    let has_common_causes = failure.causes.iter().any(|cause| cause.resource.is_none());
-    if has_common_causes && explained.len() + others.len() > 0 {
-        lines.push(stay_down(&unacknowledged(failure)));
-        explain(&mut lines, None);
+    let mut lines = loss_lines(failure);
+    for (id, reason) in &failure.acknowledged {
+        lines.push(format!("{id} stays down (acknowledged: {reason})"));
     }
-    for id in explained {
-        lines.push(if has_common_causes { format!("also for {id}:") } else { stay_down(&[id]) });
-        explain(&mut lines, Some(id));
-    }
-    if !has_common_causes && !others.is_empty() {
-        lines.push(stay_down(&others));
-    }
-    lines.extend(
-        failure.acknowledged.iter().map(|(id, reason)| format!("{id} stays down (acknowledged: {reason})")),
-    );
-    lines.extend(recoveries(&failure.recoveries));
+    lines.extend(recovery_lines(&failure.recoveries));
     if lines.is_empty() {
+        // Without a loss or a recovery, the placement changes only for clones that lose an instance.
         let shrunk: Vec<&String> = failure.placement.keys().collect();
         lines.push(match shrunk.len() {
             0 => "no service is affected".to_owned(),
@@ -118,17 +107,60 @@ pub fn outcome(failure: &PredictedFailure) -> Vec<String> {
     lines
 }
 
-/// The node whose failure has the same outcome as the loss of this link.
-pub fn same_as<'a>(readiness: &'a Readiness, failure: &PredictedFailure) -> Option<&'a PredictedFailure> {
-    let nodes = readiness.failures.iter().filter(|other| other.kind == FailureKind::Node);
-    let is_same = |other: &&PredictedFailure| {
-        (&other.down, &other.lost, &other.acknowledged)
-            == (&failure.down, &failure.lost, &failure.acknowledged)
-    };
-    nodes.filter(|_| failure.kind == FailureKind::Link && !failure.down.is_empty()).find(is_same)
+/// The unacknowledged losses: first the causes that they have in common, then those of single services.
+fn loss_lines(failure: &PredictedFailure) -> Vec<String> {
+    let lost = unacknowledged(failure);
+    let common_causes = cause_lines(failure, None);
+    let has_common_causes = !common_causes.is_empty();
+    let mut lines = Vec::new();
+    if has_common_causes && !lost.is_empty() {
+        lines.push(stay_down(&lost));
+        lines.extend(common_causes);
+    }
+    let mut unexplained = Vec::new();
+    for id in lost {
+        let service_causes = cause_lines(failure, Some(id));
+        if service_causes.is_empty() {
+            unexplained.push(id);
+        } else {
+            lines.push(if has_common_causes { format!("also for {id}:") } else { stay_down(&[id]) });
+            lines.extend(service_causes);
+        }
+    }
+    if !has_common_causes && !unexplained.is_empty() {
+        lines.push(stay_down(&unexplained));
+    }
+    lines
 }
 
-fn finding(finding: &Finding) -> Vec<String> {
+/// The causes of one service's loss, or with `None` the common ones. Consecutive causes share the line for their fix
+/// if that is the same.
+fn cause_lines(failure: &PredictedFailure, resource: Option<&String>) -> Vec<String> {
+    let mut lines = Vec::new();
+    let mut causes = failure.causes.iter().filter(|cause| cause.resource.as_ref() == resource).peekable();
+    while let Some(current) = causes.next() {
+        lines.push(cause(current));
+        if causes.peek().is_none_or(|next| next.fix != current.fix) {
+            lines.extend(current.fix.iter().map(|fix| format!("fix: {fix}")));
+        }
+    }
+    lines
+}
+
+/// If `failure` is that of a link, the failure of a node that has the same outcome.
+pub fn same_as<'a>(readiness: &'a Readiness, failure: &PredictedFailure) -> Option<&'a PredictedFailure> {
+    if failure.kind != FailureKind::Link || failure.down.is_empty() {
+        return None;
+    }
+    readiness.failures.iter().find(|other| {
+        other.kind == FailureKind::Node
+            && other.down == failure.down
+            && other.lost == failure.lost
+            && other.acknowledged == failure.acknowledged
+    })
+}
+
+fn finding_lines(finding: &Finding) -> Vec<String> {
     let Finding { id, text, .. } = finding;
     match &finding.acknowledged {
         Some(reason) => vec![format!("Acknowledged: {text} ({reason})")],
@@ -147,12 +179,12 @@ pub fn report(readiness: &Readiness) -> Vec<String> {
             || readiness.failures.len() == 1
             || !(is_harmless || same_as(readiness, failure).is_some())
     };
-    report_of(readiness, &readiness.failures.iter().filter(is_notable).collect::<Vec<_>>())
+    report_showing(readiness, &readiness.failures.iter().filter(is_notable).collect::<Vec<_>>())
 }
 
 /// The output of `cluster check --full`.
 pub fn full_report(readiness: &Readiness) -> Vec<String> {
-    report_of(readiness, &readiness.failures.iter().collect::<Vec<_>>())
+    report_showing(readiness, &readiness.failures.iter().collect::<Vec<_>>())
 }
 
 /// The lines that list the predictions' assumptions, and how to verify them.
@@ -165,32 +197,46 @@ pub fn assumed(readiness: &Readiness) -> Vec<String> {
     lines
 }
 
-fn report_of(readiness: &Readiness, failures: &[&PredictedFailure]) -> Vec<String> {
-    let widths = failures.iter().map(|failure| failure.title.chars().count());
-    let width = widths.filter(|width| *width <= TITLE_WIDTH_MAX).max().unwrap_or(0);
-    let mut lines = Vec::new();
-    for failure in failures {
-        let mut title = failure.title.as_str();
-        if title.chars().count() > width {
-            lines.push(std::mem::take(&mut title).to_owned());
-        }
-        let outcome = same_as(readiness, failure)
-            .map_or_else(|| outcome(failure), |node| vec![format!("as if {} fails", node.name)]);
-        for line in outcome {
-            lines.push(format!("{:width$}   {line}", std::mem::take(&mut title)));
-        }
-    }
-    match readiness.failures.len() - failures.len() {
+/// A report that lists the failures in `shown` and counts the others. Empty lines separate its sections.
+fn report_showing(readiness: &Readiness, shown: &[&PredictedFailure]) -> Vec<String> {
+    let mut lines = failure_table(readiness, shown);
+    match readiness.failures.len() - shown.len() {
         0 => {}
         1 => lines.push("1 more failure loses nothing else; --full shows it.".to_owned()),
         count => lines.push(format!("{count} more failures lose nothing else; --full shows them.")),
     }
-    let findings = readiness.findings.iter().flat_map(finding).chain(assumed(readiness));
-    let remarks: Vec<String> =
-        findings.chain(readiness.unchecked.iter().map(|what| format!("Not checked: {what}"))).collect();
-    for section in [remarks, vec![verdict(readiness)]].into_iter().filter(|section| !section.is_empty()) {
-        lines.extend((!lines.is_empty()).then(String::new));
+    let mut remarks: Vec<String> = readiness.findings.iter().flat_map(finding_lines).collect();
+    remarks.extend(assumed(readiness));
+    remarks.extend(readiness.unchecked.iter().map(|what| format!("Not checked: {what}")));
+    for section in [remarks, vec![verdict(readiness)]] {
+        if !lines.is_empty() && !section.is_empty() {
+            lines.push(String::new());
+        }
         lines.extend(section);
+    }
+    lines
+}
+
+/// Two columns: the title of each failure, and the lines of its outcome.
+fn failure_table(readiness: &Readiness, failures: &[&PredictedFailure]) -> Vec<String> {
+    let widths = failures.iter().map(|failure| failure.title.chars().count());
+    let width = widths.filter(|width| *width <= TITLE_WIDTH_MAX).max().unwrap_or(0);
+    let mut lines = Vec::new();
+    for failure in failures {
+        // The title appears once, and is empty from then on.
+        let mut title = failure.title.as_str();
+        if title.chars().count() > width {
+            lines.push(title.to_owned());
+            title = "";
+        }
+        let outcome_lines = match same_as(readiness, failure) {
+            Some(node_failure) => vec![format!("as if {} fails", node_failure.name)],
+            None => outcome(failure),
+        };
+        for line in outcome_lines {
+            lines.push(format!("{title:width$}   {line}"));
+            title = "";
+        }
     }
     lines
 }
@@ -207,16 +253,15 @@ pub fn fatal(readiness: &Readiness) -> impl Iterator<Item = &PredictedFailure> {
 pub fn verdict(readiness: &Readiness) -> String {
     let mut errors =
         readiness.findings.iter().filter(|finding| finding.error && finding.acknowledged.is_none());
-    match summary(readiness).or_else(|| errors.next().map(|finding| finding.text.clone())) {
-        Some(why) => format!("Not ready. {why}."),
-        None if !unknowns(readiness).is_empty() => match unknowns(readiness).len() {
-            1 => "Not proven. No loss is predicted, but 1 thing is unknown.".to_owned(),
-            count => format!("Not proven. No loss is predicted, but {count} things are unknown."),
-        },
-        None if readiness.failures.iter().any(|failure| !failure.lost.is_empty()) => {
-            "Ready, but for the acknowledged losses.".to_owned()
-        }
-        None => "Ready. No service would be lost.".to_owned(),
+    if let Some(reason) = summary(readiness).or_else(|| errors.next().map(|finding| finding.text.clone())) {
+        return format!("Not ready. {reason}.");
+    }
+    let has_losses = readiness.failures.iter().any(|failure| !failure.lost.is_empty());
+    match unknowns(readiness).len() {
+        0 if has_losses => "Ready, but for the acknowledged losses.".to_owned(),
+        0 => "Ready. No service would be lost.".to_owned(),
+        1 => "Not proven. No loss is predicted, but 1 thing is unknown.".to_owned(),
+        count => format!("Not proven. No loss is predicted, but {count} things are unknown."),
     }
 }
 
@@ -234,17 +279,23 @@ pub fn summary(readiness: &Readiness) -> Option<String> {
 
 /// One sentence for each failure that loses services in `after` which it does not lose in `before`.
 pub fn new_losses(before: &Readiness, after: &Readiness) -> Vec<String> {
-    let sentence = |failure: &PredictedFailure| {
-        let old = before.failures.iter().find(|old| (old.kind, &old.name) == (failure.kind, &failure.name));
-        let mut lost = unacknowledged(failure);
-        lost.retain(|id| !old.is_some_and(|old| old.lost.contains(id)));
-        let concerns_new_loss =
-            |candidate: &&LossCause| candidate.resource.as_ref().is_none_or(|id| lost.contains(&id));
-        let mut why: Vec<String> =
-            failure.causes.iter().filter(concerns_new_loss).take(CAUSES_MAX).map(cause).collect();
-        why.dedup();
-        let why = if why.is_empty() { String::new() } else { format!(" ({})", why.join("; ")) };
-        (!lost.is_empty()).then(|| format!("{}, {}{why}", failure.title, stay_down(&lost)))
-    };
-    fatal(after).filter_map(sentence).collect()
+    fatal(after).filter_map(|failure| new_loss(before, failure)).collect()
+}
+
+fn new_loss(before: &Readiness, failure: &PredictedFailure) -> Option<String> {
+    let mut lost = unacknowledged(failure);
+    if let Some(old) = before.failures.iter().find(|old| old.kind == failure.kind && old.name == failure.name)
+    {
+        lost.retain(|id| !old.lost.contains(id));
+    }
+    if lost.is_empty() {
+        return None;
+    }
+    let concerns_new_loss =
+        |candidate: &&LossCause| candidate.resource.as_ref().is_none_or(|id| lost.contains(&id));
+    let mut causes: Vec<String> =
+        failure.causes.iter().filter(concerns_new_loss).take(CAUSES_MAX).map(cause).collect();
+    causes.dedup();
+    let explanation = if causes.is_empty() { String::new() } else { format!(" ({})", causes.join("; ")) };
+    Some(format!("{}, {}{explanation}", failure.title, stay_down(&lost)))
 }

@@ -1,11 +1,12 @@
 //! Decides whether `validate-all` fails on a spare node only because an address or storage is missing there, which
 //! would move to that node together with the service.
 
-use crate::relations::{is_address, is_mount, moving_path};
+use crate::agents::{is_address, is_mount, moving_path};
 use rhapsody_cib::Values;
 use rhapsody_scheduler::config::Agent;
 use std::path::Path;
 
+/// The agents that create a device below `/dev`.
 const BLOCK_DEVICE_AGENTS: [&str; 7] = ["LVM", "LVM-activate", "drbd", "iscsi", "crypt", "Raid1", "mdraid"];
 /// The prefix of agents that create a network interface, such as `iface-vlan` and `iface-bridge`.
 const INTERFACE_AGENT_PREFIX: &str = "iface-";
@@ -15,9 +16,11 @@ const VALUE_CHARS_MIN: usize = 5;
 /// Whether an inactive resource explains the validation error of another, from the least to the most certain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Explains {
+    /// Nothing connects the error with the resource.
     No,
     /// The resource provides storage, but the error names no path that would confirm the connection.
     Perhaps,
+    /// The error concerns an address, interface or path that the resource provides.
     Yes,
 }
 

@@ -2,11 +2,12 @@
 //! an older pcsd has one too.
 
 use rhapsody_api::readiness::Readiness;
+use std::collections::BTreeSet;
 
 /// The prefix of the `unchecked` line about the power check, which affects only the speed of a failover.
-pub(crate) const POWER_CHECK: &str = "the power of ";
+pub(crate) const POWER_CHECK_PREFIX: &str = "the power of ";
 /// The prefix of the `unchecked` line about a fence device for which Pacemaker's own monitor replaces a query.
-pub(crate) const MONITORED_DEVICE: &str = "the plugs of ";
+pub(crate) const MONITORED_DEVICE_PREFIX: &str = "the plugs of ";
 
 /// The overall result of a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,11 +22,14 @@ pub enum Verdict {
 }
 
 impl Verdict {
+    /// Derives the verdict from the result of a check.
     pub fn of(readiness: &Readiness) -> Verdict {
-        match readiness.ready {
-            false => Verdict::NotReady,
-            true if unknowns(readiness).is_empty() => Verdict::Ready,
-            true => Verdict::NotProven,
+        if !readiness.ready {
+            Verdict::NotReady
+        } else if unknowns(readiness).is_empty() {
+            Verdict::Ready
+        } else {
+            Verdict::NotProven
         }
     }
 
@@ -42,12 +46,16 @@ impl Verdict {
 /// The predictions' assumptions about services, without duplicates.
 pub fn assumptions(readiness: &Readiness) -> Vec<&String> {
     let assumptions = readiness.failures.iter().flat_map(|failure| &failure.unknown);
-    assumptions.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
+    assumptions.collect::<BTreeSet<_>>().into_iter().collect()
 }
 
 /// The assumptions and unchecked items that keep a ready cluster from being proven.
 pub fn unknowns(readiness: &Readiness) -> Vec<&String> {
-    let is_note = |what: &String| what.starts_with(POWER_CHECK) || what.starts_with(MONITORED_DEVICE);
-    let unchecked = readiness.unchecked.iter().filter(|what| !is_note(what));
+    let unchecked = readiness.unchecked.iter().filter(|line| !is_informational(line));
     assumptions(readiness).into_iter().chain(unchecked).collect()
+}
+
+/// Whether an `unchecked` line leaves the verdict as it is. The API has these lines only as text.
+fn is_informational(line: &str) -> bool {
+    line.starts_with(POWER_CHECK_PREFIX) || line.starts_with(MONITORED_DEVICE_PREFIX)
 }

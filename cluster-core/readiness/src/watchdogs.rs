@@ -2,15 +2,20 @@
 
 use crate::Site;
 use crate::services::Names;
-use rhapsody_api::readiness::WatchdogState;
+use rhapsody_api::readiness::{NodeEvidence, WatchdogState};
 use rhapsody_cib::sbd;
 use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::Node;
+use rhapsody_scheduler::observe::NodeState;
 use rhapsody_watchdog::{ATTRIBUTE, Announcement, LOST_DISKS_ATTRIBUTE, sysconfig, timing};
 use std::collections::BTreeMap;
 
+/// The node attribute with the version of the embedded engine. Nodes that run Pacemaker do not have it.
+const PROGRAM_ATTRIBUTE: &str = "#program";
+
 /// The armed watchdog of one node.
-#[derive(Clone)]
 pub struct Watchdog {
+    /// The settings with which it is armed.
     pub armed: Announcement,
     /// The paths of the disks that the node can read.
     pub disks: Vec<String>,
@@ -24,11 +29,43 @@ impl Watchdog {
         self.disks.iter().filter(|disk| !failed.contains(*disk)).count().min(self.armed.disks)
     }
 
-    pub fn has_lost_disks(&self, failed: &Names) -> bool {
+    /// Whether the node can read fewer than half of its disks, so that it could miss a poison pill.
+    fn has_lost_disks(&self, failed: &Names) -> bool {
         2 * self.readable_disks(failed) < self.armed.disks
+    }
+
+    /// The watchdog as the node's attributes describe it, or else as the probes do.
+    fn read(state: &NodeState, probed: Option<&NodeEvidence>) -> Option<Watchdog> {
+        let needs_disks = probed.is_some_and(|probed| probed.needs_sbd_disks);
+        if let Some(armed) = state.attr(ATTRIBUTE).and_then(Announcement::parse) {
+            let paths = |attribute: &str| sysconfig::disks(state.attr(attribute).unwrap_or_default());
+            let (mut disks, lost) = (paths(sbd::DISKS_ATTRIBUTE), paths(LOST_DISKS_ATTRIBUTE));
+            disks.retain(|disk| !lost.contains(disk));
+            return Some(Watchdog { armed, disks, needs_disks });
+        }
+        let probed = probed?;
+        let armed = Announcement::parse(probed.watchdog.as_deref()?)?;
+        Some(Watchdog { armed, disks: probed.sbd_disks.clone(), needs_disks })
+    }
+
+    /// A diskless watchdog with the default timeout.
+    fn assumed(node: &Node) -> Watchdog {
+        let armed =
+            Announcement { timeout_s: timing::TIMEOUT_DEFAULT_S, disks: 0, slot: node.name.to_string() };
+        Watchdog { armed, disks: Vec::new(), needs_disks: false }
     }
 }
 
+/// Which resets the quorum of a partition prevents.
+#[derive(Clone, Copy)]
+pub struct QuorumSupport {
+    /// A watchdog without disks does not reset its node.
+    pub spares_diskless: bool,
+    /// A node survives the loss of its disks. That takes quorum and, with `two_node`, also the peer.
+    pub replaces_disks: bool,
+}
+
+/// The watchdogs of all nodes. A node about whose watchdog nothing is known is in neither field.
 pub struct Watchdogs {
     by_node: BTreeMap<String, Watchdog>,
     /// The nodes that are known to have no armed watchdog.
@@ -41,26 +78,17 @@ impl Watchdogs {
         let (mut by_node, mut unarmed) = (BTreeMap::new(), Names::new());
         for (node, state) in cluster.config.nodes.iter().zip(&cluster.observed.nodes) {
             let name = node.name.to_string();
-            let paths = |attribute| sysconfig::disks(state.attr(attribute).unwrap_or_default());
             let probed = site.probed(&name);
-            let needs_disks = probed.is_some_and(|probed| probed.needs_sbd_disks);
-            if let Some(armed) = state.attr(ATTRIBUTE).and_then(Announcement::parse) {
-                let (mut disks, lost) = (paths(sbd::DISKS_ATTRIBUTE), paths(LOST_DISKS_ATTRIBUTE));
-                disks.retain(|disk| !lost.contains(disk));
-                by_node.insert(name, Watchdog { armed, disks, needs_disks });
-            } else if let Some(probed) = probed
-                && let Some(armed) = probed.watchdog.as_deref().and_then(Announcement::parse)
-            {
-                by_node.insert(name, Watchdog { armed, disks: probed.sbd_disks.clone(), needs_disks });
-            } else if probed.is_some()
-                || (state.attr("#program").is_some() && state.attr(sbd::DISKS_ATTRIBUTE).is_none())
-            {
+            // The embedded engine publishes an armed watchdog, and the disks that an sbd daemon reads.
+            let publishes_none =
+                state.attr(PROGRAM_ATTRIBUTE).is_some() && state.attr(sbd::DISKS_ATTRIBUTE).is_none();
+            if let Some(watchdog) = Watchdog::read(state, probed) {
+                by_node.insert(name, watchdog);
+            } else if probed.is_some() || publishes_none {
                 unarmed.insert(name);
             } else if has_watchdog_timeout && !node.is_remote() {
-                // Assume a default watchdog: Pacemaker accepts this property only on nodes that run sbd.
-                let armed =
-                    Announcement { timeout_s: timing::TIMEOUT_DEFAULT_S, disks: 0, slot: name.clone() };
-                by_node.insert(name, Watchdog { armed, disks: Vec::new(), needs_disks });
+                // Pacemaker accepts `stonith-watchdog-timeout` only on nodes that run sbd.
+                by_node.insert(name, Watchdog::assumed(node));
             }
         }
         Watchdogs { by_node, unarmed }
@@ -78,35 +106,35 @@ impl Watchdogs {
         self.get(node).is_some_and(|watchdog| watchdog.armed.is_diskless())
     }
 
-    /// The sbd disks, each under the first of its paths.
+    /// The sbd disks, each under the first of its paths, as listed by the node that can read the most.
     pub fn disks(&self) -> Names {
         let best_connected =
             self.by_node.values().max_by_key(|watchdog| watchdog.readable_disks(&Names::new()));
-        best_connected
-            .iter()
-            .flat_map(|watchdog| watchdog.disks.iter().take(watchdog.armed.disks).cloned())
-            .collect()
+        let Some(watchdog) = best_connected else { return Names::new() };
+        watchdog.disks.iter().take(watchdog.armed.disks).cloned().collect()
     }
 
-    /// The reason why the node resets itself, if it does. `is_confirmed` means that it has quorum and, with
-    /// `two_node`, also its peer.
+    /// The reason why the node resets itself, if it does.
     pub fn reset_reason(
         &self,
         node: &str,
-        is_quorate: bool,
-        is_confirmed: bool,
-        failed: &Names,
+        support: QuorumSupport,
+        failed_disks: &Names,
     ) -> Option<&'static str> {
         let watchdog = self.get(node)?;
         if watchdog.armed.is_diskless() {
-            return (!is_quorate).then_some("its watchdog resets it without quorum");
+            return (!support.spares_diskless).then_some("its watchdog resets it without quorum");
         }
-        (watchdog.has_lost_disks(failed) && (watchdog.needs_disks || !is_confirmed))
+        let depends_on_disks = watchdog.needs_disks || !support.replaces_disks;
+        (depends_on_disks && watchdog.has_lost_disks(failed_disks))
             .then_some("its watchdog resets it without its sbd disks")
     }
 
     /// The watchdog state of each member; empty if no node has a watchdog.
     pub fn states(&self, members: &Names) -> Vec<WatchdogState> {
+        if self.by_node.is_empty() {
+            return Vec::new();
+        }
         let state = |node: &String| {
             let watchdog = self.get(node);
             WatchdogState {
@@ -116,6 +144,6 @@ impl Watchdogs {
                 readable_disks: watchdog.map_or(0, |watchdog| watchdog.readable_disks(&Names::new())),
             }
         };
-        members.iter().filter(|_| !self.by_node.is_empty()).map(state).collect()
+        members.iter().map(state).collect()
     }
 }

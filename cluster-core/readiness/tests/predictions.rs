@@ -200,7 +200,7 @@ If device fence fails   no service is affected
 If svc fails on n1      svc starts on n2, in about 10 s
 
 Not checked: agents, files and fence devices: the nodes were not probed; run the check on a node, as root
-Not checked: the power of n1, n2, n3 in a silence: no fence device is asked, so a power cut gets the full wait
+Not checked: the power of n1, n2, n3: no device is queried, so only a timeout detects a power cut
 
 Not proven. No loss is predicted, but 1 thing is unknown."
     );
@@ -210,7 +210,7 @@ Not proven. No loss is predicted, but 1 thing is unknown."
             "                        n1, n2, n3 cannot be fenced until it is repaired",
             "4 more failures lose nothing else; --full shows them.",
             "",
-            "Not checked: the power of n1, n2, n3 in a silence: no fence device is asked, so a power cut gets the full wait",
+            "Not checked: the power of n1, n2, n3: no device is queried, so only a timeout detects a power cut",
             "",
             "Ready. No service would be lost."
         ]
@@ -524,7 +524,7 @@ fn an_unknown_is_listed_once_and_makes_the_verdict_not_proven() {
     assert_eq!((readiness.ready, Verdict::of(&readiness)), (true, Verdict::NotProven));
     assert_eq!(text::full_report(&readiness).concat().matches("whether svc can start").count(), 1);
     readiness.failures.clear();
-    readiness.unchecked = vec!["the power of n1 in a silence: no fence device is asked".to_owned()];
+    readiness.unchecked = vec!["the power of n1: no device is queried".to_owned()];
     assert_eq!(Verdict::of(&readiness), Verdict::Ready);
     let changed = Cluster::with(|c| c.resources = dummy("svc", "{instance_attributes state=/run/x}"));
     let stale = check(&changed.cib(), &Cluster::with(|c| c.probed(&[])).site(), Scope::All);

@@ -1,12 +1,12 @@
 //! Finds alerts that are failing, and so would not report the next failure.
 
-use crate::findings::warning;
+use super::warning;
 use rhapsody_api::readiness::Finding;
 use rhapsody_cib::Cib;
 use rhapsody_story::notice::Notice;
 
 /// One warning for each alert and node on which the alert's agent fails.
-pub fn all(cib: &Cib) -> Vec<Finding> {
+pub fn findings(cib: &Cib) -> Vec<Finding> {
     let finding = |Notice { id, node, text, .. }| {
         warning(format!("alert-fails@{id}@{node}"), text, "correct that, and run: rhapsody alert test")
     };

@@ -1,0 +1,79 @@
+//! The lines that list what a check could not examine.
+
+use crate::Site;
+use crate::services::Names;
+use crate::verdict::{MONITORED_DEVICE_PREFIX, POWER_CHECK_PREFIX};
+use rhapsody_api::readiness::ResourceProblem;
+use rhapsody_cib::Cib;
+use rhapsody_fencing::{devices, power};
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::observe::Verdict;
+
+/// The lines for a missing corosync.conf, and for missing results of the probes.
+pub fn missing_inputs(site: &Site) -> Vec<String> {
+    let mut lines = Vec::new();
+    if site.corosync.is_none() {
+        let line = "votes, links and the witness: without corosync.conf, each node counts as one vote; \
+                    see --corosync_conf";
+        lines.push(line.to_owned());
+    }
+    if let Some(evidence) = &site.evidence {
+        for node in &evidence.silent {
+            lines.push(format!("agents and files on {node}: its pcsd did not answer"));
+        }
+    } else {
+        let line =
+            "agents, files and fence devices: the nodes were not probed; run the check on a node, as root";
+        lines.push(line.to_owned());
+    }
+    lines
+}
+
+/// A line for each fence device that the probes could not query.
+pub fn unqueried_devices(cib: &Cib, cluster: &Cluster, site: &Site) -> Vec<String> {
+    let ids = devices::elements(cib).filter_map(|device| cib.attr(device, "id"));
+    ids.filter_map(|id| unqueried_device(cluster, site, id)).collect()
+}
+
+fn unqueried_device(cluster: &Cluster, site: &Site, id: &str) -> Option<String> {
+    let reason = site.evidence.as_ref()?.nodes.values().find_map(|node| match node.resources.get(id)? {
+        ResourceProblem::Unknown { text } => Some(text),
+        _ => None,
+    })?;
+    // Only Pacemaker's monitor can stand in for a query. The embedded engine does query devices, so a missing
+    // result there indicates a problem.
+    let is_pacemaker = cluster.config.settings.remote_nodes;
+    Some(match monitoring_node(cluster, id) {
+        Some(node) if is_pacemaker => format!(
+            "{MONITORED_DEVICE_PREFIX}the fence device {id}, and its use from other nodes than {node}, \
+             where its monitor succeeds; see 'rhapsody stonith test'"
+        ),
+        _ => format!("the fence device {id}: {reason}"),
+    })
+}
+
+/// The node on which a recurring monitor of the device succeeds.
+fn monitoring_node<'a>(cluster: &'a Cluster, device: &str) -> Option<&'a str> {
+    let Cluster { config, observed, .. } = cluster;
+    let state = &observed[config.resource_or_instance(device)?];
+    if state.failed {
+        return None;
+    }
+    let mut histories = state.histories.iter().filter(|history| state.active.contains(&history.node));
+    let history = histories.find(|history| {
+        let records = observed.records(history);
+        records.iter().any(|record| record.result == Verdict::Done && record.interval_ms > 0)
+    })?;
+    Some(config[history.node].name.as_str())
+}
+
+/// The line for the members whose power state no fence device reports.
+pub fn without_power_check(cib: &Cib, members: &Names, now: i64) -> Option<String> {
+    let is_covered = |node: &str| power::covers(cib, &devices::devices(cib, node, now), node, now);
+    let nodes: Vec<&str> = members.iter().map(String::as_str).filter(|node| !is_covered(node)).collect();
+    if nodes.is_empty() {
+        return None;
+    }
+    let nodes = nodes.join(", ");
+    Some(format!("{POWER_CHECK_PREFIX}{nodes}: no device is queried, so only a timeout detects a power cut"))
+}

@@ -1,0 +1,215 @@
+//! Explains what keeps a service off a node: the node's state, or the negative parts of the service's score there.
+
+use super::{Diagnosis, Loss};
+use crate::constraints;
+use crate::services::Names;
+use crate::text::quote;
+use rhapsody_cib::Element;
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::{INFINITY, NodeIdx, ResourceIdx};
+use rhapsody_scheduler::explain::{Cause, NodeReasons, Part};
+use rhapsody_scheduler::observe::rc;
+
+/// The prefix of the ids of the constraints that `resource ban` creates.
+const MANUAL_BAN_PREFIX: &str = "cli-ban-";
+/// The prefix of the node attributes that `node-health-strategy` evaluates.
+const HEALTH_ATTRIBUTE_PREFIX: &str = "#health";
+
+impl Loss<'_> {
+    /// The reasons that keep the primitive off a node.
+    pub(super) fn why_excluded(
+        &self,
+        primitive: ResourceIdx,
+        node: NodeIdx,
+        reasons: &NodeReasons,
+    ) -> Vec<Diagnosis> {
+        let name = reasons.node.as_str();
+        let mut diagnoses: Vec<Diagnosis> = self.why_unavailable(node, name).into_iter().collect();
+        let is_unavailable = !diagnoses.is_empty();
+        if reasons.score.is_none() {
+            let text = "no location constraint allows it there (symmetric-cluster=false)";
+            let top = self.top_level_id(primitive);
+            let fix = format!("rhapsody constraint location {top} prefers {}=0", quote(name));
+            diagnoses.push(Diagnosis::new("location", text, fix));
+        }
+        for part in decisive_parts(reasons) {
+            for origin in &part.origins {
+                let prefix = format!("{}; {} cannot run there: ", part.text, origin.resource);
+                diagnoses.push(self.diagnose_part(&origin.resource, node, &origin.part).prefixed(&prefix));
+            }
+            // An unavailable node also keeps away the resources that this one is colocated with.
+            let is_implied = part.other.is_some() && is_unavailable;
+            if part.origins.is_empty() && !is_implied && part.cause != Cause::InstanceLimit {
+                diagnoses.push(self.diagnose_part(self.id, node, part));
+            }
+        }
+        // The scores of a clone's instances do not show why the whole clone is banned from a node.
+        if diagnoses.is_empty() && self.state.events.has_failed_start(self.id, name) {
+            diagnoses.push(self.diagnose_failed_start(self.id, name));
+        }
+        diagnoses
+    }
+
+    /// The reason why the node takes no resources at all.
+    fn why_unavailable(&self, node: NodeIdx, name: &str) -> Option<Diagnosis> {
+        let state = &self.cluster.observed[node];
+        let fix = |command: &str| format!("rhapsody {command} {}", quote(name));
+        if !state.online {
+            Some(Diagnosis::new("offline", "it is offline", fix("cluster start")))
+        } else if self.base.held_back.contains(name) {
+            Some(Diagnosis::new("watchdog", "its watchdog is not armed", fix("cluster start")))
+        } else if state.standby_on_fail {
+            Some(Diagnosis::new(
+                "standby",
+                "it is in standby after a failure",
+                fix("resource cleanup --node"),
+            ))
+        } else if state.standby && !state.pending {
+            Some(Diagnosis::new("standby", "it is in standby", fix("node unstandby")))
+        } else if state.maintenance {
+            Some(Diagnosis::new("maintenance", "it is in maintenance", fix("node unmaintenance")))
+        } else {
+            None
+        }
+    }
+
+    /// Explains one negative contribution to the score of the resource `id` on the node.
+    fn diagnose_part(&self, id: &str, node: NodeIdx, part: &Part) -> Diagnosis {
+        let name = self.cluster.config[node].name.as_str();
+        let code = part.cause.kind();
+        match &part.cause {
+            Cause::Location(constraint) => self.diagnose_ban(constraint, id, node),
+            Cause::History | Cause::Failures { .. } => self.diagnose_failure(id, name, part),
+            Cause::Utilization => {
+                let text = self.capacity_shortage(id, node).unwrap_or_else(|| part.cause.to_string());
+                Diagnosis::new(code, text, format!("rhapsody node utilization {}", quote(name)))
+            }
+            Cause::Health => {
+                let text = format!("its health is bad: {}", self.health_attributes(node).join(", "));
+                Diagnosis::new(code, text, format!("repair {name}"))
+            }
+            Cause::Ticket(ticket) => {
+                Diagnosis::new(code, &part.text, format!("rhapsody booth ticket grant {}", quote(ticket)))
+            }
+            // The fix does not suggest removing the colocation, because the service could then run apart from its
+            // data.
+            Cause::Colocation(_) => Diagnosis::new(code, &part.text, format!("rhapsody resource why {id}")),
+            _ => Diagnosis { code, text: part.text.clone(), fix: None },
+        }
+    }
+
+    /// Explains a ban from `node` that results from a failed operation, which may have run on another node.
+    fn diagnose_failure(&self, id: &str, node: &str, part: &Part) -> Diagnosis {
+        let (id, failed_node) = match &part.failure {
+            Some(failure) => (failure.resource.as_str(), failure.node.as_str()),
+            None => (id, node),
+        };
+        // A cleanup does not help against a failure that this prediction has simulated.
+        if self.state.events.has_failed_start(id, failed_node) || self.broken.has_resource(id, failed_node) {
+            let diagnosis = self.diagnose_failed_start(id, failed_node);
+            return if failed_node == node {
+                diagnosis
+            } else {
+                diagnosis.prefixed(&format!("{}: ", part.text))
+            };
+        }
+        let mut text = part.text.clone();
+        match &part.failure {
+            Some(failure) if failure.rc == rc::NOT_INSTALLED => {
+                text.push_str(": its agent or a program that it needs is not installed");
+            }
+            Some(failure) if !failure.exit_reason.is_empty() => {
+                text.extend([": ", failure.exit_reason.as_str()])
+            }
+            _ => {}
+        }
+        if matches!(part.cause, Cause::Failures { count: INFINITY.., .. }) {
+            text.push_str(" (fail count INFINITY)");
+        }
+        let fix = format!("rhapsody resource cleanup {id} node={}", quote(failed_node));
+        Diagnosis::new(part.cause.kind(), text, fix)
+    }
+
+    /// Explains a start that has failed on the node during the simulation.
+    fn diagnose_failed_start(&self, id: &str, node: &str) -> Diagnosis {
+        match self.base.obstacle(id, node) {
+            Some(obstacle) => Diagnosis::new("probe", &obstacle.text, &obstacle.fix),
+            None => Diagnosis { code: "failures", text: "it has failed there".to_owned(), fix: None },
+        }
+    }
+
+    /// Explains a ban by a location constraint.
+    pub(super) fn diagnose_ban(&self, constraint: &str, resource: &str, node: NodeIdx) -> Diagnosis {
+        let (cib, name) = (self.cib, &self.cluster.config[node].name);
+        let element = constraints::elements(cib).find(|e| cib.attr(*e, "id") == Some(constraint));
+        let tested_values = element.map(|e| self.tested_values(e, node)).unwrap_or_default();
+        if !tested_values.is_empty() {
+            let text = format!("banned by the rule of {constraint}, because {}", tested_values.join(" and "));
+            return Diagnosis::new("location", text, format!("correct the attribute on {name}"));
+        }
+        let fix = if constraint.starts_with(MANUAL_BAN_PREFIX) {
+            let resource = element.and_then(|e| cib.attr(e, "rsc")).unwrap_or(resource);
+            format!("rhapsody resource clear {resource} {}", quote(name))
+        } else {
+            // A ban may keep a service from a node that lacks its data.
+            format!("make sure that {name} has the data and programs, and only then delete {constraint}")
+        };
+        Diagnosis::new("location", format!("banned by {constraint}"), fix)
+    }
+
+    /// A phrase such as "pingd is 0" for each attribute of the node that the constraint's rules test.
+    fn tested_values(&self, constraint: Element, node: NodeIdx) -> Vec<String> {
+        let state = &self.cluster.observed[node];
+        let phrase = |name: &str| format!("{name} is {}", state.attr(name).unwrap_or("not set"));
+        let mut phrases: Vec<String> =
+            constraints::rule_attributes(self.cib, constraint).map(phrase).collect();
+        phrases.dedup();
+        phrases
+    }
+
+    /// The node's health attributes, as `name=value`.
+    fn health_attributes(&self, node: NodeIdx) -> Vec<String> {
+        let attributes = self.cluster.observed[node].attributes.iter();
+        let health = attributes.filter(|(name, _)| name.starts_with(HEALTH_ATTRIBUTE_PREFIX));
+        health.map(|(name, value)| format!("{name}={value}")).collect()
+    }
+
+    /// Describes the capacity that the resource and its group need, and how much the node has free. `None` if that
+    /// comparison shows no shortage.
+    fn capacity_shortage(&self, id: &str, node: NodeIdx) -> Option<String> {
+        let Cluster { config, observed, .. } = self.cluster;
+        let primitive = config.resource_or_instance(id)?;
+        let group = config[primitive].parent.filter(|&parent| config[parent].as_group().is_some());
+        let primitives: Vec<ResourceIdx> = config.units_of(group.unwrap_or(primitive)).collect();
+        let capacity = config.capacity(self.input, node, Some(&observed[node].attributes));
+        let utilization = primitives.iter().flat_map(|&primitive| config.utilization(self.input, primitive));
+        let names: Names = utilization.map(|(name, _)| name.to_string()).collect();
+        let mut shortages = Vec::new();
+        for name in &names {
+            let offered = capacity.iter().find(|(key, _)| key == name).map_or(0, |(_, amount)| *amount);
+            let free = offered.saturating_sub(self.total_utilization(&observed[node].active, name));
+            let needed = self.total_utilization(&primitives, name);
+            if needed > free {
+                shortages.push(format!("{name}={needed} is needed, and {free} is free"));
+            }
+        }
+        (!shortages.is_empty())
+            .then(|| format!("not enough capacity (utilization): {}", shortages.join("; ")))
+    }
+
+    fn total_utilization(&self, primitives: &[ResourceIdx], name: &str) -> i64 {
+        let config = &self.cluster.config;
+        let amounts = primitives.iter().flat_map(|&primitive| config.utilization(self.input, primitive));
+        amounts.filter(|(key, _)| key == name).map(|(_, amount)| amount).fold(0, i64::saturating_add)
+    }
+}
+
+/// The parts of a score that exclude the node: the bans if there are any, or else all negative parts of a negative sum.
+fn decisive_parts(reasons: &NodeReasons) -> Vec<&Part> {
+    let bans: Vec<&Part> = reasons.parts.iter().filter(|part| part.score <= -INFINITY).collect();
+    if bans.is_empty() && reasons.score.is_some_and(|score| score < 0) {
+        reasons.parts.iter().filter(|part| part.score < 0).collect()
+    } else {
+        bans
+    }
+}

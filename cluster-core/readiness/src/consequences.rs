@@ -1,0 +1,166 @@
+//! Simulates a failure, and compares the services before and after it.
+
+use crate::baseline::Baseline;
+use crate::fencing::Attempt;
+use crate::services::{Names, ResourceOnNode, Service};
+use crate::state::{Broken, Events, State};
+use crate::{causes, injection, proofs, settle, text};
+use rhapsody_api::readiness::{LossCause, PredictedFailure, Recovery};
+use rhapsody_cib::Cib;
+use rhapsody_scheduler::Cluster;
+use std::collections::BTreeMap;
+
+type Services = BTreeMap<String, Service>;
+
+/// The result of simulating a failure.
+pub struct Consequences {
+    /// The prediction, still without its kind, name, title and acknowledgements.
+    pub failure: PredictedFailure,
+    /// A node ends up down, or in standby because of `on-fail=standby`.
+    pub disables_node: bool,
+}
+
+/// Simulates `broken` on `cib`, which is the baseline's CIB or a component of it. `cluster` describes that CIB, and
+/// `before` are the services that run in it.
+pub fn simulate(
+    base: &Baseline,
+    mut cib: Cib,
+    cluster: &Cluster,
+    before: &Services,
+    broken: &Broken,
+) -> Consequences {
+    let mut failure = PredictedFailure { quorate: base.state.is_quorate, ..PredictedFailure::default() };
+    failure.notes.extend(unfenceable_note(base, broken));
+    if broken.has_only_devices() {
+        return Consequences { failure, disables_node: false };
+    }
+    let mut broken = broken.clone();
+    let detection = injection::inject(base, cluster, &mut cib, &mut broken);
+    let state = settle::run(base, &mut cib, &broken, detection.after_ms);
+    let after = state.services(&broken);
+
+    add_losses_and_placement(&mut failure, before, &after);
+    add_recoveries(&mut failure, base, &state.events, &after);
+    if !broken.nodes.is_empty() {
+        failure.notes.extend(proofs::notes(base, &failure.recoveries));
+    }
+    add_failed_start_notes(&mut failure, base, &state.events);
+    if failure.lost.is_empty() {
+        failure.notes.extend(state.events.causes.iter().map(text::cause));
+    } else {
+        failure.causes = all_causes(base, &cib, &state, &broken, &failure.lost, detection.undetected);
+    }
+    failure.quorate = state.is_quorate;
+    let disables_node =
+        !state.down.is_empty() || state.cluster.observed.nodes.iter().any(|node| node.standby_on_fail);
+    failure.down = state.down.into_iter().collect();
+    Consequences { failure, disables_node }
+}
+
+fn add_losses_and_placement(failure: &mut PredictedFailure, before: &Services, after: &Services) {
+    for (id, original) in before {
+        let remaining = after.get(id).cloned().unwrap_or_default();
+        if remaining.is_lost_since(original) {
+            failure.lost.push(id.clone());
+        }
+        if remaining.nodes != original.nodes {
+            failure.placement.insert(id.clone(), remaining.nodes.into_iter().collect());
+        }
+    }
+}
+
+/// Adds the starts and promotions that last, and the assumptions on which they rest.
+fn add_recoveries(failure: &mut PredictedFailure, base: &Baseline, events: &Events, after: &Services) {
+    for recovery in &events.recoveries {
+        let Recovery { resource, node, action, .. } = recovery;
+        let Some(original) = base.services.get(resource) else { continue };
+        let stays = after.get(resource).is_some_and(|remaining| remaining.nodes.contains(node));
+        if !stays || failure.lost.contains(resource) {
+            continue;
+        }
+        let mut recovery = recovery.clone();
+        if action == "start" && original.nodes.contains(node) {
+            recovery.action = "restart".to_owned();
+        }
+        failure.unknown.extend(assumption(base, events, resource, node));
+        failure.recoveries.push(recovery);
+    }
+}
+
+/// Adds a note for each failed start of a service that is not lost.
+fn add_failed_start_notes(failure: &mut PredictedFailure, base: &Baseline, events: &Events) {
+    for ResourceOnNode { resource, node } in &events.failed_starts {
+        let Some(obstacle) = base.obstacle(resource, node) else { continue };
+        let note = format!("{resource} first fails on {node}: {}", obstacle.text);
+        if !failure.lost.contains(resource) && !failure.notes.contains(&note) {
+            failure.notes.push(note);
+        }
+    }
+}
+
+/// The causes that concern all services, then the failures that no monitor detects, then the causes of the other
+/// losses.
+fn all_causes(
+    base: &Baseline,
+    cib: &Cib,
+    state: &State,
+    broken: &Broken,
+    lost: &[String],
+    undetected: Vec<LossCause>,
+) -> Vec<LossCause> {
+    let is_undetected = |id: &String| undetected.iter().any(|cause| cause.resource.as_ref() == Some(id));
+    let to_explain: Vec<String> = lost.iter().filter(|id| !is_undetected(id)).cloned().collect();
+    let explanations = causes::loss_causes(base, cib, state, broken, &to_explain);
+    state.events.causes.iter().cloned().chain(undetected).chain(explanations).collect()
+}
+
+/// The unverified assumption, if any, on which the recovery of `id` on `node` rests.
+fn assumption(base: &Baseline, events: &Events, id: &str, node: &str) -> Option<String> {
+    if base.acknowledged.contains_key(id) || proofs::proved_at(base, id, node).is_some() {
+        return None;
+    }
+    let is_promotion = |recovery: &Recovery| {
+        recovery.resource == id && recovery.node == node && recovery.action == "promote"
+    };
+    let has_assumed_score = events.assumed_scores.iter().any(|instance| instance.matches(id, node));
+    if has_assumed_score && events.recoveries.iter().any(is_promotion) {
+        return Some(format!("whether the agent of {id} allows its promotion on {node}"));
+    }
+    let is_active = base.services.get(id).is_some_and(|service| service.nodes.contains(node));
+    // If no probes ran at all, one `unchecked` line covers every service.
+    if is_active || base.site.evidence.is_none() {
+        return None;
+    }
+    Some(format!("whether {id} can start on {node}: {}", probe_gap(base, id, node)?))
+}
+
+/// Why the probes do not show whether the service can start on the node; `None` if they do.
+fn probe_gap<'a>(base: &'a Baseline, id: &str, node: &str) -> Option<&'a str> {
+    if base.site.is_silent(node) {
+        let is_member = base.state.members().contains(node);
+        Some(if is_member { "its pcsd did not answer" } else { "remote nodes are not probed" })
+    } else if base.probes.changed.contains(id) {
+        Some("it has changed since the probes; run the check again")
+    } else if !base.probes.current.contains(id) {
+        // Every primitive is either changed or current, so this is the id of a bundle.
+        Some("bundles are not probed")
+    } else {
+        base.probes.unknown.get(&ResourceOnNode::new(id, node)).map(String::as_str)
+    }
+}
+
+/// A note about the nodes that can no longer be fenced. A failed device or disk stops no service, but blocks the
+/// recovery from the next failure.
+fn unfenceable_note(base: &Baseline, broken: &Broken) -> Option<String> {
+    if broken.devices.is_empty() && broken.disks.is_empty() {
+        return None;
+    }
+    let members = base.state.members();
+    let can_be_fenced = |target: &str, broken: &Broken| {
+        let others = &members - &Names::from([target.to_owned()]);
+        Attempt { base, target, members: &others, broken }.run().is_ok()
+    };
+    let is_exposed = |node: &&String| !can_be_fenced(node, broken) && can_be_fenced(node, &Broken::default());
+    let exposed: Vec<&String> = members.iter().filter(is_exposed).collect();
+    (!exposed.is_empty()).then(|| format!("{} cannot be fenced until it is repaired", text::list(&exposed)))
+}

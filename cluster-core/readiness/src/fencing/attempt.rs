@@ -1,0 +1,190 @@
+//! Predicts whether the remaining nodes can fence a node, and how long that takes.
+
+use crate::baseline::Baseline;
+use crate::services::Names;
+use crate::state::Broken;
+use crate::text::quote;
+use rhapsody_api::readiness::{DeviceEvidence, LossCause};
+use rhapsody_cib::duration;
+use rhapsody_cib::sbd::WATCHDOG_AGENT;
+use rhapsody_fencing::devices::Device;
+
+/// The parameters with which fence agents are configured to sleep.
+const AGENT_DELAY_PARAMETERS: [&str; 2] = ["delay", "power_wait"];
+
+/// The reason why a device cannot fence, and the suggested fix.
+#[derive(PartialEq, Eq)]
+pub struct Problem {
+    pub text: String,
+    pub fix: String,
+}
+
+impl Problem {
+    pub(super) fn new(text: impl Into<String>, fix: impl Into<String>) -> Problem {
+        Problem { text: text.into(), fix: fix.into() }
+    }
+}
+
+/// One attempt to fence a node.
+pub struct Attempt<'a> {
+    pub base: &'a Baseline<'a>,
+    pub target: &'a str,
+    /// The nodes that may run an agent.
+    pub members: &'a Names,
+    pub broken: &'a Broken,
+}
+
+impl Attempt<'_> {
+    /// The milliseconds until the first working fencing level has succeeded, or the causes if none works.
+    pub fn run(&self) -> Result<u64, Vec<LossCause>> {
+        let target = self.target;
+        let mut problems = Vec::new();
+        for level in self.base.devices.levels(&self.base.cib, target).iter().filter(|level| !level.is_empty())
+        {
+            match level.iter().map(|id| self.device_ms(id)).sum::<Result<u64, Problem>>() {
+                Ok(ms) => return Ok(ms),
+                Err(problem) => problems.push(problem),
+            }
+        }
+        if problems.is_empty() {
+            problems = self.problems_without_level();
+        }
+        problems.dedup();
+        let cause = |Problem { text, fix }| LossCause {
+            resource: None,
+            node: None,
+            code: "fencing".to_owned(),
+            text: format!("{target} cannot be fenced: {text}"),
+            fix: Some(fix),
+        };
+        Err(problems.into_iter().map(cause).collect())
+    }
+
+    /// Why the target has no fencing level at all.
+    fn problems_without_level(&self) -> Vec<Problem> {
+        let configured = self.base.devices.configured.iter();
+        let mut problems: Vec<Problem> = configured.filter_map(|id| self.device_ms(id).err()).collect();
+        if problems.is_empty() && self.base.watchdogs.is_diskless(self.target) {
+            problems.extend(self.watchdog_wait_ms().err());
+        }
+        if problems.is_empty() {
+            let fix = format!("rhapsody stonith create ID AGENT pcmk_host_list={}", quote(self.target));
+            problems.push(Problem::new("there is no fence device and no watchdog", fix));
+        }
+        problems
+    }
+
+    /// The time that the device `id` needs to fence the target, or the reason why it cannot.
+    pub fn device_ms(&self, id: &str) -> Result<u64, Problem> {
+        let device = self.usable_device(id)?;
+        if device.agent == WATCHDOG_AGENT {
+            return self.watchdog_wait_ms();
+        }
+        let delegates = self.delegates(id)?;
+        let pill_ms = self.pill_wait_ms(device)?;
+        let probed_ms = self.probed_ms(id, &delegates)?;
+        let delays_ms =
+            AGENT_DELAY_PARAMETERS.iter().filter_map(|name| duration::parse_ms(device.param(name)?));
+        let agent_ms = delays_ms.fold(probed_ms, u64::saturating_add);
+        self.check_timeout(device, agent_ms)?;
+        Ok(device.longest_delay_ms(self.target).saturating_add(agent_ms.max(pill_ms)))
+    }
+
+    /// The device, provided that it works, is enabled, and covers the target.
+    fn usable_device(&self, id: &str) -> Result<&Device, Problem> {
+        let devices = &self.base.devices;
+        if self.broken.devices.contains(id) {
+            return Err(Problem::new(
+                format!("the fence device {id} has failed"),
+                "rhapsody stonith level add",
+            ));
+        }
+        if let Some(device) = devices.enabled().iter().find(|device| device.id == id) {
+            let is_covered = !device.excludes(self.target)
+                || self.members.iter().any(|node| self.covers_target_on(node, id));
+            if is_covered { Ok(device) } else { Err(unlisted_target(device, self.target)) }
+        } else if devices.configured.iter().any(|configured| configured == id) {
+            let text = format!("the fence device {id} is disabled");
+            Err(Problem::new(text, format!("rhapsody stonith enable {id}")))
+        } else {
+            let text = format!("its fencing level names {id}, which does not exist");
+            Err(Problem::new(text, "rhapsody stonith level verify"))
+        }
+    }
+
+    /// Whether the device covers the target with the parameters that it has on `node`.
+    fn covers_target_on(&self, node: &str, id: &str) -> bool {
+        self.base.devices.device_on(node, id).is_some_and(|device| !device.excludes(self.target))
+    }
+
+    /// The members that may run the device's agent against the target, of which there must be one.
+    fn delegates(&self, id: &str) -> Result<Vec<&String>, Problem> {
+        let may_run =
+            |node: &&String| self.covers_target_on(node, id) && !self.base.devices.is_banned(id, node);
+        let delegates: Vec<&String> = self.members.iter().filter(may_run).collect();
+        if delegates.is_empty() {
+            return Err(Problem::new(
+                format!("the fence device {id} is banned from all remaining nodes"),
+                format!("remove a ban that 'rhapsody constraint ref {id}' lists"),
+            ));
+        }
+        Ok(delegates)
+    }
+
+    /// The time that a device needs according to the probes. The device counts as failing if a delegate found a
+    /// problem, no delegate found it working, and all delegates responded. Without a result, the duration of the
+    /// device's start serves as an estimate.
+    fn probed_ms(&self, id: &str, delegates: &[&String]) -> Result<u64, Problem> {
+        let base = self.base;
+        let is_relevant = |result: &&DeviceEvidence| {
+            result.device == id && result.target == self.target && delegates.contains(&&result.from)
+        };
+        let results: Vec<&DeviceEvidence> = match &base.site.evidence {
+            Some(evidence) if base.probes.current.contains(id) => {
+                evidence.devices.iter().filter(is_relevant).collect()
+            }
+            _ => Vec::new(),
+        };
+        if let Some(result) = results.iter().find(|result| result.problem.is_none()) {
+            return Ok(result.fencing_ms);
+        }
+        match results.first().and_then(|result| result.problem.as_ref()) {
+            Some(reason) if !delegates.iter().any(|node| base.site.is_silent(node)) => Err(Problem::new(
+                format!("the fence device {id} fails: {reason}"),
+                format!("rhapsody stonith test {}", quote(self.target)),
+            )),
+            _ => Ok(base.durations.longest_ms(id, "start")),
+        }
+    }
+
+    /// Checks that an agent which takes `agent_ms` does not time out. The fix suggests twice that time.
+    fn check_timeout(&self, device: &Device, agent_ms: u64) -> Result<(), Problem> {
+        let (id, action) = (&device.id, self.base.devices.action.as_str());
+        let timeout_ms =
+            device.timeout_ms(action, self.base.state.cluster.config.settings.fencing_timeout_ms);
+        if timeout_ms == 0 || agent_ms <= timeout_ms {
+            return Ok(());
+        }
+        let (needed_s, timeout_s) = (agent_ms.div_ceil(1000), timeout_ms / 1000);
+        Err(Problem::new(
+            format!("the fence device {id} needs {needed_s} s, and its timeout is {timeout_s} s"),
+            format!("rhapsody stonith update {id} pcmk_{action}_timeout={}s", needed_s.saturating_mul(2)),
+        ))
+    }
+}
+
+/// The problem of a device whose host list or map lacks the target. The fix appends an entry.
+fn unlisted_target(device: &Device, target: &str) -> Problem {
+    let (name, value) = match device.param("pcmk_host_list") {
+        Some(hosts) => ("pcmk_host_list", format!("{hosts} {target}")),
+        None => {
+            let map = device.param("pcmk_host_map").unwrap_or_default();
+            ("pcmk_host_map", format!("{map};{target}:PORT"))
+        }
+    };
+    let id = &device.id;
+    Problem::new(
+        format!("it is not in the {name} of the fence device {id}"),
+        format!("rhapsody stonith update {id} {name}={}", quote(&value)),
+    )
+}

@@ -1,0 +1,61 @@
+//! Finds IP addresses that would stay behind when a promoted instance moves.
+
+use super::warning;
+use crate::agents::is_address;
+use crate::baseline::Baseline;
+use crate::connected::{ConnectedSets, SetId};
+use crate::constraints;
+use rhapsody_api::readiness::Finding;
+use rhapsody_cib::Cib;
+use rhapsody_scheduler::config::{Config, ResourceIdx};
+use std::collections::BTreeSet;
+
+/// Reports each address that no constraint ties to a service, and that runs on the same node as a promoted instance
+/// without an address.
+pub fn findings(base: &Baseline) -> Vec<Finding> {
+    let config = &base.state.cluster.config;
+    let sets = ConnectedSets::new(&base.cib, config);
+    let set_of = |primitive: ResourceIdx| sets.containing(&config[primitive].name);
+    let service_of = |primitive: ResourceIdx| base.services.get(config[primitive].name.as_str());
+    let (addresses, others): (Vec<_>, Vec<_>) =
+        config.units().partition(|&primitive| config[primitive].agent().is_some_and(is_address));
+    let sets_with_address: BTreeSet<_> = addresses.iter().copied().map(set_of).collect();
+    let tied_sets: BTreeSet<_> =
+        others.iter().copied().map(set_of).chain(sets_with_rule(&base.cib, &sets)).collect();
+    let mut findings = Vec::new();
+    for address in addresses {
+        if config.clone_of(address).is_some() || tied_sets.contains(&set_of(address)) {
+            continue;
+        }
+        let Some(node) = service_of(address).and_then(|service| service.nodes.first()) else { continue };
+        let primary = others.iter().copied().find(|&primitive| {
+            service_of(primitive).is_some_and(|service| service.promoted.contains(node))
+                && !sets_with_address.contains(&set_of(primitive))
+        });
+        findings.extend(primary.map(|primary| untied_address_warning(config, address, primary, node)));
+    }
+    findings
+}
+
+/// The sets with a rule that tests a node attribute. The agent of a primary may set that attribute, so that an address
+/// follows it without a colocation.
+fn sets_with_rule(cib: &Cib, sets: &ConnectedSets) -> Vec<Option<SetId>> {
+    let with_rule =
+        constraints::elements(cib).filter(|&e| constraints::rule_attributes(cib, e).next().is_some());
+    with_rule.map(|constraint| sets.containing(cib.attr(constraint, "rsc")?)).collect()
+}
+
+fn untied_address_warning(
+    config: &Config,
+    address: ResourceIdx,
+    primary: ResourceIdx,
+    node: &str,
+) -> Finding {
+    let top = |primitive: ResourceIdx| &config[config.outermost(primitive)].name;
+    let (id, primary_id) = (&config[address].name, &config[primary].name);
+    warning(
+        format!("address-not-tied@{id}"),
+        format!("{id} is with the promoted {primary_id} on {node} only by chance, and would not follow it"),
+        format!("rhapsody constraint colocation add {} with Promoted {}", top(address), top(primary)),
+    )
+}

@@ -1,0 +1,131 @@
+//! Findings about the ways in which each member would be fenced.
+
+use super::{error, warning};
+use crate::baseline::Baseline;
+use crate::fencing::{Attempt, same_machine};
+use crate::services::Names;
+use crate::state::Broken;
+use crate::text::{list, quote};
+use rhapsody_api::readiness::Finding;
+use rhapsody_fencing::devices::Device;
+use std::collections::BTreeMap;
+
+/// The agents of management boards, without the `fence_` prefix. Such a board depends on its node's power supply.
+const BOARD_AGENTS: [&str; 10] =
+    ["ipmilan", "ilo", "idrac", "drac", "imm", "redfish", "amt", "irmc", "rsa", "rsb"];
+
+/// The standard actions of fence agents that take a node down.
+const FENCING_ACTIONS: [&str; 2] = ["off", "reboot"];
+/// The standard actions of fence agents that leave a node running.
+const HARMLESS_ACTIONS: [&str; 6] = ["on", "status", "monitor", "list", "metadata", "validate-all"];
+
+/// The means of fencing one node.
+struct Means {
+    /// The ids of the devices in each fencing level.
+    levels: Vec<Vec<String>>,
+    /// The enabled devices in those levels.
+    devices: Vec<Device>,
+}
+
+impl Means {
+    fn new(base: &Baseline, target: &str) -> Means {
+        let levels = base.devices.levels(&base.cib, target);
+        let is_used = |device: &&Device| levels.iter().any(|level| level.contains(&device.id));
+        let devices = base.devices.enabled().iter().filter(is_used).cloned().collect();
+        Means { levels, devices }
+    }
+}
+
+pub fn findings(base: &Baseline) -> Vec<Finding> {
+    let members = base.state.members();
+    if !base.state.cluster.config.can_fence() || base.votes.corosync().nodes.len() < 2 || members.len() < 2 {
+        return Vec::new();
+    }
+    let means_by_node: BTreeMap<String, Means> =
+        members.iter().map(|node| (node.clone(), Means::new(base, node))).collect();
+    let action = base.devices.action.as_str();
+    let mut findings = Vec::new();
+    for (target, means) in &means_by_node {
+        let others = &members - &Names::from([target.clone()]);
+        let attempt = Attempt { base, target, members: &others, broken: &Broken::default() };
+        if let Some(cause) = attempt.run().err().and_then(|causes| causes.into_iter().next()) {
+            findings.push(warning(
+                format!("unfenceable@{target}"),
+                cause.text,
+                cause.fix.unwrap_or_default(),
+            ));
+            continue;
+        }
+        for id in means.levels.iter().flatten() {
+            if let Err(problem) = attempt.device_ms(id) {
+                let text = format!("One way to fence {target} does not work: {}", problem.text);
+                findings.push(warning(format!("fence-device@{id}"), text, problem.fix));
+            }
+        }
+        findings.extend(means.devices.iter().filter_map(|device| replaced_action(device, action)));
+        findings.extend(dependence_on_boards(target, means));
+        findings
+            .extend(means.devices.iter().filter_map(|device| shared_plug(device, target, &means_by_node)));
+    }
+    findings
+}
+
+/// Checks `pcmk_*_action`. It can replace the fencing action by one that does not fence, and probes would not notice.
+fn replaced_action(device: &Device, action: &str) -> Option<Finding> {
+    let (id, parameter) = (&device.id, format!("pcmk_{action}_action"));
+    let replacement =
+        device.param(&parameter).filter(|replacement| !FENCING_ACTIONS.contains(replacement))?;
+    let finding_id = format!("fence-action@{id}");
+    let fix = format!("rhapsody stonith update {id} {parameter}=");
+    if HARMLESS_ACTIONS.contains(&replacement) {
+        let text =
+            format!("{id} fences with '{replacement}', which leaves the node on, so a service can run twice");
+        Some(error(finding_id, text, fix))
+    } else {
+        let text = format!("{id} fences with '{replacement}', which is no standard action of fence agents");
+        Some(warning(finding_id, text, fix))
+    }
+}
+
+/// Warns if every fencing level needs a management board. A board that has lost its power with the node cannot
+/// confirm that the node is off.
+fn dependence_on_boards(target: &str, means: &Means) -> Option<Finding> {
+    let is_board =
+        |id: &&String| means.devices.iter().find(|device| device.id == **id).is_some_and(has_board_agent);
+    let mut boards = Names::new();
+    for level in means.levels.iter().filter(|level| !level.is_empty()) {
+        boards.insert(level.iter().find(is_board)?.clone());
+    }
+    if boards.is_empty() {
+        return None;
+    }
+    let boards = list(boards);
+    Some(warning(
+        format!("fence-needs-power@{target}"),
+        format!(
+            "If {target} loses all power, so does {boards}; then it cannot be fenced, and nothing is \
+             recovered"
+        ),
+        "add a second fencing level with a power switch or sbd; see 'rhapsody stonith level add --help'",
+    ))
+}
+
+fn has_board_agent(device: &Device) -> bool {
+    let name = device.agent.strip_prefix("fence_");
+    name.is_some_and(|name| BOARD_AGENTS.iter().any(|board| name.starts_with(board)))
+}
+
+/// Reports a device whose fixed `plug` or `port` selects the same machine for the target as for another node.
+fn shared_plug(device: &Device, target: &str, means_by_node: &BTreeMap<String, Means>) -> Option<Finding> {
+    if device.param("plug").is_none() && device.param("port").is_none() {
+        return None;
+    }
+    let nodes: Vec<String> = means_by_node.keys().cloned().collect();
+    let other = same_machine(device, target, &nodes, |node| means_by_node[node].devices.clone())?;
+    let (id, map) = (&device.id, quote(&format!("{target}:PORT;{other}:PORT")));
+    Some(error(
+        format!("same-plug@{id}"),
+        format!("{id} switches the same machine for {target} and {other}, so a service can run twice"),
+        format!("rhapsody stonith update {id} plug= port= pcmk_host_map={map}"),
+    ))
+}

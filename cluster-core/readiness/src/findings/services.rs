@@ -1,0 +1,60 @@
+//! Finds services that are already down. No predicted failure loses them, but the cluster is still not ready.
+
+use super::error;
+use crate::baseline::Baseline;
+use crate::services;
+use crate::start_order::StartOrder;
+use rhapsody_api::readiness::Finding;
+use rhapsody_cib::Role;
+use rhapsody_scheduler::Cluster;
+use rhapsody_scheduler::config::{Config, ResourceIdx};
+
+pub fn findings(base: &Baseline) -> Vec<Finding> {
+    let cluster = &base.state.cluster;
+    let config = &cluster.config;
+    if !base.state.is_quorate || config.settings.stop_all {
+        return Vec::new();
+    }
+    let order = StartOrder::new(&base.cib, config);
+    let mut findings = Vec::new();
+    for primitive in config.units() {
+        let Some(id) = services::name(config, primitive) else { continue };
+        let (code, state) = match base.services.get(id) {
+            None => ("not-running", "does not run now"),
+            Some(service) if service.promoted.is_empty() && should_be_promoted(config, primitive) => {
+                ("not-promoted", "is promoted nowhere")
+            }
+            Some(_) => continue,
+        };
+        if should_run(cluster, &order, primitive) {
+            let fix = format!("rhapsody resource why {id}");
+            findings.push(error(format!("{code}@{id}"), format!("{id} {state}"), fix));
+        }
+    }
+    findings
+}
+
+fn should_be_promoted(config: &Config, primitive: ResourceIdx) -> bool {
+    config[primitive].target_role != Some(Role::Unpromoted)
+        && config.clone_of(primitive).is_some_and(|(_, clone)| clone.promotable && clone.promoted_max > 0)
+}
+
+fn should_run(cluster: &Cluster, order: &StartOrder, primitive: ResourceIdx) -> bool {
+    let resource = &cluster.config[primitive];
+    cluster.observed[primitive].managed
+        && resource.target_role != Some(Role::Stopped)
+        // A health check is down when its service is, which may be intended.
+        && resource.container.is_none()
+        // At a site without the ticket, a service and its dependents are meant to be down.
+        && !waits_for_ticket(cluster, primitive)
+        && !order.predecessors(primitive).into_iter().any(|earlier| waits_for_ticket(cluster, earlier))
+}
+
+fn waits_for_ticket(cluster: &Cluster, primitive: ResourceIdx) -> bool {
+    let Cluster { config, observed, .. } = cluster;
+    config.ticket_dependencies.iter().any(|dependency| {
+        let is_granted =
+            observed.tickets.get(&dependency.ticket).is_some_and(|ticket| ticket.granted && !ticket.standby);
+        !is_granted && config.lineage(primitive).any(|rsc| rsc == dependency.resource)
+    })
+}

@@ -1,0 +1,65 @@
+//! Finds the resources that start before a resource.
+
+use crate::constraints;
+use rhapsody_cib::Cib;
+use rhapsody_scheduler::config::{Config, ResourceIdx};
+use std::collections::BTreeMap;
+
+/// The start order that groups, orders and colocations imply.
+pub struct StartOrder<'a> {
+    config: &'a Config,
+    /// For each id, the ids that orders and colocations put directly before it.
+    earlier: BTreeMap<&'a str, Vec<&'a str>>,
+}
+
+impl<'a> StartOrder<'a> {
+    /// Each member of a colocation set counts as earlier than all other members.
+    pub fn new(cib: &'a Cib, config: &'a Config) -> StartOrder<'a> {
+        let mut earlier: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        for constraint in constraints::elements(cib) {
+            let has_sets = constraints::set_members(cib, constraint).next().is_some();
+            let (attributes, is_directed) = match cib.name(constraint) {
+                "rsc_order" => (["first", "then"], true),
+                "rsc_colocation" => (["with-rsc", "rsc"], !has_sets),
+                _ => continue,
+            };
+            let ids = constraints::resource_ids(cib, config, constraint, &attributes);
+            for (position, &id) in ids.iter().enumerate() {
+                let before = if is_directed { &ids[..position] } else { &ids[..] };
+                earlier.entry(id).or_default().extend(before);
+            }
+        }
+        StartOrder { config, earlier }
+    }
+
+    /// The primitives that start before `primitive`, directly or indirectly, the nearest first.
+    pub fn predecessors(&self, primitive: ResourceIdx) -> Vec<ResourceIdx> {
+        let mut reached = vec![primitive];
+        let mut next = 0;
+        while let Some(&current) = reached.get(next) {
+            for predecessor in self.earlier_in_group(current).chain(self.earlier_by_constraint(current)) {
+                if !reached.contains(&predecessor) {
+                    reached.push(predecessor);
+                }
+            }
+            next += 1;
+        }
+        reached.split_off(1)
+    }
+
+    /// The members of the primitive's group that come before it.
+    fn earlier_in_group(&self, primitive: ResourceIdx) -> impl Iterator<Item = ResourceIdx> {
+        let config = self.config;
+        let group = config[primitive].parent.filter(|&parent| config[parent].as_group().is_some());
+        let members = group.into_iter().flat_map(move |group| config[group].children.iter().copied());
+        members.take_while(move |&member| member != primitive)
+    }
+
+    /// The primitives that constraints put directly before the primitive, or before a collection that contains it.
+    fn earlier_by_constraint(&self, primitive: ResourceIdx) -> Vec<ResourceIdx> {
+        let config = self.config;
+        let ids = config.lineage(primitive).filter_map(|rsc| self.earlier.get(config[rsc].name.as_str()));
+        let resources = ids.flatten().filter_map(|id| config.resource_or_instance(id));
+        resources.flat_map(|rsc| config.units_of(rsc)).collect()
+    }
+}
