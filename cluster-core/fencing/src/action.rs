@@ -8,10 +8,12 @@ use serde::{Deserialize, Serialize};
 pub enum FenceAction {
     Reboot,
     Off,
+    /// Unfencing.
     On,
 }
 
 impl FenceAction {
+    /// The former name of [`is_off_or_reboot`](Self::is_off_or_reboot).
     #[deprecated = "use `is_off_or_reboot`"]
     pub fn ends_a_life(self) -> bool {
         self.is_off_or_reboot()
@@ -31,6 +33,7 @@ impl FenceAction {
         FenceAction::read(action.meta("stonith_action").unwrap_or("reboot"))
     }
 
+    /// The name of the action as fence agents take it.
     pub fn as_str(self) -> &'static str {
         match self {
             FenceAction::Reboot => "reboot",

@@ -75,46 +75,60 @@ pub fn reports_power(metadata: &str) -> bool {
 
 /// The names in the output of `list`, in lower case: `port,alias,...` or `port alias ...`, one machine a line.
 pub fn parse_list(stdout: &str) -> BTreeSet<String> {
-    let names = stdout.split(['\n', ',', ' ', '\t', ';']).map(|s| s.trim_matches(['\'', '"', '\r']));
-    names.filter(|s| !s.is_empty()).map(str::to_ascii_lowercase).collect()
+    let names = stdout.split(['\n', ',', ' ', '\t', ';']).map(|name| name.trim_matches(['\'', '"', '\r']));
+    names.filter(|name| !name.is_empty()).map(str::to_ascii_lowercase).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn metadata(parameters: &str, actions: &str) -> String {
+        format!(
+            "<resource-agent name='f'><parameters>{parameters}</parameters>\
+             <actions>{actions}</actions></resource-agent>"
+        )
+    }
+
     #[test]
     fn capabilities_come_from_metadata() {
-        let text = |parameters: &str, actions: &str| {
-            format!(
-                "<resource-agent name='f'><parameters>{parameters}</parameters><actions>{actions}</actions></resource-agent>"
-            )
-        };
-        let old = text(
+        let with_port = metadata(
             "<parameter name='port'/><parameter name='plug'/>",
             "<action name='off'/><action name='list'/>",
         );
-        let want = Agent { reboots: false, lists: true, has_status: false, ..Agent::default() };
-        assert_eq!(Agent::read(&old), want);
-        let new = text(
+        let expected = Agent { reboots: false, lists: true, has_status: false, ..Agent::default() };
+        assert_eq!(Agent::read(&with_port), expected);
+
+        let agent = Agent::read(&metadata(
             "<parameter name='plug'/>",
             "<action name='reboot'/><action name='on' automatic='1' on_target='1'/>",
-        );
-        let read = Agent::read(&new);
-        assert!(read.plug && read.on_target && read.reboots && !read.lists);
-        let renamed = Agent::read(&text(
+        ));
+        assert!(agent.plug && agent.on_target && agent.reboots && !agent.lists);
+    }
+
+    #[test]
+    fn invalid_metadata_gives_the_default() {
+        assert_eq!(Agent::read("no metadata"), Agent::default());
+    }
+
+    #[test]
+    fn a_deprecated_parameter_is_the_same_as_its_replacement() {
+        let agent = Agent::read(&metadata(
             "<parameter name='ip' obsoletes='ipaddr'/><parameter name='ipaddr' deprecated='1'/>",
             "<action name='off'/>",
         ));
-        assert!(renamed.is_same_parameter("ip", "ipaddr") && !renamed.is_same_parameter("ip", "port"));
-        let status = |more: &str| text("", &format!("<action name='status'/>{more}"));
-        assert!(reports_power(&status("<action name='reboot'/>")));
-        let storage = status("<action name='reboot'/><action name='on' on_target='1'/>");
-        assert!(
-            ![&status(""), &storage, &text("", "<action name='reboot'/>"), "no metadata"]
-                .into_iter()
-                .any(reports_power)
-        );
-        assert_eq!(Agent::read("no metadata"), Agent::default());
+        assert!(agent.is_same_parameter("ip", "ipaddr"));
+        assert!(!agent.is_same_parameter("ip", "port"));
+    }
+
+    #[test]
+    fn a_power_state_needs_status_and_reboot_and_no_action_on_the_target() {
+        let (status, reboot) = ("<action name='status'/>", "<action name='reboot'/>");
+        let unfence = "<action name='on' on_target='1'/>";
+        assert!(reports_power(&metadata("", &[status, reboot].concat())));
+        assert!(!reports_power(&metadata("", status)));
+        assert!(!reports_power(&metadata("", reboot)));
+        assert!(!reports_power(&metadata("", &[status, reboot, unfence].concat())));
+        assert!(!reports_power("no metadata"));
     }
 }

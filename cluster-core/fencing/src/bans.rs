@@ -1,9 +1,11 @@
-//! Decides whether a location constraint bans a member from a fence device. A banned member is not its delegate.
+//! Decides whether a location constraint bans a node from a fence device. A banned node does not run the device's
+//! agent for the cluster.
 //!
-//! A rule about an attribute that is not in the configuration bans no member: a useless attempt is better than none.
+//! A rule about an attribute that is not in the configuration bans no node: a useless attempt is better than none.
 
-use super::{devices, topology};
-use rhapsody_cib::{Cib, Element, RuleContext, Score, nvpair, rules};
+use crate::node_attributes::node_attributes;
+use crate::{devices, topology};
+use rhapsody_cib::{Cib, Element, RuleContext, Score, Values, rules};
 
 /// Whether a `-INFINITY` location constraint bans `node` from the device, or from a group or clone that contains it.
 pub fn is_banned(cib: &Cib, device: &str, node: &str, now: i64) -> bool {
@@ -11,22 +13,26 @@ pub fn is_banned(cib: &Cib, device: &str, node: &str, now: i64) -> bool {
     let with_ancestors = std::iter::successors(device, |e| cib.parent(*e));
     let ids: Vec<&str> = with_ancestors.filter_map(|e| cib.attr(e, "id")).collect();
     let attributes = node_attributes(cib, node, now);
-    let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
-    let is_minus_infinity = |e| cib.attr(e, "score").and_then(Score::read) == Some(Score::MINUS_INFINITY);
-    let has_known_attributes = |rule| {
-        cib.descendants(rule)
-            .filter_map(|e| cib.attr(e, "attribute"))
-            .all(|name| attributes.contains_key(name))
-    };
-    let bans = |location| match cib.attr(location, "node") {
-        Some(name) => is_minus_infinity(location) && name.eq_ignore_ascii_case(node),
-        None => cib.children_named(location, "rule").any(|rule| {
-            is_minus_infinity(rule) && has_known_attributes(rule) && rules::evaluate(cib, rule, &context)
-        }),
-    };
     let locations =
         cib.constraints().into_iter().flat_map(|section| cib.children_named(section, "rsc_location"));
-    locations.filter(|location| ids.iter().any(|id| applies_to(cib, *location, id))).any(bans)
+    let mut relevant = locations.filter(|location| ids.iter().any(|id| applies_to(cib, *location, id)));
+    relevant.any(|location| match cib.attr(location, "node") {
+        Some(name) => has_ban_score(cib, location) && name.eq_ignore_ascii_case(node),
+        None => cib.children_named(location, "rule").any(|rule| rule_bans(cib, rule, &attributes, now)),
+    })
+}
+
+/// Whether a rule bans the node that has these attributes.
+fn rule_bans(cib: &Cib, rule: Element, attributes: &Values, now: i64) -> bool {
+    let mut tested = cib.descendants(rule).filter_map(|e| cib.attr(e, "attribute"));
+    let context = RuleContext { node: Some(attributes), ..RuleContext::at(now) };
+    has_ban_score(cib, rule)
+        && tested.all(|name| attributes.contains_key(name))
+        && rules::evaluate(cib, rule, &context)
+}
+
+fn has_ban_score(cib: &Cib, location_or_rule: Element) -> bool {
+    cib.attr(location_or_rule, "score").and_then(Score::read) == Some(Score::MINUS_INFINITY)
 }
 
 /// Whether a location constraint names the resource `id`: directly, by pattern, or in a resource set.
@@ -36,47 +42,46 @@ fn applies_to(cib: &Cib, location: Element, id: &str) -> bool {
         || cib.descendants(location).any(|e| cib.name(e) == "resource_ref" && cib.attr(e, "id") == Some(id))
 }
 
-/// The attributes that rules can test on a node, as far as the configuration has them.
-pub(crate) fn node_attributes(cib: &Cib, node: &str, now: i64) -> nvpair::Values {
-    let mut nodes = cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node"));
-    let element = nodes.find(|e| cib.attr(*e, "uname") == Some(node));
-    let id = element.and_then(|e| cib.attr(e, "id"));
-    let configured = element.map(|e| nvpair::resolve(cib, e, "instance_attributes", &RuleContext::at(now)));
-    let mut values = configured.unwrap_or_default();
-    values.extend([("#uname".into(), node.into()), ("#kind".into(), "cluster".into())]);
-    let cluster = cib.property("cluster-name");
-    let site = values.get("site-name").cloned().or(cluster.map(Into::into));
-    let built_in =
-        [("#id", id.map(Into::into)), ("#cluster-name", cluster.map(Into::into)), ("#site-name", site)];
-    values.extend(built_in.into_iter().filter_map(|(name, value)| Some((name.into(), value?))));
-    values
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// The nodes that a location constraint bans from the device `f` in the group `g`. Only n1 has `site=far`.
+    fn banned_nodes(attributes: &str, children: &str) -> Vec<&'static str> {
+        let cib = Cib::parse(&format!(
+            "<cib><configuration>
+               <nodes><node uname='n1'>
+                 <instance_attributes><nvpair name='site' value='far'/></instance_attributes>
+               </node></nodes>
+               <resources><group id='g'><primitive id='f' class='stonith'/></group></resources>
+               <constraints><rsc_location {attributes}>{children}</rsc_location></constraints>
+             </configuration></cib>"
+        ))
+        .unwrap();
+        ["n1", "n2"].into_iter().filter(|node| is_banned(&cib, "f", node, 0)).collect()
+    }
+
+    fn banned_by_rule(expression: &str) -> Vec<&'static str> {
+        banned_nodes("rsc='f'", &format!("<rule score='-INFINITY'><expression {expression}/></rule>"))
+    }
+
     #[test]
-    fn a_device_is_not_used_from_where_it_is_banned() {
-        let rule =
-            |expression: &str| format!("rsc='f'><rule score='-INFINITY'><expression {expression}/></rule>");
-        for (location, banned) in [
-            ("rsc='f' node='n1' score='-INFINITY'>", [true, false]),
-            ("rsc='f' node='n1' score='-5'>", [false, false]),
-            ("rsc='other' node='n1' score='-INFINITY'>", [false, false]),
-            ("rsc='g' node='n2' score='-INFINITY'>", [false, true]),
-            ("rsc-pattern='^f' node='n2' score='-INFINITY'>", [false, true]),
-            (&rule("attribute='#uname' operation='ne' value='n1'"), [false, true]),
-            (&rule("attribute='site' operation='eq' value='far'"), [true, false]),
-            (&rule("attribute='pingd' operation='not_defined'"), [false, false]),
-        ] {
-            let cib = Cib::parse(&format!(
-                "<cib><configuration><nodes><node uname='n1'><instance_attributes><nvpair name='site' value='far'/>\
-                 </instance_attributes></node></nodes><resources><group id='g'><primitive id='f' class='stonith'/></group>\
-                 </resources><constraints><rsc_location {location}</rsc_location></constraints></configuration></cib>"
-            ))
-            .unwrap();
-            assert_eq!(["n1", "n2"].map(|node| is_banned(&cib, "f", node, 0)), banned, "{location}");
-        }
+    fn a_ban_names_the_device_its_group_or_a_pattern() {
+        assert_eq!(banned_nodes("rsc='f' node='n1' score='-INFINITY'", ""), ["n1"]);
+        assert_eq!(banned_nodes("rsc='g' node='n2' score='-INFINITY'", ""), ["n2"]);
+        assert_eq!(banned_nodes("rsc-pattern='^f' node='n2' score='-INFINITY'", ""), ["n2"]);
+        assert!(banned_nodes("rsc='other' node='n1' score='-INFINITY'", "").is_empty());
+    }
+
+    #[test]
+    fn a_finite_score_is_no_ban() {
+        assert!(banned_nodes("rsc='f' node='n1' score='-5'", "").is_empty());
+    }
+
+    #[test]
+    fn a_rule_bans_only_by_attributes_that_the_configuration_has() {
+        assert_eq!(banned_by_rule("attribute='#uname' operation='ne' value='n1'"), ["n2"]);
+        assert_eq!(banned_by_rule("attribute='site' operation='eq' value='far'"), ["n1"]);
+        assert!(banned_by_rule("attribute='pingd' operation='not_defined'").is_empty());
     }
 }

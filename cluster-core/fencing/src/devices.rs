@@ -1,9 +1,13 @@
 //! Configured fence devices: their targets, parameters and limits.
 
-use super::FenceAction;
-use super::agents::Agent;
-use super::bans;
-use rhapsody_cib::{Cib, Element, RuleContext, duration, nvpair, sbd};
+mod read;
+
+pub(crate) use read::resolved_values;
+pub use read::{device, devices, elements, kind};
+
+use crate::FenceAction;
+use crate::agents::Agent;
+use rhapsody_cib::duration;
 use std::collections::BTreeMap;
 
 /// The default of `pcmk_ACTION_retries`.
@@ -13,7 +17,9 @@ const DEFAULT_TRIES: u32 = 2;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Device {
     pub id: String,
+    /// The name of the agent, such as `fence_ipmilan`.
     pub agent: String,
+    /// The instance attributes, including the `pcmk_*` parameters.
     pub params: BTreeMap<String, String>,
     /// `provides=unfencing`: a fenced node needs its `on` before it may run resources.
     pub unfences: bool,
@@ -32,108 +38,25 @@ pub enum Check {
     Status,
 }
 
-/// The devices of a CIB, in order, with the parameters that they have when `node` runs the agent. Disabled ones
-/// are left out.
-pub fn devices(cib: &Cib, node: &str, now: i64) -> Vec<Device> {
-    let enabled = elements(cib).filter(|e| !is_disabled(cib, *e, &RuleContext::at(now)));
-    let attributes = bans::node_attributes(cib, node, now);
-    let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
-    enabled.map(|e| read_device(cib, e, &context)).chain(implicit_watchdog(cib, now)).collect()
-}
-
-/// Like [`devices`], for the one device with this id.
-pub fn device(cib: &Cib, id: &str, node: &str, now: i64) -> Option<Device> {
-    let Some(e) = elements(cib).find(|e| cib.attr(*e, "id") == Some(id)) else {
-        return implicit_watchdog(cib, now).filter(|device| device.id == id);
-    };
-    let attributes = bans::node_attributes(cib, node, now);
-    let context = RuleContext { node: Some(&attributes), ..RuleContext::at(now) };
-    (!is_disabled(cib, e, &RuleContext::at(now))).then(|| read_device(cib, e, &context))
-}
-
-/// The `primitive` elements of all stonith resources, including disabled ones.
-pub fn elements(cib: &Cib) -> impl Iterator<Item = Element> + '_ {
-    cib.resources()
-        .into_iter()
-        .flat_map(|resources| cib.descendants(resources))
-        .filter(|e| cib.name(*e) == "primitive" && cib.attr(kind(cib, *e), "class") == Some("stonith"))
-}
-
-/// The element that names a resource's agent: its template, or else the resource itself.
-pub fn kind(cib: &Cib, e: Element) -> Element {
-    let template =
-        |id| cib.children_named(cib.resources()?, "template").find(|t| cib.attr(*t, "id") == Some(id));
-    cib.attr(e, "template").and_then(template).unwrap_or(e)
-}
-
-/// The device that stands for `stonith-watchdog-timeout`, unless one is configured for it.
-fn implicit_watchdog(cib: &Cib, now: i64) -> Option<Device> {
-    sbd::watchdog_wait_ms(cib, now)?;
-    let (id, agent) = (sbd::WATCHDOG_DEVICE, sbd::WATCHDOG_AGENT);
-    let is_configured =
-        elements(cib).any(|e| cib.attr(e, "id") == Some(id) || cib.attr(kind(cib, e), "type") == Some(agent));
-    (!is_configured).then(|| Device {
-        id: id.to_owned(),
-        agent: agent.to_owned(),
-        params: BTreeMap::new(),
-        unfences: false,
-    })
-}
-
-/// The name/value pairs in a resource's `blocks` (`meta_attributes` or `instance_attributes`). They override those of
-/// its template.
-pub(crate) fn values(cib: &Cib, e: Element, blocks: &str, context: &RuleContext) -> nvpair::Values {
-    let mut values = nvpair::resolve(cib, kind(cib, e), blocks, context);
-    values.extend(nvpair::resolve(cib, e, blocks, context));
-    values
-}
-
-fn read_device(cib: &Cib, e: Element, context: &RuleContext) -> Device {
-    let meta = values(cib, e, "meta_attributes", context);
-    Device {
-        id: cib.attr(e, "id").unwrap_or_default().to_owned(),
-        agent: cib.attr(kind(cib, e), "type").unwrap_or_default().to_owned(),
-        params: values(cib, e, "instance_attributes", context)
-            .iter()
-            .map(|(k, v)| (k.to_string(), v.to_string()))
-            .collect(),
-        unfences: meta.get("provides").is_some_and(|provided| provided.eq_ignore_ascii_case("unfencing")),
-    }
-}
-
-/// Whether the resource or one of its ancestors has `target-role=Stopped`.
-fn is_disabled(cib: &Cib, e: Element, context: &RuleContext) -> bool {
-    let mut ancestor = Some(e);
-    while let Some(e) = ancestor {
-        let meta = values(cib, e, "meta_attributes", context);
-        if meta.get("target-role").is_some_and(|role| role.eq_ignore_ascii_case("stopped")) {
-            return true;
-        }
-        ancestor = cib.parent(e);
-    }
-    false
-}
-
 impl Device {
     pub fn param(&self, name: &str) -> Option<&str> {
         self.params.get(name).map(String::as_str)
     }
 
-    fn duration(&self, name: &str) -> Option<u64> {
+    /// A parameter that is a duration; `None` also if it is 0 or invalid.
+    fn duration_ms(&self, name: &str) -> Option<u64> {
         self.param(name).and_then(duration::parse_ms).filter(|ms| *ms > 0)
     }
 
     /// The device's name for a node, from `pcmk_host_map`.
     fn mapped_port(&self, node: &str) -> Option<String> {
-        parse_map(self.param("pcmk_host_map")?)
-            .into_iter()
-            .find(|(name, _)| is_same_name(name, node))
-            .map(|(_, port)| port)
+        value_for_node(self.param("pcmk_host_map")?, node)
     }
 
+    /// Whether `pcmk_host_list` names the node.
     fn is_listed(&self, node: &str) -> bool {
         let list = self.param("pcmk_host_list").unwrap_or_default();
-        list.split([' ', ',', ';', '\t', '\n']).any(|name| is_same_name(name.trim(), node))
+        list.split([' ', ',', ';', '\t', '\n']).any(|name| name.trim().eq_ignore_ascii_case(node))
     }
 
     /// The device's name for a node: its entry in `pcmk_host_map`, or else the node name.
@@ -145,13 +68,14 @@ impl Device {
     pub fn check(&self, node: &str, agent: &Agent) -> Check {
         let static_check =
             || if self.is_listed(node) || self.mapped_port(node).is_some() { Check::Yes } else { Check::No };
-        let has_static = self.param("pcmk_host_list").or(self.param("pcmk_host_map")).is_some();
+        let has_list_or_map = self.param("pcmk_host_list").or(self.param("pcmk_host_map")).is_some();
         match self.param("pcmk_host_check") {
             Some("none") => Check::Yes,
             Some("static-list") => static_check(),
             Some("dynamic-list") => Check::List,
             Some("status") => Check::Status,
-            _ if has_static => static_check(),
+            // The default depends on the configuration, and then on what the agent can do.
+            _ if has_list_or_map => static_check(),
             _ if agent.lists => Check::List,
             _ if agent.has_status => Check::Status,
             _ => Check::Yes,
@@ -173,16 +97,12 @@ impl Device {
         self.param("pcmk_host_check") == Some("dynamic-list")
     }
 
-    /// The parameters to write to the agent's standard input for `action`. The cluster's own `pcmk_*` parameters are
-    /// left out.
+    /// The parameters to write to the agent's standard input for `action`. The cluster's own parameters, such as
+    /// `pcmk_*`, are left out. This runs nothing.
     pub fn call(&self, action: &str, target: Option<&str>, agent: &Agent) -> BTreeMap<String, String> {
-        let mut params: BTreeMap<String, String> = self
-            .params
-            .iter()
-            .filter(|(name, _)| !name.starts_with("pcmk_") && !name.starts_with("CRM_meta"))
-            .filter(|(name, _)| !matches!(name.as_str(), "provides" | "stonith-timeout"))
-            .map(|(k, v)| (k.clone(), v.clone()))
-            .collect();
+        let for_agent = self.params.iter().filter(|(name, _)| !is_cluster_parameter(name));
+        let mut params: BTreeMap<String, String> =
+            for_agent.map(|(name, value)| (name.clone(), value.clone())).collect();
         let agent_action = self.param(&format!("pcmk_{action}_action")).unwrap_or(action);
         params.insert("action".to_owned(), agent_action.to_owned());
         if let Some(node) = target {
@@ -202,7 +122,7 @@ impl Device {
         }
         let is_argument = |name: &str| agent.is_same_parameter(name, argument);
         // `dynamic` asks for the target explicitly.
-        let is_placeholder = |value: &str| value.is_empty() || is_same_name(value, "dynamic");
+        let is_placeholder = |value: &str| value.is_empty() || value.eq_ignore_ascii_case("dynamic");
         // A fixed port that the map gives to another node would switch that one off in place of the target.
         let map = parse_map(self.param("pcmk_host_map").unwrap_or_default());
         let is_port_of_another_node =
@@ -216,7 +136,7 @@ impl Device {
 
     /// `pcmk_ACTION_timeout`, or `default` if that is not set.
     pub fn timeout_ms(&self, action: &str, default: u64) -> u64 {
-        self.duration(&format!("pcmk_{action}_timeout")).unwrap_or(default)
+        self.duration_ms(&format!("pcmk_{action}_timeout")).unwrap_or(default)
     }
 
     /// `pcmk_ACTION_retries`: how often an action is tried in all, as Pacemaker counts it.
@@ -234,6 +154,7 @@ impl Device {
         }
     }
 
+    /// Whether `pcmk_delay_base` or `pcmk_delay_max` is set.
     pub fn has_delay(&self) -> bool {
         self.param("pcmk_delay_base").or(self.param("pcmk_delay_max")).is_some()
     }
@@ -241,31 +162,39 @@ impl Device {
     /// The delay before fencing a node: `pcmk_delay_base`, for all targets or by node (`n1:5s;n2:0`), plus a random
     /// part up to `pcmk_delay_max`. `random` is any random number.
     pub fn delay_ms(&self, node: &str, random: u64) -> u64 {
-        let base = self.param("pcmk_delay_base").unwrap_or("0");
-        let base = if base.contains([':', '=']) {
-            parse_map(base)
-                .into_iter()
-                .find(|(name, _)| is_same_name(name, node))
-                .and_then(|(_, delay)| duration::parse_ms(&delay))
+        let base_ms = self.base_delay_ms(node).unwrap_or(0);
+        match self.duration_ms("pcmk_delay_max") {
+            Some(max_ms) if max_ms > base_ms => base_ms + random % (max_ms - base_ms),
+            Some(max_ms) => max_ms,
+            None => base_ms,
+        }
+    }
+
+    fn base_delay_ms(&self, node: &str) -> Option<u64> {
+        let configured = self.param("pcmk_delay_base")?;
+        if configured.contains([':', '=']) {
+            duration::parse_ms(&value_for_node(configured, node)?)
         } else {
-            duration::parse_ms(base)
-        };
-        let base = base.unwrap_or(0);
-        match self.duration("pcmk_delay_max") {
-            Some(max) if max > base => base + random % (max - base),
-            Some(max) => max,
-            None => base,
+            duration::parse_ms(configured)
         }
     }
 
     /// The upper bound of [`Device::delay_ms`].
     pub fn longest_delay_ms(&self, node: &str) -> u64 {
-        self.duration("pcmk_delay_max").unwrap_or_else(|| self.delay_ms(node, 0))
+        self.duration_ms("pcmk_delay_max").unwrap_or_else(|| self.delay_ms(node, 0))
     }
 }
 
-fn is_same_name(a: &str, b: &str) -> bool {
-    a.eq_ignore_ascii_case(b)
+/// Whether a parameter is meant for the cluster, and not for the agent.
+fn is_cluster_parameter(name: &str) -> bool {
+    name.starts_with("pcmk_")
+        || name.starts_with("CRM_meta")
+        || matches!(name, "provides" | "stonith-timeout")
+}
+
+/// The value of the first entry for a node in a map such as `pcmk_host_map`.
+fn value_for_node(map: &str, node: &str) -> Option<String> {
+    parse_map(map).into_iter().find(|(name, _)| name.eq_ignore_ascii_case(node)).map(|(_, value)| value)
 }
 
 /// Parses a map like `n1:1;n2=2,3 n3:4\ b`. A backslash escapes the next character.
@@ -278,6 +207,7 @@ fn parse_map(text: &str) -> Vec<(String, String)> {
             Some('\\') => word.extend(chars.next()),
             Some(':' | '=') if name.is_none() => name = Some(std::mem::take(&mut word)),
             Some(c) if !matches!(c, ';' | ' ' | '\t' | '\n') => word.push(c),
+            // A separator or the end of the text completes an entry.
             end => {
                 let value = std::mem::take(&mut word);
                 pairs.extend(name.take().filter(|name| !name.is_empty()).map(|name| (name, value)));
@@ -311,9 +241,14 @@ mod tests {
         Agent::default()
     }
 
+    /// The agent's input as `name=value` words.
+    fn joined(input: &BTreeMap<String, String>) -> String {
+        input.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(" ")
+    }
+
     #[test]
     fn host_check_selects_targets() {
-        let silent = Agent { lists: false, has_status: false, ..agent() };
+        let no_list_or_status = Agent { lists: false, has_status: false, ..agent() };
         let no_list = Agent { lists: false, ..agent() };
         for (params, agent, node, want) in [
             (&[("pcmk_host_list", "n1 n2")][..], agent(), "n2", Check::Yes),
@@ -325,7 +260,7 @@ mod tests {
             (&[("pcmk_host_check", "status"), ("pcmk_host_list", "n1")][..], agent(), "n1", Check::Status),
             (&[][..], agent(), "n1", Check::List),
             (&[][..], no_list, "n1", Check::Status),
-            (&[][..], silent, "n1", Check::Yes),
+            (&[][..], no_list_or_status, "n1", Check::Yes),
         ] {
             assert_eq!(device(params).check(node, &agent), want, "{params:?}");
         }
@@ -335,29 +270,29 @@ mod tests {
     #[test]
     fn agent_parameters_follow_the_pcmk_settings() {
         let plug = Agent { plug: true, ..agent() };
-        let own = [
+        let mapped = [
             ("ip", "10.0.0.9"),
             ("pcmk_host_map", "n1:plug7;n2:2,3;n3:vm\\ one"),
             ("pcmk_reboot_action", "off"),
         ];
         for (params, agent, node, want) in [
-            (&own[..], agent(), "n1", "action=off ip=10.0.0.9 nodename=n1 port=plug7"),
-            (&own[..], plug, "n2", "action=off ip=10.0.0.9 nodename=n2 plug=2,3"),
-            (&own[..], agent(), "n3", "action=off ip=10.0.0.9 nodename=n3 port=vm one"),
+            (&mapped[..], agent(), "n1", "action=off ip=10.0.0.9 nodename=n1 port=plug7"),
+            (&mapped[..], plug, "n2", "action=off ip=10.0.0.9 nodename=n2 plug=2,3"),
+            (&mapped[..], agent(), "n3", "action=off ip=10.0.0.9 nodename=n3 port=vm one"),
             (&[("pcmk_host_argument", "uuid")][..], agent(), "n1", "action=reboot nodename=n1 uuid=n1"),
             (&[("pcmk_host_argument", "none")][..], agent(), "n1", "action=reboot nodename=n1"),
             (&[("port", "mine")][..], agent(), "n1", "action=reboot nodename=n1 port=mine"),
         ] {
             let call = device(params).call("reboot", Some(node), &agent);
-            let text: Vec<String> = call.iter().map(|(k, v)| format!("{k}={v}")).collect();
-            assert_eq!(text.join(" "), want);
+            assert_eq!(joined(&call), want);
         }
     }
 
     #[test]
     fn a_configured_plug_is_kept_unless_it_is_mapped_to_another_node() {
         let agent = Agent { aliases: vec![("ipaddr".into(), "ip".into())], ..agent() };
-        let (map, argument) = (("pcmk_host_map", "n2:7"), |name| ("pcmk_host_argument", name));
+        let map = ("pcmk_host_map", "n2:7");
+        let argument = |name| ("pcmk_host_argument", name);
         for (params, want) in [
             (&[("plug", "guest-b")][..], "nodename=n2 plug=guest-b"),
             (&[("plug", "guest-b"), map][..], "nodename=n2 plug=guest-b"),
@@ -373,8 +308,7 @@ mod tests {
             (&[argument("nodename"), map][..], "nodename=7"),
         ] {
             let call = device(params).call("off", Some("n2"), &agent);
-            let text: Vec<String> = call.iter().map(|(k, v)| format!("{k}={v}")).collect();
-            assert_eq!(text.join(" "), format!("action=off {want}"), "{params:?}");
+            assert_eq!(joined(&call), format!("action=off {want}"), "{params:?}");
         }
     }
 
@@ -394,48 +328,19 @@ mod tests {
     }
 
     #[test]
-    fn limits_and_tries() {
-        let one = device(&[]);
-        assert_eq!((one.limit(), one.tries("reboot"), one.timeout_ms("off", 60_000)), (1, 2, 60_000));
-        let own =
-            device(&[("pcmk_action_limit", "-1"), ("pcmk_off_retries", "4"), ("pcmk_off_timeout", "9")]);
-        assert_eq!((own.limit(), own.tries("off"), own.timeout_ms("off", 1)), (usize::MAX, 4, 9000));
-        assert_eq!(device(&[("pcmk_action_limit", "3"), ("pcmk_off_retries", "0")]).limit(), 3);
+    fn the_action_limit_defaults_to_one_and_minus_one_lifts_it() {
+        assert_eq!(device(&[]).limit(), 1);
+        assert_eq!(device(&[("pcmk_action_limit", "3")]).limit(), 3);
+        assert_eq!(device(&[("pcmk_action_limit", "-1")]).limit(), usize::MAX);
     }
 
     #[test]
-    fn device_inherits_from_its_template() {
-        let cib = Cib::parse(
-            "<cib><configuration><resources><template id='t' class='stonith' type='fence_x'><instance_attributes id='ti'>\
-             <nvpair name='user' value='all'/><nvpair name='ip' value='any'/></instance_attributes></template>\
-             <primitive id='f' template='t'><instance_attributes id='fi'><nvpair name='ip' value='own'/>\
-             </instance_attributes></primitive></resources></configuration></cib>",
-        );
-        assert_eq!(devices(&cib.unwrap(), "n1", 0), [device(&[("user", "all"), ("ip", "own")])]);
-    }
-
-    #[test]
-    fn rules_in_parameters_are_evaluated_for_the_executing_node() {
-        let block = |expression: &str, ip: &str| {
-            format!(
-                "<instance_attributes score='1'><rule score='INFINITY'><expression operation='eq' {expression}/></rule>\
-                 <nvpair name='ip' value='{ip}'/></instance_attributes>"
-            )
-        };
-        let blocks = [
-            block("attribute='#uname' value='n1'", "by-name"),
-            block("attribute='site' value='far'", "by-attribute"),
-            block("attribute='#id' value='3'", "by-id"),
-        ];
-        let cib = Cib::parse(&format!(
-            "<cib><configuration><nodes><node id='2' uname='n2'><instance_attributes><nvpair name='site' value='far'/>\
-             </instance_attributes></node><node id='3' uname='n3'/></nodes><resources>\
-             <primitive id='f' class='stonith' type='fence_x'>{}<instance_attributes><nvpair name='ip' value='other'/>\
-             </instance_attributes></primitive></resources></configuration></cib>",
-            blocks.concat()
-        ))
-        .unwrap();
-        let ip = |node| super::device(&cib, "f", node, 0).unwrap().params["ip"].clone();
-        assert_eq!(["n1", "n2", "n3", "n4"].map(ip), ["by-name", "by-attribute", "by-id", "other"]);
+    fn tries_and_timeouts_are_set_for_each_action() {
+        let unconfigured = device(&[]);
+        assert_eq!(unconfigured.tries("reboot"), 2);
+        assert_eq!(unconfigured.timeout_ms("off", 60_000), 60_000);
+        let configured = device(&[("pcmk_off_retries", "4"), ("pcmk_off_timeout", "9")]);
+        assert_eq!(configured.tries("off"), 4);
+        assert_eq!(configured.timeout_ms("off", 1), 9000);
     }
 }

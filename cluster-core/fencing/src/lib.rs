@@ -7,6 +7,7 @@ mod action;
 pub mod agents;
 pub mod bans;
 pub mod devices;
+mod node_attributes;
 pub mod power;
 pub mod topology;
 

@@ -10,61 +10,60 @@ use crate::devices::{self, Device};
 use crate::topology::levels;
 use rhapsody_cib::{Cib, ClusterOptions, RuleContext, boolean, sbd};
 
-/// The meta attribute of a device that overrides [`AGENTS`].
+/// The meta attribute with which a device is included in the power check, or excluded, whatever its agent.
 pub const META_ATTRIBUTE: &str = "power-check";
 
-/// The agents that are queried by default, grouped by the reason. Their names are given without `fence_`.
-const AGENTS: [(&str, &[&str]); 4] = [
-    (
-        "a management board is part of the server, and reads its power state",
-        &[
-            "ipmilan",
-            "ipmilanplus",
-            "redfish",
-            "idrac",
-            "drac5",
-            "imm",
-            "ilo",
-            "ilo2",
-            "ilo3",
-            "ilo4",
-            "ilo5",
-            "ilo_ssh",
-            "ilo3_ssh",
-            "ilo4_ssh",
-            "ilo5_ssh",
-            "amt",
-            "amt_ws",
-        ],
-    ),
-    (
-        "a power strip reports the outlet that feeds the server",
-        &[
-            "apc",
-            "apc_snmp",
-            "tripplite_snmp",
-            "eaton_snmp",
-            "emerson",
-            "ipdu",
-            "lindypdu",
-            "netio",
-            "raritan",
-            "raritan_px3",
-            "wti",
-            "cyberpower_ssh",
-        ],
-    ),
-    (
-        "the cloud's API follows a migration, and reports only a stopped instance as off",
-        &["aws", "azure_arm", "gce"],
-    ),
-    ("the lab's switch reports whether the node's processes exist", &["rhapsody_lab"]),
+// The agents that are queried by default, without their `fence_` prefix. `reason` says why.
+const BOARD_AGENTS: &[&str] = &[
+    "ipmilan",
+    "ipmilanplus",
+    "redfish",
+    "idrac",
+    "drac5",
+    "imm",
+    "ilo",
+    "ilo2",
+    "ilo3",
+    "ilo4",
+    "ilo5",
+    "ilo_ssh",
+    "ilo3_ssh",
+    "ilo4_ssh",
+    "ilo5_ssh",
+    "amt",
+    "amt_ws",
 ];
+const POWER_STRIP_AGENTS: &[&str] = &[
+    "apc",
+    "apc_snmp",
+    "tripplite_snmp",
+    "eaton_snmp",
+    "emerson",
+    "ipdu",
+    "lindypdu",
+    "netio",
+    "raritan",
+    "raritan_px3",
+    "wti",
+    "cyberpower_ssh",
+];
+const CLOUD_AGENTS: &[&str] = &["aws", "azure_arm", "gce"];
+const LAB_AGENT: &str = "rhapsody_lab";
 
 /// The reason why this agent is queried by default. `None` if it is not.
 pub fn reason(agent: &str) -> Option<&'static str> {
     let name = agent.strip_prefix("fence_")?;
-    AGENTS.iter().find(|(_, agents)| agents.contains(&name)).map(|(reason, _)| *reason)
+    if BOARD_AGENTS.contains(&name) {
+        Some("a management board is part of the server, and reads its power state")
+    } else if POWER_STRIP_AGENTS.contains(&name) {
+        Some("a power strip reports the outlet that feeds the server")
+    } else if CLOUD_AGENTS.contains(&name) {
+        Some("the cloud's API follows a migration, and reports only a stopped instance as off")
+    } else if name == LAB_AGENT {
+        Some("the lab's switch reports whether the node's processes exist")
+    } else {
+        None
+    }
 }
 
 /// Whether the power check is on. It is off in maintenance mode, where the cluster calls no agent by itself.
@@ -81,15 +80,16 @@ pub fn may_ask(cib: &Cib, device: &Device, now: i64) -> bool {
         return false;
     }
     let element = devices::elements(cib).find(|e| cib.attr(*e, "id") == Some(&device.id));
-    let meta = element.map(|e| devices::values(cib, e, "meta_attributes", &RuleContext::at(now)));
+    let meta = element.map(|e| devices::resolved_values(cib, e, "meta_attributes", &RuleContext::at(now)));
     let configured = meta.and_then(|meta| boolean::parse(meta.get(META_ATTRIBUTE)?));
     configured.unwrap_or_else(|| reason(&device.agent).is_some())
 }
 
-/// Whether the configuration gives the node a fencing level in which every device may be asked.
+/// Whether the configuration gives the node a fencing level in which every device may be queried.
 pub fn covers(cib: &Cib, devices: &[Device], node: &str, now: i64) -> bool {
-    let may_query =
-        |id: &str| devices.iter().any(|d| d.id == id && !d.excludes(node) && may_ask(cib, d, now));
+    let may_query = |id: &str| {
+        devices.iter().any(|device| device.id == id && !device.excludes(node) && may_ask(cib, device, now))
+    };
     let levels = levels(cib, devices, node, FenceAction::Off);
     is_enabled(cib, now) && levels.iter().any(|level| level.iter().all(|member| may_query(&member.device)))
 }
@@ -98,32 +98,44 @@ pub fn covers(cib: &Cib, devices: &[Device], node: &str, now: i64) -> bool {
 mod tests {
     use super::*;
 
+    fn meta(name: &str, value: &str) -> String {
+        format!("<meta_attributes><nvpair name='{name}' value='{value}'/></meta_attributes>")
+    }
+
+    fn parameter(name: &str, value: &str) -> String {
+        format!("<instance_attributes><nvpair name='{name}' value='{value}'/></instance_attributes>")
+    }
+
+    /// Whether n2 would query the only device about n1.
+    fn is_queried(agent: &str, settings: &str) -> bool {
+        let device = format!("<primitive id='f' class='stonith' type='{agent}'>{settings}</primitive>");
+        let xml = format!("<cib><configuration><resources>{device}</resources></configuration></cib>");
+        let cib = Cib::parse(&xml).unwrap();
+        covers(&cib, &devices::devices(&cib, "n2", 0), "n1", 0)
+    }
+
     #[test]
-    fn only_listed_or_chosen_devices_with_their_own_status_action_are_asked() {
-        let set = |kind: &str, name: &str, value: &str| {
-            format!("<{kind}_attributes><nvpair name='{name}' value='{value}'/></{kind}_attributes>")
-        };
-        let (chosen, refused) = (set("meta", "power-check", "true"), set("meta", "power-check", "false"));
-        for (agent, settings, is_asked) in [
-            ("fence_ipmilan", String::new(), true),
-            ("fence_ipmilan", refused, false),
-            ("fence_ipmilan", set("instance", "pcmk_status_action", "off"), false),
-            ("fence_ipmilan", set("instance", "pcmk_host_list", "n2"), false),
-            ("fence_virsh", String::new(), false),
-            ("fence_virsh", chosen.clone(), true),
-            ("fence_virsh", chosen.clone() + &set("instance", "pcmk_list_action", "reboot"), false),
-            ("fence_sbd", chosen, false),
-        ] {
-            let cib = Cib::parse(&format!(
-                "<cib><configuration><resources><primitive id='f' class='stonith' type='{agent}'>{settings}</primitive>\
-                 </resources></configuration></cib>"
-            ))
-            .unwrap();
-            assert_eq!(
-                covers(&cib, &devices::devices(&cib, "n2", 0), "n1", 0),
-                is_asked,
-                "{agent} {settings}"
-            );
-        }
+    fn the_agent_decides_unless_the_meta_attribute_is_set() {
+        assert!(is_queried("fence_ipmilan", ""));
+        assert!(!is_queried("fence_ipmilan", &meta("power-check", "false")));
+        assert!(!is_queried("fence_virsh", ""));
+        assert!(is_queried("fence_virsh", &meta("power-check", "true")));
+    }
+
+    #[test]
+    fn a_device_with_a_replaced_status_or_list_action_is_not_queried() {
+        assert!(!is_queried("fence_ipmilan", &parameter("pcmk_status_action", "off")));
+        let settings = meta("power-check", "true") + &parameter("pcmk_list_action", "reboot");
+        assert!(!is_queried("fence_virsh", &settings));
+    }
+
+    #[test]
+    fn a_device_for_other_nodes_is_not_queried() {
+        assert!(!is_queried("fence_ipmilan", &parameter("pcmk_host_list", "n2")));
+    }
+
+    #[test]
+    fn sbd_is_never_queried() {
+        assert!(!is_queried("fence_sbd", &meta("power-check", "true")));
     }
 }

@@ -21,48 +21,52 @@ pub struct Member {
 /// The levels for a node, in order. Without a topology every device is a level of its own.
 pub fn levels(cib: &Cib, devices: &[Device], node: &str, action: FenceAction) -> Vec<Level> {
     let member = |id: &str| {
-        let device = devices.iter().find(|d| d.id == id);
-        // An unfencing device is switched on when the node rejoins.
-        let stays_off = |d: &Device| d.unfences || d.param("pcmk_reboot_action") == Some("off");
+        let device = devices.iter().find(|device| device.id == id);
         Member { device: id.to_owned(), comes_on: !device.is_some_and(stays_off) }
     };
-    let can_fence = |d: &&Device| !d.excludes(node);
+    let capable = || devices.iter().filter(|device| !device.excludes(node));
     if action == FenceAction::On {
         // All unfencing devices must succeed.
         let unfencing: Level =
-            devices.iter().filter(|d| d.unfences).filter(can_fence).map(|d| member(&d.id)).collect();
+            capable().filter(|device| device.unfences).map(|device| member(&device.id)).collect();
         if !unfencing.is_empty() {
             return vec![unfencing];
         }
     }
-    let topology = topology(cib, node);
-    if topology.is_empty() {
-        return devices.iter().filter(can_fence).map(|d| vec![member(&d.id)]).collect();
+    let configured = configured_levels(cib, node);
+    if configured.is_empty() {
+        return capable().map(|device| vec![member(&device.id)]).collect();
     }
-    topology.into_values().map(|names| names.into_iter().map(member).collect()).collect()
+    configured.into_values().map(|ids| ids.into_iter().map(member).collect()).collect()
 }
 
-/// The device names of a node's levels, by index. Levels that target the node by name take precedence. Otherwise all
-/// levels of the first matching pattern or attribute apply.
-fn topology<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
+/// Whether a reboot leaves the device off. An unfencing device is switched on only when the node rejoins.
+fn stays_off(device: &Device) -> bool {
+    device.unfences || device.param("pcmk_reboot_action") == Some("off")
+}
+
+/// The device ids of a node's levels in the fencing topology, by index. Levels that target the node by name take
+/// precedence. Otherwise all levels of the first matching pattern or attribute apply.
+fn configured_levels<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>> {
     let Some(topology) = cib.fencing_topology() else { return BTreeMap::new() };
-    let elements: Vec<Element> = cib.children_named(topology, "fencing-level").collect();
-    let target_of = |e: &Element| {
-        let attr = |name| cib.attr(*e, name);
-        (attr("target"), attr("target-pattern"), attr("target-attribute"), attr("target-value"))
-    };
+    let elements = || cib.children_named(topology, "fencing-level");
     let by_name =
-        elements.iter().find(|e| cib.attr(**e, "target").is_some_and(|t| t.eq_ignore_ascii_case(node)));
-    let Some(first) = by_name.or_else(|| elements.iter().find(|e| matches_node(cib, **e, node))) else {
+        elements().find(|e| cib.attr(*e, "target").is_some_and(|name| name.eq_ignore_ascii_case(node)));
+    let Some(first) = by_name.or_else(|| elements().find(|e| matches_node(cib, *e, node))) else {
         return BTreeMap::new();
     };
     let mut levels: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
-    for e in elements.iter().filter(|e| target_of(e) == target_of(first)) {
-        let index = cib.attr(*e, "index").and_then(|i| i.parse().ok()).unwrap_or(1);
-        let names = cib.attr(*e, "devices").unwrap_or_default();
-        levels.entry(index).or_default().extend(names.split(',').map(str::trim).filter(|id| !id.is_empty()));
+    for level in elements().filter(|e| has_same_target(cib, *e, first)) {
+        let index = cib.attr(level, "index").and_then(|index| index.parse().ok()).unwrap_or(1);
+        let ids = cib.attr(level, "devices").unwrap_or_default().split(',').map(str::trim);
+        levels.entry(index).or_default().extend(ids.filter(|id| !id.is_empty()));
     }
     levels
+}
+
+fn has_same_target(cib: &Cib, level: Element, other: Element) -> bool {
+    let attributes = ["target", "target-pattern", "target-attribute", "target-value"];
+    attributes.iter().all(|name| cib.attr(level, name) == cib.attr(other, name))
 }
 
 /// Whether a regular expression matches `name`. An invalid or oversized expression matches nothing.
@@ -91,18 +95,30 @@ mod tests {
     use super::*;
     use crate::devices::devices;
 
+    /// The levels for a node, each as its device ids joined by `+`.
     fn level_names(cib: &Cib, node: &str, action: FenceAction) -> Vec<String> {
-        let show = |level: Level| level.into_iter().map(|m| m.device).collect::<Vec<_>>().join("+");
+        let show = |level: Level| level.into_iter().map(|member| member.device).collect::<Vec<_>>().join("+");
         levels(cib, &devices(cib, "n1", 0), node, action).into_iter().map(show).collect()
     }
 
-    fn cib(topology: &str) -> Cib {
-        let text = "<cib><configuration><nodes><node id='7' uname='db1'><instance_attributes id='ni'><nvpair id='nv' name='rack' value='4'/></instance_attributes></node></nodes><resources>
-            <primitive id='a' class='stonith' type='fence_a'/>
-            <primitive id='b' class='stonith' type='fence_b'/>
-            <primitive id='c' class='stonith' type='fence_c'><meta_attributes id='cm'><nvpair id='c1' name='target-role' value='Stopped'/></meta_attributes></primitive>
-            </resources><fencing-topology>LEVELS</fencing-topology></configuration></cib>";
-        Cib::parse(&text.replace("LEVELS", topology)).unwrap()
+    /// A CIB with the devices `a` and `b`, the disabled device `c`, and the node `db1` with `rack=4`.
+    fn cib(levels: &str) -> Cib {
+        let xml = format!(
+            "<cib><configuration>
+               <nodes><node id='7' uname='db1'>
+                 <instance_attributes id='ni'><nvpair id='nv' name='rack' value='4'/></instance_attributes>
+               </node></nodes>
+               <resources>
+                 <primitive id='a' class='stonith' type='fence_a'/>
+                 <primitive id='b' class='stonith' type='fence_b'/>
+                 <primitive id='c' class='stonith' type='fence_c'><meta_attributes id='cm'>
+                   <nvpair id='c1' name='target-role' value='Stopped'/>
+                 </meta_attributes></primitive>
+               </resources>
+               <fencing-topology>{levels}</fencing-topology>
+             </configuration></cib>"
+        );
+        Cib::parse(&xml).unwrap()
     }
 
     #[test]
@@ -113,7 +129,8 @@ mod tests {
     #[test]
     fn a_level_keeps_devices_that_are_disabled_or_missing() {
         let cib = cib("<fencing-level id='l2' target='n1' index='2' devices='b'/>
-             <fencing-level id='l1' target='n1' index='1' devices='a,c'/><fencing-level id='l3' target='n1' index='3' devices='a, gone'/>");
+             <fencing-level id='l1' target='n1' index='1' devices='a,c'/>
+             <fencing-level id='l3' target='n1' index='3' devices='a, gone'/>");
         assert_eq!(level_names(&cib, "n1", FenceAction::Reboot), ["a+c", "b", "a+gone"]);
         assert_eq!(level_names(&cib, "n2", FenceAction::Reboot), ["a", "b"]);
     }
@@ -123,7 +140,8 @@ mod tests {
         let cib = cib("<fencing-level id='l1' target-pattern='^n[12]$' index='1' devices='a'/>
              <fencing-level id='l2' target-pattern='^n[12]$' index='2' devices='b'/>
              <fencing-level id='l3' target-attribute='rack' target-value='4' index='1' devices='a,b'/>
-             <fencing-level id='l4' target-pattern='n' index='1' devices='b'/><fencing-level id='l5' target='n2' index='1' devices='b'/>");
+             <fencing-level id='l4' target-pattern='n' index='1' devices='b'/>
+             <fencing-level id='l5' target='n2' index='1' devices='b'/>");
         for (node, want) in
             [("n1", &["a", "b"][..]), ("n2", &["b"]), ("n3", &["b"]), ("db1", &["a+b"]), ("x", &["a", "b"])]
         {
@@ -137,10 +155,7 @@ mod tests {
         let b = cib.by_id("b").unwrap();
         let meta = nvpair::block_mut(&mut cib, b, "meta_attributes");
         nvpair::set(&mut cib, meta, "provides", "unfencing");
-        let on = level_names(&cib, "n1", FenceAction::On);
-        assert_eq!(
-            (on, level_names(&cib, "n1", FenceAction::Off)),
-            (vec!["b".to_owned()], vec!["a".to_owned()])
-        );
+        assert_eq!(level_names(&cib, "n1", FenceAction::On), ["b"]);
+        assert_eq!(level_names(&cib, "n1", FenceAction::Off), ["a"]);
     }
 }
