@@ -9,8 +9,15 @@ use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// `struct watchdog_info`: options, firmware version and 32 bytes of identity.
-type Info = [u32; 10];
+/// `struct watchdog_info` of linux/watchdog.h.
+#[derive(Default)]
+#[repr(C)]
+struct Info {
+    options: u32,
+    _firmware_version: u32,
+    identity: [u8; 32],
+}
+
 // The `WDIOC_*` requests and their flags, from linux/watchdog.h.
 const GET_SUPPORT: Opcode = opcode::read::<Info>(b'W', 0);
 const SET_OPTIONS: Opcode = opcode::read::<i32>(b'W', 4);
@@ -20,27 +27,27 @@ const DISABLE_CARD: i32 = 1;
 const MAGIC_CLOSE: u32 = 0x0100;
 /// The major and minor number of /dev/watchdog, which is another name of the first watchdog.
 const DEV_WATCHDOG: (u32, u32) = (10, 130);
-/// The indices in [`Info`] of the option flags, and of the first four bytes of the identity.
-const INFO_OPTIONS: usize = 0;
-const INFO_IDENTITY: usize = 2;
 
 /// An open, and therefore armed, watchdog.
 pub struct Device(File);
 
 /// Where sysfs describes a watchdog of this kernel; `None` for any other file.
 pub(crate) fn sysfs_directory(file: &Metadata) -> Option<PathBuf> {
-    match (rustix::fs::major(file.rdev()), rustix::fs::minor(file.rdev())) {
-        _ if !file.file_type().is_char_device() => None,
-        DEV_WATCHDOG => Some("/sys/class/watchdog/watchdog0".into()),
-        (major, minor) => Some(PathBuf::from(format!("/sys/dev/char/{major}:{minor}"))).filter(|directory| {
-            directory.join("subsystem").read_link().is_ok_and(|class| class.ends_with("watchdog"))
-        }),
+    if !file.file_type().is_char_device() {
+        return None;
     }
+    let (major, minor) = (rustix::fs::major(file.rdev()), rustix::fs::minor(file.rdev()));
+    if (major, minor) == DEV_WATCHDOG {
+        return Some("/sys/class/watchdog/watchdog0".into());
+    }
+    let directory = PathBuf::from(format!("/sys/dev/char/{major}:{minor}"));
+    let class = directory.join("subsystem").read_link().ok()?;
+    class.ends_with("watchdog").then_some(directory)
 }
 
 /// `ipmi_watchdog` has magic close without reporting it, and is not in sysfs's class of watchdogs.
 fn is_ipmi(info: &Info) -> bool {
-    info[INFO_IDENTITY].to_ne_bytes() == *b"IPMI"
+    info.identity.starts_with(b"IPMI")
 }
 
 impl From<OwnedFd> for Device {
@@ -63,7 +70,7 @@ impl Device {
             OpenOptions::new().write(true).custom_flags(libc::O_NONBLOCK | libc::O_NOCTTY).open(path)?;
         let device = Device(file);
         let info = device.info().map_err(|_| Error::other("it is not a watchdog"))?;
-        if info[INFO_OPTIONS] & MAGIC_CLOSE == 0 && !is_ipmi(&info) && device.can_be_disarmed() {
+        if info.options & MAGIC_CLOSE == 0 && !is_ipmi(&info) && device.can_be_disarmed() {
             device.disarm()?;
             return Err(Error::other("its driver has no magic close, so a crash would disarm it"));
         }
@@ -72,7 +79,7 @@ impl Device {
 
     fn info(&self) -> Result<Info> {
         let mut info = Info::default();
-        // SAFETY: the request fills a `watchdog_info`, which has the size and alignment of `Info`.
+        // SAFETY: the request fills a `watchdog_info`, whose layout `Info` has.
         unsafe { ioctl(&self.0, Updater::<GET_SUPPORT, Info>::new(&mut info)) }?;
         Ok(info)
     }
@@ -120,16 +127,27 @@ impl Device {
         } else {
             self.0.metadata().ok().as_ref().and_then(sysfs_directory)
         };
-        let flag = directory.and_then(|directory| std::fs::read(directory.join("nowayout")).ok());
-        !matches!(flag.as_deref(), Some([b'1' | b'Y', ..]))
+        let nowayout = directory.and_then(|directory| std::fs::read(directory.join("nowayout")).ok());
+        // sysfs shows a boolean as `1` or as `Y`.
+        !matches!(nowayout.as_deref(), Some([b'1' | b'Y', ..]))
     }
 }
 
-#[test]
-fn another_file_is_refused_unchanged() {
-    let temp = tempfile::tempdir().unwrap();
-    let path = temp.path().join("file");
-    std::fs::write(&path, "data").unwrap();
-    assert_eq!(Device::open(&path).err().unwrap().to_string(), "it is not a watchdog");
-    assert_eq!(std::fs::read(&path).unwrap(), b"data");
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_file_is_refused_unchanged() {
+        let temp = tempfile::tempdir().unwrap();
+        let path = temp.path().join("file");
+        std::fs::write(&path, "data").unwrap();
+        assert_eq!(Device::open(&path).err().unwrap().to_string(), "it is not a watchdog");
+        assert_eq!(std::fs::read(&path).unwrap(), b"data");
+    }
+
+    #[test]
+    fn info_has_the_size_of_the_kernels_struct() {
+        assert_eq!(size_of::<Info>(), 40);
+    }
 }

@@ -1,6 +1,8 @@
 //! Reads and writes an sbd disk. Any call may block for as long as the storage does.
 
-use crate::format::{self, Command, Header, NAME_BYTES_MAX, Slot, Timeouts, owner_sector};
+use crate::format::{
+    self, Command, Header, NAME_BYTES_MAX, SECTORS_PER_SLOT, Slot, Timeouts, message_sector, owner_sector,
+};
 use std::fs::{File, OpenOptions};
 use std::io::{Error, Result, Seek, SeekFrom};
 use std::os::unix::fs::{FileExt, FileTypeExt, OpenOptionsExt};
@@ -11,6 +13,11 @@ const ALIGNMENT: usize = 4096;
 const IMAGE_SECTOR_BYTES: usize = 512;
 /// The first byte of the owner sector of an allocated slot.
 const SLOT_IN_USE: u8 = 1;
+/// A disk is formatted with as many slots as its header can count.
+const FORMATTED_SLOTS: u8 = u8::MAX;
+const HEADER_SECTOR: usize = 0;
+/// The header and all slots.
+const FORMATTED_SECTORS: usize = 1 + SECTORS_PER_SLOT * FORMATTED_SLOTS as usize;
 
 /// An open sbd disk; [`crate::format`] describes its sectors.
 pub struct Disk {
@@ -19,6 +26,7 @@ pub struct Disk {
 }
 
 impl Disk {
+    /// Opens a block device for direct I/O, without reading it.
     pub fn open(path: &str) -> Result<Disk> {
         Disk::open_with(path, 0)
     }
@@ -26,7 +34,7 @@ impl Disk {
     /// For [`Disk::format`]: fails if the disk is mounted, part of a volume, or too small.
     pub fn open_unused(path: &str) -> Result<Disk> {
         let mut disk = Disk::open_with(path, libc::O_EXCL)?;
-        let needed = (owner_sector(u8::MAX) * disk.sector_bytes) as u64;
+        let needed = (FORMATTED_SECTORS * disk.sector_bytes) as u64;
         if disk.file.seek(SeekFrom::End(0))? < needed {
             return Err(Error::other(format!("it is smaller than {needed} bytes")));
         }
@@ -50,12 +58,14 @@ impl Disk {
 
     /// Erases all slots and writes a header.
     pub fn format(&self, timeouts: Timeouts, uuid: [u8; 16]) -> Result<()> {
-        let header = Header { slots: u8::MAX, sector_bytes: self.sector_bytes as u32, timeouts, uuid };
-        self.write(0, owner_sector(header.slots), &header.to_bytes())
+        let header =
+            Header { slots: FORMATTED_SLOTS, sector_bytes: self.sector_bytes as u32, timeouts, uuid };
+        self.write(HEADER_SECTOR, FORMATTED_SECTORS, &header.to_bytes())
     }
 
+    /// Reads the header. Fails if it was written for another sector size.
     pub fn header(&self) -> Result<Header> {
-        let header = Header::parse(&self.read(0, 1)?).map_err(Error::other)?;
+        let header = Header::parse(&self.read(HEADER_SECTOR, 1)?).map_err(Error::other)?;
         if header.sector_bytes as usize != self.sector_bytes {
             let (formatted, actual) = (header.sector_bytes, self.sector_bytes);
             return Err(Error::other(format!(
@@ -68,14 +78,14 @@ impl Disk {
     /// The slots that are in use.
     pub fn slots(&self) -> Result<Vec<Slot>> {
         let count = self.header()?.slots;
-        let sectors = self.read(1, 2 * usize::from(count))?;
-        let pairs = (0..count).zip(sectors.chunks(2 * self.sector_bytes));
+        let sectors = self.read(owner_sector(0), SECTORS_PER_SLOT * usize::from(count))?;
+        let pairs = (0..count).zip(sectors.chunks(SECTORS_PER_SLOT * self.sector_bytes));
         Ok(pairs.filter_map(|(index, pair)| Slot::parse(index, pair)).collect())
     }
 
     /// Reads one slot; `None` if it is free.
     pub fn slot(&self, index: u8) -> Result<Option<Slot>> {
-        Ok(Slot::parse(index, &self.read(owner_sector(index), 2)?))
+        Ok(Slot::parse(index, &self.read(owner_sector(index), SECTORS_PER_SLOT)?))
     }
 
     /// Finds the node's slot, or takes the first free one from `preferred` on.
@@ -92,7 +102,8 @@ impl Disk {
         let free =
             (preferred..count).chain(0..count).find(|index| used.iter().all(|slot| slot.index != *index));
         let index = free.ok_or_else(|| Error::other("it has no free slot"))?;
-        self.write(owner_sector(index), 2, &format::record(SLOT_IN_USE, node))?;
+        // Writing both sectors also erases any old message.
+        self.write(owner_sector(index), SECTORS_PER_SLOT, &format::record(SLOT_IN_USE, node))?;
         Ok(index)
     }
 
@@ -104,12 +115,12 @@ impl Disk {
             return Err(Error::other(format!("it has no slot for '{}'", node.escape_debug())));
         }
         let message = format::record(command as u8, sender);
-        slots.iter().try_for_each(|slot| self.write(owner_sector(slot.index) + 1, 1, &message))
+        slots.iter().try_for_each(|slot| self.write(message_sector(slot.index), 1, &message))
     }
 
     /// Erases the message in a slot, and keeps its owner.
     pub fn clear(&self, index: u8) -> Result<()> {
-        self.write(owner_sector(index) + 1, 1, &[])
+        self.write(message_sector(index), 1, &[])
     }
 
     fn read(&self, first: usize, sectors: usize) -> Result<Vec<u8>> {
@@ -145,23 +156,59 @@ pub fn host_name() -> String {
 mod tests {
     use super::*;
 
+    const TIMEOUTS: Timeouts = Timeouts { watchdog_s: 5, allocate_s: 2, loop_s: 1, msgwait_s: 10 };
+    const LAST_SLOT: u8 = FORMATTED_SLOTS - 1;
+    const MIB: u64 = 1 << 20;
+
+    /// Opens an image of zeros, which is deleted when the disk is dropped.
+    fn blank_disk(bytes: u64) -> Result<Disk> {
+        let image = tempfile::NamedTempFile::new().unwrap();
+        image.as_file().set_len(bytes).unwrap();
+        Disk::open_unused(image.path().to_str().unwrap())
+    }
+
+    fn formatted_disk() -> Disk {
+        let disk = blank_disk(MIB).unwrap();
+        disk.format(TIMEOUTS, [1; 16]).unwrap();
+        disk
+    }
+
+    /// The messages in the slots that are in use, in the order of the slots.
+    fn commands(disk: &Disk) -> Vec<Command> {
+        disk.slots().unwrap().into_iter().filter_map(|slot| slot.command).collect()
+    }
+
+    #[test]
+    fn a_disk_that_is_too_small_is_refused() {
+        assert!(blank_disk(0).err().unwrap().to_string().contains("smaller"));
+    }
+
+    #[test]
+    fn no_slot_is_allocated_on_an_unformatted_disk() {
+        let error = blank_disk(MIB).unwrap().allocate("n1", 0).unwrap_err();
+        assert!(error.to_string().contains("not an sbd disk"));
+    }
+
+    #[test]
+    fn a_node_keeps_its_slot_and_the_search_for_a_free_one_wraps_around() {
+        let disk = formatted_disk();
+        assert_eq!(disk.allocate("n1", LAST_SLOT).unwrap(), LAST_SLOT);
+        assert_eq!(disk.allocate("n2", LAST_SLOT).unwrap(), 0);
+        assert_eq!(disk.allocate("N1", LAST_SLOT).unwrap(), LAST_SLOT);
+    }
+
     #[test]
     fn a_message_reaches_only_its_slot() {
-        let temp = tempfile::tempdir().unwrap();
-        let path = temp.path().join("disk");
-        let (image, path) = (File::create(&path).unwrap(), path.to_str().unwrap());
-        assert!(Disk::open_unused(path).err().unwrap().to_string().contains("smaller"));
-        image.set_len(1 << 20).unwrap();
-        let disk = Disk::open_unused(path).unwrap();
-        assert!(disk.allocate("n1", 0).unwrap_err().to_string().contains("not an sbd disk"));
-        disk.format(Timeouts { watchdog_s: 5, allocate_s: 2, loop_s: 1, msgwait_s: 10 }, [1; 16]).unwrap();
-        assert_eq!(["n1", "n2", "N1"].map(|node| disk.allocate(node, 254).unwrap()), [254, 0, 254]);
+        let disk = formatted_disk();
+        disk.allocate("n1", LAST_SLOT).unwrap();
+        disk.allocate("n2", 0).unwrap();
         assert!(disk.send("n3", Command::Reset, "n2").is_err());
+
         disk.send("n1", Command::Reset, "n2").unwrap();
-        let commands = || Vec::from_iter(disk.slots().unwrap().into_iter().filter_map(|slot| slot.command));
-        assert_eq!(commands(), [Command::Clear, Command::Reset]);
-        assert_eq!(disk.slot(254).unwrap().unwrap().sender, "n2");
-        disk.clear(254).unwrap();
-        assert_eq!(commands(), [Command::Clear; 2]);
+        assert_eq!(commands(&disk), [Command::Clear, Command::Reset]);
+        assert_eq!(disk.slot(LAST_SLOT).unwrap().unwrap().sender, "n2");
+
+        disk.clear(LAST_SLOT).unwrap();
+        assert_eq!(commands(&disk), [Command::Clear; 2]);
     }
 }

@@ -31,21 +31,27 @@ impl Lease {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
     Feed,
-    /// [`Feeder::decide`] never returns this, because another program could open a closed device and feed it.
+    /// Kept for compatibility. [`Feeder::decide`] never returns it, because another program could open a closed device
+    /// and feed it.
     FeedAndClose,
     /// The node is fenced, and the device may be fed one last time to give it the shortest timeout.
     Hasten(Command),
     /// Do not touch the device; even opening it feeds it.
     Starve(Cause),
+    /// The node has shut down cleanly, so the watchdog may be stopped.
     Disarm,
 }
 
 /// The reason why the watchdog is not fed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
+    /// A poison pill or an order to reset has arrived.
     Fenced,
+    /// The node process exists, but has not renewed its lease.
     Hung,
+    /// A node without disks has no confirmation of quorum.
     NoQuorum,
+    /// A node with disks can read too few of them, and has no confirmation of quorum either.
     NoDisks,
 }
 
@@ -63,7 +69,9 @@ impl fmt::Display for Cause {
 /// Why the machine must go down now, whether or not the watchdog works.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reset {
+    /// The node is fenced with this command.
     Pill(Command),
+    /// The watchdog has not been fed for its whole timeout.
     Timeout,
 }
 
@@ -71,7 +79,8 @@ pub enum Reset {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Memory {
-    /// Disks that were missing at the start, and do not count yet. Their first read clears the slot.
+    /// The indices of the late disks: those that were missing at the start, and do not count yet. The first read of
+    /// such a disk clears the node's slot on it.
     pub late_disks: BTreeSet<usize>,
     /// The time of the last feeding, while the watchdog is being starved.
     pub starved_since: Option<u64>,
@@ -81,7 +90,7 @@ pub struct Memory {
 #[derive(Debug, Clone)]
 pub struct Feeder {
     timeout_s: u32,
-    /// For each disk, the time until which its last read is valid.
+    /// For each disk, the time until which its last read vouches that the slot holds no pill.
     clear_until: Vec<u64>,
     /// For each late disk, the time at which a pill may have been cleared from it.
     cleared_at: BTreeMap<usize, u64>,
@@ -111,6 +120,7 @@ impl Feeder {
         }
     }
 
+    /// The state to hand to [`resume`](Self::resume) after a crash.
     pub fn memory(&self) -> &Memory {
         &self.memory
     }
@@ -131,15 +141,22 @@ impl Feeder {
             self.pill = Some(command);
             return;
         }
-        let lease_ms = timing::disk_lease_ms(self.timeout_s);
-        let mut others = self.clear_until.iter().enumerate().filter(|(other, _)| *other != disk);
-        if self.cleared_at.get(&disk).is_some_and(|at| others.any(|(_, until)| *until < at + 2 * lease_ms)) {
+        if self.awaits_other_disks(disk) {
             return;
         }
         self.memory.late_disks.remove(&disk);
         if let Some(until) = self.clear_until.get_mut(disk) {
-            *until = started + lease_ms;
+            *until = started + timing::disk_lease_ms(self.timeout_s);
         }
+    }
+
+    /// Whether a pill may have been cleared from this disk, and some other disk has not confirmed yet that there is no
+    /// new one. That takes a read which started at least one lease later, and so is valid until two leases later.
+    fn awaits_other_disks(&self, disk: usize) -> bool {
+        let Some(cleared_at) = self.cleared_at.get(&disk) else { return false };
+        let lease_ms = timing::disk_lease_ms(self.timeout_s);
+        let mut others = self.clear_until.iter().enumerate().filter(|(other, _)| *other != disk);
+        others.any(|(_, until)| *until < cleared_at + 2 * lease_ms)
     }
 
     /// The reset that is due at this time, based on the last [`decide`](Self::decide).
@@ -158,7 +175,8 @@ impl Feeder {
         self.pill = self.pill.or(lease.reset.then_some(Command::Reset));
         let cause = self.starvation_cause(now, lease, node_process_exists);
         // Starvation counts from the last feeding, or from now if this feeder has never fed.
-        self.memory.starved_since = cause.and(self.memory.starved_since.or(self.fed_at).or(Some(now)));
+        let starved_since = self.memory.starved_since.or(self.fed_at).unwrap_or(now);
+        self.memory.starved_since = cause.is_some().then_some(starved_since);
         self.fed_at = cause.is_none().then_some(now);
         match (self.pill, cause) {
             (Some(pill), None) if !self.hastened => {
@@ -167,8 +185,8 @@ impl Feeder {
             }
             (Some(_), _) => Action::Starve(Cause::Fenced),
             (None, Some(cause)) => Action::Starve(cause),
-            _ if lease.idle && !node_process_exists => Action::Disarm,
-            _ => Action::Feed,
+            (None, None) if lease.idle && !node_process_exists => Action::Disarm,
+            (None, None) => Action::Feed,
         }
     }
 
@@ -191,6 +209,7 @@ mod tests {
     use super::Action::*;
     use super::*;
 
+    /// The lease of a responsive node that runs resources, and has no quorum.
     const ALIVE: Lease = Lease { idle: false, ..Lease::RELEASED };
 
     fn with_disks(disks: usize) -> Feeder {
@@ -200,7 +219,7 @@ mod tests {
     #[test]
     fn without_disks_the_lease_decides() {
         let quorate = Lease { quorate_until: 2000, ..ALIVE };
-        for (now, lease, exists, action) in [
+        for (now, lease, process_exists, action) in [
             (1000, quorate, true, Feed),
             (1000, quorate, false, Feed),
             (1900, quorate, true, Feed),
@@ -211,7 +230,8 @@ mod tests {
             (1000, Lease { reset: true, ..quorate }, true, Hasten(Command::Reset)),
             (2000, Lease { reset: true, ..quorate }, true, Starve(Cause::Fenced)),
         ] {
-            assert_eq!(with_disks(0).decide(now, &lease, exists), action, "{now} {lease:?} {exists}");
+            let decided = with_disks(0).decide(now, &lease, process_exists);
+            assert_eq!(decided, action, "{now} {lease:?} {process_exists}");
         }
     }
 

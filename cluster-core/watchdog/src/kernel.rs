@@ -30,6 +30,7 @@ pub struct Kernel {
     sysrq: Option<File>,
 }
 
+/// Whether the path is a watchdog of this kernel, as opposed to an emulated one.
 fn is_kernel_watchdog(watchdog: &Path) -> bool {
     watchdog.metadata().is_ok_and(|file| device::sysfs_directory(&file).is_some())
 }
@@ -66,18 +67,20 @@ impl Kernel {
                 }
                 self.sysrq(SYSRQ_CRASH);
             }
+            // Any other command, and a crash dump without sysrq, is a plain reboot.
             _ => {}
         }
         self.sysrq(SYSRQ_REBOOT);
         let _ = reboot(RebootCommand::Restart);
     }
 
+    /// Triggers a sysrq function. Returns whether the kernel has accepted it.
     fn sysrq(&self, key: u8) -> bool {
         self.sysrq.as_ref().is_some_and(|mut file| file.write_all(&[key]).is_ok())
     }
 }
 
-/// No test may make a [`Kernel`].
+/// No test may create a [`Kernel`], because that could take down the machine that runs the tests.
 #[cfg(test)]
 mod tests {
     use super::*;

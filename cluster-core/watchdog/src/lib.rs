@@ -20,7 +20,6 @@ use std::fmt;
 pub const ATTRIBUTE: &str = "#watchdog";
 /// The node attribute with the disks that the node cannot read, separated by `;`.
 pub const LOST_DISKS_ATTRIBUTE: &str = "#sbd-lost-disks";
-
 /// The node attribute with the settings in sbd's file that the node ignores, separated by `;`.
 pub const IGNORED_ATTRIBUTE: &str = "#sbd-ignored";
 
@@ -47,6 +46,7 @@ impl Announcement {
         })
     }
 
+    /// Whether the node fences itself by its watchdog alone, without poison pills.
     pub fn is_diskless(&self) -> bool {
         self.disks == 0
     }
@@ -59,7 +59,9 @@ impl Announcement {
     /// Whether the node is certain to see a pill from a fence device that has `written` disks, of which the node reads
     /// `shared`. The device succeeds once the pill is on a majority of its disks.
     pub fn receives(&self, written: usize, shared: usize) -> bool {
+        // At worst, the device's majority includes all the disks that the node does not share.
         let surely_written = (shared + majority(written)).saturating_sub(written);
+        // The disks with the pill must overlap any set of disks that lets the node go on feeding.
         !self.is_diskless() && surely_written + disks_to_read(self.disks) > self.disks
     }
 }

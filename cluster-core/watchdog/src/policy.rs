@@ -19,19 +19,24 @@ pub enum Delay {
     Msgwait,
 }
 
+/// The settings of sbd's file that concern only this node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Policy {
+    /// `SBD_DELAY_START`.
     pub start_delay: Delay,
-    /// The action at a timeout, as the pill with the same effect.
+    /// `SBD_TIMEOUT_ACTION`: the action at a timeout, as the pill with the same effect.
     pub timeout_action: Command,
     /// Whether cached data is written to disk before the timeout action.
     pub flushes: bool,
-    /// The watchdog's timeout during a crash dump; 0 stops it.
+    /// `-C` in `SBD_OPTS`: the watchdog's timeout during a crash dump; 0 stops it.
     pub dump_timeout_s: u32,
     /// Unknown variables, bad values and unsupported options.
     pub ignored: Vec<String>,
 }
+
+/// A setting is unknown or unsupported, or has an invalid value.
+struct Unusable;
 
 impl Policy {
     /// Returns the defaults if the file cannot be read. [`sysconfig::Settings::read`] reports that error.
@@ -39,6 +44,7 @@ impl Policy {
         Policy::parse(&input::file(sysconfig::path(paths), Kind::Settings).unwrap_or_default())
     }
 
+    /// Parses the text of the file.
     pub fn parse(text: &str) -> Policy {
         let mut policy = Policy {
             start_delay: Delay::Seconds(0),
@@ -49,13 +55,7 @@ impl Policy {
         };
         let variables = sysconfig::variables(text);
         for (name, value) in variables.iter().filter(|(name, _)| name.starts_with("SBD_")) {
-            let accepted = match (name.as_str(), value.trim()) {
-                (_, "") => Some(()),
-                ("SBD_DELAY_START", value) => parse_delay(value).map(|delay| policy.start_delay = delay),
-                ("SBD_TIMEOUT_ACTION", value) => policy.set_action(value),
-                _ => rhapsody_options::SBD.iter().find(|row| row.name == name).map(drop),
-            };
-            if accepted.is_none() {
+            if policy.set_variable(name, value.trim()).is_err() {
                 policy.ignore(&format!("{name}={value}"));
             }
         }
@@ -64,8 +64,22 @@ impl Policy {
         policy
     }
 
-    /// Applies a value of `SBD_TIMEOUT_ACTION`. Returns `None`, and changes nothing, if it is invalid.
-    fn set_action(&mut self, value: &str) -> Option<()> {
+    /// Applies a variable. An empty one keeps its default, and a known one that is no part of the policy is skipped.
+    fn set_variable(&mut self, name: &str, value: &str) -> Result<(), Unusable> {
+        if value.is_empty() {
+            return Ok(());
+        }
+        match name {
+            "SBD_DELAY_START" => self.start_delay = parse_delay(value).ok_or(Unusable)?,
+            "SBD_TIMEOUT_ACTION" => self.set_action(value)?,
+            _ if rhapsody_options::SBD.iter().any(|known| known.name == name) => {}
+            _ => return Err(Unusable),
+        }
+        Ok(())
+    }
+
+    /// Applies a value of `SBD_TIMEOUT_ACTION`. It changes nothing if any word of it is invalid.
+    fn set_action(&mut self, value: &str) -> Result<(), Unusable> {
         let (mut action, mut flushes) = (Command::Reset, true);
         for word in value.split(',').map(str::trim) {
             match word {
@@ -73,31 +87,35 @@ impl Policy {
                 "reboot" => action = Command::Reset,
                 "off" => action = Command::Off,
                 "crashdump" => action = Command::Crashdump,
-                _ => return None,
+                _ => return Err(Unusable),
             }
         }
         (self.timeout_action, self.flushes) = (action, flushes);
-        Some(())
+        Ok(())
     }
 
     /// Applies `SBD_OPTS`. An option's value may be attached (`-C60`) or be the next word.
     fn set_options(&mut self, options: &str) {
         let mut words = options.split_whitespace().peekable();
         while let Some(word) = words.next() {
-            let (option, attached) = word.split_at_checked(2).unwrap_or((word, ""));
+            let (option, attached) = word.split_at_checked("-C".len()).unwrap_or((word, ""));
             let value =
                 words.next_if(|next| attached.is_empty() && !next.starts_with('-')).unwrap_or(attached);
-            let accepted = match option {
-                // `sysconfig` reads the slot name of `-n`, and `-v` only makes sbd verbose.
-                "-n" | "-v" => Some(()),
-                "-r" => self.set_action(value),
-                "-C" => value.parse().ok().map(|seconds| self.dump_timeout_s = seconds),
-                _ => None,
-            };
-            if accepted.is_none() {
+            if self.set_option(option, value).is_err() {
                 self.ignore(&format!("{word} in SBD_OPTS"));
             }
         }
+    }
+
+    fn set_option(&mut self, option: &str, value: &str) -> Result<(), Unusable> {
+        match option {
+            // `sysconfig` reads the slot name of `-n`, and `-v` only makes sbd verbose.
+            "-n" | "-v" => {}
+            "-r" => self.set_action(value)?,
+            "-C" => self.dump_timeout_s = value.parse().map_err(|_| Unusable)?,
+            _ => return Err(Unusable),
+        }
+        Ok(())
     }
 
     /// Records an ignored setting in a form that fits into a node attribute, where `;` is the separator.
@@ -109,6 +127,7 @@ impl Policy {
     }
 }
 
+/// Parses `SBD_DELAY_START`: a boolean, or a number of seconds. `1` counts as a boolean.
 fn parse_delay(value: &str) -> Option<Delay> {
     match value.to_ascii_lowercase().as_str() {
         word if sysconfig::YES.contains(&word) => Some(Delay::Msgwait),

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 
 /// sbd supports at most three disks.
 pub const DISKS_MAX: usize = 3;
+// The spellings of booleans, in lower case. Error messages suggest the first.
 pub(crate) const YES: &[&str] = &["yes", "true", "on", "y", "1"];
 pub(crate) const NO: &[&str] = &["no", "false", "off", "n", "0"];
 
@@ -38,49 +39,75 @@ pub fn path(paths: &Paths) -> PathBuf {
 }
 
 impl Settings {
+    /// Reads the file at [`path()`]. The error names that file.
     pub fn read(paths: &Paths) -> Result<Settings, String> {
         let path = path(paths);
         let text = input::file(&path, Kind::Settings).map_err(|error| error.to_string());
         text.and_then(|text| Settings::parse(&text)).map_err(|error| format!("{}: {error}", path.display()))
     }
 
+    /// Parses the text of the file. The error names the first invalid variable.
     pub fn parse(text: &str) -> Result<Settings, String> {
-        let variables = variables(text);
-        let get =
-            |name: &str| variables.get(name).map(|value| value.trim()).filter(|value| !value.is_empty());
-        let invalid = |name: &str, expected: &str| {
-            format!("{name} must be {expected}, not '{}'", get(name).unwrap_or_default().escape_debug())
-        };
-        // Reads a variable with two meanings, each of which has a list of spellings.
-        let parse_choice = |name: &str, default: bool, yes: &[&str], no: &[&str]| {
-            let value = get(name).map(str::to_ascii_lowercase);
-            match value.as_deref() {
-                None => Ok(default),
-                Some(value) if yes.contains(&value) || no.contains(&value) => Ok(yes.contains(&value)),
-                Some(_) => Err(invalid(name, &format!("{} or {}", yes[0], no[0]))),
-            }
-        };
-        let disks = disks(get("SBD_DEVICE").unwrap_or_default());
-        let is_valid = |(i, disk): (usize, &String)| disk.starts_with('/') && !disks[..i].contains(disk);
-        if disks.len() > DISKS_MAX || !disks.iter().enumerate().all(is_valid) {
-            return Err(invalid("SBD_DEVICE", "up to three different absolute paths, separated by ';'"));
-        }
-        let watchdog = get("SBD_WATCHDOG_DEV").unwrap_or("/dev/watchdog");
-        if !watchdog.starts_with('/') || watchdog == "/dev/null" {
-            return Err(invalid("SBD_WATCHDOG_DEV", "the absolute path of a watchdog"));
-        }
-        let seconds =
-            |text: &str| text.strip_suffix('s').unwrap_or(text).parse().ok().filter(|seconds| *seconds > 0);
-        let timeout_s = get("SBD_WATCHDOG_TIMEOUT").map_or(Some(TIMEOUT_DEFAULT_S), seconds);
+        let file = Variables(variables(text));
         Ok(Settings {
-            watchdog: watchdog.to_owned(),
-            timeout_s: timeout_s
-                .ok_or_else(|| invalid("SBD_WATCHDOG_TIMEOUT", "a positive number of seconds"))?,
-            disks,
-            slot: get("SBD_OPTS").and_then(slot_name).map(str::to_owned),
-            trusts_quorum: parse_choice("SBD_PACEMAKER", true, YES, NO)?,
-            needs_clear_slot: parse_choice("SBD_STARTMODE", false, &["clean"], &["always"])?,
+            disks: file.disks()?,
+            watchdog: file.watchdog()?,
+            timeout_s: file.timeout_s()?,
+            slot: file.get("SBD_OPTS").and_then(slot_name).map(str::to_owned),
+            trusts_quorum: file.choice("SBD_PACEMAKER", YES, NO)?.unwrap_or(true),
+            needs_clear_slot: file.choice("SBD_STARTMODE", &["clean"], &["always"])?.unwrap_or(false),
         })
+    }
+}
+
+/// The assignments of the file, with a checked reader for each setting.
+struct Variables(BTreeMap<String, String>);
+
+impl Variables {
+    /// An empty value counts as not set.
+    fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
+    }
+
+    fn invalid(&self, name: &str, expected: &str) -> String {
+        format!("{name} must be {expected}, not '{}'", self.get(name).unwrap_or_default().escape_debug())
+    }
+
+    fn disks(&self) -> Result<Vec<String>, String> {
+        let paths = disks(self.get("SBD_DEVICE").unwrap_or_default());
+        let is_valid =
+            |(index, path): (usize, &String)| path.starts_with('/') && !paths[..index].contains(path);
+        if paths.len() > DISKS_MAX || !paths.iter().enumerate().all(is_valid) {
+            return Err(self.invalid("SBD_DEVICE", "up to three different absolute paths, separated by ';'"));
+        }
+        Ok(paths)
+    }
+
+    fn watchdog(&self) -> Result<String, String> {
+        let path = self.get("SBD_WATCHDOG_DEV").unwrap_or("/dev/watchdog");
+        // For sbd, `/dev/null` means to run without a watchdog.
+        if !path.starts_with('/') || path == "/dev/null" {
+            return Err(self.invalid("SBD_WATCHDOG_DEV", "the absolute path of a watchdog"));
+        }
+        Ok(path.to_owned())
+    }
+
+    fn timeout_s(&self) -> Result<u32, String> {
+        let Some(value) = self.get("SBD_WATCHDOG_TIMEOUT") else { return Ok(TIMEOUT_DEFAULT_S) };
+        match value.strip_suffix('s').unwrap_or(value).parse::<u32>() {
+            Ok(seconds) if seconds > 0 => Ok(seconds),
+            _ => Err(self.invalid("SBD_WATCHDOG_TIMEOUT", "a positive number of seconds")),
+        }
+    }
+
+    /// Reads a variable with two meanings, each of which has a list of spellings. `None` if it is not set.
+    fn choice(&self, name: &str, yes: &[&str], no: &[&str]) -> Result<Option<bool>, String> {
+        match self.get(name).map(str::to_ascii_lowercase).as_deref() {
+            None => Ok(None),
+            Some(value) if yes.contains(&value) => Ok(Some(true)),
+            Some(value) if no.contains(&value) => Ok(Some(false)),
+            Some(_) => Err(self.invalid(name, &format!("{} or {}", yes[0], no[0]))),
+        }
     }
 }
 
@@ -91,7 +118,8 @@ fn slot_name(options: &str) -> Option<&str> {
     if attached.is_empty() { words.next() } else { Some(attached) }
 }
 
-/// The assignments of the file; the last one of a name counts.
+/// The assignments of the file; the last one of a name counts. Both a shell and systemd read the file, so a comment may
+/// begin with `#` or `;`, and a backslash continues a line.
 pub fn variables(text: &str) -> BTreeMap<String, String> {
     let lines = text.lines().map(str::trim).filter(|line| !line.starts_with(['#', ';']));
     let joined = lines.collect::<Vec<_>>().join("\n").replace("\\\n", "");

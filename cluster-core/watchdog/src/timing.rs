@@ -7,29 +7,37 @@ pub const TICK_MS: u64 = 100;
 /// The time between two renewals of the lease.
 pub const RENEWAL_MS: u64 = 250;
 
+/// The shortest lease after a confirmation of quorum.
+const LEASE_MIN_MS: u64 = 1000;
+/// The longest time between two reads of a slot.
+const DISK_INTERVAL_MAX_MS: u64 = 1000;
+/// The smallest allowance for an inexact timer.
+const TIMER_MARGIN_MIN_MS: u64 = 1000;
+
 fn ms(seconds: u32) -> u64 {
     u64::from(seconds) * 1000
 }
 
-/// How long the watchdog is fed after quorum was last confirmed.
+/// How long the watchdog is fed after quorum was last confirmed: a fifth of its timeout.
 pub fn lease_ms(timeout_s: u32) -> u64 {
-    (ms(timeout_s) / 5).max(1000)
+    (ms(timeout_s) / 5).max(LEASE_MIN_MS)
 }
 
-/// How long the watchdog is fed after the start of a read that found no pill.
+/// How long the watchdog is fed after the start of a read that found no pill: half of its timeout.
 pub fn disk_lease_ms(timeout_s: u32) -> u64 {
     ms(timeout_s) / 2
 }
 
-/// The time between two reads of the node's slot.
+/// The time between two reads of the node's slot, which is shorter than [`disk_lease_ms`].
 pub fn disk_interval_ms(timeout_s: u32) -> u64 {
-    (ms(timeout_s) / 5).min(1000)
+    (ms(timeout_s) / 5).min(DISK_INTERVAL_MAX_MS)
 }
 
 /// The time from the last feeding until the machine is down, with any driver. Timers with two stages, such as iTCO,
 /// reset after twice the timeout that they report. The margin is for an inexact timer.
 fn reset_ms(timeout_s: u32) -> u64 {
-    2 * ms(timeout_s) + (ms(timeout_s) / 5).max(1000)
+    let margin_ms = (ms(timeout_s) / 5).max(TIMER_MARGIN_MIN_MS);
+    2 * ms(timeout_s) + margin_ms
 }
 
 /// How long a node must have been outside of a quorate view to be down.
@@ -42,7 +50,7 @@ pub fn pill_wait_ms(timeout_s: u32) -> u64 {
     disk_lease_ms(timeout_s) + reset_ms(timeout_s)
 }
 
-/// The least time for which an agent sleeps after it has written a pill.
+/// The shortest valid `msgwait`: the time for which a fence agent sleeps after it has written a pill.
 pub fn msgwait_ms(timeout_s: u32) -> u64 {
     2 * ms(timeout_s)
 }
@@ -61,8 +69,8 @@ pub fn check_recovery(timeout_s: u32, token_ms: u64, vote_ms: u64) -> Result<(),
     let vote =
         if vote_ms > 0 { format!(" and {vote_ms} ms for the quorum device's vote") } else { String::new() };
     Err(format!(
-        "a watchdog timeout of {timeout_s}s can reset a surviving node, which needs {token_ms} ms for the token{vote}; \
-         use SBD_WATCHDOG_TIMEOUT={needed_s} or more"
+        "a watchdog timeout of {timeout_s}s can reset a surviving node, which needs {token_ms} ms for the \
+         token{vote}; use SBD_WATCHDOG_TIMEOUT={needed_s} or more"
     ))
 }
 
@@ -73,7 +81,8 @@ pub fn check_wait(configured_ms: u64, timeout_s: u32) -> Result<(), String> {
     }
     let needed_s = wait_ms(timeout_s).div_ceil(1000);
     Err(format!(
-        "the wait must be longer than the watchdog's timeout of {timeout_s}s; use {needed_s}s, or -1 to have it computed"
+        "the wait must be longer than the watchdog's timeout of {timeout_s}s; use {needed_s}s, or -1 to \
+         have it computed"
     ))
 }
 
@@ -84,8 +93,8 @@ pub fn check_msgwait(msgwait_s: u32, timeout_s: u32) -> Result<(), String> {
     }
     let needed_s = msgwait_ms(timeout_s) / 1000;
     Err(format!(
-        "a msgwait of {msgwait_s}s is less than twice the watchdog's timeout of {timeout_s}s; set the disk up with \
-         msgwait-timeout={needed_s} or more"
+        "a msgwait of {msgwait_s}s is less than twice the watchdog's timeout of {timeout_s}s; set the \
+         disk up with msgwait-timeout={needed_s} or more"
     ))
 }
 
