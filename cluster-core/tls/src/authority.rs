@@ -48,6 +48,7 @@ impl Authority {
         verify_server_cert_signed_by_trust_anchor(&parsed, &self.roots, intermediates, now, &algorithms)
             .map_err(|error| refused(&reason(&error)))?;
         let is_named = |name: &String| {
+            // An IPv6 address may come in brackets.
             ServerName::try_from(name.trim_matches(['[', ']']))
                 .is_ok_and(|name| verify_server_name(&parsed, &name).is_ok())
         };
@@ -77,8 +78,9 @@ fn reason(error: &Error) -> String {
         }
         UnsupportedSignatureAlgorithmContext { .. }
         | UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
-            "a signature algorithm in its chain is not supported; sign with RSA, ECDSA (P-256, P-384, P-521) or \
-             Ed25519, and with SHA-256, SHA-384 or SHA-512; RSA-PSS needs a plain RSA key and a salt as long as the hash"
+            "a signature algorithm in its chain is not supported; sign with RSA, ECDSA (P-256, P-384, \
+             P-521) or Ed25519, and with SHA-256, SHA-384 or SHA-512; RSA-PSS needs a plain RSA key and a \
+             salt as long as the hash"
         }
         Other(other) => {
             return other.0.downcast_ref().and_then(chain_reason).map_or(error.to_string(), str::to_owned);
@@ -94,12 +96,13 @@ fn chain_reason(error: &webpki::Error) -> Option<&'static str> {
     Some(match error {
         UnsupportedCertVersion => "it is not X.509 version 3",
         UnsupportedCriticalExtension => {
-            "its chain has a critical extension that is not supported, such as certificatePolicies, policyConstraints \
-             or inhibitAnyPolicy; issue it without 'critical', or put the issuing CA itself into that file"
+            "its chain has a critical extension that is not supported, such as certificatePolicies, \
+             policyConstraints or inhibitAnyPolicy; issue it without 'critical', or put the issuing CA \
+             itself into that file"
         }
         NameConstraintViolation => {
-            "a name constraint of its CA excludes one of its names, or is of a kind that is not supported, such as a \
-             directory name"
+            "a name constraint of its CA excludes one of its names, or is of a kind that is not \
+             supported, such as a directory name"
         }
         CaUsedAsEndEntity => "it is the certificate of a CA (CA:true), not of a host",
         EndEntityUsedAsCa => "one of its issuers is not marked as a CA (CA:true)",
@@ -115,54 +118,66 @@ mod tests {
     use super::*;
     use std::process::Command;
 
-    /// Lets OpenSSL make a CA with this key, and a certificate with these options and extensions.
-    fn verify(key: &str, signing: &str, extensions: &str) -> Option<Result<(), String>> {
+    /// Runs `openssl` in a directory. `None` if it is not installed.
+    fn openssl(directory: &Path, arguments: &str) -> Option<()> {
+        let mut command = Command::new("openssl");
+        let output = command.args(arguments.split_whitespace()).current_dir(directory).output().ok()?;
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        Some(())
+    }
+
+    /// Creates a CA with a key of this type, and lets it issue a certificate for `n1`. `None` without OpenSSL.
+    fn issue(ca_key: &str, signing_options: &str, extensions: &str) -> Option<(Authority, Vec<u8>)> {
         let temp = tempfile::tempdir().unwrap();
         let directory = temp.path();
         std::fs::write(directory.join("ext"), format!("subjectAltName=DNS:n1\n{extensions}")).unwrap();
-        for words in [
-            format!("req -x509 -nodes -newkey {key} -keyout ca.key -subj /CN=ca -out ca.pem"),
-            "req -nodes -newkey ed25519 -keyout n1.key -subj /CN=n1 -out n1.csr".to_owned(),
-            format!(
-                "x509 -req -in n1.csr -CA ca.pem -CAkey ca.key -set_serial 2 -extfile ext -out n1.pem {signing}"
-            ),
-        ] {
-            let output = Command::new("openssl")
-                .args(words.split_whitespace())
-                .current_dir(directory)
-                .output()
-                .ok()?;
-            assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        }
+        let create_ca = format!("req -x509 -nodes -newkey {ca_key} -keyout ca.key -subj /CN=ca -out ca.pem");
+        openssl(directory, &create_ca)?;
+        openssl(directory, "req -nodes -newkey ed25519 -keyout n1.key -subj /CN=n1 -out n1.csr")?;
+        let sign = "x509 -req -in n1.csr -CA ca.pem -CAkey ca.key -set_serial 2 -extfile ext -out n1.pem";
+        openssl(directory, &format!("{sign} {signing_options}"))?;
         let authority = Authority::load(&directory.join("ca.pem")).unwrap().unwrap();
-        let mut der = CertificateDer::from_pem_slice(&std::fs::read(directory.join("n1.pem")).unwrap())
-            .unwrap()
-            .to_vec();
-        let check = |der: &[u8]| authority.verify(&der.into(), &[], &["n1".to_owned()], UnixTime::now());
-        let outcome = check(&der);
+        let pem = std::fs::read(directory.join("n1.pem")).unwrap();
+        Some((authority, CertificateDer::from_pem_slice(&pem).unwrap().to_vec()))
+    }
+
+    fn verify(authority: &Authority, der: &[u8]) -> Result<(), String> {
+        authority.verify(&der.into(), &[], &["n1".to_owned()], UnixTime::now())
+    }
+
+    /// The signature is at the end of a certificate.
+    fn with_wrong_signature(mut der: Vec<u8>) -> Vec<u8> {
         *der.last_mut().unwrap() ^= 1;
-        assert!(check(&der).is_err(), "a wrong signature passes with {key} {signing}");
-        Some(outcome)
+        der
     }
 
     #[test]
-    fn certificates_from_openssl_are_accepted_or_refused_with_a_reason() {
+    fn ecdsa_signatures_are_verified_with_each_curve_and_hash() {
         for curve in ["P-256", "P-384", "P-521"] {
             for hash in ["-sha256", "-sha384", "-sha512"] {
-                let Some(outcome) = verify(&format!("ec -pkeyopt ec_paramgen_curve:{curve}"), hash, "")
-                else {
+                let ca_key = format!("ec -pkeyopt ec_paramgen_curve:{curve}");
+                let Some((authority, der)) = issue(&ca_key, hash, "") else {
                     return rhapsody_needs::missing("openssl");
                 };
-                assert_eq!(outcome, Ok(()), "{curve} {hash}");
+                assert_eq!(verify(&authority, &der), Ok(()), "{curve} {hash}");
+                assert!(verify(&authority, &with_wrong_signature(der)).is_err(), "{curve} {hash}");
             }
         }
-        for (key, extensions, expected) in [
+    }
+
+    #[test]
+    fn an_unsupported_certificate_is_refused_with_a_reason() {
+        for (ca_key, extensions, expected) in [
             ("ed448", "", "signature algorithm"),
             ("ed25519", "certificatePolicies=critical,1.2.3", "critical extension"),
             ("ed25519", "extendedKeyUsage=clientAuth", "serverAuth"),
         ] {
-            let refusal = verify(key, "", extensions).unwrap().unwrap_err();
+            let Some((authority, der)) = issue(ca_key, "", extensions) else {
+                return rhapsody_needs::missing("openssl");
+            };
+            let refusal = verify(&authority, &der).unwrap_err();
             assert!(refusal.contains(expected), "{refusal}");
+            assert!(verify(&authority, &with_wrong_signature(der)).is_err(), "{ca_key} {extensions}");
         }
     }
 }

@@ -3,22 +3,20 @@
 //! reading at [`Trust`].
 
 mod authority;
+mod failure;
 mod signatures;
+mod verifier;
 mod x509;
 
 pub use authority::Authority;
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, verify_tls13_signature_with_raw_key};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{CertificateError, DigitallySignedStruct, PeerMisbehaved, SignatureScheme};
+pub use failure::{cause, is_wrong_pin, untrusted};
+pub use x509::{public_key, validity};
+
+use rustls::crypto::CryptoProvider;
 use sha2::{Digest, Sha256};
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, Mutex};
-pub use x509::{public_key, validity};
-
-/// The verifier's errors reach callers only as text, wrapped by the HTTP client. These two markers identify them.
-const WRONG_PIN: &str = "certificate is not the pinned one";
-const UNTRUSTED: &str = "untrusted: ";
+use verifier::Verifier;
 
 /// The crypto provider. This is the only place that selects it.
 #[allow(deprecated, reason = "ring has no post-quantum algorithms")]
@@ -42,7 +40,7 @@ pub fn hex(bytes: &[u8]) -> String {
     })
 }
 
-/// Fingerprint of the certificate that the last connection showed.
+/// The fingerprint of the certificate that the server presented in the last handshake. Clones share it.
 #[derive(Debug, Clone, Default)]
 pub struct Seen(Arc<Mutex<Option<String>>>);
 
@@ -60,8 +58,11 @@ impl Seen {
 /// Which certificates a client accepts from a host. The default accepts any.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub struct Trust {
+    /// The [`fingerprint`] that the certificate must have, unless there are authorities.
     pin: Option<String>,
+    /// The path of the file of authorities, which need not exist.
     authority: Option<PathBuf>,
+    /// A certificate from an authority must be for one of these names or addresses.
     names: Vec<String>,
 }
 
@@ -73,7 +74,7 @@ impl Trust {
         Trust { pin: pin.map(str::to_owned), authority: Some(authority), names }
     }
 
-    /// The client's configuration, and the certificate that it then sees.
+    /// The configuration for a client, and the record of the certificates that servers present to it.
     pub fn client_config(&self) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
         client_config(self.clone())
     }
@@ -86,7 +87,7 @@ pub fn tls_config(pin: Option<&str>) -> Result<(rustls::ClientConfig, Seen), rus
 
 fn client_config(trust: Trust) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
     let seen = Seen::default();
-    let verifier = Verifier { provider: provider(), trust, seen: seen.clone() };
+    let verifier = Verifier::new(trust, seen.clone());
     let mut config = rustls::ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])?
         .dangerous()
@@ -96,118 +97,4 @@ fn client_config(trust: Trust) -> Result<(rustls::ClientConfig, Seen), rustls::E
     config.resumption = rustls::client::Resumption::disabled();
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     Ok((config, seen))
-}
-
-/// The innermost cause of a failed request. The outer errors only repeat the address.
-pub fn cause(error: &dyn std::error::Error) -> String {
-    let mut innermost = error;
-    while let Some(source) = innermost.source() {
-        innermost = source;
-    }
-    innermost.to_string()
-}
-
-/// Whether the request failed because the certificate was not the pinned one.
-pub fn is_wrong_pin(error: &dyn std::error::Error) -> bool {
-    cause(error).contains(WRONG_PIN)
-}
-
-/// Why the authorities refused the certificate, if the request failed for that reason.
-pub fn untrusted(error: &dyn std::error::Error) -> Option<String> {
-    cause(error).split_once(UNTRUSTED).map(|(_, reason)| reason.to_owned())
-}
-
-#[derive(Debug)]
-struct Verifier {
-    provider: Arc<CryptoProvider>,
-    trust: Trust,
-    seen: Seen,
-}
-
-impl ServerCertVerifier for Verifier {
-    fn verify_server_cert(
-        &self,
-        end_entity: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        _server_name: &ServerName<'_>,
-        _ocsp_response: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        let presented = fingerprint(end_entity);
-        let Trust { pin, authority, names } = &self.trust;
-        let violates_pin = pin.as_ref().is_some_and(|pin| !pin.eq_ignore_ascii_case(&presented));
-        self.seen.set(presented);
-        let untrusted = |reason| rustls::Error::General(format!("{UNTRUSTED}{reason}"));
-        match authority.as_deref().map_or(Ok(None), Authority::load).map_err(untrusted)? {
-            Some(authority) => authority.verify(end_entity, intermediates, names, now).map_err(untrusted)?,
-            None if violates_pin => return Err(rustls::Error::General(WRONG_PIN.to_owned())),
-            None => {}
-        }
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        // rustls has no TLS 1.2 counterpart of `verify_tls13_signature_with_raw_key`.
-        let key = public_key(certificate)?;
-        let key = webpki::RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
-        let mapping = self.provider.signature_verification_algorithms.mapping;
-        let (_, algorithms) = mapping
-            .iter()
-            .find(|(scheme, _)| *scheme == signed.scheme)
-            .ok_or(PeerMisbehaved::SignedHandshakeWithUnadvertisedSigScheme)?;
-        if algorithms
-            .iter()
-            .any(|algorithm| key.verify_signature(*algorithm, message, signed.signature()).is_ok())
-        {
-            return Ok(HandshakeSignatureValid::assertion());
-        }
-        Err(CertificateError::BadSignature.into())
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        let algorithms = &self.provider.signature_verification_algorithms;
-        verify_tls13_signature_with_raw_key(message, &public_key(certificate)?, signed, algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.provider.signature_verification_algorithms.supported_schemes()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn presented(pin: Option<&str>, certificate: &[u8]) -> Result<Option<String>, rustls::Error> {
-        let seen = Seen::default();
-        let trust = Trust { pin: pin.map(str::to_owned), ..Trust::default() };
-        let verifier = Verifier { provider: provider(), trust, seen: seen.clone() };
-        let name = ServerName::try_from("n1").unwrap();
-        verifier.verify_server_cert(&certificate.into(), &[], &name, &[], UnixTime::now())?;
-        Ok(seen.take())
-    }
-
-    #[test]
-    fn only_the_pinned_certificate_is_accepted() {
-        let pin = fingerprint(b"certificate of n1");
-        assert_eq!(presented(Some(&pin.to_uppercase()), b"certificate of n1").unwrap(), Some(pin.clone()));
-        let error = presented(Some(&pin), b"certificate of another").unwrap_err();
-        assert!(is_wrong_pin(&error), "{error}");
-    }
-
-    #[test]
-    fn a_certificate_that_was_seen_without_a_pin_can_be_pinned() {
-        let seen = presented(None, b"certificate of n1").unwrap();
-        assert_eq!(seen.as_deref(), Some(fingerprint(b"certificate of n1").as_str()));
-    }
 }

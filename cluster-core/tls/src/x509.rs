@@ -20,16 +20,17 @@ pub fn public_key(certificate: &[u8]) -> Result<SubjectPublicKeyInfoDer<'static>
 
 /// The first and the last second, since 1970, in which a certificate is valid.
 pub fn validity(certificate: &[u8]) -> Option<(i64, i64)> {
-    let seconds = |time: &Vec<u8>| {
-        let utc_time =
-            yasna::parse_der(time, |reader| Ok(reader.read_utctime()?.datetime().unix_timestamp()));
-        let generalized_time = || {
-            yasna::parse_der(time, |reader| Ok(reader.read_generalized_time()?.datetime().unix_timestamp()))
-        };
-        utc_time.or_else(|_| generalized_time()).ok()
-    };
     let times = elements(&field(certificate, VALIDITY_FIELD)?).ok()?;
-    seconds(times.first()?).zip(seconds(times.get(1)?))
+    Some((unix_time(times.first()?)?, unix_time(times.get(1)?)?))
+}
+
+/// Parses a time, which is a `UTCTime` until 2049 and a `GeneralizedTime` after that.
+fn unix_time(der: &[u8]) -> Option<i64> {
+    yasna::parse_der(der, |reader| Ok(reader.read_utctime()?.datetime().unix_timestamp()))
+        .or_else(|_| {
+            yasna::parse_der(der, |reader| Ok(reader.read_generalized_time()?.datetime().unix_timestamp()))
+        })
+        .ok()
 }
 
 /// The DER of a field of the `tbsCertificate`. `index` does not count the optional version field.
