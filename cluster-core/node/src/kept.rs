@@ -90,14 +90,18 @@ mod tests {
     }
 
     #[test]
-    fn watchdog_records_of_an_earlier_build_are_read() {
-        let meta: Meta =
-            super::read(include_bytes!("../../../tests/fixtures/c8ab2d3/cib-meta.json")).unwrap();
-        let armed = meta.persistent.watchdogs.values().filter_map(|record| record.armed.as_ref());
-        assert_eq!(
-            armed.map(|watchdog| (watchdog.slot.as_str(), watchdog.timeout_s)).collect::<Vec<_>>(),
-            [("n1", 20), ("n2", 20)]
-        );
+    fn watchdog_records_of_each_release_are_read() {
+        for stored in [
+            &include_bytes!("../../../tests/fixtures/c8ab2d3/cib-meta.json")[..],
+            include_bytes!("../../../tests/fixtures/0.3.0-witness/cib-meta.json"),
+        ] {
+            let meta: Meta = super::read(stored).unwrap();
+            let armed = meta.persistent.watchdogs.values().filter_map(|record| record.armed.as_ref());
+            assert_eq!(
+                armed.map(|watchdog| (watchdog.slot.as_str(), watchdog.timeout_s)).collect::<Vec<_>>(),
+                [("n1", 20), ("n2", 20)]
+            );
+        }
     }
 
     #[test]

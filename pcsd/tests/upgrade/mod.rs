@@ -10,24 +10,24 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
 
-fn fixture(format: u32) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../tests/fixtures/format-{format}"))
+fn fixture(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fixtures").join(name)
 }
 
-/// Creates a root directory with the files of `format`. Returns it and the port that its settings name.
-fn install(format: u32) -> (TempDir, u16) {
+/// Creates a root directory with the files of a fixture. Returns it and the port that its settings name.
+fn install(name: &str) -> (TempDir, u16) {
     let (root, port) = (new_root(), free_port());
     assert!(
         Command::new("cp")
             .arg("-r")
-            .arg(fixture(format).join("var"))
+            .arg(fixture(name).join("var"))
             .arg(root.path())
             .status()
             .unwrap()
             .success()
     );
     // The tokens of format 1 would expire as the fixture ages.
-    let lifetimes = if format == 0 { "" } else { "[tokens]\nuser_hours = 0\nhost_hours = 1000000\n" };
+    let lifetimes = if name == "format-0" { "" } else { "[tokens]\nuser_hours = 0\nhost_hours = 1000000\n" };
     let settings = format!("port = {port}\naddresses = ['127.0.0.1']\n{lifetimes}");
     fs::write(root.path().join("etc/rhapsody/pcsd.toml"), settings).unwrap();
     (root, port)
@@ -50,18 +50,18 @@ fn age_tokens(path: PathBuf) {
 
 #[tokio::test]
 async fn files_of_every_release_are_opened() {
-    for format in [0, 1] {
-        let (root, port) = install(format);
+    for name in ["format-0", "format-1", "0.2.0", "0.3.0"] {
+        let (root, port) = install(name);
         let own = root.path().join("var/lib/rhapsody/pcsd");
-        if format == 0 {
+        if name == "format-0" {
             age_tokens(own.join("tokens.json"));
         }
         let mut pcsd = Pcsd::run(root, port);
-        let token = |user: &str| fs::read_to_string(fixture(format).join(format!("{user}.token"))).unwrap();
+        let token = |user: &str| fs::read_to_string(fixture(name).join(format!("{user}.token"))).unwrap();
         let host =
             read_json(own.join("known-hosts"))["known_hosts"]["n1"]["token"].as_str().unwrap().to_owned();
         for (token, code) in [(&token("joe"), 200), (&host, 200), (&token("eve"), 401)] {
-            assert_eq!(pcsd.get(token, "/remote/check_auth").await.0, code, "format {format}");
+            assert_eq!(pcsd.get(token, "/remote/check_auth").await.0, code, "{name}");
         }
         let checkpoints = pcsd.run_command(&token("joe"), "rhapsody.config.checkpoints", json!({})).await;
         assert_eq!(checkpoints["task_finish_type"], "SUCCESS", "{checkpoints}");
@@ -72,7 +72,7 @@ async fn files_of_every_release_are_opened() {
         let hosts = pcsd.run_command(&host, "rhapsody.host.list", json!({})).await;
         assert!(hosts["result"].to_string().contains("10.77.0.13"), "{hosts}");
 
-        let tarball = BASE64_STANDARD.encode(fs::read(fixture(format).join("backup.tar.bz2")).unwrap());
+        let tarball = BASE64_STANDARD.encode(fs::read(fixture(name).join("backup.tar.bz2")).unwrap());
         let restored = pcsd
             .run_command(&host, "rhapsody.config.restore", json!({"tarball": tarball, "local": true}))
             .await;
@@ -87,9 +87,14 @@ async fn files_of_every_release_are_opened() {
 }
 
 #[tokio::test]
-async fn api_tokens_of_c8ab2d3_stay_valid_or_revoked() {
-    let fixture = fixture(1).with_file_name("c8ab2d3");
-    let (root, port) = install(1);
+async fn api_tokens_of_every_release_stay_valid_or_revoked() {
+    for name in ["c8ab2d3", "0.3.0-witness"] {
+        check_api_tokens(&fixture(name)).await;
+    }
+}
+
+async fn check_api_tokens(fixture: &Path) {
+    let (root, port) = install("format-1");
     let mut tokens = read_json(fixture.join("var/lib/rhapsody/api-tokens.json"));
     // They would expire as the fixture ages.
     for record in tokens["records"].as_array_mut().unwrap() {
@@ -107,7 +112,7 @@ async fn api_tokens_of_c8ab2d3_stay_valid_or_revoked() {
 #[tokio::test]
 async fn newer_formats_are_refused_and_left_untouched() {
     const NEWER: &str = r#"{"format_version":9}"#;
-    let (root, port) = install(1);
+    let (root, port) = install("format-1");
     let state = root.path().join("var/lib/rhapsody");
     for (name, text, args) in [
         ("format", "9", &[][..]),

@@ -1,4 +1,4 @@
-//! A client that was generated from the OpenAPI document of c8ab2d3 keeps working.
+//! A client that was generated from the OpenAPI document of a release keeps working.
 
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -109,12 +109,14 @@ fn breaks(old: &Value, new: &Value) -> BTreeSet<String> {
 }
 
 #[test]
-fn the_document_offers_all_that_c8ab2d3_did() {
-    let old: Value =
-        serde_json::from_str(include_str!("../../../tests/fixtures/c8ab2d3/openapi.json")).unwrap();
+fn the_document_offers_all_that_each_release_did() {
+    let of_release = |name| super::read_json(super::fixture(name).join("openapi.json"));
     let mut new: Value = serde_json::from_str(include_str!("../../../docs/openapi.json")).unwrap();
-    assert_eq!(breaks(&old, &new), BTreeSet::new());
+    for name in ["c8ab2d3", "0.2.0", "0.3.0"] {
+        assert_eq!(breaks(&of_release(name), &new), BTreeSet::new(), "{name}");
+    }
 
+    let old = of_release("c8ab2d3");
     new["components"]["schemas"]["Cluster"]["properties"]["local_node"] = json!({"type": "integer"});
     new["paths"]["/v1/resources"] = json!({});
     let found = breaks(&old, &new);

@@ -115,15 +115,21 @@ mod tests {
         assert_eq!(record.read(), None);
     }
 
-    /// The fixture was recorded from the build c8ab2d3, from which docs/upgrading-older.md supports a rolling upgrade.
     #[test]
-    fn the_records_of_an_older_feeder_are_read() {
-        let paths = Paths::below(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/c8ab2d3"));
-        let file = |name| File::open(paths.watchdog(name)).unwrap();
-        let grant = Record::<Grant>::new(file("lease")).read().unwrap();
-        let state = Record::<State>::new(file("state")).read().unwrap();
-        assert!(grant.lease.quorate_until > 0 && !grant.lease.idle);
-        assert_eq!((state.serves, state.version), (Some(grant.by), 0));
-        assert_eq!(state.armed.unwrap().1, Announcement { timeout_s: 20, disks: 0, slot: "n1".to_owned() });
+    fn the_records_of_each_releases_feeder_are_read() {
+        let fixtures = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures");
+        for release in ["c8ab2d3", "0.3.0-witness"] {
+            let paths = Paths::below(fixtures.join(release));
+            let file = |name| File::open(paths.watchdog(name)).unwrap();
+            let grant = Record::<Grant>::new(file("lease")).read().unwrap();
+            let state = Record::<State>::new(file("state")).read().unwrap();
+            assert!(grant.lease.quorate_until > 0 && !grant.lease.idle);
+            // The feeder of c8ab2d3 wrote no version.
+            assert_eq!((state.serves, state.version == 0), (Some(grant.by), release == "c8ab2d3"));
+            assert_eq!(
+                state.armed.unwrap().1,
+                Announcement { timeout_s: 20, disks: 0, slot: "n1".to_owned() }
+            );
+        }
     }
 }

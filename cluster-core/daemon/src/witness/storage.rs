@@ -167,17 +167,27 @@ fn write_queued(
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_file_of_an_earlier_version_is_read() {
-        let fixture = "/../../tests/fixtures/c8ab2d3/var/lib/rhapsody-witness/clusters";
+    /// Loads the memory of the one cluster in a fixture.
+    fn load_fixture(release: &str) -> Memory {
         let temp = tempfile::tempdir().unwrap();
         let directory = temp.path().join("clusters");
-        let source = format!("{}{fixture}", env!("CARGO_MANIFEST_DIR"));
+        let source = format!(
+            "{}/../../tests/fixtures/{release}/var/lib/rhapsody-witness/clusters",
+            env!("CARGO_MANIFEST_DIR")
+        );
         let copied = std::process::Command::new("cp").arg("-r").arg(source).arg(&directory).status();
         assert!(copied.unwrap().success());
         let [(cluster, memory)] = &load(&directory).unwrap()[..] else { panic!("one cluster") };
         assert_eq!(cluster, &ClusterId { name: "kept".to_owned(), authenticated: true });
+        memory.clone()
+    }
+
+    #[test]
+    fn the_file_of_each_release_is_read() {
+        let memory = load_fixture("c8ab2d3");
         assert_eq!((&memory.holders, memory.views, memory.revision.version), (&[1].into(), 18, (0, 4)));
+        let memory = load_fixture("0.3.0-witness");
+        assert_eq!((&memory.holders, memory.revision.version), (&[1].into(), (0, 4)));
     }
 
     #[test]

@@ -6,11 +6,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-/// Gives node 1 the files of a format. It has no quorum alone, so it starts no resource.
-fn with_files(number: u8, format: u32) -> Cluster {
+/// Gives node 1 the files of a fixture. It has no quorum alone, so it starts no resource.
+fn with_files(number: u8, fixture: &str) -> Cluster {
     let cluster = Cluster::new(number, 3, 300);
-    let files =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../tests/fixtures/format-{format}/var"));
+    let files = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../tests/fixtures/{fixture}/var"));
     assert!(Command::new("cp").arg("-r").args([files, cluster.root(1)]).status().unwrap().success());
     cluster
 }
@@ -47,8 +46,8 @@ fn core(cluster: &Cluster, args: &[&str]) -> Output {
 
 #[test]
 fn configuration_and_journal_of_every_release_are_opened() {
-    for format in [0, 1] {
-        let mut cluster = with_files(60, format);
+    for fixture in ["format-0", "format-1", "0.2.0", "0.3.0"] {
+        let mut cluster = with_files(60, fixture);
         let journal = cluster.root(1).join("var/log/rhapsody/journal.jsonl");
         let old_events = fs::read_to_string(&journal).unwrap().lines().count() as u64;
         let stored =
@@ -56,11 +55,11 @@ fn configuration_and_journal_of_every_release_are_opened() {
         start(&mut cluster);
         let resources = |cib: &rhapsody_cib::Cib| cib.compact(cib.resources().unwrap());
         assert!(resources(&stored).contains("Zürich"));
-        assert_eq!(resources(&cluster.cib(1)), resources(&stored), "format {format}");
+        assert_eq!(resources(&cluster.cib(1)), resources(&stored), "{fixture}");
         let mut events = cluster.client(1).events(1).unwrap();
         for number in 2..=old_events + 1 {
             let event = events.next(std::time::Duration::from_secs(30)).unwrap();
-            assert_eq!(event.map(|event| event.number), Some(number), "format {format}");
+            assert_eq!(event.map(|event| event.number), Some(number), "{fixture}");
         }
         assert_eq!(fs::read_to_string(cluster.root(1).join("var/lib/rhapsody/format")).unwrap(), "1\n");
         assert!(core(&cluster, &["check-upgrade"]).status.success());
@@ -69,7 +68,7 @@ fn configuration_and_journal_of_every_release_are_opened() {
 
 #[test]
 fn fencing_history_of_format_0_lasts_until_it_is_cleaned_up() {
-    let mut cluster = with_files(61, 0);
+    let mut cluster = with_files(61, "format-0");
     let imported = cluster.root(1).join("var/lib/rhapsody/cib/fence-history.json");
     for _ in 0..2 {
         start(&mut cluster);
@@ -86,7 +85,7 @@ fn fencing_history_of_format_0_lasts_until_it_is_cleaned_up() {
 
 #[test]
 fn newer_formats_are_refused_and_left_untouched() {
-    let cluster = with_files(62, 1);
+    let cluster = with_files(62, "format-1");
     let (newest, state) = (newest_configuration(&cluster), cluster.root(1).join("var/lib/rhapsody"));
     let original = fs::read_to_string(&newest).unwrap();
     for (path, text) in [
