@@ -2,19 +2,21 @@
 
 use crate::shell::{CommandResult, Meaning, Shell};
 use crate::{
-    configure, corosync, delegated, help, history, navigate, node, options, ra, report, resource, status,
+    configure, corosync, delegated, help, history, navigate, node, options, ra, report, resource, sbd, status,
 };
 
+/// A row in the table of a level.
 pub struct Command {
     pub name: &'static str,
     /// Deprecated names, which are accepted with a warning.
     pub old_names: &'static [&'static str],
-    /// The minimum and maximum number of arguments.
-    pub arguments: (usize, usize),
+    pub min_arguments: usize,
+    pub max_arguments: usize,
+    /// The synopsis of the arguments.
     pub usage: &'static str,
     /// The one-line description that `help` shows.
     pub about: &'static str,
-    /// The handler. The first word that it receives is the command's name.
+    /// The handler. It receives `name`, however the user spelled it, followed by a valid number of arguments.
     pub run: fn(&mut Shell, &[String]) -> CommandResult,
 }
 
@@ -29,14 +31,15 @@ pub struct Level {
 /// No limit on the number of arguments.
 pub const MANY: usize = usize::MAX;
 
+/// Builds a row of a table.
 pub const fn command(
     name: &'static str,
-    arguments: (usize, usize),
+    (min_arguments, max_arguments): (usize, usize),
     usage: &'static str,
     about: &'static str,
     run: fn(&mut Shell, &[String]) -> CommandResult,
 ) -> Command {
-    Command { name, old_names: &[], arguments, usage, about, run }
+    Command { name, old_names: &[], min_arguments, max_arguments, usage, about, run }
 }
 
 impl Command {
@@ -46,6 +49,7 @@ impl Command {
     }
 }
 
+/// The level at which the shell starts.
 pub static ROOT: Level = Level {
     name: "root",
     about: "",
@@ -58,7 +62,7 @@ pub static ROOT: Level = Level {
             report::run,
         ),
         command("status", (0, MANY), "[<option> ...]", "the state of nodes and resources", status::run),
-        command("verify", (0, 1), "[scores]", "what is wrong with the configuration", configure::verify_live),
+        command("verify", (0, 1), "[scores]", "check the configuration", configure::verify_live),
     ],
     levels: &[
         &delegated::CIB,
@@ -72,15 +76,15 @@ pub static ROOT: Level = Level {
         &options::LEVEL,
         &ra::LEVEL,
         &resource::LEVEL,
-        &crate::sbd::LEVEL,
+        &sbd::LEVEL,
         &delegated::SITE,
     ],
 };
 
 /// The commands that are available at every level.
 static EVERYWHERE: [Command; 9] = [
-    command("help", (0, MANY), "[<topic> ...]", "how a command is written", help::run),
-    command("ls", (0, MANY), "", "what there is at this level", navigate::ls),
+    command("help", (0, MANY), "[<topic> ...]", "show the usage of a command", help::run),
+    command("ls", (0, MANY), "", "list the commands of this level", navigate::ls),
     command("up", (0, 0), "", "one level up", navigate::up),
     command("..", (0, 0), "", "one level up", navigate::up),
     command("end", (0, 0), "", "one level up", navigate::up),
@@ -94,6 +98,12 @@ impl Level {
     /// The level's own commands, followed by those that are available at every level.
     pub fn commands(&self) -> impl Iterator<Item = &'static Command> + use<> {
         self.commands.iter().chain(EVERYWHERE.iter())
+    }
+
+    /// The names of all commands and sublevels.
+    pub fn names(&self) -> impl Iterator<Item = &'static str> + use<> {
+        let commands = self.commands().map(|command| command.name);
+        commands.chain(self.levels.iter().map(|level| level.name))
     }
 
     /// Looks up a command or sublevel by its full, current name.

@@ -10,11 +10,12 @@
 //! - `history`: past transitions, from the cluster or from a report
 //! - `shell`: dispatches commands; `interactive` adds line editing and prompts
 //!
-//! This crate does not connect to a cluster (`remote` only starts the system's ssh), and does not implement Pacemaker's
+//! This crate does not connect to a cluster (`ssh` only starts the system's client), and does not implement Pacemaker's
 //! low-level tools.
 
 mod bootstrap;
 mod check;
+mod command_line;
 mod complete;
 mod configure;
 mod corosync;
@@ -28,6 +29,7 @@ mod language;
 mod levels;
 mod navigate;
 mod node;
+mod nvpairs;
 mod options;
 mod ra;
 mod remote;
@@ -40,6 +42,7 @@ mod script;
 mod settings;
 mod shadow;
 mod shell;
+mod ssh;
 mod status;
 pub mod suggest;
 mod work;
@@ -51,145 +54,91 @@ pub mod host;
 
 pub use host::{Host, Input, Node, Sbd};
 
+use command_line::{Arguments, Invocation};
 use rhapsody_text::input;
 use settings::Settings;
-use shell::{Shell, report_failure};
+use shell::{CommandResult, Shell, report_failure};
 use std::io::IsTerminal;
-use std::path::Path;
-
-const USAGE: &str = "Usage: crm [-F] [-w] [-c <file>] [-f <script>] [-D <output>]
-           [<level>] [<command> ...]
-
-Run a command in crmsh's language, or start the interactive shell.
-
-  -c, --cib <file>      act on this file, or on a copy made by 'cib new'
-  -f, --file <script>   run the commands of a file, - is standard input
-  -F, --force           do not ask, and override refusals
-  -w, --wait            wait until the cluster has done what was asked
-  -D, --display <type>  plain, color or uppercase
-  -H, --history <dir>   'history' looks at an unpacked report
-  -h, --help            this text; 'crm help' lists all commands
-
-Example: crm configure show
-";
-
-/// The options before the command, other than those in `Settings`.
-#[derive(Default)]
-struct GlobalOptions {
-    script: Option<String>,
-    cib: Option<String>,
-    report: Option<String>,
-    /// Print the completions of the last argument, for bash, instead of running a command.
-    completing: bool,
-}
+use std::path::{Path, PathBuf};
 
 /// Runs a command line, given without the program's name, and returns the exit code.
 pub fn run(words: &[String], host: &mut dyn Host) -> u8 {
     let mut settings = Settings::load();
-    let mut given = GlobalOptions::default();
-    let mut rest = words;
-    while let Some((option, tail)) = rest.split_first().filter(|(option, _)| option.starts_with('-')) {
-        rest = tail;
-        // `--display=plain` is the same as `--display plain`, and `-fFILE` as `-f FILE`.
-        let (option, attached) = match option.split_once('=').filter(|_| option.starts_with("--")) {
-            Some((option, value)) => (option, Some(value)),
-            None => match option.split_at_checked(2) {
-                Some((short @ ("-f" | "-c" | "-D" | "-H" | "-o"), value)) if !value.is_empty() => {
-                    (short, Some(value))
-                }
-                _ => (option.as_str(), None),
-            },
-        };
-        let mut value = || {
-            if let Some(value) = attached {
-                return Some(value.to_owned());
-            }
-            let (value, tail) = rest.split_first()?;
-            rest = tail;
-            Some(value.clone())
-        };
-        match option {
-            "-h" | "--help" => {
-                say::line(USAGE.trim_end());
-                return 0;
-            }
-            "--version" => {
-                say::line(format!("crm (rhapsody {})", env!("CARGO_PKG_VERSION")));
-                return 0;
-            }
-            "-F" | "--force" => settings.force = true,
-            "-w" | "--wait" => settings.wait = true,
-            // Accepted for compatibility with crmsh, and ignored.
-            "-d" | "--debug" | "-R" | "--regression-tests" | "-n" | "--no" => {}
-            "-D" | "--display" => {
-                let styles = value().unwrap_or_default();
-                if let Err(problem) = display::check(&styles) {
-                    say::error(problem);
-                    return 1;
-                }
-                settings.display = Some(styles);
-            }
-            "-o" | "--opt" => _ = value(),
-            "-H" | "--history" => given.report = value().filter(|source| source != "live"),
-            "-f" | "--file" => given.script = value(),
-            "-c" | "--cib" => given.cib = value(),
-            "--complete" => given.completing = true,
-            other => {
-                say::error(format!("{other}: no such option; 'crm --help' shows those there are"));
-                return 1;
-            }
+    match command_line::parse(words, &mut settings) {
+        Ok(Invocation::Run(arguments)) => {
+            settings.wait |= settings.is_on("wait");
+            run_shell(Shell::new(host, settings), &arguments)
+        }
+        Ok(Invocation::Print(text)) => {
+            say::line(text);
+            0
+        }
+        Err(problem) => {
+            say::error(problem);
+            1
         }
     }
-    settings.wait |= settings.is_on("wait");
-    let mut shell = Shell::new(host, settings);
-    if let Some(cib) = &given.cib {
-        let file = if cib.contains('/') || Path::new(cib).exists() {
-            Ok(Path::new(cib).to_owned())
-        } else {
-            shadow::existing(cib)
-        };
-        match file {
-            Ok(path) => shell.host.act_on(Some(&path)),
-            Err(failure) => return u8::from(report_failure(Err(failure))),
-        }
+}
+
+/// Takes the commands from a script, the arguments or standard input, and returns the exit code.
+fn run_shell(mut shell: Shell, arguments: &Arguments) -> u8 {
+    if report_failure(select_sources(&mut shell, arguments)) {
+        return 1;
     }
-    if let Some(directory) = &given.report {
-        let result = history::select_report(&mut shell, directory);
-        if result.is_err() {
-            return u8::from(report_failure(result));
-        }
-    }
-    if given.completing {
-        let words: Vec<&str> = rest.iter().map(String::as_str).collect();
-        let (last, before) = words.split_last().unwrap_or((&"", &[]));
-        complete::candidates(&mut shell, before, last).iter().for_each(say::line);
+    if arguments.complete {
+        print_completions(&mut shell, arguments.command);
         return 0;
     }
-    if let Some(file) = &given.script {
-        return run_script(shell, file);
+    if let Some(file) = &arguments.script {
+        return run_file(shell, file);
     }
-    if !rest.is_empty() {
-        shell.interactive = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
-        shell.one_shot = true;
-        // Quotes in XML are significant, so they are not removed.
-        let is_xml = rest.iter().any(|word| word.starts_with('<'));
-        let words =
-            if is_xml { rest.to_vec() } else { rest.iter().map(|word| script::unquoted(word)).collect() };
-        let failed = report_failure(shell.run(&words));
-        shell.one_shot = false;
+    if !arguments.command.is_empty() {
+        let failed = report_failure(run_one_shot(&mut shell, arguments.command));
         // If the arguments name only a level, continue with a shell at that level.
         if failed || shell.path.is_empty() {
             return u8::from(failed);
         }
     }
-    if std::io::stdin().is_terminal() { interactive::run(shell) } else { run_script(shell, "-") }
+    if std::io::stdin().is_terminal() { interactive::run(shell) } else { run_file(shell, "-") }
+}
+
+/// Applies `-c` and `-H`, which replace the live cluster with a CIB file and a report.
+fn select_sources(shell: &mut Shell, arguments: &Arguments) -> CommandResult {
+    if let Some(cib) = &arguments.cib {
+        let is_path = cib.contains('/') || Path::new(cib).exists();
+        let file = if is_path { PathBuf::from(cib) } else { shadow::existing(cib)? };
+        shell.host.act_on(Some(&file));
+    }
+    match &arguments.report {
+        Some(directory) => history::select_report(shell, directory),
+        None => Ok(()),
+    }
+}
+
+/// Prints the completions of the last word.
+fn print_completions(shell: &mut Shell, words: &[String]) {
+    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    let (last, before) = words.split_last().unwrap_or((&"", &[]));
+    complete::candidates(shell, before, last).iter().for_each(say::line);
+}
+
+/// Runs the command that was given as the arguments of `crm`.
+fn run_one_shot(shell: &mut Shell, words: &[String]) -> CommandResult {
+    // Quotes in XML are significant, so they are not removed.
+    let is_xml = words.iter().any(|word| word.starts_with('<'));
+    let words =
+        if is_xml { words.to_vec() } else { words.iter().map(|word| script::unquoted(word)).collect() };
+    shell.interactive = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
+    shell.one_shot = true;
+    let result = shell.run(&words);
+    shell.one_shot = false;
+    result
 }
 
 /// Runs the commands of a file, where `-` is standard input, and returns the exit code.
-fn run_script(mut shell: Shell, file: &str) -> u8 {
-    let text = input::file_or_stdin(file, input::Kind::Commands);
-    match text {
-        Ok(text) => shell.script(&text),
+fn run_file(mut shell: Shell, file: &str) -> u8 {
+    match input::file_or_stdin(file, input::Kind::Commands) {
+        Ok(text) => shell.run_script(&text),
         Err(error) => {
             say::error(format!("cannot read {file}: {error}"));
             1

@@ -1,8 +1,10 @@
 //! The commands that move between levels, and the prompt.
 
-use crate::levels::ROOT;
 use crate::say;
 use crate::shell::{CommandResult, Meaning, Pending, Shell};
+
+const LINE_WIDTH: usize = 80;
+const COLUMN_GAP: usize = 3;
 
 pub fn up(shell: &mut Shell, _: &[String]) -> CommandResult {
     match shell.path.len() {
@@ -11,6 +13,7 @@ pub fn up(shell: &mut Shell, _: &[String]) -> CommandResult {
     }
 }
 
+/// `cd [<path>]`: follows a path of levels such as `../resource`. Without one, goes to the root.
 pub fn cd(shell: &mut Shell, words: &[String]) -> CommandResult {
     let path = words.get(1).map_or("", String::as_str);
     if path.is_empty() || path.starts_with('/') {
@@ -21,7 +24,7 @@ pub fn cd(shell: &mut Shell, words: &[String]) -> CommandResult {
             up(shell, words)?;
             continue;
         }
-        match shell.find(segment)? {
+        match shell.resolve(segment)? {
             Meaning::Level(level) => shell.path.push(level),
             Meaning::Command(_) => return Err(format!("{segment} is a command, not a level").into()),
         }
@@ -39,15 +42,12 @@ pub fn ls(shell: &mut Shell, _: &[String]) -> CommandResult {
     let mut names: Vec<String> = level.levels.iter().map(|level| format!("{}/", level.name)).collect();
     names.extend(level.commands().map(|command| command.name.to_owned()));
     names.sort();
-    columns(&names);
+    print_columns(&names);
     Ok(())
 }
 
-const LINE_WIDTH: usize = 80;
-const COLUMN_GAP: usize = 3;
-
 /// Prints words in as many columns as fit in `LINE_WIDTH`.
-pub fn columns(words: &[String]) {
+pub fn print_columns(words: &[String]) {
     let width = words.iter().map(|word| word.chars().count()).max().unwrap_or(0) + COLUMN_GAP;
     let per_row = (LINE_WIDTH / width).max(1);
     for row in words.chunks(per_row) {
@@ -56,11 +56,11 @@ pub fn columns(words: &[String]) {
     }
 }
 
-/// The prompt: `crm(live)configure#`.
+/// The prompt, such as `crm(live)configure#`. The name of a CIB file takes the place of `live`.
 pub fn prompt(shell: &Shell) -> String {
     let file = shell.host.file();
     let file_name =
         file.as_ref().and_then(|file| file.file_name()).map(|name| name.to_string_lossy().into_owned());
-    let level = shell.path.last().filter(|level| level.name != ROOT.name).map_or("", |level| level.name);
+    let level = shell.path.last().map_or("", |level| level.name);
     format!("crm({}){level}# ", file_name.as_deref().unwrap_or("live"))
 }

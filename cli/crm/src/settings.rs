@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+/// The options of this run, and the saved preferences.
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
     /// Skip confirmations and override refusals (`-F`).
@@ -14,49 +15,80 @@ pub struct Settings {
     pub saved: Vec<(String, String)>,
 }
 
-/// The name, default value and description of every preference.
-pub const PREFERENCES: [(&str, &str, &str); 11] = [
-    ("editor", "", "the program that 'edit' starts; without one $EDITOR, or vi"),
-    ("pager", "", "the program that shows long answers"),
-    ("user", "", "the user that is asked for"),
-    ("output", "color", "plain, color or uppercase"),
-    ("sort-elements", "yes", "show objects by type and name"),
-    ("check-frequency", "always", "when objects are checked: always, on-verify or never"),
-    ("check-mode", "strict", "strict or relaxed"),
-    ("manage-children", "ask", "what happens to the same attribute of members: always, ask or never"),
-    ("skill-level", "expert", "operator, administrator or expert"),
-    ("add-quotes", "yes", "quote values with blanks"),
-    ("wait", "no", "wait until the cluster has done what was asked"),
+/// A setting that the `options` level shows and saves.
+pub struct Preference {
+    pub name: &'static str,
+    pub default: &'static str,
+    pub about: &'static str,
+}
+
+/// Only `editor`, `output`, `sort-elements` and `wait` have an effect. The others are stored for compatibility with
+/// crmsh.
+pub static PREFERENCES: [Preference; 11] = [
+    Preference {
+        name: "editor",
+        default: "",
+        about: "the program that 'edit' starts; without one $EDITOR, or vi",
+    },
+    Preference { name: "pager", default: "", about: "the pager for long output" },
+    Preference { name: "user", default: "", about: "the user to run commands as" },
+    Preference { name: "output", default: "color", about: "plain, color or uppercase" },
+    Preference { name: "sort-elements", default: "yes", about: "show objects by type and name" },
+    Preference {
+        name: "check-frequency",
+        default: "always",
+        about: "when objects are checked: always, on-verify or never",
+    },
+    Preference { name: "check-mode", default: "strict", about: "strict or relaxed" },
+    Preference {
+        name: "manage-children",
+        default: "ask",
+        about: "override the attributes of members: always, ask or never",
+    },
+    Preference { name: "skill-level", default: "expert", about: "operator, administrator or expert" },
+    Preference { name: "add-quotes", default: "yes", about: "quote values with blanks" },
+    Preference { name: "wait", default: "no", about: "wait until the cluster has done what was asked" },
 ];
+
+impl Preference {
+    pub fn find(name: &str) -> Option<&'static Preference> {
+        PREFERENCES.iter().find(|preference| preference.name == name)
+    }
+}
 
 /// The default pattern for names whose values are masked.
 pub const SECRETS: &str = "passw*";
 
+/// The path of crm.conf, or `None` if neither `XDG_CONFIG_HOME` nor `HOME` is set.
 fn config_file() -> Option<PathBuf> {
-    let directory =
-        std::env::var_os("XDG_CONFIG_HOME").filter(|directory| !directory.is_empty()).map(PathBuf::from);
-    let directory = directory.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".config")))?;
+    let directory = match std::env::var_os("XDG_CONFIG_HOME") {
+        Some(directory) if !directory.is_empty() => PathBuf::from(directory),
+        _ => PathBuf::from(std::env::var_os("HOME")?).join(".config"),
+    };
     Some(directory.join("crm/crm.conf"))
 }
 
 impl Settings {
+    /// Reads the saved preferences. Sections and unknown names are ignored, and an unreadable file counts as empty.
     pub fn load() -> Settings {
         let text = config_file()
             .and_then(|file| rhapsody_host::text_file::read_settings(file).ok())
             .unwrap_or_default();
-        let pairs = text.lines().filter_map(|line| line.split_once('='));
-        let known = |name: &str| PREFERENCES.iter().any(|(known, _, _)| *known == name);
-        let saved = pairs
+        let saved = text
+            .lines()
+            .filter_map(|line| line.split_once('='))
             .map(|(name, value)| (name.trim().replace('_', "-"), value.trim().to_owned()))
-            .filter(|(name, _)| known(name))
+            .filter(|(name, _)| Preference::find(name).is_some())
             .collect();
         Settings { saved, ..Settings::default() }
     }
 
     /// Returns the saved value of a preference, or else its default.
     pub fn get(&self, name: &str) -> &str {
-        let saved = self.saved.iter().find(|(saved, _)| saved == name).map(|(_, value)| value.as_str());
-        saved.or_else(|| Some(PREFERENCES.iter().find(|(known, _, _)| *known == name)?.1)).unwrap_or_default()
+        match self.saved.iter().find(|(saved_name, _)| saved_name == name) {
+            Some((_, value)) => value.as_str(),
+            None => Preference::find(name).map_or("", |preference| preference.default),
+        }
     }
 
     /// Returns the output styles: those of `-D`, or else the preference `output`.
@@ -64,24 +96,27 @@ impl Settings {
         self.display.as_deref().unwrap_or_else(|| self.get("output"))
     }
 
+    /// Reads a preference as a boolean.
     pub fn is_on(&self, name: &str) -> bool {
         matches!(self.get(name), "yes" | "true" | "on" | "1")
     }
 
+    /// Sets a preference, without writing the file.
     pub fn set(&mut self, name: &str, value: &str) {
-        self.saved.retain(|(saved, _)| saved != name);
+        self.saved.retain(|(saved_name, _)| saved_name != name);
         self.saved.push((name.to_owned(), value.to_owned()));
     }
 
+    /// Replaces crm.conf with the saved preferences, all in the section `core`.
     pub fn save(&self) -> Result<(), String> {
         let Some(file) = config_file() else {
             return Err("there is no home directory to keep preferences in".to_owned());
         };
-        let failed = |error: std::io::Error| format!("cannot write {}: {error}", file.display());
+        let write_error = |error: std::io::Error| format!("cannot write {}: {error}", file.display());
         if let Some(directory) = file.parent() {
-            std::fs::create_dir_all(directory).map_err(failed)?;
+            std::fs::create_dir_all(directory).map_err(write_error)?;
         }
         let lines = self.saved.iter().map(|(name, value)| format!("{} = {value}\n", name.replace('-', "_")));
-        std::fs::write(&file, format!("[core]\n{}", lines.collect::<String>())).map_err(failed)
+        std::fs::write(&file, format!("[core]\n{}", lines.collect::<String>())).map_err(write_error)
     }
 }

@@ -20,25 +20,29 @@ const OPTIONS: [(&str, &[&str]); 14] = [
     ("simple", &["-s"]),
 ];
 
+/// `status [<option> ...]`. Without options, inactive resources are shown too.
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
+    // `-1` prints the status once and exits.
     let mut options = vec!["-1"];
     if words.len() == 1 {
-        // By default, show inactive resources too.
         options.push("-r");
     }
     for word in &words[1..] {
         match word.as_str() {
             "xml" | "html" => options.extend(["--output-as", word]),
-            word => match OPTIONS.iter().find(|(known, _)| known.starts_with(word) && !word.is_empty()) {
-                Some((_, translated)) => options.extend(*translated),
-                None => {
-                    let known: Vec<&str> = OPTIONS.iter().map(|(known, _)| *known).collect();
-                    return Err(
-                        format!("status: Expected {}, xml or html, not {word}", known.join(", ")).into()
-                    );
-                }
-            },
+            word => options.extend(crm_mon_options(word)?),
         }
     }
     code(shell.host.tool("crm_mon", &options))
+}
+
+/// Translates an argument. An abbreviation stands for the first entry of `OPTIONS` that it fits.
+fn crm_mon_options(word: &str) -> Result<&'static [&'static str], String> {
+    match OPTIONS.into_iter().find(|(name, _)| !word.is_empty() && name.starts_with(word)) {
+        Some((_, options)) => Ok(options),
+        None => {
+            let names = OPTIONS.map(|(name, _)| name).join(", ");
+            Err(format!("status: Expected {names}, xml or html, not {word}"))
+        }
+    }
 }

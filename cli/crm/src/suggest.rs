@@ -1,23 +1,30 @@
 //! Spelling suggestions for mistyped words.
 
-/// The known word closest to `word`, when it is close enough to be meant.
+/// A word may have one typo for this many characters, but at least one and at most `TYPOS_MAX`.
+const CHARACTERS_PER_TYPO: usize = 3;
+const TYPOS_MAX: usize = 4;
+/// Shorter words get no hint. Any two of them have a small edit distance, so a suggestion would be arbitrary.
+const HINT_LENGTH_MIN: usize = 3;
+
+/// Returns the word of `known` with the smallest edit distance to `word`, if typos can explain that distance.
 pub fn nearest<'a>(word: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let length = word.chars().count();
-    let bound = (length / 3).clamp(1, 4);
+    let distance_max = (length / CHARACTERS_PER_TYPO).clamp(1, TYPOS_MAX);
     known
-        // Keeps a very long word from costing time.
-        .filter(|candidate| candidate.chars().count().abs_diff(length) <= bound)
+        // Computing the distance takes quadratic time, so compare the lengths first.
+        .filter(|candidate| candidate.chars().count().abs_diff(length) <= distance_max)
         .map(|candidate| (strsim::osa_distance(word, candidate), candidate))
-        .filter(|(distance, _)| *distance <= bound)
+        .filter(|(distance, _)| *distance <= distance_max)
         .min_by_key(|(distance, _)| *distance)
         .map(|(_, candidate)| candidate)
 }
 
 /// Returns a suffix for the error about an unknown word: `; did you mean 'show'?`, or an empty string.
 pub fn hint<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> String {
-    // Any two short words have a small edit distance, so a suggestion would be arbitrary.
-    let near = nearest(word, known.into_iter()).filter(|near| *near != word && word.len() > 2);
-    near.map(|near| format!("; did you mean '{near}'?")).unwrap_or_default()
+    nearest(word, known.into_iter())
+        .filter(|suggestion| *suggestion != word && word.len() >= HINT_LENGTH_MIN)
+        .map(|suggestion| format!("; did you mean '{suggestion}'?"))
+        .unwrap_or_default()
 }
 
 #[cfg(test)]

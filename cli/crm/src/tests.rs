@@ -1,151 +1,28 @@
 //! Tests of crm's commands against a mock of a running cluster.
 
-use crate::host::{Host, Input, Node};
+mod mock;
+
+use crate::host::Input;
 use crate::settings::Settings;
 use crate::shell::Shell;
-use rhapsody_agents_catalog::{Agents, NoAgents};
-use rhapsody_cib::Cib;
-use std::path::{Path, PathBuf};
+use mock::{Cluster, RUNNING};
+use tempfile::TempDir;
 
-/// Two nodes that are up; `vip` and `web` run on `n1`.
-const RUNNING: &str = include_str!("../../tests/sessions/cibs/running.xml");
-
-struct Cluster {
-    cib: Cib,
-    /// The resources passed to `Host::stop`.
-    stopped: Vec<String>,
-    /// A text replacement that simulates a concurrent change just before the next write.
-    concurrent_change: Option<(&'static str, &'static str)>,
-    inputs: Vec<Input>,
-    /// A record of the calls that fetch an input or a corosync.conf, or introduce a host.
-    requests: Vec<String>,
-    /// The last `rhapsody` command that was run.
-    last_command: String,
-}
-
-impl Cluster {
-    fn new() -> Cluster {
-        Cluster {
-            cib: Cib::parse(RUNNING).unwrap(),
-            stopped: Vec::new(),
-            concurrent_change: None,
-            inputs: Vec::new(),
-            requests: Vec::new(),
-            last_command: String::new(),
-        }
-    }
-
-    /// Runs a script, and returns whether it succeeded.
-    fn crm(&mut self, force: bool, script: &str) -> bool {
-        let settings = Settings { force, ..Settings::default() };
-        Shell::new(self, settings).script(script) == 0
-    }
-
-    fn next_version(&mut self) {
-        let mut version = self.cib.version();
-        version.epoch += 1;
-        self.cib.set_version(version);
-    }
-
-    fn has(&self, id: &str) -> bool {
-        rhapsody_cib::ids::find(&self.cib, id).is_some()
-    }
-}
-
-impl Host for Cluster {
-    fn read(&mut self) -> Result<Cib, String> {
-        Ok(self.cib.clone())
-    }
-
-    fn write(&mut self, change: &dyn Fn(&Cib) -> Result<Cib, String>) -> Result<(), String> {
-        if let Some((from, to)) = self.concurrent_change.take() {
-            let text = self.cib.to_xml();
-            assert!(text.contains(from), "{from}");
-            self.cib = Cib::parse(&text.replace(from, to)).unwrap();
-            self.next_version();
-        }
-        self.cib = change(&self.cib)?;
-        self.next_version();
-        Ok(())
-    }
-
-    fn stop(&mut self, resources: &[&str]) -> Result<(), String> {
-        assert!(resources.iter().all(|id| self.has(id)), "a resource was stopped after its removal");
-        self.stopped.extend(resources.iter().map(|id| (*id).to_owned()));
-        Ok(())
-    }
-
-    fn inputs(&mut self) -> Result<Vec<Input>, String> {
-        Ok(self.inputs.clone())
-    }
-
-    fn input(&mut self, input: &Input) -> Result<String, String> {
-        self.requests.push(input.path());
-        Ok(RUNNING.to_owned())
-    }
-
-    fn unpack(&self, file: &Path) -> Result<String, String> {
-        std::fs::read_to_string(file).map_err(|error| error.to_string())
-    }
-
-    fn nodes(&mut self) -> Result<Vec<Node>, String> {
-        let node = |name: &str, address: &str| Node {
-            name: name.into(),
-            addresses: vec![address.into()],
-            is_here: name == "n1",
-        };
-        Ok(vec![node("n1", "192.0.2.1"), node("n2", "192.0.2.2")])
-    }
-
-    fn machine(&self) -> String {
-        "n1".to_owned()
-    }
-
-    fn introduce(&mut self, name: &str, addresses: &[String], at: Option<&str>) -> Result<(), String> {
-        self.requests.push(format!("{name} {} {at:?}", addresses.join(",")));
-        Ok(())
-    }
-
-    fn corosync_conf(&mut self, node: &str) -> Result<String, String> {
-        self.requests.push(node.to_owned());
-        Ok("totem {\n}\n".to_owned())
-    }
-
-    fn agents(&self) -> &dyn Agents {
-        &NoAgents
-    }
-
-    fn command(&mut self, words: &[&str]) -> u8 {
-        self.last_command = words.join(" ");
-        0
-    }
-
-    fn tool(&mut self, _: &str, _: &[&str]) -> u8 {
-        0
-    }
-
-    fn quietly(&mut self, _: &str, _: &[&str]) -> u8 {
-        0
-    }
-
-    fn file(&self) -> Option<PathBuf> {
-        None
-    }
-
-    fn act_on(&mut self, _: Option<&Path>) {}
-
-    fn local_node(&mut self) -> Result<String, String> {
-        Ok("n1".to_owned())
-    }
-}
+// Passages of `RUNNING`, which concurrent changes replace.
+const WEB: &str = r#"<primitive id="web" class="ocf" provider="test" type="Service"/>"#;
+const STONITH_OPTION: &str = r#"<nvpair id="opt-stonith" name="stonith-enabled" value="false"/>"#;
+const WEB_AND_ITS_COLOCATION: &str = r#"<primitive id="web" class="ocf" provider="test" type="Service"/>
+    </resources>
+    <constraints>
+      <rsc_colocation id="together" rsc="web" with-rsc="vip" score="INFINITY"/>"#;
 
 #[test]
 fn erasing_running_resources_needs_force_and_stops_them_first() {
     let erase = "configure\nerase\nproperty stonith-enabled=false\ncommit\n";
     let mut cluster = Cluster::new();
-    assert!(!cluster.crm(false, erase));
+    assert!(!cluster.crm(erase));
     assert!(cluster.has("vip") && cluster.has("web") && cluster.stopped.is_empty());
-    assert!(cluster.crm(true, erase));
+    assert!(cluster.crm_forced(erase));
     assert!(!cluster.has("vip") && !cluster.has("web"));
     assert_eq!(cluster.stopped, ["vip", "web"]);
 }
@@ -153,43 +30,62 @@ fn erasing_running_resources_needs_force_and_stops_them_first() {
 #[test]
 fn a_running_resource_is_stopped_before_it_is_deleted() {
     let mut cluster = Cluster::new();
-    assert!(!cluster.crm(false, "configure delete web"));
+    assert!(!cluster.crm("configure delete web"));
     assert!(cluster.has("web"));
-    assert!(cluster.crm(true, "configure delete web"));
+    assert!(cluster.crm_forced("configure delete web"));
     assert!(!cluster.has("web") && cluster.has("vip"));
-    assert_eq!(cluster.stopped, ["web"]);
-    // Renaming or deleting a clone does not stop its primitive.
-    assert!(cluster.crm(true, "configure clone c vip") && cluster.crm(true, "configure rename c d"));
-    assert!(cluster.has("d") && cluster.crm(true, "configure delete d"));
-    assert!(cluster.has("vip") && cluster.stopped == ["web"], "{:?}", cluster.stopped);
-    // Deleting a group leaves its members running.
-    assert!(cluster.crm(true, "configure group g vip"));
-    assert!(cluster.crm(true, "configure delete g"));
     assert_eq!(cluster.stopped, ["web"]);
 }
 
-#[test]
-fn a_node_that_is_up_stays_in_the_configuration() {
+/// A cluster whose only resource is `vip`.
+fn cluster_without_web() -> Cluster {
     let mut cluster = Cluster::new();
-    for force in [false, true] {
-        assert!(!cluster.crm(force, "configure delete n2"));
-        assert!(!cluster.crm(force, "configure erase nodes"));
-        assert!(cluster.has("2"));
+    assert!(cluster.crm_forced("configure delete web"));
+    cluster.stopped.clear();
+    cluster
+}
+
+#[test]
+fn renaming_or_deleting_a_clone_does_not_stop_its_primitive() {
+    let mut cluster = cluster_without_web();
+    assert!(cluster.crm_forced("configure clone c vip"));
+    assert!(cluster.crm_forced("configure rename c d"));
+    assert!(cluster.has("d"));
+    assert!(cluster.crm_forced("configure delete d"));
+    assert!(cluster.has("vip"));
+    assert!(cluster.stopped.is_empty(), "{:?}", cluster.stopped);
+}
+
+#[test]
+fn deleting_a_group_does_not_stop_its_members() {
+    let mut cluster = cluster_without_web();
+    assert!(cluster.crm_forced("configure group g vip"));
+    assert!(cluster.crm_forced("configure delete g"));
+    assert!(cluster.stopped.is_empty(), "{:?}", cluster.stopped);
+}
+
+#[test]
+fn a_node_can_be_deleted_only_while_it_is_down() {
+    let id_of_n2 = "2";
+    let mut cluster = Cluster::new();
+    for script in ["configure delete n2", "configure erase nodes"] {
+        assert!(!cluster.crm(script), "{script}");
+        assert!(!cluster.crm_forced(script), "{script}");
+        assert!(cluster.has(id_of_n2), "{script}");
     }
     let state = cluster.cib.node_state("n2").unwrap();
     cluster.cib.set_attr(state, "crmd", "offline");
     cluster.cib.set_attr(state, "in_ccm", "false");
-    assert!(cluster.crm(false, "configure delete n2"));
-    assert!(!cluster.has("2"));
+    assert!(cluster.crm("configure delete n2"));
+    assert!(!cluster.has(id_of_n2));
 }
 
-/// Commits `script` while a concurrent change replaces `from` with `to`. Returns the resulting configuration.
-fn commit_with_concurrent_change(script: &str, from: &'static str, to: &'static str) -> Result<String, ()> {
+/// Commits `script` while a concurrent change replaces `from` with `to`. Returns the resulting configuration, or `None`
+/// if the commit failed.
+fn commit_with_concurrent_change(script: &str, from: &str, to: &str) -> Option<String> {
     let mut cluster = Cluster::new();
-    cluster.concurrent_change = Some((from, to));
-    let done = cluster.crm(true, &format!("configure\n{script}\ncommit\n"));
-    let text = cluster.cib.compact(cluster.cib.configuration().unwrap());
-    if done { Ok(text) } else { Err(()) }
+    cluster.concurrent_change = Some((from.to_owned(), to.to_owned()));
+    cluster.crm_forced(&format!("configure\n{script}\ncommit\n")).then(|| cluster.configuration())
 }
 
 #[test]
@@ -202,26 +98,26 @@ fn a_concurrent_change_to_another_object_is_preserved() {
 }
 
 #[test]
-fn a_conflicting_concurrent_change_fails_the_commit() {
-    let web = r#"<primitive id="web" class="ocf" provider="test" type="Service"/>"#;
-    let other = r#"<primitive id="web" class="ocf" provider="test" type="Service"/><primitive id="dx" class="ocf" provider="test" type="Other"/>"#;
-    assert!(commit_with_concurrent_change("primitive dx ocf:test:Service", web, other).is_err());
-    let option = r#"<nvpair id="opt-stonith" name="stonith-enabled" value="false"/>"#;
-    let more = r#"<nvpair id="opt-stonith" name="stonith-enabled" value="false"/><nvpair id="b" name="batch-limit" value="22"/>"#;
-    assert!(commit_with_concurrent_change("property batch-limit=11", option, more).is_err());
-    assert!(
-        commit_with_concurrent_change("property stonith-enabled=true", r#"value="false""#, r#"value="0""#)
-            .is_err()
-    );
-    // The concurrent change deletes `web`, and with it the colocation.
-    let both = r#"<primitive id="web" class="ocf" provider="test" type="Service"/>
-    </resources>
-    <constraints>
-      <rsc_colocation id="together" rsc="web" with-rsc="vip" score="INFINITY"/>"#;
-    assert!(commit_with_concurrent_change("group g web", both, "</resources><constraints>").is_err());
-    assert!(
-        commit_with_concurrent_change("location l web 10: n1", both, "</resources><constraints>").is_err()
-    );
+fn a_commit_fails_if_the_same_id_was_created_concurrently() {
+    let with_dx = format!(r#"{WEB}<primitive id="dx" class="ocf" provider="test" type="Other"/>"#);
+    assert_eq!(commit_with_concurrent_change("primitive dx ocf:test:Service", WEB, &with_dx), None);
+}
+
+#[test]
+fn a_commit_fails_if_the_same_property_was_set_concurrently() {
+    let with_limit = format!(r#"{STONITH_OPTION}<nvpair id="b" name="batch-limit" value="22"/>"#);
+    assert_eq!(commit_with_concurrent_change("property batch-limit=11", STONITH_OPTION, &with_limit), None);
+    let (from, to) = (r#"value="false""#, r#"value="0""#);
+    assert_eq!(commit_with_concurrent_change("property stonith-enabled=true", from, to), None);
+}
+
+#[test]
+fn a_commit_fails_if_a_resource_that_it_uses_was_deleted_concurrently() {
+    for script in ["group g web", "location l web 10: n1"] {
+        let result =
+            commit_with_concurrent_change(script, WEB_AND_ITS_COLOCATION, "</resources><constraints>");
+        assert_eq!(result, None, "{script}");
+    }
 }
 
 #[test]
@@ -230,17 +126,15 @@ fn a_configuration_saved_as_xml_can_be_loaded() {
     let file = temp.path().join("saved.xml");
     let mut cluster = Cluster::new();
     let save = format!("configure\nnode n1 attributes rack=7\ngroup g web\nsave xml {}\n", file.display());
-    assert!(cluster.crm(true, &save));
+    assert!(cluster.crm_forced(&save));
     // `load replace` drops comments that belong to no object.
-    let configuration = |cluster: &Cluster| {
-        let text = cluster.cib.compact(cluster.cib.configuration().unwrap());
-        text.replace("<!-- the address that clients know -->", "")
-    };
+    let configuration =
+        |cluster: &Cluster| cluster.configuration().replace("<!-- the address that clients know -->", "");
     let saved = configuration(&cluster);
     assert!(saved.contains(r#"name="rack" value="7""#) && saved.contains(r#"<group id="g">"#), "{saved}");
-    for way in ["replace", "update", "push"] {
-        assert!(cluster.crm(true, &format!("configure load xml {way} {}", file.display())), "{way}");
-        assert_eq!(configuration(&cluster), saved, "{way}");
+    for method in ["replace", "update", "push"] {
+        assert!(cluster.crm_forced(&format!("configure load xml {method} {}", file.display())), "{method}");
+        assert_eq!(configuration(&cluster), saved, "{method}");
     }
     assert!(cluster.stopped.is_empty());
 }
@@ -251,21 +145,29 @@ fn pushing_a_file_without_nodes_keeps_the_live_nodes() {
     let file = temp.path().join("pushed.txt");
     std::fs::write(&file, "property stonith-enabled=false\n").unwrap();
     let mut cluster = Cluster::new();
-    assert!(cluster.crm(true, &format!("configure load push {}", file.display())));
-    assert!(cluster.has("1") && cluster.has("2") && !cluster.has("vip"));
+    assert!(cluster.crm_forced(&format!("configure load push {}", file.display())));
+    let node_ids = ["1", "2"];
+    assert!(node_ids.iter().all(|id| cluster.has(id)));
+    assert!(!cluster.has("vip"));
     assert_eq!(cluster.stopped, ["vip", "web"]);
 }
 
-#[test]
-fn a_transition_is_found_by_number_place_or_name() {
-    let mut cluster = Cluster::new();
+/// A cluster whose scheduler inputs are, from the oldest, 7 and 8 on `n1`, and then 7 on `n2`.
+fn cluster_with_inputs() -> Cluster {
     let input = |node: &str, number: u32, at_ms: u64| Input {
         node: node.to_owned(),
         name: format!("pe-input-{number}.bz2"),
         at_ms,
     };
+    let mut cluster = Cluster::new();
     cluster.inputs = vec![input("n2", 7, 9_000), input("n1", 7, 1_000), input("n1", 8, 2_000)];
-    for (words, found) in [
+    cluster
+}
+
+#[test]
+fn a_transition_is_found_by_number_offset_or_name() {
+    let mut cluster = cluster_with_inputs();
+    for (arguments, expected) in [
         ("", "n2/pe-input-7.bz2"),
         ("0", "n2/pe-input-7.bz2"),
         ("-1 scores", "n1/pe-input-8.bz2"),
@@ -273,20 +175,30 @@ fn a_transition_is_found_by_number_place_or_name() {
         ("pe-input-8.bz2", "n1/pe-input-8.bz2"),
         ("n1/pe-input-7", "n1/pe-input-7.bz2"),
     ] {
-        assert!(cluster.crm(false, &format!("history transition {words}")), "{words}");
-        assert_eq!(cluster.requests.pop().as_deref(), Some(found), "{words}");
-    }
-    // Input 7 is ambiguous because both nodes have one, and input 9 does not exist.
-    for words in ["7", "9", "-3", "8 nonsense"] {
-        assert!(!cluster.crm(false, &format!("history transition {words}")), "{words}");
-        assert!(cluster.requests.is_empty(), "{words}");
+        assert!(cluster.crm(&format!("history transition {arguments}")), "{arguments}");
+        assert_eq!(cluster.requests, [expected], "{arguments}");
+        cluster.requests.clear();
     }
 }
 
 #[test]
-fn corosync_commands_apply_to_all_nodes() {
+fn an_ambiguous_or_invalid_transition_is_not_fetched() {
+    let mut cluster = cluster_with_inputs();
+    for (arguments, reason) in [
+        ("7", "both nodes have this number"),
+        ("9", "no node has this number"),
+        ("-3", "the offset is before the oldest input"),
+        ("8 nonsense", "the option is unknown"),
+    ] {
+        assert!(!cluster.crm(&format!("history transition {arguments}")), "{reason}");
+        assert!(cluster.requests.is_empty(), "{reason}");
+    }
+}
+
+#[test]
+fn corosync_commands_run_the_equivalent_cluster_commands() {
     let mut cluster = Cluster::new();
-    for (words, last_command) in [
+    for (arguments, expected) in [
         ("get totem.token", "cluster config get totem.token"),
         ("set totem.token 3000", "cluster config set totem.token 3000"),
         ("push n2", "cluster sync"),
@@ -294,51 +206,85 @@ fn corosync_commands_apply_to_all_nodes() {
         ("add-node 192.0.2.3 n3", "cluster node add n3 addr=192.0.2.3"),
         ("del-node 192.0.2.2", "cluster node remove n2"),
     ] {
-        assert!(cluster.crm(false, &format!("corosync {words}")), "{words}");
-        assert_eq!(cluster.last_command, last_command);
-    }
-    assert!(!cluster.crm(false, "corosync del-node 192.0.2.9"));
-    for (words, requests) in [("", vec!["n1", "n2"]), ("n2", vec!["n1", "n2"]), ("--checksum n2", vec!["n2"])]
-    {
-        assert!(cluster.crm(false, &format!("corosync diff {words}")), "{words}");
-        assert_eq!(std::mem::take(&mut cluster.requests), requests, "{words}");
+        assert!(cluster.crm(&format!("corosync {arguments}")), "{arguments}");
+        assert_eq!(cluster.last_command, expected);
     }
 }
 
 #[test]
-fn join_and_init_use_the_given_addresses_and_need_force_on_a_member() {
+fn corosync_del_node_refuses_an_unknown_address() {
+    assert!(!Cluster::new().crm("corosync del-node 192.0.2.9"));
+}
+
+#[test]
+fn corosync_diff_fetches_the_file_of_each_compared_node() {
     let mut cluster = Cluster::new();
-    assert!(!cluster.crm(false, "cluster join -y -c 192.0.2.9 -i 192.0.2.1"));
-    assert!(!cluster.crm(false, "cluster init -y -i 192.0.2.1"));
+    for (arguments, nodes) in
+        [("", vec!["n1", "n2"]), ("n2", vec!["n1", "n2"]), ("--checksum n2", vec!["n2"])]
+    {
+        assert!(cluster.crm(&format!("corosync diff {arguments}")), "{arguments}");
+        assert_eq!(std::mem::take(&mut cluster.requests), nodes, "{arguments}");
+    }
+}
+
+#[test]
+fn join_and_init_need_force_on_a_member() {
+    let mut cluster = Cluster::new();
+    assert!(!cluster.crm("cluster join -y -c 192.0.2.9 -i 192.0.2.1"));
+    assert!(!cluster.crm("cluster init -y -i 192.0.2.1"));
     assert!(cluster.requests.is_empty());
-    assert!(cluster.crm(true, "cluster join -y -c root@192.0.2.9 -i 192.0.2.1 -i 198.51.100.1 -p word"));
-    assert_eq!(cluster.requests, [r#"n1 192.0.2.1,198.51.100.1 Some("192.0.2.9")"#]);
-    let added = "--host 192.0.2.9 cluster node add n1 addr=192.0.2.1 addr=198.51.100.1 --start --enable --wait \
-                 --force";
-    assert_eq!(cluster.last_command, added);
-    assert!(!cluster.crm(true, "cluster join -y"));
-    assert!(cluster.crm(true, "cluster init -y -i 192.0.2.1"));
+    assert!(cluster.crm_forced("cluster init -y -i 192.0.2.1"));
     assert_eq!(cluster.last_command, "property set stonith-enabled=false");
 }
 
 #[test]
-fn a_reports_inputs_are_ordered_by_execution_date() {
-    let temp = tempfile::tempdir().unwrap();
-    let directory = temp.path();
-    for (node, number, at) in [("n1", 1, 300), ("n2", 9, 200), ("n1", 2, 400)] {
-        let inputs = directory.join(node).join("transitions");
-        std::fs::create_dir_all(&inputs).unwrap();
-        let cib = RUNNING.replacen("<cib ", &format!("<cib execution-date=\"{at}\" "), 1);
-        std::fs::write(inputs.join(format!("pe-input-{number}.bz2")), cib).unwrap();
-    }
+fn join_adds_this_node_with_the_given_addresses() {
     let mut cluster = Cluster::new();
-    let mut shell = Shell::new(&mut cluster, Settings::default());
-    shell.report = Some(directory.to_owned());
-    let found = crate::history::stored_inputs(&mut shell).unwrap();
-    let names: Vec<String> = found.iter().map(Input::path).collect();
-    assert_eq!(names, ["n2/pe-input-9.bz2", "n1/pe-input-1.bz2", "n1/pe-input-2.bz2"]);
-    assert_eq!(found[0].at_ms, 200_000);
-    assert_eq!(shell.script("history transition -2\nhistory show pe-input-9"), 0);
-    // `transition log` needs the live cluster, so it is refused for a report.
-    assert_eq!(shell.script("history transition log"), 1);
+    assert!(cluster.crm_forced("cluster join -y -c root@192.0.2.9 -i 192.0.2.1 -i 198.51.100.1 -p word"));
+    assert_eq!(cluster.requests, [r#"n1 192.0.2.1,198.51.100.1 Some("192.0.2.9")"#]);
+    assert_eq!(
+        cluster.last_command,
+        "--host 192.0.2.9 cluster node add n1 addr=192.0.2.1 addr=198.51.100.1 \
+         --start --enable --wait --force"
+    );
+}
+
+#[test]
+fn join_needs_the_address_of_a_member() {
+    assert!(!Cluster::new().crm_forced("cluster join -y"));
+}
+
+/// An unpacked report with three scheduler inputs, whose numbers are not in the order of their execution.
+fn unpacked_report() -> TempDir {
+    let report = tempfile::tempdir().unwrap();
+    for (node, number, execution_date) in [("n1", 1, 300), ("n2", 9, 200), ("n1", 2, 400)] {
+        let directory = report.path().join(node).join("transitions");
+        std::fs::create_dir_all(&directory).unwrap();
+        let cib = RUNNING.replacen("<cib ", &format!("<cib execution-date=\"{execution_date}\" "), 1);
+        std::fs::write(directory.join(format!("pe-input-{number}.bz2")), cib).unwrap();
+    }
+    report
+}
+
+fn shell_on_report<'h>(cluster: &'h mut Cluster, report: &TempDir) -> Shell<'h> {
+    let mut shell = Shell::new(cluster, Settings::default());
+    shell.report = Some(report.path().to_owned());
+    shell
+}
+
+#[test]
+fn a_reports_inputs_are_ordered_by_execution_date() {
+    let (mut cluster, report) = (Cluster::new(), unpacked_report());
+    let inputs = crate::history::stored_inputs(&mut shell_on_report(&mut cluster, &report)).unwrap();
+    let paths: Vec<String> = inputs.iter().map(Input::path).collect();
+    assert_eq!(paths, ["n2/pe-input-9.bz2", "n1/pe-input-1.bz2", "n1/pe-input-2.bz2"]);
+    assert_eq!(inputs[0].at_ms, 200_000);
+}
+
+#[test]
+fn a_report_has_transitions_but_their_log_needs_the_live_cluster() {
+    let (mut cluster, report) = (Cluster::new(), unpacked_report());
+    let mut shell = shell_on_report(&mut cluster, &report);
+    assert_eq!(shell.run_script("history transition -2\nhistory show pe-input-9"), 0);
+    assert_eq!(shell.run_script("history transition log"), 1);
 }

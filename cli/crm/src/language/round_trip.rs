@@ -4,26 +4,28 @@ use super::line::{Line, unquoted_words};
 use super::{AgentParts, CHILD, Kind, ParseContext, RenderContext, Syntax, is_child, read};
 use rhapsody_xml::{Document, Element};
 
-/// Returns false if `lines` lose any information of `e`.
+/// Returns false if `lines` lose any information of `e`. Fails if they do not parse.
 pub fn check(context: &RenderContext, kind: Kind, e: Element, lines: &[Line]) -> Result<bool, Syntax> {
+    let doc = context.doc;
     // crmsh only parses a bundle that begins with its container engine.
-    let first = context.doc.children(e).next().map(|child| context.doc.name(child));
-    if is_inexpressible(context.doc, e) || (kind == Kind::Bundle && first.is_some_and(is_list)) {
+    let begins_with_list = doc.children(e).next().is_some_and(|child| is_list(doc.name(child)));
+    if is_inexpressible(doc, e) || (kind == Kind::Bundle && begins_with_list) {
         return Ok(false);
     }
-    // Rendering abbreviates only agents of `ocf:heartbeat`, so no lookup is needed.
-    let agent = |text: &str| -> Result<AgentParts, String> {
-        let mut parts = text.split(':').map(str::to_owned);
-        Ok(match (parts.next(), parts.next(), parts.next()) {
-            (Some(class), Some(provider), Some(kind)) => (class, Some(provider), kind),
-            (Some(class), Some(kind), None) => (class, None, kind),
-            (kind, _, _) => ("ocf".to_owned(), Some("heartbeat".to_owned()), kind.unwrap_or_default()),
-        })
-    };
-    let parse_context = ParseContext { nodes: context.nodes, agent: &agent };
+    let parse_context = ParseContext { nodes: context.nodes, agent: &parse_rendered_agent };
     let reparsed = read(&unquoted_words(lines), &parse_context)?;
     debug_assert_eq!(reparsed.kind, kind);
-    Ok(is_equivalent(context.doc, e, &reparsed.doc, reparsed.doc.root(), true))
+    Ok(is_equivalent(Subtree { doc, top: e }, Subtree { doc: &reparsed.doc, top: reparsed.doc.root() }))
+}
+
+/// Splits an agent's name. Rendering abbreviates only the agents of `ocf:heartbeat`, so no lookup is needed.
+fn parse_rendered_agent(text: &str) -> Result<AgentParts, String> {
+    let mut fields = text.split(':').map(str::to_owned);
+    Ok(match (fields.next(), fields.next(), fields.next()) {
+        (Some(class), Some(provider), Some(agent_type)) => (class, Some(provider), agent_type),
+        (Some(class), Some(agent_type), None) => (class, None, agent_type),
+        _ => ("ocf".to_owned(), Some("heartbeat".to_owned()), text.to_owned()),
+    })
 }
 
 /// Whether `e` contains something that the language cannot express: a nested rule, or a comment within a child element.
@@ -48,53 +50,81 @@ fn is_default(tag: &str, name: &str, value: &str) -> bool {
 
 /// Whether the element's `id` refers to another object, and is therefore significant.
 fn is_reference(tag: &str) -> bool {
-    matches!(tag, "resource_ref" | "obj_ref" | "role") || is_child(tag)
+    matches!(tag, "resource_ref" | "obj_ref" | "role")
 }
 
 fn is_list(tag: &str) -> bool {
     matches!(tag, "instance_attributes" | "meta_attributes" | "utilization")
 }
 
-/// Compares two elements, ignoring ids, default values and the position of rules among pairs. `is_root` is true for the
-/// object's own element.
-fn is_equivalent(a: &Document, one: Element, b: &Document, other: Element, is_root: bool) -> bool {
-    let (tag, other_tag) = (a.name(one), b.name(other));
-    if !is_root && is_child(tag) {
-        return other_tag == CHILD && a.attr(one, "id") == b.attr(other, "id");
-    }
-    if tag != other_tag {
-        return false;
-    }
-    let is_significant = |name: &str, value: &str| {
-        (name != "id" || (is_reference(tag) && !is_root)) && !is_default(tag, name, value)
-    };
-    let has = |doc: &Document, e: Element, name: &str, value: &str| doc.attr(e, name) == Some(value);
-    let attributes_are_in = |x: &Document, ex: Element, y: &Document, ey: Element| {
-        x.attrs(ex)
-            .filter(|(name, value)| is_significant(name, value))
-            .all(|(name, value)| has(y, ey, name, value))
-    };
-    if !attributes_are_in(a, one, b, other) || !attributes_are_in(b, other, a, one) {
-        return false;
-    }
-    let (mine, theirs) = (comparable_children(a, one), comparable_children(b, other));
-    mine.len() == theirs.len()
-        && mine.iter().zip(&theirs).all(|(mine, theirs)| is_equivalent(a, *mine, b, *theirs, false))
+/// An element together with its document.
+#[derive(Clone, Copy)]
+struct Subtree<'a> {
+    doc: &'a Document,
+    top: Element,
 }
 
-/// Returns the children of `e` in a canonical order, without an empty `operations`.
-fn comparable_children(doc: &Document, e: Element) -> Vec<Element> {
-    let is_empty_operations =
-        |child: &Element| doc.name(*child) == "operations" && doc.children(*child).next().is_none();
-    let mut found: Vec<Element> = doc
-        .children(e)
-        .filter(|child| !is_empty_operations(child) || doc.has_attr(*child, "id-ref"))
-        .collect();
-    if is_list(doc.name(e)) {
-        found.sort_by_key(|child| doc.name(*child) != "rule");
-    } else if matches!(doc.name(e), "group" | "clone" | "master") {
-        // A container's attribute lists may come before or after its members.
-        found.sort_by_key(|child| is_child(doc.name(*child)));
+impl<'a> Subtree<'a> {
+    fn tag(self) -> &'a str {
+        self.doc.name(self.top)
     }
-    found
+
+    fn attr(self, name: &str) -> Option<&'a str> {
+        self.doc.attr(self.top, name)
+    }
+
+    /// Whether `other` has all attributes of this element, apart from the id and default values.
+    fn attributes_are_in(self, other: Subtree) -> bool {
+        self.doc
+            .attrs(self.top)
+            .filter(|(name, value)| *name != "id" && !is_default(self.tag(), name, value))
+            .all(|(name, value)| other.attr(name) == Some(value))
+    }
+
+    /// Returns the children in a canonical order, without an empty `operations`.
+    fn comparable_children(self) -> Vec<Subtree<'a>> {
+        let doc = self.doc;
+        let mut children: Vec<Subtree<'a>> = doc.children(self.top).map(|top| Subtree { doc, top }).collect();
+        children.retain(|child| !child.is_empty_operations());
+        if is_list(self.tag()) {
+            // Rules may come before or after the pairs.
+            children.sort_by_key(|child| child.tag() != "rule");
+        } else if matches!(self.tag(), "group" | "clone" | "master") {
+            // A container's attribute lists may come before or after its members.
+            children.sort_by_key(|child| is_child(child.tag()));
+        }
+        children
+    }
+
+    fn is_empty_operations(self) -> bool {
+        self.tag() == "operations"
+            && self.doc.children(self.top).next().is_none()
+            && self.attr("id-ref").is_none()
+    }
+}
+
+/// Compares two elements, ignoring their ids, default values, and any order of children that has no meaning.
+fn is_equivalent(original: Subtree, reparsed: Subtree) -> bool {
+    if original.tag() != reparsed.tag()
+        || !original.attributes_are_in(reparsed)
+        || !reparsed.attributes_are_in(original)
+    {
+        return false;
+    }
+    let (originals, reparsed) = (original.comparable_children(), reparsed.comparable_children());
+    originals.len() == reparsed.len()
+        && originals
+            .into_iter()
+            .zip(reparsed)
+            .all(|(original, reparsed)| is_equivalent_child(original, reparsed))
+}
+
+/// Like `is_equivalent`, for elements within an object, whose ids may refer to other objects.
+fn is_equivalent_child(original: Subtree, reparsed: Subtree) -> bool {
+    let has_same_id = original.attr("id") == reparsed.attr("id");
+    if is_child(original.tag()) {
+        // The parser yields only a reference to a container's member.
+        return reparsed.tag() == CHILD && has_same_id;
+    }
+    (has_same_id || !is_reference(original.tag())) && is_equivalent(original, reparsed)
 }

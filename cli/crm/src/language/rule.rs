@@ -1,14 +1,16 @@
 //! Parses and renders rules: `[$id=ID] [$role=ROLE] [SCORE:] EXPRESSION [and|or EXPRESSION ...]`.
 
 use super::RenderContext;
-use super::attributes::{score, short_score};
+use super::attributes::{is_score, score, short_score};
 use super::line::{Line, value};
 use super::words::{Syntax, Words};
 use rhapsody_xml::{Document, Element};
 
+/// The operations that compare a node attribute with a value.
 const COMPARISONS: [&str; 6] = ["lt", "gt", "lte", "gte", "eq", "ne"];
+/// The types that may precede a comparison, as in `version:gte`.
 const TYPES: [&str; 4] = ["string", "integer", "number", "version"];
-/// The fields of a duration or a date specification.
+/// The fields of a duration or a date specification. The CIB accepts both `yearsdays` and `yeardays`.
 const DATE_FIELDS: [&str; 12] = [
     "hours",
     "minutes",
@@ -31,43 +33,51 @@ pub fn read(words: &mut Words, doc: &mut Document, parent: Element) -> Result<()
         doc.set_attr(rule, "id-ref", id);
         return Ok(());
     }
+    read_id_and_role(words, doc, rule);
+    match words.take_label() {
+        Some(text) if is_score(text) => doc.set_attr(rule, "score", &score(text)),
+        // Any other label names the node attribute whose value is the score.
+        Some(name) => doc.set_attr(rule, "score-attribute", name),
+        None => doc.set_attr(rule, "score", "INFINITY"),
+    }
+    read_expressions(words, doc, rule)
+}
+
+/// Reads the optional `$id=ID` and `$role=ROLE`, in any order.
+fn read_id_and_role(words: &mut Words, doc: &mut Document, rule: Element) {
     loop {
         if let Some(id) = words.take_value("id") {
             doc.set_attr(rule, "id", id);
         } else if let Some(role) = words.take_value("role") {
             doc.set_attr(rule, "role", role);
         } else {
-            break;
+            return;
         }
     }
-    match words.take_label() {
-        Some(text) if super::attributes::is_score(text) => doc.set_attr(rule, "score", &score(text)),
-        // The value of a node attribute is the score.
-        Some(name) => doc.set_attr(rule, "score-attribute", name),
-        None => doc.set_attr(rule, "score", "INFINITY"),
-    }
-    let mut boolean_op: Option<&str> = None;
-    loop {
-        read_expression(words, doc, rule)?;
-        let operator = if words.take("and") {
-            "and"
-        } else if words.take("or") {
-            "or"
-        } else {
-            break;
-        };
-        if boolean_op.is_some_and(|other| other != operator) {
-            let other = boolean_op.unwrap_or_default();
+}
+
+/// Reads expressions that are all joined by `and`, or all by `or`.
+fn read_expressions(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(), Syntax> {
+    read_expression(words, doc, rule)?;
+    let mut boolean_op = None;
+    while let Some(operator) = take_boolean_op(words) {
+        let first = *boolean_op.get_or_insert(operator);
+        if operator != first {
             return Err(
-                words.fail(format!("'and' and 'or' cannot be mixed in a rule: {other} and {operator}"))
+                words.fail(format!("'and' and 'or' cannot be mixed in a rule: {first} and {operator}"))
             );
         }
-        boolean_op = Some(operator);
+        read_expression(words, doc, rule)?;
     }
+    // `and` is the default, so it is not written.
     if boolean_op == Some("or") {
         doc.set_attr(rule, "boolean-op", "or");
     }
     Ok(())
+}
+
+fn take_boolean_op(words: &mut Words) -> Option<&'static str> {
+    ["and", "or"].into_iter().find(|operator| words.take(operator))
 }
 
 fn read_expression(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(), Syntax> {
@@ -83,24 +93,37 @@ fn read_expression(words: &mut Words, doc: &mut Document, rule: Element) -> Resu
         doc.set_attr(e, "attribute", attribute);
         return Ok(());
     }
-    let comparison = words.peek().unwrap_or_default();
-    let (kind, operation) = comparison.rsplit_once(':').map_or((None, comparison), |(k, op)| (Some(k), op));
-    if !COMPARISONS.contains(&operation) || kind.is_some_and(|kind| !TYPES.contains(&kind)) {
-        let text = format!("Expected [{}:]{}", TYPES.join("|"), COMPARISONS.join("|"));
-        return Err(words.fail(text));
+    read_comparison(words, doc, rule, first)
+}
+
+/// Reads the `[TYPE:]COMPARISON VALUE` that follows the name of a node attribute.
+fn read_comparison(
+    words: &mut Words,
+    doc: &mut Document,
+    rule: Element,
+    attribute: &str,
+) -> Result<(), Syntax> {
+    let word = words.peek().unwrap_or_default();
+    let (value_type, operation) = match word.rsplit_once(':') {
+        Some((value_type, operation)) => (Some(value_type), operation),
+        None => (None, word),
+    };
+    if !COMPARISONS.contains(&operation) || value_type.is_some_and(|name| !TYPES.contains(&name)) {
+        return Err(words.fail(format!("Expected [{}:]{}", TYPES.join("|"), COMPARISONS.join("|"))));
     }
     words.next();
-    let text = words.expect("a value to compare with")?;
+    let operand = words.expect("a value to compare with")?;
     let e = doc.append(rule, "expression");
     doc.set_attr(e, "operation", operation);
-    doc.set_attr(e, "attribute", first);
-    if let Some(kind) = kind {
-        doc.set_attr(e, "type", kind);
+    doc.set_attr(e, "attribute", attribute);
+    if let Some(value_type) = value_type {
+        doc.set_attr(e, "type", value_type);
     }
-    doc.set_attr(e, "value", text);
+    doc.set_attr(e, "value", operand);
     Ok(())
 }
 
+/// Reads what follows `date`: `lt DATE`, `gt DATE`, `in [start=DATE] [end=DATE] [FIELD=N ...]` or `spec FIELD=N ...`.
 fn read_date(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(), Syntax> {
     let operation = match words.peek().unwrap_or_default() {
         "in" | "in_range" => "in_range",
@@ -113,36 +136,37 @@ fn read_date(words: &mut Words, doc: &mut Document, rule: Element) -> Result<(),
     let e = doc.append(rule, "date_expression");
     doc.set_attr(e, "operation", operation);
     match operation {
-        "lt" | "gt" => {
-            let moment = words.expect("a date")?;
-            doc.set_attr(e, if operation == "lt" { "end" } else { "start" }, moment);
-            return Ok(());
-        }
-        "in_range" => {
-            // `start` and `end` may come in either order.
-            for name in ["start", "end", "start"] {
-                if let Some(moment) = words.take_value(name) {
-                    doc.set_attr(e, name, moment);
-                }
-            }
-        }
-        _ => {}
+        "lt" => doc.set_attr(e, "end", words.expect("a date")?),
+        "gt" => doc.set_attr(e, "start", words.expect("a date")?),
+        "date_spec" => read_date_fields(words, doc, e, "date_spec"),
+        _ => read_range(words, doc, e),
     }
-    let tag = if operation == "date_spec" { "date_spec" } else { "duration" };
-    let mut parts = None;
-    while let Some((name, text)) = words.peek().and_then(|word| word.split_once('=')) {
-        if !DATE_FIELDS.contains(&name) {
-            break;
-        }
-        let parts = *parts.get_or_insert_with(|| doc.append(e, tag));
-        doc.set_attr(parts, name, text);
-        words.next();
-    }
-    // Only `operation` is set, so the expression has no dates.
-    if doc.attrs(e).count() == 1 && parts.is_none() {
+    let has_bound = doc.has_attr(e, "start") || doc.has_attr(e, "end");
+    if !has_bound && doc.children(e).next().is_none() {
         return Err(words.fail("Expected start=, end=, or parts of a date such as hours=9-17"));
     }
     Ok(())
+}
+
+fn read_range(words: &mut Words, doc: &mut Document, expression: Element) {
+    // `start` is tried twice, because it may come before or after `end`.
+    for bound in ["start", "end", "start"] {
+        if let Some(date) = words.take_value(bound) {
+            doc.set_attr(expression, bound, date);
+        }
+    }
+    read_date_fields(words, doc, expression, "duration");
+}
+
+/// Reads pairs such as `hours=9-17` into a child called `tag`, which is created only if there are any.
+fn read_date_fields(words: &mut Words, doc: &mut Document, expression: Element, tag: &str) {
+    while let Some((name, text)) = words.peek().and_then(|word| word.split_once('='))
+        && DATE_FIELDS.contains(&name)
+    {
+        let fields = doc.child(expression, tag).unwrap_or_else(|| doc.append(expression, tag));
+        doc.set_attr(fields, name, text);
+        words.next();
+    }
 }
 
 // ---- rendering
@@ -161,6 +185,7 @@ pub fn write(context: &RenderContext, rule: Element, line: &mut Line) {
         line.word(format!("$role={role}"));
     }
     match (doc.attr(rule, "score"), doc.attr(rule, "score-attribute")) {
+        // A rule without a label is read as INFINITY.
         (Some("INFINITY"), _) | (None, None) => {}
         (Some(text), _) => _ = line.word(format!("{}:", short_score(text))),
         (None, Some(name)) => _ = line.word(format!("{name}:")),
@@ -198,7 +223,7 @@ fn write_expression(doc: &Document, e: Element, line: &mut Line) {
     }
     write_operand(line, attribute);
     match doc.attr(e, "type") {
-        Some(kind) => line.word(format!("{kind}:{operation}")),
+        Some(value_type) => line.word(format!("{value_type}:{operation}")),
         None => line.word(operation),
     };
     write_operand(line, doc.attr(e, "value").unwrap_or_default());
@@ -206,22 +231,22 @@ fn write_expression(doc: &Document, e: Element, line: &mut Line) {
 
 fn write_date(doc: &Document, e: Element, line: &mut Line) {
     line.word("date");
-    let moment = |name: &str| doc.attr(e, name).unwrap_or_default();
+    let bound = |name: &str| doc.attr(e, name).unwrap_or_default();
     match doc.attr(e, "operation").unwrap_or("in_range") {
-        "lt" => write_operand(line.word("lt"), moment("end")),
-        "gt" => write_operand(line.word("gt"), moment("start")),
+        "lt" => write_operand(line.word("lt"), bound("end")),
+        "gt" => write_operand(line.word("gt"), bound("start")),
         "date_spec" => _ = line.word("spec"),
         _ => {
             line.word("in");
             for name in ["start", "end"] {
-                if let Some(moment) = doc.attr(e, name) {
-                    line.pair(name, moment);
+                if let Some(date) = doc.attr(e, name) {
+                    line.pair(name, date);
                 }
             }
         }
     }
-    for parts in doc.children(e) {
-        for (name, text) in doc.attrs(parts).filter(|(name, _)| *name != "id") {
+    for fields in doc.children(e) {
+        for (name, text) in doc.attrs(fields).filter(|(name, _)| *name != "id") {
             line.pair(name, text);
         }
     }

@@ -11,127 +11,160 @@ use rhapsody_xml::{Document, Element};
 const ROLES: [&str; 6] = ["Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"];
 const ACTIONS: [&str; 4] = ["start", "stop", "promote", "demote"];
 
+/// A resource in a constraint.
 pub struct Member {
     pub id: String,
     /// The role or action after the colon.
     pub qualifier: Option<String>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Brackets {
+    /// `( a b )`, which means `sequential=false`.
+    Round,
+    /// `[ a b ]`, which means `require-all=false` as well.
+    Square,
+}
+
+/// The members within one pair of brackets, or between two pairs.
 #[derive(Default)]
 struct Set {
-    /// The bracket that opened the set, if any.
-    bracket: Option<char>,
-    attributes: Vec<(String, String)>,
+    brackets: Option<Brackets>,
+    /// Explicit values of `sequential` and `require-all`, which override what the brackets imply.
+    flags: Vec<(String, bool)>,
     members: Vec<Member>,
 }
 
 /// The parsed resources and attributes of a constraint.
 pub struct Sets {
     sets: Vec<Set>,
-    /// `role` or `action`.
-    qualifier: &'static str,
+    /// The attribute that holds a member's qualifier: `role` or `action`.
+    qualifier_name: &'static str,
     /// Attributes of the constraint itself.
     pub attributes: Vec<(String, String)>,
 }
 
-/// Reads members up to the end of the line, or to `until`. `qualifier` is `role` or `action`, and names the suffix
+/// Reads members up to the end of the line, or to `until`. `qualifier_name` is `role` or `action`, and names the suffix
 /// after a colon. `constraint_attributes` belong to the constraint rather than to a set.
 pub fn read(
     words: &mut Words,
-    qualifier: &'static str,
+    qualifier_name: &'static str,
     constraint_attributes: &[&str],
     until: Option<&str>,
 ) -> Result<Sets, Syntax> {
-    let mut parsed = Sets { sets: Vec::new(), qualifier, attributes: Vec::new() };
-    let mut open: Option<char> = None;
+    let mut parser = Parser {
+        output: Sets { sets: Vec::new(), qualifier_name, attributes: Vec::new() },
+        current: Set::default(),
+        constraint_attributes,
+    };
     while let Some(word) = words.peek() {
-        if Some(word) == until && open.is_none() {
+        if Some(word) == until && !parser.is_in_brackets() {
             break;
         }
+        parser.add_word(word).map_err(|problem| words.fail(problem))?;
+        words.next();
+    }
+    if parser.is_in_brackets() {
+        return Err(words.fail_before("Unmatched opening bracket"));
+    }
+    parser.finish_set();
+    Ok(parser.output)
+}
+
+struct Parser<'a> {
+    output: Sets,
+    /// The set that the next member joins. It has brackets as long as they are open.
+    current: Set,
+    constraint_attributes: &'a [&'a str],
+}
+
+impl Parser<'_> {
+    fn is_in_brackets(&self) -> bool {
+        self.current.brackets.is_some()
+    }
+
+    fn add_word(&mut self, word: &str) -> Result<(), String> {
         match word {
-            "(" | "[" if open.is_some() => return Err(words.fail("There cannot be a set in a set")),
-            "(" | "[" => {
-                open = word.chars().next();
-                parsed.sets.push(Set { bracket: open, ..Set::default() });
-            }
-            ")" | "]" => {
-                let opening = if word == ")" { '(' } else { '[' };
-                if open != Some(opening) {
-                    return Err(words.fail("Mismatched closing bracket"));
-                }
-                open = None;
-                parsed.sets.push(Set::default());
-            }
+            "(" => self.open(Brackets::Round),
+            "[" => self.open(Brackets::Square),
+            ")" => self.close(Brackets::Round),
+            "]" => self.close(Brackets::Square),
             _ => match word.split_once('=') {
-                Some((name, text)) => {
-                    parsed.add_attribute(words, constraint_attributes, open.is_some(), name, text)?
-                }
+                Some((name, text)) => self.add_attribute(name, text),
                 None => {
-                    let member = parsed.parse_member(words, word)?;
-                    if parsed.sets.is_empty() {
-                        parsed.sets.push(Set::default());
-                    }
-                    if let Some(set) = parsed.sets.last_mut() {
-                        set.members.push(member);
-                    }
+                    self.current.members.push(parse_member(word, self.output.qualifier_name)?);
+                    Ok(())
                 }
             },
         }
-        words.next();
     }
-    if open.is_some() {
-        return Err(words.fail_before("Unmatched opening bracket"));
-    }
-    parsed.sets.retain(|set| !set.members.is_empty() || set.bracket.is_some());
-    Ok(parsed)
-}
 
-impl Sets {
-    /// Assigns `name=text` to the constraint, or else to the set that is open or was read last.
-    fn add_attribute(
-        &mut self,
-        words: &Words,
-        constraint_attributes: &[&str],
-        in_brackets: bool,
-        name: &str,
-        text: &str,
-    ) -> Result<(), Syntax> {
-        let is_flag = matches!(name, "sequential" | "require-all" | "symmetrical");
-        if is_flag && !matches!(text, "true" | "false" | "yes" | "no" | "1" | "0") {
-            return Err(words.fail(format!("{name} is true or false, not '{text}'")));
+    fn open(&mut self, brackets: Brackets) -> Result<(), String> {
+        if self.is_in_brackets() {
+            return Err("There cannot be a set in a set".to_owned());
         }
-        let pair = (name.to_owned(), text.to_owned());
-        if constraint_attributes.contains(&name) && !in_brackets {
-            self.attributes.push(pair);
-            return Ok(());
-        }
-        match self.sets.iter_mut().rev().find(|set| in_brackets || !set.members.is_empty()) {
-            Some(set) if matches!(name, "sequential" | "require-all") => set.attributes.push(pair),
-            _ => return Err(words.fail("Unknown attribute")),
-        }
+        self.finish_set();
+        self.current.brackets = Some(brackets);
         Ok(())
     }
 
-    fn parse_member(&self, words: &Words, word: &str) -> Result<Member, Syntax> {
-        let Some((id, qualifier)) = word.rsplit_once(':') else {
-            return Ok(Member { id: word.to_owned(), qualifier: None });
-        };
-        let known: &[&str] = if self.qualifier == "role" { &ROLES } else { &ACTIONS };
-        match known.iter().find(|known| known.eq_ignore_ascii_case(qualifier)) {
-            Some(qualifier) if !id.is_empty() => {
-                Ok(Member { id: id.to_owned(), qualifier: Some((*qualifier).to_owned()) })
-            }
-            _ => {
-                let qualifier_name = self.qualifier;
-                let text = format!(
-                    "Invalid {qualifier_name} '{qualifier}' for '{id}', it is one of {}",
-                    known.join(", ")
-                );
-                Err(words.fail(text))
-            }
+    fn close(&mut self, brackets: Brackets) -> Result<(), String> {
+        if self.current.brackets != Some(brackets) {
+            return Err("Mismatched closing bracket".to_owned());
+        }
+        self.finish_set();
+        Ok(())
+    }
+
+    /// Moves the current set to the output, unless it has neither members nor brackets.
+    fn finish_set(&mut self) {
+        let set = std::mem::take(&mut self.current);
+        if !set.members.is_empty() || set.brackets.is_some() {
+            self.output.sets.push(set);
         }
     }
 
+    /// Assigns `name=text` to the constraint, or else to the set that is open or got a member last.
+    fn add_attribute(&mut self, name: &str, text: &str) -> Result<(), String> {
+        let is_set_flag = matches!(name, "sequential" | "require-all");
+        let is_true = matches!(text, "true" | "yes" | "1");
+        let is_boolean = is_true || matches!(text, "false" | "no" | "0");
+        if (is_set_flag || name == "symmetrical") && !is_boolean {
+            return Err(format!("{name} is true or false, not '{text}'"));
+        }
+        if self.constraint_attributes.contains(&name) && !self.is_in_brackets() {
+            self.output.attributes.push((name.to_owned(), text.to_owned()));
+            return Ok(());
+        }
+        let set = if self.is_in_brackets() || !self.current.members.is_empty() {
+            Some(&mut self.current)
+        } else {
+            self.output.sets.iter_mut().rfind(|set| !set.members.is_empty())
+        };
+        match set {
+            Some(set) if is_set_flag => set.flags.push((name.to_owned(), is_true)),
+            _ => return Err("Unknown attribute".to_owned()),
+        }
+        Ok(())
+    }
+}
+
+/// Parses `ID[:QUALIFIER]`. The qualifier may be in any case.
+fn parse_member(word: &str, qualifier_name: &str) -> Result<Member, String> {
+    let Some((id, qualifier)) = word.rsplit_once(':') else {
+        return Ok(Member { id: word.to_owned(), qualifier: None });
+    };
+    let allowed: &[&str] = if qualifier_name == "role" { &ROLES } else { &ACTIONS };
+    match allowed.iter().find(|name| name.eq_ignore_ascii_case(qualifier)) {
+        Some(name) if !id.is_empty() => Ok(Member { id: id.to_owned(), qualifier: Some((*name).to_owned()) }),
+        _ => {
+            let allowed = allowed.join(", ");
+            Err(format!("Invalid {qualifier_name} '{qualifier}' for '{id}', it is one of {allowed}"))
+        }
+    }
+}
+
+impl Sets {
     pub fn is_empty(&self) -> bool {
         self.sets.iter().all(|set| set.members.is_empty())
     }
@@ -139,85 +172,79 @@ impl Sets {
     /// Returns the members if there are exactly `count` of them, without brackets or set attributes.
     pub fn plain(&self, count: usize) -> Option<&[Member]> {
         match self.sets.as_slice() {
-            [set] if set.bracket.is_none() && set.attributes.is_empty() => {
+            [set] if set.brackets.is_none() && set.flags.is_empty() => {
                 Some(set.members.as_slice()).filter(|members| members.len() == count)
             }
             _ => None,
         }
     }
 
-    /// Appends the members to the constraint as `resource_set` elements.
+    /// Appends the members to the constraint as `resource_set` elements, one for each run of equal qualifiers.
     pub fn append_to(&self, doc: &mut Document, constraint: Element) {
         for set in &self.sets {
-            let mut last: Option<(Element, Option<&str>)> = None;
-            for member in &set.members {
-                let qualifier = member.qualifier.as_deref();
-                let e = match last {
-                    Some((e, same)) if same == qualifier => e,
-                    _ => set.append_element(doc, constraint, self.qualifier, qualifier),
-                };
-                last = Some((e, qualifier));
-                let reference = doc.append(e, "resource_ref");
-                doc.set_attr(reference, "id", &member.id);
+            for members in set.members.chunk_by(|left, right| left.qualifier == right.qualifier) {
+                let e = doc.append(constraint, "resource_set");
+                set.write_flags(doc, e);
+                if let Some(qualifier) = &members[0].qualifier {
+                    doc.set_attr(e, self.qualifier_name, qualifier);
+                }
+                for member in members {
+                    let reference = doc.append(e, "resource_ref");
+                    doc.set_attr(reference, "id", &member.id);
+                }
             }
         }
     }
 }
 
 impl Set {
-    fn append_element(
-        &self,
-        doc: &mut Document,
-        constraint: Element,
-        qualifier_name: &str,
-        qualifier: Option<&str>,
-    ) -> Element {
-        let e = doc.append(constraint, "resource_set");
-        if self.bracket == Some('[') {
+    /// Sets `require-all` and `sequential` on a `resource_set`. True is their default, so it is not written.
+    fn write_flags(&self, doc: &mut Document, e: Element) {
+        if self.brackets == Some(Brackets::Square) {
             doc.set_attr(e, "require-all", "false");
         }
-        if self.bracket.is_some() {
+        if self.brackets.is_some() {
             doc.set_attr(e, "sequential", "false");
         }
-        for (name, text) in &self.attributes {
-            // True is the default, so it is not written.
-            match text.as_str() {
-                "true" | "yes" | "1" => _ = doc.remove_attr(e, name),
-                _ => doc.set_attr(e, name, "false"),
+        for (name, is_true) in &self.flags {
+            if *is_true {
+                doc.remove_attr(e, name);
+            } else {
+                doc.set_attr(e, name, "false");
             }
         }
-        if let Some(qualifier) = qualifier {
-            doc.set_attr(e, qualifier_name, qualifier);
-        }
-        e
     }
 }
 
 // ---- rendering
 
-/// Renders the sets of a constraint. `qualifier` is `role` or `action`.
-pub fn write(context: &RenderContext, constraint: Element, qualifier: &str, line: &mut Line) {
+/// Renders the sets of a constraint. `qualifier_name` is `role` or `action`.
+pub fn write(context: &RenderContext, constraint: Element, qualifier_name: &str, line: &mut Line) {
     let doc = context.doc;
     for set in doc.children_named(constraint, "resource_set") {
-        let is_off = |name: &str| matches!(doc.attr(set, name), Some("false" | "0"));
-        let (open, close) = match (is_off("require-all"), is_off("sequential")) {
-            (true, true) => ("[", "]"),
-            (true, false) => ("[", "sequential=true ]"),
-            (false, true) => ("(", ")"),
-            (false, false) => ("", ""),
-        };
-        if !open.is_empty() {
-            line.word(open);
+        let flag = |name: &str| !matches!(doc.attr(set, name), Some("false" | "0"));
+        let (require_all, sequential) = (flag("require-all"), flag("sequential"));
+        if !require_all {
+            line.word("[");
+        } else if !sequential {
+            line.word("(");
         }
         for member in doc.children_named(set, "resource_ref") {
-            write_member(line, doc.attr(member, "id"), doc.attr(set, qualifier));
+            write_member(line, doc.attr(member, "id"), doc.attr(set, qualifier_name));
         }
-        for word in close.split_whitespace() {
-            line.word(word);
+        if !require_all {
+            // Square brackets alone would mean `sequential=false`.
+            if sequential {
+                line.word("sequential=true");
+            }
+            line.word("]");
+        } else if !sequential {
+            line.word(")");
         }
     }
 }
 
+/// Renders `ID[:QUALIFIER]`.
 pub fn write_member(line: &mut Line, id: Option<&str>, qualifier: Option<&str>) {
     let id = id.unwrap_or_default();
     line.word(qualifier.map_or_else(|| id.to_owned(), |qualifier| format!("{id}:{qualifier}")));

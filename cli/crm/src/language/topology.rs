@@ -8,110 +8,153 @@ use super::{ParseContext, RenderContext};
 use rhapsody_xml::{Document, Element};
 use std::collections::HashMap;
 
+/// The nodes that fencing levels apply to.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Target {
     Node(String),
     Pattern(String),
-    Attribute(String, String),
+    Attribute { name: String, value: String },
+}
+
+/// A target as it was typed, and the device lists that follow it.
+struct Clause<'a> {
+    target: Target,
+    levels: Vec<&'a str>,
 }
 
 pub fn read(words: &mut Words, doc: &mut Document, context: &ParseContext) -> Result<(), Syntax> {
-    let mut targets: Vec<(Target, Vec<&str>)> = Vec::new();
-    let mut common_levels: Vec<&str> = Vec::new();
-    while let Some(word) = words.next() {
-        let target = if let Some(pattern) = word.strip_prefix("pattern:") {
-            Target::Pattern(pattern.to_owned())
-        } else if let Some(pair) = word.strip_prefix("attr:") {
-            let Some((name, value)) = pair.split_once('=') else {
-                return Err(words.fail_before("Expected attr:<name>=<value>"));
-            };
-            Target::Attribute(name.to_owned(), value.to_owned())
-        } else if let Some(node) = word.strip_suffix(':') {
-            Target::Node(node.to_owned())
-        } else {
-            match targets.last_mut() {
-                Some((_, levels)) => levels.push(word),
-                None => common_levels.push(word),
-            }
-            continue;
-        };
-        targets.push((target, Vec::new()));
-    }
-    if !common_levels.is_empty() {
-        let mut nodes: Vec<&String> = context.nodes.iter().collect();
-        nodes.sort();
-        let everywhere = nodes.into_iter().map(|node| (Target::Node(node.clone()), common_levels.clone()));
-        targets.splice(0..0, everywhere);
-    }
-    let root = doc.root();
-    // A target that is named again gets further levels.
+    // The numbering continues if a target is named again.
     let mut last_index: HashMap<Target, usize> = HashMap::new();
-    for (target, levels) in targets {
+    for Clause { target, levels } in read_clauses(words, context.nodes)? {
         let index = last_index.entry(target.clone()).or_default();
         for devices in levels {
             *index += 1;
-            let e = doc.append(root, "fencing-level");
-            match &target {
-                Target::Node(node) => doc.set_attr(e, "target", node),
-                Target::Pattern(pattern) => doc.set_attr(e, "target-pattern", pattern),
-                Target::Attribute(name, value) => {
-                    doc.set_attr(e, "target-attribute", name);
-                    doc.set_attr(e, "target-value", value);
-                }
-            }
-            doc.set_attr(e, "index", &index.to_string());
-            doc.set_attr(e, "devices", devices);
+            append_level(doc, &target, *index, devices);
         }
     }
     Ok(())
 }
 
-/// Renders the target of a `fencing-level`.
-fn target_word(doc: &Document, level: Element) -> String {
-    let attr = |name: &str| doc.attr(level, name);
-    match (attr("target"), attr("target-pattern"), attr("target-attribute")) {
-        (Some(node), _, _) => format!("{node}:"),
-        (_, Some(pattern), _) => format!("pattern:{pattern}"),
-        (_, _, name) => {
-            format!("attr:{}={}", name.unwrap_or_default(), attr("target-value").unwrap_or_default())
+/// Reads all clauses. Levels before the first target become one clause for each of `nodes`.
+fn read_clauses<'a>(words: &mut Words<'a>, nodes: &[String]) -> Result<Vec<Clause<'a>>, Syntax> {
+    let mut clauses: Vec<Clause<'a>> = Vec::new();
+    let mut common_levels = Vec::new();
+    while let Some(word) = words.next() {
+        if let Some(target) = parse_target(word).map_err(|problem| words.fail_before(problem))? {
+            clauses.push(Clause { target, levels: Vec::new() });
+        } else if let Some(clause) = clauses.last_mut() {
+            clause.levels.push(word);
+        } else {
+            common_levels.push(word);
         }
+    }
+    let mut nodes = nodes.to_vec();
+    nodes.sort();
+    let common =
+        nodes.into_iter().map(|node| Clause { target: Target::Node(node), levels: common_levels.clone() });
+    Ok(common.chain(clauses).collect())
+}
+
+/// Returns `None` if `word` is not a target, and therefore a level.
+fn parse_target(word: &str) -> Result<Option<Target>, &'static str> {
+    if let Some(pattern) = word.strip_prefix("pattern:") {
+        return Ok(Some(Target::Pattern(pattern.to_owned())));
+    }
+    if let Some(pair) = word.strip_prefix("attr:") {
+        let (name, value) = pair.split_once('=').ok_or("Expected attr:<name>=<value>")?;
+        return Ok(Some(Target::Attribute { name: name.to_owned(), value: value.to_owned() }));
+    }
+    Ok(word.strip_suffix(':').map(|node| Target::Node(node.to_owned())))
+}
+
+fn append_level(doc: &mut Document, target: &Target, index: usize, devices: &str) {
+    let root = doc.root();
+    let level = doc.append(root, "fencing-level");
+    match target {
+        Target::Node(node) => doc.set_attr(level, "target", node),
+        Target::Pattern(pattern) => doc.set_attr(level, "target-pattern", pattern),
+        Target::Attribute { name, value } => {
+            doc.set_attr(level, "target-attribute", name);
+            doc.set_attr(level, "target-value", value);
+        }
+    }
+    doc.set_attr(level, "index", &index.to_string());
+    doc.set_attr(level, "devices", devices);
+}
+
+// ---- rendering
+
+#[derive(PartialEq, Eq)]
+struct Level<'a> {
+    index: u32,
+    devices: &'a str,
+}
+
+/// A rendered target, and its levels in the order of their indexes.
+struct TargetLevels<'a> {
+    target: String,
+    levels: Vec<Level<'a>>,
+}
+
+/// Renders one line for each target. If all nodes have the same levels, they are written once, without targets.
+pub fn write(context: &RenderContext, topology: Element, lines: &mut Vec<Line>) {
+    let targets = levels_by_target(context.doc, topology);
+    if let Some(levels) = levels_of_all_nodes(&targets, context.nodes) {
+        write_levels(&mut lines[0], levels);
+        return;
+    }
+    for TargetLevels { target, levels } in targets {
+        let mut line = Line::new(1);
+        line.word(target);
+        write_levels(&mut line, &levels);
+        lines.push(line);
     }
 }
 
-pub fn write(context: &RenderContext, topology: Element, lines: &mut Vec<Line>) {
-    let doc = context.doc;
-    let mut targets: Vec<(String, Vec<(u32, &str)>)> = Vec::new();
-    for level in doc.children_named(topology, "fencing-level") {
-        let name = target_word(doc, level);
-        let index = doc.attr(level, "index").and_then(|i| i.parse().ok()).unwrap_or(0);
-        let devices = (index, doc.attr(level, "devices").unwrap_or_default());
-        match targets.iter_mut().find(|(known, _)| *known == name) {
-            Some((_, levels)) => levels.push(devices),
-            None => targets.push((name, vec![devices])),
+/// Groups the levels by their targets, which stay in the order of their first appearance.
+fn levels_by_target(doc: &Document, topology: Element) -> Vec<TargetLevels<'_>> {
+    let mut groups: Vec<TargetLevels> = Vec::new();
+    for e in doc.children_named(topology, "fencing-level") {
+        let target = target_word(doc, e);
+        let level = Level {
+            index: doc.attr(e, "index").and_then(|index| index.parse().ok()).unwrap_or(0),
+            devices: doc.attr(e, "devices").unwrap_or_default(),
+        };
+        match groups.iter_mut().find(|group| group.target == target) {
+            Some(group) => group.levels.push(level),
+            None => groups.push(TargetLevels { target, levels: vec![level] }),
         }
     }
-    for (_, levels) in &mut targets {
-        levels.sort_by_key(|(index, _)| *index);
+    for group in &mut groups {
+        group.levels.sort_by_key(|level| level.index);
     }
-    let write_levels = |line: &mut Line, levels: &[(u32, &str)]| {
-        for (_, devices) in levels {
-            line.word(*devices);
-        }
-    };
-    // If all nodes have the same levels, they are written once, without targets.
-    let mut nodes: Vec<String> = context.nodes.iter().map(|node| format!("{node}:")).collect();
-    nodes.sort();
-    let names: Vec<&String> = targets.iter().map(|(name, _)| name).collect();
-    if let Some((_, first)) = targets.first()
-        && nodes.iter().eq(names)
-        && targets.iter().all(|(_, levels)| levels == first)
-    {
-        return write_levels(&mut lines[0], first);
+    groups
+}
+
+/// Returns the common levels, if the targets are exactly the sorted `nodes` and all have the same levels.
+fn levels_of_all_nodes<'a>(groups: &'a [TargetLevels<'a>], nodes: &[String]) -> Option<&'a [Level<'a>]> {
+    let mut node_targets: Vec<String> = nodes.iter().map(|node| format!("{node}:")).collect();
+    node_targets.sort();
+    let levels = &groups.first()?.levels;
+    let targets_all_nodes = groups.iter().map(|group| &group.target).eq(&node_targets);
+    (targets_all_nodes && groups.iter().all(|group| group.levels == *levels)).then_some(levels.as_slice())
+}
+
+/// Renders the target of a `fencing-level`.
+fn target_word(doc: &Document, level: Element) -> String {
+    let attr = |name: &str| doc.attr(level, name);
+    if let Some(node) = attr("target") {
+        format!("{node}:")
+    } else if let Some(pattern) = attr("target-pattern") {
+        format!("pattern:{pattern}")
+    } else {
+        let (name, value) = (attr("target-attribute"), attr("target-value"));
+        format!("attr:{}={}", name.unwrap_or_default(), value.unwrap_or_default())
     }
-    for (name, levels) in &targets {
-        let mut line = Line::new(1);
-        line.word(name.clone());
-        write_levels(&mut line, levels);
-        lines.push(line);
+}
+
+fn write_levels(line: &mut Line, levels: &[Level]) {
+    for level in levels {
+        line.word(level.devices);
     }
 }

@@ -11,8 +11,9 @@ const KEYWORDS: [&str; 9] =
 /// A syntax error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Syntax {
-    /// The command: `primitive`, `location`, ...
+    /// The command, such as `primitive`. Empty if the command itself is unknown.
     pub command: String,
+    /// The description of the error.
     pub text: String,
     /// The offending word, or `None` at the end of the line.
     pub near: Option<String>,
@@ -26,13 +27,11 @@ impl fmt::Display for Syntax {
             "" => write!(out, "syntax: {}", self.text)?,
             command => write!(out, "syntax in {command}: {}", self.text)?,
         }
-        match &self.near {
-            Some(near) if self.at == 0 => {
-                write!(out, " near <{near}>{}", hint(near, Kind::all().map(Kind::command)))
-            }
-            Some(near) => write!(out, " near <{near}>{}", hint(near, KEYWORDS)),
-            None => Ok(()),
-        }
+        let Some(word) = &self.near else { return Ok(()) };
+        let is_command_name = self.at == 0;
+        let suggestion =
+            if is_command_name { hint(word, Kind::all().map(Kind::command)) } else { hint(word, KEYWORDS) };
+        write!(out, " near <{word}>{suggestion}")
     }
 }
 
@@ -40,7 +39,9 @@ impl fmt::Display for Syntax {
 #[derive(Debug, Clone)]
 pub struct Words<'a> {
     words: &'a [String],
+    /// The index of the next word.
     at: usize,
+    /// The command's name, for error messages.
     pub command: &'a str,
 }
 
@@ -50,6 +51,7 @@ impl<'a> Words<'a> {
         Words { words, at: 1, command }
     }
 
+    /// Returns the next word without consuming it.
     pub fn peek(&self) -> Option<&'a str> {
         self.words.get(self.at).map(String::as_str)
     }
@@ -71,8 +73,7 @@ impl<'a> Words<'a> {
             return Ok(());
         }
         let plural = if count == 1 { "" } else { "s" };
-        let text = format!("Expected at least {count} argument{plural}");
-        Err(Syntax { command: self.command.to_owned(), text, near: self.words.first().cloned(), at: 0 })
+        Err(self.error_at(0, format!("Expected at least {count} argument{plural}")))
     }
 
     /// Whether the next word is `keyword`, ignoring case.
@@ -80,6 +81,7 @@ impl<'a> Words<'a> {
         self.peek().is_some_and(|word| word.eq_ignore_ascii_case(keyword))
     }
 
+    /// Whether the next word is one of `keywords`, ignoring case.
     pub fn is_any(&self, keywords: &[&str]) -> bool {
         keywords.iter().any(|keyword| self.is(keyword))
     }
@@ -93,8 +95,8 @@ impl<'a> Words<'a> {
 
     /// Consumes the next word if it is `name=value` or `$name=value`, and returns the value.
     pub fn take_value(&mut self, name: &str) -> Option<&'a str> {
-        let (found, value) = self.peek()?.split_once('=')?;
-        if found.strip_prefix('$').unwrap_or(found) != name {
+        let (key, value) = self.peek()?.split_once('=')?;
+        if key.strip_prefix('$').unwrap_or(key) != name {
             return None;
         }
         self.at += 1;
@@ -110,19 +112,16 @@ impl<'a> Words<'a> {
 
     /// Builds an error that points at the next word.
     pub fn fail(&self, text: impl Into<String>) -> Syntax {
-        Syntax {
-            command: self.command.to_owned(),
-            text: text.into(),
-            near: self.peek().map(str::to_owned),
-            at: self.at,
-        }
+        self.error_at(self.at, text.into())
     }
 
     /// Like `fail`, but points at the word that was just consumed.
     pub fn fail_before(&self, text: impl Into<String>) -> Syntax {
-        let at = self.at.saturating_sub(1);
-        let near = self.words.get(at).cloned();
-        Syntax { command: self.command.to_owned(), text: text.into(), near, at }
+        self.error_at(self.at.saturating_sub(1), text.into())
+    }
+
+    fn error_at(&self, at: usize, text: String) -> Syntax {
+        Syntax { command: self.command.to_owned(), text, near: self.words.get(at).cloned(), at }
     }
 
     /// Fails if any words remain.

@@ -1,4 +1,5 @@
-//! Generates missing ids from an element's parent and content.
+//! The ids of the elements within an object: generates them, carries them over to a new version of the object, and
+//! resolves references to them.
 
 use rhapsody_cib::{Cib, ids};
 use rhapsody_xml::{Document, Element};
@@ -29,22 +30,28 @@ const TAGS_WITH_GENERATED_ID: &[&str] = &[
 
 /// Generates the missing ids of `top` and its descendants. `prefix` is used where no ancestor supplies an id.
 pub fn fill(cib: &mut Cib, top: Element, prefix: &str) {
-    let mut todo = vec![(top, prefix.to_owned())];
+    let mut stack = vec![(top, prefix.to_owned())];
     let mut free_ids = FreeIds::default();
-    while let Some((e, prefix)) = todo.pop() {
+    while let Some((e, prefix)) = stack.pop() {
         let tag = cib.name(e).to_owned();
-        if TAGS_WITH_GENERATED_ID.contains(&tag.as_str())
-            && !cib.has_attr(e, "id")
-            && !cib.has_attr(e, "id-ref")
-        {
+        if TAGS_WITH_GENERATED_ID.contains(&tag.as_str()) && lacks_id(cib, e) {
             let id = free_ids.take(id_stem(cib, e, &tag, &prefix), &tag, cib);
             cib.set_attr(e, "id", &id);
         }
-        let own_id = cib.attr(e, "id").filter(|_| e != top || tag != "node").map(str::to_owned);
-        let prefix = own_id.unwrap_or(prefix);
+        // The lists of a node are named after the node's name, which is `prefix`, and not after its id.
+        let is_node = e == top && tag == "node";
+        let child_prefix = match cib.attr(e, "id") {
+            Some(id) if !is_node => id.to_owned(),
+            _ => prefix,
+        };
         let children: Vec<Element> = cib.children(e).collect();
-        todo.extend(children.into_iter().rev().map(|child| (child, prefix.clone())));
+        stack.extend(children.into_iter().rev().map(|child| (child, child_prefix.clone())));
     }
+}
+
+/// Whether `e` has neither an id nor an `id-ref`, which takes the place of one.
+fn lacks_id(doc: &Document, e: Element) -> bool {
+    !doc.has_attr(e, "id") && !doc.has_attr(e, "id-ref")
 }
 
 /// Returns the preferred id of `e`, to which a number is appended if it is taken.
@@ -68,11 +75,12 @@ fn id_stem(doc: &Document, e: Element, tag: &str, prefix: &str) -> String {
     }
 }
 
-/// Finds ids for the parts of one object, in a time that is linear in their number.
+/// Finds ids for the elements of one object, in a time that is linear in their number.
 #[derive(Default)]
 struct FreeIds {
     /// For each stem, the first number that has not been tried.
-    next: HashMap<String, u64>,
+    next_number: HashMap<String, u64>,
+    /// The number of ids that have been tried.
     searches: usize,
     /// An index of the ids in use, built after `SEARCHES_MAX` searches.
     taken: Option<HashSet<String>>,
@@ -84,15 +92,20 @@ impl FreeIds {
 
     /// Returns `stem` if it is free, and otherwise appends a number from 0. Recipients are always numbered, from 1.
     fn take(&mut self, stem: String, tag: &str, doc: &Document) -> String {
-        if tag != "recipient" && self.claim(&stem, doc) {
+        let is_recipient = tag == "recipient";
+        if !is_recipient && self.claim(&stem, doc) {
             return stem;
         }
-        let first = self.next.get(&stem).copied().unwrap_or(u64::from(tag == "recipient"));
-        // The search terminates, because the document has finitely many ids.
-        let mut numbered = (first..).map(|n| (n, format!("{stem}-{n}")));
-        let (number, id) = numbered.find(|(_, id)| self.claim(id, doc)).unwrap_or_default();
-        self.next.insert(stem, number + 1);
-        id
+        let first_number = if is_recipient { 1 } else { 0 };
+        let mut number = self.next_number.get(&stem).copied().unwrap_or(first_number);
+        loop {
+            let id = format!("{stem}-{number}");
+            number += 1;
+            if self.claim(&id, doc) {
+                self.next_number.insert(stem, number);
+                return id;
+            }
+        }
     }
 
     /// Returns whether `id` is free. If so, the caller must use it.
@@ -105,48 +118,84 @@ impl FreeIds {
     }
 }
 
-/// The key that identifies an element across two versions of its object.
-fn key(doc: &Document, e: Element) -> String {
+/// Identifies an element among its siblings, across two versions of its object.
+#[derive(PartialEq, Eq, Hash)]
+struct Identity {
+    tag: String,
+    /// The distinguishing attributes. Empty for elements that only their order distinguishes.
+    key: String,
+}
+
+fn identity(doc: &Document, e: Element) -> Identity {
     let attr = |name: &str| doc.attr(e, name).unwrap_or_default();
-    match doc.name(e) {
+    let tag = doc.name(e);
+    let key = match tag {
         "nvpair" => attr("name").to_owned(),
         "op" => format!("{} {}", attr("name"), attr("interval")),
         "fencing-level" => format!("{} {}", attr("target"), attr("index")),
         _ => String::new(),
-    }
+    };
+    Identity { tag: tag.to_owned(), key }
 }
 
 /// Gives each element of `new` that has no id the id of the matching element of `old`, which is about to be removed.
 pub fn inherit(cib: &mut Cib, old: Element, new: Element) {
-    let mut todo = vec![(old, new)];
-    while let Some((old, new)) = todo.pop() {
-        let mut old_children: HashMap<_, VecDeque<Element>> = HashMap::new();
-        for other in cib.children(old) {
-            old_children.entry((cib.name(other).to_owned(), key(cib, other))).or_default().push_back(other);
+    let mut stack = vec![(old, new)];
+    while let Some((old, new)) = stack.pop() {
+        let mut unmatched: HashMap<Identity, VecDeque<Element>> = HashMap::new();
+        for old_child in cib.children(old) {
+            unmatched.entry(identity(cib, old_child)).or_default().push_back(old_child);
         }
-        let new_children: Vec<Element> = cib.children(new).collect();
-        for child in new_children {
-            let same = old_children.get_mut(&(cib.name(child).to_owned(), key(cib, child)));
-            let Some(other) = same.and_then(VecDeque::pop_front) else { continue };
-            let id = cib.attr(other, "id").map(str::to_owned);
-            if let Some(id) = id.filter(|_| !cib.has_attr(child, "id") && !cib.has_attr(child, "id-ref")) {
+        for new_child in cib.children(new).collect::<Vec<_>>() {
+            let candidates = unmatched.get_mut(&identity(cib, new_child));
+            let Some(old_child) = candidates.and_then(VecDeque::pop_front) else { continue };
+            if lacks_id(cib, new_child)
+                && let Some(id) = cib.attr(old_child, "id").map(str::to_owned)
+            {
                 // The document must never contain an id twice, even briefly.
-                cib.remove_attr(other, "id");
-                cib.set_attr(child, "id", &id);
+                cib.remove_attr(old_child, "id");
+                cib.set_attr(new_child, "id", &id);
             }
-            todo.push((other, child));
+            stack.push((old_child, new_child));
         }
     }
 }
 
-#[test]
-fn each_id_takes_a_constant_number_of_searches() {
-    let mut doc = Document::parse("<rule id='e-500'/>").unwrap();
-    let mut free_ids = FreeIds::default();
-    for _ in 0..1000 {
-        let id = free_ids.take("e".to_owned(), "expression", &doc);
-        let expression = doc.append(doc.root(), "expression");
-        doc.set_attr(expression, "id", &id);
+/// Checks each `id-ref` within `top`. One that names an object is changed to the list or rule within that object.
+pub fn resolve_id_refs(cib: &mut Cib, top: Element) -> Result<(), String> {
+    for e in cib.descendants(top).collect::<Vec<_>>() {
+        let Some(id) = cib.attr(e, "id-ref") else { continue };
+        let target = ids::find(cib, id).ok_or_else(|| format!("Reference not found: {id}"))?;
+        let tag = cib.name(e);
+        // A pair cannot refer to an object, so its reference is left as it is.
+        if cib.name(target) == tag || tag == "nvpair" {
+            continue;
+        }
+        let inner_id = cib
+            .children_named(target, tag)
+            .find_map(|inner| cib.attr(inner, "id"))
+            .ok_or_else(|| format!("Reference not found: {id} has no {tag} with an id"))?
+            .to_owned();
+        cib.set_attr(e, "id-ref", &inner_id);
     }
-    assert_eq!((free_ids.searches, free_ids.next["e"]), (2000, 1000));
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_id_takes_a_constant_number_of_searches() {
+        let mut doc = Document::parse("<rule id='e-500'/>").unwrap();
+        let mut free_ids = FreeIds::default();
+        for _ in 0..1000 {
+            let id = free_ids.take("e".to_owned(), "expression", &doc);
+            let expression = doc.append(doc.root(), "expression");
+            doc.set_attr(expression, "id", &id);
+        }
+        // Each id tries the stem and one number. The first needs no number, and one has to skip `e-500`.
+        assert_eq!(free_ids.searches, 2000);
+        assert_eq!(free_ids.next_number["e"], 1000);
+    }
 }

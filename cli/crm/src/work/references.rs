@@ -4,95 +4,135 @@ use crate::say;
 use rhapsody_cib::Cib;
 use rhapsody_xml::Element;
 
-/// Attributes of constraints that name a resource, and its role or action.
-const RESOURCE_ATTRIBUTES: [(&str, &str); 4] =
-    [("rsc", "rsc-role"), ("with-rsc", "with-rsc-role"), ("first", "first-action"), ("then", "then-action")];
-
-/// The constraints that name a resource, in the order of the document.
-fn constraints_of(cib: &Cib, id: &str) -> Vec<Element> {
-    let Some(section) = cib.constraints() else { return Vec::new() };
-    // Most resources are in no constraint, which a lookup by attribute shows without visiting each constraint.
-    let names = RESOURCE_ATTRIBUTES.into_iter().map(|(name, _)| name).chain(["id"]);
-    if !names.into_iter().any(|name| cib.with_attr(section, name, id, |_| true).next().is_some()) {
-        return Vec::new();
-    }
-    cib.children(section).filter(|constraint| named_by(cib, *constraint).contains(&id)).collect()
+/// The attributes by which a constraint without sets names one of its resources.
+#[derive(Clone, Copy)]
+struct Side {
+    resource: &'static str,
+    /// The attribute for the resource's role or action.
+    qualifier: &'static str,
 }
 
-/// A constraint's name in messages, such as `location:loc1`.
-fn label(cib: &Cib, constraint: Element) -> String {
-    let kind = cib.name(constraint).trim_start_matches("rsc_");
-    let kind = if kind == "ticket" { "rsc_ticket" } else { kind };
-    format!("{kind}:{}", cib.attr(constraint, "id").unwrap_or_default())
-}
-
-fn set_members(cib: &Cib, constraint: Element) -> Vec<Element> {
-    let sets = cib.children_named(constraint, "resource_set");
-    sets.flat_map(|set| cib.children_named(set, "resource_ref").collect::<Vec<_>>()).collect()
-}
+const RSC: Side = Side { resource: "rsc", qualifier: "rsc-role" };
+const WITH_RSC: Side = Side { resource: "with-rsc", qualifier: "with-rsc-role" };
+const FIRST: Side = Side { resource: "first", qualifier: "first-action" };
+const THEN: Side = Side { resource: "then", qualifier: "then-action" };
+const RESOURCE_ATTRIBUTES: [&str; 4] = [RSC.resource, WITH_RSC.resource, FIRST.resource, THEN.resource];
 
 /// The resources that a constraint names.
 pub fn named_by(cib: &Cib, constraint: Element) -> Vec<&str> {
-    let direct = RESOURCE_ATTRIBUTES.into_iter().filter_map(|(name, _)| cib.attr(constraint, name));
-    direct
-        .chain(set_members(cib, constraint).into_iter().filter_map(|member| cib.attr(member, "id")))
-        .collect()
-}
-
-/// Makes the constraints that refer to `from` refer to `to`.
-pub fn point_to(cib: &mut Cib, from: &str, to: &str) {
-    for constraint in constraints_of(cib, from) {
-        let mut changed = false;
-        for (name, _) in RESOURCE_ATTRIBUTES {
-            if cib.attr(constraint, name) == Some(from) {
-                cib.set_attr(constraint, name, to);
-                changed = true;
-            }
-        }
-        let already_lists_target =
-            set_members(cib, constraint).iter().any(|member| cib.attr(*member, "id") == Some(to));
-        for member in set_members(cib, constraint) {
-            if cib.attr(member, "id") != Some(from) {
-                continue;
-            }
-            changed = true;
-            // A constraint must not list a resource twice.
-            if already_lists_target {
-                cib.remove(member);
-            } else {
-                cib.set_attr(member, "id", to);
-            }
-        }
-        let same = |one: &str, other: &str| {
-            cib.has_attr(constraint, one) && cib.attr(constraint, one) == cib.attr(constraint, other)
-        };
-        if changed && (same("rsc", "with-rsc") || same("first", "then")) {
-            say::info(format!("{} would tie {to} to itself: deleted", label(cib, constraint)));
-            cib.remove(constraint);
-        } else if changed {
-            drop_empty_sets(cib, constraint);
-            say::info(format!("modified {} from {from} to {to}", label(cib, constraint)));
-        }
-    }
+    let direct = RESOURCE_ATTRIBUTES.into_iter().filter_map(|name| cib.attr(constraint, name));
+    let in_sets = set_members(cib, constraint).into_iter().filter_map(|member| cib.attr(member, "id"));
+    direct.chain(in_sets).collect()
 }
 
 /// Updates all references to a renamed object.
 pub fn rename(cib: &mut Cib, from: &str, to: &str) {
-    point_to(cib, from, to);
-    let referring = |cib: &Cib, section: Option<Element>, tag: &str, attribute: &str| -> Vec<Element> {
-        let all = section.map(|section| cib.descendants(section).collect::<Vec<_>>()).unwrap_or_default();
-        all.into_iter().filter(|e| cib.name(*e) == tag && cib.attr(*e, attribute) == Some(from)).collect()
-    };
+    redirect_constraints(cib, from, to);
     for (section, tag, attribute) in [
         (cib.tags(), "obj_ref", "id"),
         (cib.acls(), "acl_permission", "reference"),
         (cib.acls(), "role", "id"),
         (cib.resources(), "primitive", "template"),
     ] {
-        for e in referring(cib, section, tag, attribute) {
+        for e in find_references(cib, section, tag, attribute, from) {
             cib.set_attr(e, attribute, to);
         }
     }
+    rename_in_fencing_levels(cib, from, to);
+}
+
+/// Makes the constraints that refer to `from` refer to `to`. One that would then relate `to` to itself is deleted.
+pub fn redirect_constraints(cib: &mut Cib, from: &str, to: &str) {
+    for constraint in constraints_of(cib, from) {
+        replace_resource(cib, constraint, from, to);
+        if relates_resource_to_itself(cib, constraint) {
+            say::info(format!("{} would tie {to} to itself: deleted", label(cib, constraint)));
+            cib.remove(constraint);
+        } else {
+            remove_empty_sets(cib, constraint);
+            say::info(format!("modified {} from {from} to {to}", label(cib, constraint)));
+        }
+    }
+}
+
+/// Removes a deleted resource from constraints, tags and permissions.
+pub fn remove(cib: &mut Cib, id: &str) {
+    for constraint in constraints_of(cib, id) {
+        remove_from_constraint(cib, constraint, id);
+    }
+    remove_from_tags(cib, id);
+    for permission in find_references(cib, cib.acls(), "acl_permission", "reference", id) {
+        cib.remove(permission);
+    }
+}
+
+/// The constraints that name a resource, in the order of the document.
+fn constraints_of(cib: &Cib, id: &str) -> Vec<Element> {
+    let Some(section) = cib.constraints() else { return Vec::new() };
+    // Most resources are in no constraint, which a lookup by attribute shows without visiting each constraint.
+    let mut attributes = RESOURCE_ATTRIBUTES.into_iter().chain(["id"]);
+    if !attributes.any(|name| cib.with_attr(section, name, id, |_| true).next().is_some()) {
+        return Vec::new();
+    }
+    cib.children(section).filter(|constraint| named_by(cib, *constraint).contains(&id)).collect()
+}
+
+/// The elements called `tag` within `section` whose `attribute` is `id`.
+fn find_references(
+    cib: &Cib,
+    section: Option<Element>,
+    tag: &str,
+    attribute: &str,
+    id: &str,
+) -> Vec<Element> {
+    let Some(section) = section else { return Vec::new() };
+    cib.descendants(section).filter(|e| cib.name(*e) == tag && cib.attr(*e, attribute) == Some(id)).collect()
+}
+
+/// The `resource_ref` elements of all sets of a constraint.
+fn set_members(cib: &Cib, constraint: Element) -> Vec<Element> {
+    let sets = cib.children_named(constraint, "resource_set");
+    sets.flat_map(|set| cib.children_named(set, "resource_ref")).collect()
+}
+
+/// A constraint's command and id for messages, such as `location:loc1`.
+fn label(cib: &Cib, constraint: Element) -> String {
+    let command = match cib.name(constraint) {
+        // Only this command has the same prefix as its element.
+        "rsc_ticket" => "rsc_ticket",
+        tag => tag.trim_start_matches("rsc_"),
+    };
+    format!("{command}:{}", cib.attr(constraint, "id").unwrap_or_default())
+}
+
+fn replace_resource(cib: &mut Cib, constraint: Element, from: &str, to: &str) {
+    for name in RESOURCE_ATTRIBUTES {
+        if cib.attr(constraint, name) == Some(from) {
+            cib.set_attr(constraint, name, to);
+        }
+    }
+    let members = set_members(cib, constraint);
+    let already_lists_target = members.iter().any(|member| cib.attr(*member, "id") == Some(to));
+    for member in members {
+        if cib.attr(member, "id") != Some(from) {
+            continue;
+        }
+        // A constraint must not list a resource twice.
+        if already_lists_target {
+            cib.remove(member);
+        } else {
+            cib.set_attr(member, "id", to);
+        }
+    }
+}
+
+fn relates_resource_to_itself(cib: &Cib, constraint: Element) -> bool {
+    let resource = |side: Side| cib.attr(constraint, side.resource);
+    let are_equal = |left: Side, right: Side| resource(left).is_some() && resource(left) == resource(right);
+    are_equal(RSC, WITH_RSC) || are_equal(FIRST, THEN)
+}
+
+fn rename_in_fencing_levels(cib: &mut Cib, from: &str, to: &str) {
     let Some(topology) = cib.fencing_topology() else { return };
     for level in cib.children(topology).collect::<Vec<_>>() {
         let devices = cib.attr(level, "devices").unwrap_or_default();
@@ -104,7 +144,24 @@ pub fn rename(cib: &mut Cib, from: &str, to: &str) {
     }
 }
 
-fn drop_empty_sets(cib: &mut Cib, constraint: Element) {
+/// Removes a resource from the sets of a constraint that names it. If no other set member remains, or the resource is
+/// named by an attribute, the whole constraint is deleted.
+fn remove_from_constraint(cib: &mut Cib, constraint: Element, id: &str) {
+    let is_in_attribute = RESOURCE_ATTRIBUTES.into_iter().any(|name| cib.attr(constraint, name) == Some(id));
+    let (removed, remaining): (Vec<Element>, Vec<Element>) =
+        set_members(cib, constraint).into_iter().partition(|member| cib.attr(*member, "id") == Some(id));
+    if is_in_attribute || remaining.is_empty() {
+        say::info(format!("hanging {} deleted", label(cib, constraint)));
+        cib.remove(constraint);
+    } else {
+        removed.into_iter().for_each(|member| cib.remove(member));
+        remove_empty_sets(cib, constraint);
+        rewrite_as_pair(cib, constraint);
+        say::info(format!("constraint {} updated", label(cib, constraint)));
+    }
+}
+
+fn remove_empty_sets(cib: &mut Cib, constraint: Element) {
     for set in cib.children_named(constraint, "resource_set").collect::<Vec<_>>() {
         if cib.children(set).next().is_none() && !cib.has_attr(set, "id-ref") {
             cib.remove(set);
@@ -112,34 +169,8 @@ fn drop_empty_sets(cib: &mut Cib, constraint: Element) {
     }
 }
 
-/// Removes a deleted resource from constraints, tags and permissions.
-pub fn forget(cib: &mut Cib, id: &str) {
-    for constraint in constraints_of(cib, id) {
-        let is_named = RESOURCE_ATTRIBUTES.iter().any(|(name, _)| cib.attr(constraint, name) == Some(id));
-        let mut members = set_members(cib, constraint);
-        let removed: Vec<Element> =
-            members.iter().copied().filter(|member| cib.attr(*member, "id") == Some(id)).collect();
-        members.retain(|member| !removed.contains(member));
-        if is_named || (!removed.is_empty() && members.is_empty()) {
-            say::info(format!("hanging {} deleted", label(cib, constraint)));
-            cib.remove(constraint);
-        } else if !removed.is_empty() {
-            removed.into_iter().for_each(|member| cib.remove(member));
-            drop_empty_sets(cib, constraint);
-            rewrite_as_pair(cib, constraint);
-            say::info(format!("constraint {} updated", label(cib, constraint)));
-        }
-    }
-    forget_in_tags(cib, id);
-    let Some(acls) = cib.acls() else { return };
-    for e in cib.descendants(acls).collect::<Vec<_>>() {
-        if cib.name(e) == "acl_permission" && cib.attr(e, "reference") == Some(id) {
-            cib.remove(e);
-        }
-    }
-}
-
-fn forget_in_tags(cib: &mut Cib, id: &str) {
+/// Removes `id` from all tags, and deletes the tags that are then empty.
+fn remove_from_tags(cib: &mut Cib, id: &str) {
     let Some(tags) = cib.tags() else { return };
     for tag in cib.children(tags).collect::<Vec<_>>() {
         for reference in cib.children(tag).collect::<Vec<_>>() {
@@ -153,37 +184,30 @@ fn forget_in_tags(cib: &mut Cib, id: &str) {
     }
 }
 
-/// Rewrites a constraint whose sets have only two resources left as a plain pair.
+/// Rewrites a colocation or order whose sets have only two resources left as a constraint without sets.
 fn rewrite_as_pair(cib: &mut Cib, constraint: Element) {
-    let (one, other) = match cib.name(constraint) {
-        "rsc_colocation" => (RESOURCE_ATTRIBUTES[0], RESOURCE_ATTRIBUTES[1]),
-        "rsc_order" => (RESOURCE_ATTRIBUTES[2], RESOURCE_ATTRIBUTES[3]),
+    let sets: Vec<Element> = cib.children_named(constraint, "resource_set").collect();
+    let (sides, set_qualifier, is_reversed) = match cib.name(constraint) {
+        // Within one set, a later resource is colocated with the earlier one, which is the reverse of the pair's order.
+        "rsc_colocation" => ([RSC, WITH_RSC], "role", sets.len() == 1),
+        "rsc_order" => ([FIRST, THEN], "action", false),
         _ => return,
     };
-    let sets: Vec<Element> = cib.children_named(constraint, "resource_set").collect();
-    let qualifier = if cib.name(constraint) == "rsc_order" { "action" } else { "role" };
-    let mut pair: Vec<(String, Option<String>)> = Vec::new();
-    for set in &sets {
-        let in_order = sets.len() == 2 || cib.attr(*set, "sequential") != Some("false");
-        for member in cib.children(*set) {
-            let id = cib.attr(member, "id").unwrap_or_default().to_owned();
-            pair.push((id, cib.attr(*set, qualifier).map(str::to_owned)));
-        }
-        if !in_order {
-            return;
-        }
-    }
-    if pair.len() != 2 {
+    // Two sets relate their resources to each other. One set does so only if it is sequential.
+    let are_related = sets.len() == 2 || sets.iter().all(|set| cib.attr(*set, "sequential") != Some("false"));
+    let mut members: Vec<Element> = sets.iter().flat_map(|set| cib.children(*set)).collect();
+    if !are_related || members.len() != 2 {
         return;
     }
-    // Within one set, a later resource is colocated with the earlier one, which is the reverse of the pair's order.
-    if sets.len() == 1 && cib.name(constraint) == "rsc_colocation" {
-        pair.reverse();
+    if is_reversed {
+        members.reverse();
     }
-    for ((id, qualifier), (id_name, qualifier_name)) in pair.into_iter().zip([one, other]) {
-        cib.set_attr(constraint, id_name, &id);
+    for (member, side) in members.into_iter().zip(sides) {
+        let id = cib.attr(member, "id").unwrap_or_default().to_owned();
+        let qualifier = cib.parent(member).and_then(|set| cib.attr(set, set_qualifier)).map(str::to_owned);
+        cib.set_attr(constraint, side.resource, &id);
         if let Some(qualifier) = qualifier {
-            cib.set_attr(constraint, qualifier_name, &qualifier);
+            cib.set_attr(constraint, side.qualifier, &qualifier);
         }
     }
     sets.into_iter().for_each(|set| cib.remove(set));

@@ -5,12 +5,13 @@ use crate::language::Kind;
 use rhapsody_cib::ids::{self, invalid_character};
 
 impl WorkingCopy {
+    /// Changes the id of an object. The generated ids within it stay as they are.
     pub fn rename(&mut self, from: &str, to: &str) -> Result<(), String> {
         let Some(object) = find(&self.cib, from) else {
             return Err(format!("object {from} does not exist"));
         };
         if matches!(object.kind, Kind::Node | Kind::Topology) {
-            return Err(format!("cannot rename nodes, and no fencing_topology: {from}"));
+            return Err(format!("cannot rename nodes or the fencing_topology: {from}"));
         }
         if invalid_character(to).is_some() {
             return Err(format!("{to}: invalid object id"));
@@ -20,7 +21,7 @@ impl WorkingCopy {
         }
         self.cib.set_attr(object.element, "id", to);
         references::rename(&mut self.cib, from, to);
-        self.touched.retain(|(kind, name)| !(*kind == object.kind && name == from));
+        self.touched.remove(&(object.kind, from.to_owned()));
         self.touch(object.kind, to);
         Ok(())
     }

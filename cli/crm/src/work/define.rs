@@ -1,0 +1,91 @@
+//! Adds a newly defined object to the working copy.
+
+use super::container::{adopt_members, missing_member_errors};
+use super::extend::{extend, is_extensible};
+use super::fragment::{complete, matching_node};
+use super::{Object, WorkingCopy, find, ids, name_in, references};
+use crate::language::{Fragment, Kind};
+use crate::{nvpairs, say};
+use rhapsody_cib::Cib;
+use rhapsody_cib::ids::invalid_character;
+use rhapsody_xml::Element;
+
+impl WorkingCopy {
+    /// Adds a newly defined object. An existing node or set of options is extended instead.
+    pub fn define(&mut self, mut fragment: Fragment) -> Result<(), String> {
+        complete(&self.cib, &mut fragment)?;
+        let (kind, name) = (fragment.kind, name_in(&fragment));
+        check_id(&fragment, &name)?;
+        // A node may have the same name as another object.
+        let existing = match kind {
+            Kind::Node => matching_node(&self.cib, &fragment),
+            _ => find(&self.cib, &name).filter(|object| object.kind != Kind::Node),
+        };
+        match existing {
+            None => insert(&mut self.cib, &fragment, &name)?,
+            Some(existing) if existing.kind == kind && is_extensible(kind) => {
+                extend(&mut self.cib, existing, &fragment.doc)?;
+            }
+            Some(existing) => {
+                let mut errors = missing_member_errors(&self.cib, &fragment, &name);
+                errors.push(format!(
+                    "Cannot create {} with ID '{name}': Found existing {} with same ID.",
+                    kind.command(),
+                    existing.kind.command()
+                ));
+                return Err(errors.join("\n"));
+            }
+        }
+        self.touch(kind, &name);
+        Ok(())
+    }
+}
+
+/// Fails if `name` is not a valid id. Nodes and the fencing topology are not named by an id.
+fn check_id(fragment: &Fragment, name: &str) -> Result<(), String> {
+    if matches!(fragment.kind, Kind::Node | Kind::Topology) || invalid_character(name).is_none() {
+        return Ok(());
+    }
+    Err(format!(
+        "{name}: invalid object id in {}; it is made of letters, digits, '-', '_' and '.', a letter first",
+        opening_tag(fragment)
+    ))
+}
+
+/// Renders an object's opening tag, to identify it in an error message.
+fn opening_tag(fragment: &Fragment) -> String {
+    let doc = &fragment.doc;
+    let attributes: String =
+        doc.attrs(doc.root()).map(|(name, value)| format!(" {name}=\"{value}\"")).collect();
+    format!("<{}{attributes}>", fragment.kind.tag())
+}
+
+/// Appends an object to its section. A container takes over the constraints of its members.
+fn insert(cib: &mut Cib, fragment: &Fragment, name: &str) -> Result<(), String> {
+    let kind = fragment.kind;
+    let section =
+        if kind == Kind::Topology { cib.configuration_mut() } else { cib.section_mut(kind.section()) };
+    let element = cib.copy_before(section, None, &fragment.doc, fragment.doc.root());
+    let members = adopt_members(cib, Object { kind, element }, name)?;
+    ids::resolve_id_refs(cib, element)?;
+    ids::fill(cib, element, name);
+    for member in members {
+        references::redirect_constraints(cib, &member, name);
+    }
+    if kind == Kind::Clone {
+        default_to_interleave(cib, element, name);
+    }
+    Ok(())
+}
+
+/// Defaults a clone of a primitive to `interleave=true`. Most users want instances to wait only for their own node.
+fn default_to_interleave(cib: &mut Cib, clone: Element, name: &str) {
+    let is_set = !nvpairs::find_all(cib, clone, "meta_attributes", "interleave").is_empty();
+    if is_set || cib.child(clone, "primitive").is_none() {
+        return;
+    }
+    let list = cib.child(clone, "meta_attributes").unwrap_or_else(|| cib.append(clone, "meta_attributes"));
+    nvpairs::append(cib, list, "interleave", "true");
+    ids::fill(cib, clone, name);
+    say::info(format!("{name}: interleave=true is set, as nothing else was said"));
+}
