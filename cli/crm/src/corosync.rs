@@ -1,6 +1,6 @@
 //! The `corosync` level. Commands that change corosync.conf change it on all nodes.
 
-use crate::delegated::{delegate, link, log, run};
+use crate::delegated::{log, run};
 use crate::difference;
 use crate::levels::{Command, Level, MANY, command};
 use crate::say;
@@ -10,20 +10,46 @@ pub static LEVEL: Level =
     Level { name: "corosync", about: "corosync.conf and the links", commands: &COMMANDS, levels: &[] };
 
 static COMMANDS: [Command; 13] = [
-    command("show", (0, 0), "", "the file", delegate),
-    command("status", (0, 1), "[ring|quorum|qdevice|qnetd]", "links, quorum or the quorum device", status),
-    command("reload", (0, 0), "", "let all nodes read the file again", delegate),
-    command("get", (1, 1), "<path>", "a value of the file: totem.token", delegate),
-    command("set", (2, 2), "<path> <value>", "change a value of the file, on all nodes", delegate),
-    command("edit", (0, 0), "", "change the file in an editor, on all nodes", delegate),
-    command("diff", (0, MANY), "[--checksum] [<node> ...]", "compare the files of nodes", diff),
-    command("push", (0, MANY), "", "give all nodes the file of this one", push),
-    command("pull", (1, 1), "<node>", "give all nodes the file of that one", pull),
+    command("show", (0, 0), "", "show corosync.conf", show),
+    command(
+        "status",
+        (0, 1),
+        "[ring|quorum|qdevice|qnetd]",
+        "show links, quorum or the quorum device",
+        status,
+    ),
+    command("reload", (0, 0), "", "reload corosync.conf on all nodes", reload),
+    command("get", (1, 1), "<path>", "show a value, such as totem.token", config),
+    command("set", (2, 2), "<path> <value>", "change a value on all nodes", config),
+    command("edit", (0, 0), "", "edit corosync.conf for all nodes", config),
+    command("diff", (0, MANY), "[--checksum] [<node> ...]", "compare corosync.conf across nodes", diff),
+    command("push", (0, MANY), "", "copy the local corosync.conf to all nodes", push),
+    command("pull", (1, 1), "<node>", "copy a node's corosync.conf to all nodes", pull),
     command("add-node", (1, 2), "<address> [<name>]", "add a host to the cluster", add_node),
     command("del-node", (1, 1), "<address>", "remove a node from the cluster", remove_node),
-    command("link", (0, MANY), "{add|remove|update} ...", "links between nodes", link),
-    command("log", (0, 0), "", "the log", log),
+    command("link", (0, MANY), "{add|remove|update} ...", "manage the links between nodes", link),
+    command("log", (0, 0), "", "show the log", log),
 ];
+
+fn show(shell: &mut Shell, _: &[String]) -> CommandResult {
+    run(shell, &["cluster", "corosync"], &[])
+}
+
+fn reload(shell: &mut Shell, _: &[String]) -> CommandResult {
+    run(shell, &["cluster", "reload", "corosync"], &[])
+}
+
+/// Runs the `rhapsody cluster config` command that has the same name and arguments.
+fn config(shell: &mut Shell, words: &[String]) -> CommandResult {
+    run(shell, &["cluster", "config"], words)
+}
+
+fn link(shell: &mut Shell, words: &[String]) -> CommandResult {
+    match words.get(1).map(String::as_str) {
+        None | Some("show") => run(shell, &["status", "links"], &[]),
+        _ => run(shell, &["cluster", "link"], &words[1..]),
+    }
+}
 
 fn status(shell: &mut Shell, words: &[String]) -> CommandResult {
     match words.get(1).map(String::as_str) {
@@ -53,7 +79,12 @@ fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
             }
         }
     }
-    difference::print(&files, checksum).and(result)
+    if checksum {
+        difference::print_checksums(&files);
+    } else {
+        difference::print_diffs(&files)?;
+    }
+    result
 }
 
 fn local_node_name(shell: &mut Shell) -> Result<Option<String>, Failure> {
@@ -63,13 +94,14 @@ fn local_node_name(shell: &mut Shell) -> Result<Option<String>, Failure> {
 /// Always pushes to all nodes, because nodes with differing files would not remain one cluster.
 fn push(shell: &mut Shell, words: &[String]) -> CommandResult {
     if words.len() > 1 {
-        say::info("all nodes get the file, not only those that are named");
+        say::info("the file is copied to all nodes, not only to the named ones");
     }
     run(shell, &["cluster", "sync"], &[])
 }
 
+/// Like `push`, but distributes the file of the named node.
 fn pull(shell: &mut Shell, words: &[String]) -> CommandResult {
-    say::info(format!("all nodes get the file of {}, not only this one", words[1]));
+    say::info(format!("the file of {} is copied to all nodes, not only to this one", words[1]));
     run(shell, &["--host", &words[1], "cluster", "sync"], &[])
 }
 
@@ -83,8 +115,8 @@ fn remove_node(shell: &mut Shell, words: &[String]) -> CommandResult {
     let nodes = shell.host.nodes()?;
     let node = nodes.iter().find(|node| node.addresses.contains(&words[1]));
     let node = node.ok_or_else(|| format!("no node has the address {}", words[1]))?;
-    if !shell.confirm(&format!("{} will be stopped and lose its cluster configuration. Continue?", node.name))
-    {
+    let question = format!("{} will be stopped and lose its cluster configuration. Continue?", node.name);
+    if !shell.confirm(&question) {
         return Err("nothing is changed".into());
     }
     run(shell, &["cluster", "node", "remove", &node.name], &[])

@@ -2,31 +2,39 @@
 
 use crate::say;
 use crate::scratch::Scratch;
-use crate::shell::{CommandResult, Failure};
+use crate::shell::CommandResult;
 use rhapsody_cib::digest::md5_hex;
 use std::process::{Command, Stdio};
 
-/// Prints a diff of each file against the first, or a checksum of each. A file is a label and its contents.
-pub fn print(files: &[(String, Vec<u8>)], checksum: bool) -> CommandResult {
-    if checksum {
-        files.iter().for_each(|(node, bytes)| say::line(format!("{node}: {}", md5_hex(bytes))));
+/// A copy of a file: its label, such as the name of its node, and its contents.
+type LabelledFile = (String, Vec<u8>);
+
+/// Prints the MD5 sum of each file.
+pub fn print_checksums(files: &[LabelledFile]) {
+    for (label, contents) in files {
+        say::line(format!("{label}: {}", md5_hex(contents)));
+    }
+}
+
+/// Prints a unified diff of each file against the first.
+pub fn print_diffs(files: &[LabelledFile]) -> CommandResult {
+    let Some((first, others)) = files.split_first() else { return Ok(()) };
+    others.iter().try_for_each(|other| print_diff(first, other))
+}
+
+fn print_diff((old_label, old): &LabelledFile, (new_label, new): &LabelledFile) -> CommandResult {
+    if old == new {
+        say::info(format!("{old_label} and {new_label} have the same"));
         return Ok(());
     }
-    let Some(((first, first_bytes), others)) = files.split_first() else { return Ok(()) };
-    for (node, bytes) in others {
-        if first_bytes == bytes {
-            say::info(format!("{first} and {node} have the same"));
-            continue;
-        }
-        let (before, after) = (Scratch::new(first_bytes, "a")?, Scratch::new(bytes, "b")?);
-        let mut diff = Command::new("diff");
-        diff.args(["-u", "--label", first, "--label", node]).args([before.path(), after.path()]);
-        let output = diff.stderr(Stdio::inherit()).output();
-        let output = output.map_err(|error| {
-            Failure::Text(format!("diff cannot be run: {error}; it is in the package diffutils"))
-        })?;
-        say::line(String::from_utf8_lossy(&output.stdout).trim_end());
-    }
+    let (old_file, new_file) = (Scratch::new(old, "a")?, Scratch::new(new, "b")?);
+    let output = Command::new("diff")
+        .args(["-u", "--label", old_label, "--label", new_label])
+        .args([old_file.path(), new_file.path()])
+        .stderr(Stdio::inherit())
+        .output()
+        .map_err(|error| format!("diff cannot be run: {error}; it is in the package diffutils"))?;
+    say::line(String::from_utf8_lossy(&output.stdout).trim_end());
     Ok(())
 }
 

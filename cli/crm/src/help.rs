@@ -5,27 +5,27 @@ use crate::say;
 use crate::shell::{CommandResult, Shell};
 use std::fmt::Write;
 
+/// `help [TOPIC ...]`. A topic is looked up at the current level first, and then from the root.
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     let topic: Vec<&str> = words[1..].iter().map(String::as_str).collect();
     let current_level = shell.path.last().copied();
     let text = match (topic.as_slice(), current_level) {
-        ([] | ["overview" | "topics" | "Overview" | "Topics"], None) => overview(),
-        ([], Some(level)) => level_help(level),
-        (topic, current_level) => {
-            let found = current_level.and_then(|level| find(level, topic)).or_else(|| find(&ROOT, topic));
-            let Some(text) = found else {
-                let topic = topic.join(" ");
-                return Err(
-                    format!("help: No help found for \"crm {topic}\"; 'help' lists everything").into()
-                );
-            };
-            text
-        }
+        ([] | ["overview" | "topics" | "Overview" | "Topics"], None) => Some(overview()),
+        ([], Some(level)) => Some(level_help(level)),
+        _ => current_level
+            .and_then(|level| help_at_path(level, &topic))
+            .or_else(|| help_at_path(&ROOT, &topic))
+            .or_else(|| help_for_bare_command(&topic)),
+    };
+    let Some(text) = text else {
+        let topic = topic.join(" ");
+        return Err(format!("help: No help found for \"crm {topic}\"; 'help' lists everything").into());
     };
     say::line(text.trim_end());
     Ok(())
 }
 
+/// Lists the commands of the root and of each level directly below it.
 fn overview() -> String {
     let mut text = "crm: configure and run a cluster, one command at a time or as a shell\n\n\
                     crm [-F] [-w] [-c <file>] [-f <script>] [<level>] <command> ...\n\n"
@@ -37,10 +37,13 @@ fn overview() -> String {
     text
 }
 
+/// Lists the sublevels and commands of one level.
 fn level_help(level: &Level) -> String {
-    let mut text = match level.about {
-        "" => "Commands:\n".to_owned(),
-        about => format!("{}/ {about}\n", level.name),
+    // Only the root has no description.
+    let mut text = if level.about.is_empty() {
+        "Commands:\n".to_owned()
+    } else {
+        format!("{}/ {}\n", level.name, level.about)
     };
     for inner in level.levels {
         let _ = writeln!(text, "  {:<18} {}", format!("{}/", inner.name), inner.about);
@@ -51,6 +54,7 @@ fn level_help(level: &Level) -> String {
     text
 }
 
+/// Returns the description, usage and deprecated names of a command.
 pub fn command_help(command: &Command) -> String {
     let mut text =
         format!("{}: {}\n\nUsage:\n\n  {} {}\n", command.name, command.about, command.name, command.usage);
@@ -60,21 +64,25 @@ pub fn command_help(command: &Command) -> String {
     text
 }
 
-/// Returns the help for a command or level, found by its path or, from the root, by its bare name.
-fn find(level: &Level, topic: &[&str]) -> Option<String> {
-    let (first, rest) = topic.split_first()?;
+/// Returns the help for the command or level that `path` leads to from `level`.
+fn help_at_path(level: &Level, path: &[&str]) -> Option<String> {
+    let (first, rest) = path.split_first()?;
     if let Some(inner) = level.levels.iter().find(|inner| inner.name == *first) {
-        return if rest.is_empty() { Some(level_help(inner)) } else { find(inner, rest) };
+        return if rest.is_empty() { Some(level_help(inner)) } else { help_at_path(inner, rest) };
     }
-    let command =
-        level.commands().find(|command| command.name == *first || command.old_names.contains(first));
-    if let Some(command) = command.filter(|_| rest.is_empty()) {
-        return Some(command_help(command));
+    if !rest.is_empty() {
+        return None;
     }
-    // Only the root searches its sublevels. Deeper levels mostly repeat those of the root.
-    let inner = level.levels.iter().filter(|_| level.name == ROOT.name);
-    inner
-        .filter_map(|inner| inner.commands.iter().find(|c| c.name == *first && rest.is_empty()))
+    level
+        .commands()
+        .find(|command| command.name == *first || command.old_names.contains(first))
         .map(command_help)
-        .next()
+}
+
+/// Returns the help for a command that is named without its level. Only the levels directly below the root are
+/// searched, because deeper ones mostly repeat them.
+fn help_for_bare_command(topic: &[&str]) -> Option<String> {
+    let [name] = topic else { return None };
+    let mut commands = ROOT.levels.iter().flat_map(|level| level.commands);
+    commands.find(|command| command.name == *name).map(command_help)
 }

@@ -18,6 +18,7 @@ pub struct Input {
 /// A node in corosync.conf.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
+    /// The name of the node in the cluster.
     pub name: String,
     /// One address for each link.
     pub addresses: Vec<String>,
@@ -65,7 +66,8 @@ pub trait Host {
     fn nodes(&mut self) -> Result<Vec<Node>, String>;
     /// Returns the name of this machine, which need not be in a cluster.
     fn machine(&self) -> String;
-    /// Authorises the host `at`, or the local host if that is `None`, to manage this machine.
+    /// Authorises the host `at`, or the local host if that is `None`, to manage this machine, which it will know by
+    /// `name` and `addresses`.
     fn introduce(&mut self, name: &str, addresses: &[String], at: Option<&str>) -> Result<(), String>;
     /// Fetches a node's corosync.conf.
     fn corosync_conf(&mut self, node: &str) -> Result<String, String>;
@@ -75,12 +77,12 @@ pub trait Host {
     fn command(&mut self, words: &[&str]) -> u8;
     /// Runs a low-level tool such as `crm_mon`, and returns its exit code.
     fn tool(&mut self, name: &str, words: &[&str]) -> u8;
-    /// Like `tool`, but prints nothing on success.
+    /// Runs a low-level tool like [`Host::tool`], but prints nothing on success.
     fn quietly(&mut self, name: &str, words: &[&str]) -> u8;
     /// Returns the CIB file that commands act on, or `None` for the live cluster.
     fn file(&self) -> Option<PathBuf>;
     /// Makes later commands act on this CIB file, or on the live cluster if it is `None`.
     fn act_on(&mut self, file: Option<&Path>);
-    /// The name of this machine in the cluster.
+    /// Returns the node name of this machine in its cluster.
     fn local_node(&mut self) -> Result<String, String>;
 }

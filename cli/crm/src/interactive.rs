@@ -13,14 +13,88 @@ use rustyline::history::{DefaultHistory, History, SearchDirection};
 use rustyline::validate::Validator;
 use rustyline::{CompletionType, Config, Context, Editor, Helper};
 use std::cell::RefCell;
-use std::io::{BufRead, Write};
+use std::io::{BufRead, IsTerminal, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 
 /// The number of lines saved in the history file.
 const HISTORY_LINES_MAX: usize = 500;
-
+/// The number of times that a question is asked before the answer counts as no.
 const INVALID_ANSWERS_MAX: usize = 5;
+/// The prompt after a line that ends with a backslash.
+const CONTINUATION_PROMPT: &str = "   > ";
+
+type LineEditor<'a, 'h> = Editor<ShellCompleter<'a, 'h>, DefaultHistory>;
+
+/// Runs the interactive shell until the user quits. Returns the exit code.
+pub fn run(mut shell: Shell) -> u8 {
+    shell.interactive = true;
+    let shell = RefCell::new(shell);
+    let config = Config::builder().auto_add_history(true).completion_type(CompletionType::List).build();
+    let mut editor: LineEditor = match Editor::with_config(config) {
+        Ok(editor) => editor,
+        Err(error) => {
+            say::error(format!("this terminal cannot be used: {error}"));
+            return 1;
+        }
+    };
+    editor.set_helper(Some(ShellCompleter(&shell)));
+    load_history(&mut editor);
+    read_and_run_commands(&mut editor, &shell);
+    let _ = save_history(editor.history());
+    0
+}
+
+/// Returns after `quit`, or at the end of the input.
+fn read_and_run_commands(editor: &mut LineEditor, shell: &RefCell<Shell>) {
+    // The lines of a command that is not complete yet.
+    let mut buffer = String::new();
+    loop {
+        let prompt_text =
+            if buffer.is_empty() { prompt(&shell.borrow()) } else { CONTINUATION_PROMPT.to_owned() };
+        match editor.readline(&prompt_text) {
+            Ok(line) => {
+                buffer.push_str(&line);
+                buffer.push('\n');
+                if line.trim_end().ends_with('\\') {
+                    continue;
+                }
+                run_commands(&mut shell.borrow_mut(), &buffer);
+                buffer.clear();
+            }
+            Err(ReadlineError::Interrupted) => buffer.clear(),
+            // End of input, such as Ctrl-D, leaves the shell.
+            Err(_) => {
+                let commit_failed = report_failure(shell.borrow_mut().go_to(0, Pending::Commit));
+                // A user at a terminal can still correct the changes.
+                if commit_failed && std::io::stdin().is_terminal() {
+                    continue;
+                }
+                return;
+            }
+        }
+        if shell.borrow().quit {
+            return;
+        }
+    }
+}
+
+/// Runs the commands in `text`, of which there may be several if it was pasted.
+fn run_commands(shell: &mut Shell, text: &str) {
+    let commands = match script::commands(text) {
+        Ok(commands) => commands,
+        Err((_, problem)) => {
+            say::error(problem);
+            return;
+        }
+    };
+    for command in commands {
+        report_failure(shell.run(&command.words));
+        if shell.quit {
+            break;
+        }
+    }
+}
 
 /// Asks a yes-or-no question. End of input, or too many invalid answers, count as no.
 pub fn ask_yes_no(question: &str) -> bool {
@@ -46,14 +120,20 @@ struct ShellCompleter<'a, 'h>(&'a RefCell<Shell<'h>>);
 impl Completer for ShellCompleter<'_, '_> {
     type Candidate = String;
 
-    fn complete(&self, line: &str, at: usize, _: &Context<'_>) -> rustyline::Result<(usize, Vec<String>)> {
-        let typed = &line[..at];
+    fn complete(
+        &self,
+        line: &str,
+        cursor: usize,
+        _: &Context<'_>,
+    ) -> rustyline::Result<(usize, Vec<String>)> {
+        let typed = &line[..cursor];
         let word_start = typed.rfind(char::is_whitespace).map_or(0, |blank| blank + 1);
         let before: Vec<&str> = typed[..word_start].split_whitespace().collect();
         let mut completions = match self.0.try_borrow_mut() {
             Ok(mut shell) => candidates(&mut shell, &before, &typed[word_start..]),
             Err(_) => Vec::new(),
         };
+        // A unique completion ends the word, unless a value has to follow.
         if let [only] = &mut completions[..]
             && !only.ends_with(['=', ':'])
         {
@@ -71,83 +151,29 @@ impl Validator for ShellCompleter<'_, '_> {}
 impl Helper for ShellCompleter<'_, '_> {}
 
 fn history_file() -> Option<PathBuf> {
-    Some(PathBuf::from(std::env::var_os("HOME").filter(|home| !home.is_empty())?).join(".cache/crm/history"))
+    let home = std::env::var_os("HOME").filter(|home| !home.is_empty())?;
+    Some(PathBuf::from(home).join(".cache/crm/history"))
+}
+
+fn load_history(editor: &mut LineEditor) {
+    let Some(text) = history_file().and_then(|path| std::fs::read_to_string(path).ok()) else { return };
+    for line in text.lines() {
+        let _ = editor.add_history_entry(line);
+    }
 }
 
 fn save_history(history: &DefaultHistory) -> std::io::Result<()> {
-    let Some(file) = history_file() else { return Ok(()) };
-    if let Some(directory) = file.parent() {
+    let Some(path) = history_file() else { return Ok(()) };
+    if let Some(directory) = path.parent() {
         std::fs::create_dir_all(directory)?;
     }
-    let from = history.len().saturating_sub(HISTORY_LINES_MAX);
-    let lines =
-        (from..history.len()).filter_map(|at| history.get(at, SearchDirection::Forward).ok().flatten());
-    let mut file = std::fs::File::create(file)?;
+    let oldest = history.len().saturating_sub(HISTORY_LINES_MAX);
+    let text: String = (oldest..history.len())
+        .filter_map(|index| history.get(index, SearchDirection::Forward).ok().flatten())
+        .map(|line| format!("{}\n", line.entry))
+        .collect();
+    let mut file = std::fs::File::create(path)?;
     // The history may contain passwords of fence devices.
     file.set_permissions(std::fs::Permissions::from_mode(0o600))?;
-    file.write_all(lines.map(|line| format!("{}\n", line.entry)).collect::<String>().as_bytes())
-}
-
-/// Reads and runs commands until the user quits. Returns the exit code.
-pub fn run(shell: Shell) -> u8 {
-    let shell = RefCell::new(shell);
-    shell.borrow_mut().interactive = true;
-    let config = Config::builder().auto_add_history(true).completion_type(CompletionType::List).build();
-    let mut editor: Editor<ShellCompleter, DefaultHistory> = match Editor::with_config(config) {
-        Ok(editor) => editor,
-        Err(error) => {
-            say::error(format!("this terminal cannot be used: {error}"));
-            return 1;
-        }
-    };
-    editor.set_helper(Some(ShellCompleter(&shell)));
-    for line in history_file().and_then(|file| std::fs::read_to_string(file).ok()).unwrap_or_default().lines()
-    {
-        let _ = editor.add_history_entry(line);
-    }
-    let mut pending = String::new();
-    loop {
-        let prompt_text = if pending.is_empty() { prompt(&shell.borrow()) } else { "   > ".to_owned() };
-        match editor.readline(&prompt_text) {
-            Ok(line) => {
-                pending.push_str(&line);
-                pending.push('\n');
-                // A trailing backslash continues the command on the next line.
-                if line.trim_end().ends_with('\\') {
-                    continue;
-                }
-                // Pasted text may contain several commands.
-                match script::commands(&std::mem::take(&mut pending)) {
-                    Ok(commands) => {
-                        for command in commands {
-                            let result = shell.borrow_mut().run(&command.words);
-                            report_failure(result);
-                            if shell.borrow().quit {
-                                break;
-                            }
-                        }
-                    }
-                    Err((_, problem)) => say::error(problem),
-                }
-            }
-            Err(ReadlineError::Interrupted) => pending.clear(),
-            // End of input, such as Ctrl-D, leaves the shell.
-            Err(_) => {
-                let result = shell.borrow_mut().go_to(0, Pending::Commit);
-                if !report_failure(result) {
-                    break;
-                }
-                // The commit failed, but without a terminal the user cannot correct it.
-                if !std::io::IsTerminal::is_terminal(&std::io::stdin()) {
-                    break;
-                }
-                continue;
-            }
-        }
-        if shell.borrow().quit {
-            break;
-        }
-    }
-    let _ = save_history(editor.history());
-    0
+    file.write_all(text.as_bytes())
 }

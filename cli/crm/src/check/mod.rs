@@ -1,21 +1,33 @@
 //! Semantic checks of objects before they are committed.
 //!
-//! An error blocks a commit unless it is forced; a warning does not. [`verify`] checks the configuration as a whole,
-//! with the schema and the scheduler.
+//! An error blocks a commit unless it is forced; a warning does not. [`validation_errors`] checks the configuration
+//! as a whole, with the schema and the scheduler.
 
 mod agent;
+mod lookup;
+mod operations;
 mod options;
 mod relations;
 mod verify;
 
-pub use agent::{find_agent, metadata};
-pub use verify::verify;
+pub use lookup::{configured_agent, find_agent};
+pub use verify::validation_errors;
 
 use crate::language::Kind;
 use crate::say;
 use crate::work::{Object, WorkingCopy, name_of, objects};
 use rhapsody_agents_catalog::Agents;
+use rhapsody_cib::{Cib, misread};
 
+/// The objects that [`check`] examines.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// Those that were created or changed since the last commit.
+    Changed,
+    All,
+}
+
+/// The messages of the checks, in the order of the objects.
 #[derive(Default)]
 pub struct Findings {
     pub errors: Vec<String>,
@@ -31,48 +43,44 @@ impl Findings {
         self.warnings.push(text.into());
     }
 
-    /// Prints all findings. Returns true if there are no errors.
-    pub fn print(&self) -> bool {
+    pub fn print(&self) {
         self.errors.iter().for_each(say::error);
         self.warnings.iter().for_each(say::warning);
-        self.errors.is_empty()
     }
 }
 
-/// Checks all objects if `all` is set, and otherwise only those changed since the last commit.
-pub fn check(work: &WorkingCopy, agents: &dyn Agents, all: bool) -> Findings {
+/// Checks the objects of the working copy that are in `scope`.
+pub fn check(work: &WorkingCopy, agents: &dyn Agents, scope: Scope) -> Findings {
     let mut findings = Findings::default();
     for object in objects(&work.cib) {
-        let name = name_of(&work.cib, object);
-        if all || work.is_touched(object.kind, name) {
-            check_object(work, agents, object, name, &mut findings);
+        let id = name_of(&work.cib, object);
+        if scope == Scope::All || work.is_touched(object.kind, id) {
+            check_object(&work.cib, agents, object, id, &mut findings);
         }
     }
     // A commit prints these warnings when it writes the CIB, so only a full check adds them.
-    if all {
-        findings.warnings.extend(rhapsody_cib::misread::all(&work.cib).iter().map(ToString::to_string));
+    if scope == Scope::All {
+        findings.warnings.extend(misread::all(&work.cib).iter().map(ToString::to_string));
     }
     findings
 }
 
-fn check_object(
-    work: &WorkingCopy,
-    agents: &dyn Agents,
-    object: Object,
-    name: &str,
-    findings: &mut Findings,
-) {
-    let (cib, e) = (&work.cib, object.element);
+fn check_object(cib: &Cib, agents: &dyn Agents, object: Object, id: &str, findings: &mut Findings) {
     match object.kind {
-        Kind::Primitive | Kind::Template => agent::check(cib, agents, object, name, findings),
+        Kind::Primitive | Kind::Template => {
+            options::check_meta(cib, agents, object, id, findings);
+            agent::check(cib, agents, object, id, findings);
+        }
         Kind::Group | Kind::Ms | Kind::Clone | Kind::Bundle => {
-            options::check_meta(cib, agents, object, name, findings);
+            options::check_meta(cib, agents, object, id, findings);
         }
-        Kind::Property | Kind::RscDefaults | Kind::OpDefaults => {
-            options::check_set(cib, agents, object, name, findings);
+        Kind::Property => options::check_properties(cib, agents, object.element, id, findings),
+        Kind::RscDefaults => options::check_resource_defaults(cib, agents, object.element, id, findings),
+        Kind::OpDefaults => options::check_operation_defaults(cib, object.element, id, findings),
+        Kind::Location | Kind::Colocation | Kind::Order | Kind::Ticket => {
+            relations::check_constraint(cib, object, id, findings);
         }
-        kind if kind.is_constraint() => relations::check_constraint(cib, object, name, findings),
-        Kind::Topology => relations::check_topology(cib, e, findings),
-        _ => {}
+        Kind::Topology => relations::check_topology(cib, object.element, findings),
+        Kind::Node | Kind::Tag | Kind::Role | Kind::Target | Kind::Alert => {}
     }
 }

@@ -1,13 +1,16 @@
-//! Commits the working copy to the cluster. Also has `refresh`, `verify`, `schema` and `upgrade`.
+//! Commits the working copy to the cluster, or discards it.
 
-use crate::check::{check, verify as validation_errors};
+use super::remove::active_resources;
+use super::work_and_host;
+use crate::check::{Scope, check, validation_errors};
 use crate::language::Kind;
-use crate::say;
 use crate::shell::{CommandResult, Failure, Shell};
 use crate::work::{WorkingCopy, name_of, objects};
-use rhapsody_status::Status;
+use crate::{node, say};
+use rhapsody_cib::Cib;
 use rustc_hash::FxHashSet;
 
+/// The number of validation errors that a commit prints.
 const ERRORS_SHOWN_MAX: usize = 10;
 
 /// `commit [force]`.
@@ -27,85 +30,14 @@ pub fn leave(shell: &mut Shell) -> CommandResult {
         return Ok(());
     }
     if !shell.one_shot && !shell.confirm("There are changes pending. Do you want to commit them?") {
-        say::info("the changes are gone");
+        say::info("the changes are discarded");
         return Ok(());
     }
     let force = shell.settings.force;
     commit_changes(shell, force)
 }
 
-/// Checks the working copy, stops the resources that it removes, and writes it. `force` overrides all errors except
-/// schema violations.
-fn commit_changes(shell: &mut Shell, force: bool) -> CommandResult {
-    shell.work()?;
-    let Some(work) = &shell.work else { return Err(Failure::Reported) };
-    let mut findings = check(work, shell.host.agents(), false);
-    findings.errors.extend(shell.host.objections(&work.before, &work.cib));
-    if !findings.print() {
-        let proceed = force || (shell.interactive && shell.confirm("Do you still want to commit?"));
-        if !proceed {
-            return Err(Failure::Reported);
-        }
-        say::info("commit forced");
-    }
-    // Only errors that this change introduces block the commit.
-    let old_errors = validation_errors(&work.before);
-    let new_errors: Vec<String> =
-        validation_errors(&work.cib).into_iter().filter(|problem| !old_errors.contains(problem)).collect();
-    if !new_errors.is_empty() {
-        new_errors.iter().take(ERRORS_SHOWN_MAX).for_each(say::error);
-        let violates_schema = !work.cib.errors().is_empty();
-        if violates_schema || !force {
-            return Err("the configuration would not be valid, nothing is committed".into());
-        }
-    }
-    let removed = removed_objects(work);
-    // Detect conflicts first, so that no resource is stopped for a change that is then refused.
-    work.merge_onto(&shell.host.read()?)?;
-    crate::node::must_be_down(shell, &removed.nodes)?;
-    stop_active(shell, &removed.resources)?;
-    let Some(work) = &shell.work else { return Err(Failure::Reported) };
-    shell.host.write(&|current| work.merge_onto(current))?;
-    // Base further changes on the configuration as it was committed.
-    let current = shell.host.read()?;
-    shell.work = Some(WorkingCopy::new(current));
-    shell.wait()
-}
-
-/// The objects that a commit removes from the cluster.
-struct Removed {
-    nodes: Vec<String>,
-    /// Excludes groups and clones: their members either keep running or are listed themselves.
-    resources: Vec<String>,
-}
-
-fn removed_objects(work: &WorkingCopy) -> Removed {
-    let names = |cib, test: fn(Kind) -> bool| -> Vec<String> {
-        let matching = objects(cib).into_iter().filter(|object| test(object.kind));
-        matching.map(|object| name_of(cib, object).to_owned()).collect()
-    };
-    // Lists the former objects of a kind `is_listed`, unless an object of a kind `keeps_name` still has their name.
-    let removed_names = |keeps_name: fn(Kind) -> bool, is_listed: fn(Kind) -> bool| {
-        let remaining: FxHashSet<String> = names(&work.cib, keeps_name).into_iter().collect();
-        names(&work.before, is_listed).into_iter().filter(|name| !remaining.contains(name)).collect()
-    };
-    Removed {
-        nodes: removed_names(|kind| kind == Kind::Node, |kind| kind == Kind::Node),
-        resources: removed_names(Kind::is_resource, |kind| matches!(kind, Kind::Primitive | Kind::Bundle)),
-    }
-}
-
-/// Stops the active resources among those to be removed, while their definitions are still in the configuration.
-fn stop_active(shell: &mut Shell, resources: &[String]) -> CommandResult {
-    if shell.host.file().is_some() || resources.is_empty() {
-        return Ok(());
-    }
-    let status = Status::new(&shell.host.read()?, 0);
-    let runs = |id: &&String| status.find(id).iter().any(|resource| resource.active);
-    let running: Vec<&str> = resources.iter().filter(runs).map(String::as_str).collect();
-    if running.is_empty() { Ok(()) } else { Ok(shell.host.stop(&running)?) }
-}
-
+/// `refresh`: discards the changes, and reads the configuration again.
 pub fn refresh(shell: &mut Shell, _: &[String]) -> CommandResult {
     if shell.work()?.is_changed() && !shell.confirm("All changes will be dropped. Do you want to proceed?") {
         return Ok(());
@@ -115,47 +47,91 @@ pub fn refresh(shell: &mut Shell, _: &[String]) -> CommandResult {
     Ok(())
 }
 
-pub fn verify(shell: &mut Shell, _: &[String]) -> CommandResult {
-    shell.work()?;
-    let Some(work) = &shell.work else { return Err(Failure::Reported) };
-    let passed = check(work, shell.host.agents(), true).print();
-    let problems = validation_errors(&work.cib);
-    problems.iter().for_each(say::error);
-    if passed && problems.is_empty() { Ok(()) } else { Err(Failure::Reported) }
+/// Checks the working copy, stops the resources that it removes, and writes it. `force` overrides the errors of the
+/// checks, except schema violations.
+fn commit_changes(shell: &mut Shell, force: bool) -> CommandResult {
+    check_changed_objects(shell, force)?;
+    let (work, host) = work_and_host(shell)?;
+    ensure_no_new_errors(work, force)?;
+    let (nodes, resources) = (removed_nodes(work), removed_resources(work));
+    // Detect conflicts first, so that no resource is stopped for a change that is then refused.
+    work.merge_onto(&host.read()?)?;
+    node::must_be_down(shell, &nodes)?;
+    stop_active(shell, &resources)?;
+
+    let (work, host) = work_and_host(shell)?;
+    host.write(&|current| work.merge_onto(current))?;
+    // Base further changes on the configuration as it was committed.
+    *work = WorkingCopy::new(host.read()?);
+    shell.wait()
 }
 
-/// The top-level `verify` command, which checks the live configuration outside `configure`.
-pub fn verify_live(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let result = verify(shell, words)
-        .and_then(|()| if words.len() > 1 { super::simulate::run(shell, words) } else { Ok(()) });
-    shell.work = None;
-    result
-}
-
-/// `schema [NAME]`: prints the schema, or selects another one if the configuration is valid under it.
-pub fn schema(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let work = shell.work()?;
-    let Some(requested) = words.get(1) else {
-        say::line(work.cib.schema().unwrap_or("none"));
-        return Ok(());
-    };
-    let root = work.cib.root();
-    let before = work.cib.schema().map(str::to_owned);
-    work.cib.set_attr(root, "validate-with", requested);
-    let problems = work.cib.errors();
-    if problems.is_empty() {
+/// Prints the findings about the changed objects. Errors fail the commit, unless it is forced or the user insists.
+fn check_changed_objects(shell: &mut Shell, force: bool) -> CommandResult {
+    let (work, host) = work_and_host(shell)?;
+    let mut findings = check(work, host.agents(), Scope::Changed);
+    findings.errors.extend(host.objections(&work.before, &work.cib));
+    findings.print();
+    if findings.errors.is_empty() {
         return Ok(());
     }
-    if let Some(before) = before {
-        work.cib.set_attr(root, "validate-with", &before);
+    if force || (shell.interactive && shell.confirm("Do you still want to commit?")) {
+        say::info("commit forced");
+        Ok(())
+    } else {
+        Err(Failure::Reported)
     }
-    Err(problems.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n").into())
 }
 
-pub fn upgrade(shell: &mut Shell, words: &[String]) -> CommandResult {
-    if words.get(1).is_none_or(|word| word != "force") && !shell.settings.force {
-        return Err("configure.upgrade: 'force' option is required".into());
+/// Fails if the changes introduce validation errors. Errors that the configuration had before do not block a commit.
+fn ensure_no_new_errors(work: &WorkingCopy, force: bool) -> CommandResult {
+    let old_errors = validation_errors(&work.before);
+    let mut new_errors = validation_errors(&work.cib);
+    new_errors.retain(|error| !old_errors.contains(error));
+    if new_errors.is_empty() {
+        return Ok(());
     }
-    shell.work()?.cib.upgrade();
+    new_errors.iter().take(ERRORS_SHOWN_MAX).for_each(say::error);
+    let violates_schema = !work.cib.errors().is_empty();
+    if violates_schema || !force {
+        return Err("the configuration would not be valid, nothing is committed".into());
+    }
+    Ok(())
+}
+
+fn removed_nodes(work: &WorkingCopy) -> Vec<String> {
+    let is_node = |kind: Kind| kind == Kind::Node;
+    let remaining: FxHashSet<&str> = names(&work.cib, is_node).collect();
+    names(&work.before, is_node).filter(|name| !remaining.contains(name)).map(str::to_owned).collect()
+}
+
+/// Returns the former primitives and bundles whose id no resource has any more. Groups and clones are left out: their
+/// members either keep running or are listed themselves.
+fn removed_resources(work: &WorkingCopy) -> Vec<String> {
+    let remaining: FxHashSet<&str> = names(&work.cib, Kind::is_resource).collect();
+    names(&work.before, |kind| matches!(kind, Kind::Primitive | Kind::Bundle))
+        .filter(|id| !remaining.contains(id))
+        .map(str::to_owned)
+        .collect()
+}
+
+/// Returns the names of the objects whose kind satisfies `includes`.
+fn names(cib: &Cib, includes: fn(Kind) -> bool) -> impl Iterator<Item = &str> {
+    objects(cib)
+        .into_iter()
+        .filter(move |object| includes(object.kind))
+        .map(move |object| name_of(cib, object))
+}
+
+/// Stops the active resources among those to be removed, while their definitions are still in the configuration.
+fn stop_active(shell: &mut Shell, resources: &[String]) -> CommandResult {
+    if shell.host.file().is_some() || resources.is_empty() {
+        return Ok(());
+    }
+    let ids: Vec<&str> = resources.iter().map(String::as_str).collect();
+    let running = active_resources(shell, &ids)?;
+    if !running.is_empty() {
+        shell.host.stop(&running)?;
+    }
     Ok(())
 }

@@ -5,35 +5,29 @@ mod commit;
 mod define;
 mod edit;
 mod load;
+mod modgroup;
+mod property;
+mod remove;
+mod schema;
 mod select;
 mod show;
 mod simulate;
+mod verify;
+mod xml;
 
-pub use commit::{leave, verify_live};
+pub use commit::leave;
+pub use show::{render_configuration, show_all, warn_about_stray_comments};
+pub use verify::verify_live;
 
+use crate::host::Host;
 use crate::levels::{Command, Level, MANY, command};
-use crate::settings::SECRETS;
-use crate::shell::{CommandResult, Shell};
-use crate::work::{WorkingCopy, objects};
-use crate::{delegated, history, ra, say};
-use rhapsody_cib::Cib;
-
-/// Runs `show` without arguments.
-pub fn show_all(shell: &mut Shell) -> CommandResult {
-    show::run(shell, &["show".to_owned()])
-}
-
-/// Renders a configuration as `show` would.
-pub fn text_of(cib: Cib) -> String {
-    let work = WorkingCopy::new(cib);
-    let mut objects = objects(&work.cib);
-    select::sort(&work.cib, &mut objects);
-    show::commands(&work, &objects, &[SECRETS.to_owned()])
-}
+use crate::shell::{Failure, Shell};
+use crate::work::WorkingCopy;
+use crate::{delegated, history, ra};
 
 pub static LEVEL: Level = Level {
     name: "configure",
-    about: "objects of the configuration; changes are kept until 'commit'",
+    about: "edit the configuration; changes take effect on 'commit'",
     commands: &COMMANDS,
     levels: &[&delegated::ASSIST, &delegated::CIB, &history::LEVEL, &ra::LEVEL],
 };
@@ -49,7 +43,8 @@ static COMMANDS: [Command; 43] = [
     command(
         "primitive",
         (0, MANY),
-        "<id> {[<class>:[<provider>:]]<type>|@<template>} [params ...] [meta ...] [utilization ...] [operations $id=<id>] [op <name> <attribute>=<value> ... [op_params ...] [op_meta ...]] ...",
+        "<id> {[<class>:[<provider>:]]<type>|@<template>} [params ...] [meta ...] [utilization ...] \
+         [operations $id=<id>] [op <name> <attribute>=<value> ... [op_params ...] [op_meta ...]] ...",
         "a resource",
         define::run,
     ),
@@ -84,14 +79,16 @@ static COMMANDS: [Command; 43] = [
     command(
         "bundle",
         (0, MANY),
-        "<id> {docker|podman} image=<image> ... [network ... [port-mapping ...]] [storage [storage-mapping ...]] [primitive <id>] [meta ...]",
+        "<id> {docker|podman} image=<image> ... [network ... [port-mapping ...]] \
+         [storage [storage-mapping ...]] [primitive <id>] [meta ...]",
         "a resource in containers",
         define::run,
     ),
     command(
         "location",
         (0, MANY),
-        "<id> {<rsc>|/<pattern>/|{ <rsc> ... }} [role=<role>] [resource-discovery=<how>] {<score>: <node>|rule ...}",
+        "<id> {<rsc>|/<pattern>/|{ <rsc> ... }} [role=<role>] [resource-discovery=<how>] \
+         {<score>: <node>|rule ...}",
         "where a resource runs",
         define::run,
     ),
@@ -99,14 +96,15 @@ static COMMANDS: [Command; 43] = [
         "colocation",
         (0, MANY),
         "<id> <score>: <rsc>[:<role>] <with-rsc>[:<role>] ... [node-attribute=<name>]",
-        "resources on one node, or not",
+        "keep resources together or apart",
         define::run,
     )
     .old_names(&["collocation"]),
     command(
         "order",
         (0, MANY),
-        "<id> [{Mandatory|Optional|Serialize|<score>}:] <first>[:<action>] <then>[:<action>] ... [symmetrical=<bool>]",
+        "<id> [{Mandatory|Optional|Serialize|<score>}:] <first>[:<action>] <then>[:<action>] ... \
+         [symmetrical=<bool>]",
         "what starts first",
         define::run,
     ),
@@ -129,21 +127,21 @@ static COMMANDS: [Command; 43] = [
         "rsc_defaults",
         (0, MANY),
         "[<set>:] [rule ...] <name>=<value> ...",
-        "meta attributes that all resources have",
+        "default meta attributes of resources",
         define::run,
     ),
     command(
         "op_defaults",
         (0, MANY),
         "[<set>:] [rule ...] <name>=<value> ...",
-        "attributes that all operations have",
+        "default attributes of operations",
         define::run,
     ),
     command(
         "fencing_topology",
         (0, MANY),
         "[{<node>:|pattern:<regex>|attr:<name>=<value>}] <device>[,<device> ...] ...",
-        "which fence devices are tried one after the other",
+        "the order in which fence devices are tried",
         define::run,
     ),
     command(
@@ -157,11 +155,11 @@ static COMMANDS: [Command; 43] = [
         "role",
         (0, MANY),
         "<id> {read|write|deny} {xpath:<path>|ref:<id>|type:<element>|<short name>} ...",
-        "permissions",
+        "an ACL role with its permissions",
         define::run,
     ),
     command("acl_target", (0, MANY), "<user> <role> ...", "the roles of a user", define::run),
-    command("user", (0, MANY), "", "users of schemas that are gone; see acl_target", define::user),
+    command("user", (0, MANY), "", "obsolete; see acl_target", define::user),
     command("xml", (1, MANY), "<xml>", "an object as XML", define::xml),
     command(
         "monitor",
@@ -174,19 +172,25 @@ static COMMANDS: [Command; 43] = [
         "show",
         (0, MANY),
         "[xml] [<id>|type:<type>|tag:<tag>|related:<id>|changed|obscure:<pattern> ...]",
-        "objects as commands",
+        "show objects",
         show::run,
     ),
     command("edit", (0, MANY), "[xml] [<id> ...]", "change objects in an editor", edit::edit),
-    command("filter", (1, MANY), "<program> [xml] [<id> ...]", "change objects by a program", edit::filter),
-    command("delete", (0, MANY), "<id> ...", "remove objects", change::delete).old_names(&["rm"]),
-    command("rename", (2, 2), "<old> <new>", "give an object another name", change::rename),
+    command(
+        "filter",
+        (1, MANY),
+        "<program> [xml] [<id> ...]",
+        "pipe objects through a program",
+        edit::filter,
+    ),
+    command("delete", (0, MANY), "<id> ...", "remove objects", remove::delete).old_names(&["rm"]),
+    command("rename", (2, 2), "<old> <new>", "rename an object", remove::rename),
     command(
         "modgroup",
         (3, 5),
         "<group> {add <id> [{after|before} <id>]|remove <id>}",
         "change the members of a group",
-        change::modgroup,
+        modgroup::run,
     ),
     command(
         "set",
@@ -199,7 +203,7 @@ static COMMANDS: [Command; 43] = [
         "default-timeouts",
         (1, MANY),
         "<id> ...",
-        "timeouts as the agents advise",
+        "set the timeouts that the agents advise",
         change::default_timeouts,
     )
     .old_names(&["default_timeouts"]),
@@ -207,47 +211,59 @@ static COMMANDS: [Command; 43] = [
         "get_property",
         (1, MANY),
         "[--true] <name> ...",
-        "the value of a cluster option",
-        show::get_property,
+        "show the value of a cluster option",
+        property::get,
     )
     .old_names(&["get-property"]),
-    command("erase", (0, 1), "[nodes]", "remove everything but nodes, or the nodes", change::erase),
-    command("refresh", (0, 0), "", "forget all changes and read again", commit::refresh),
-    command("verify", (0, 0), "", "what is wrong", commit::verify),
-    command("commit", (0, 2), "[force] [replace]", "make the changes", commit::commit),
+    command("erase", (0, 1), "[nodes]", "remove everything but nodes, or the nodes", remove::erase),
+    command("refresh", (0, 0), "", "discard the changes and reread the CIB", commit::refresh),
+    command("verify", (0, 0), "", "check the configuration", verify::run),
+    command("commit", (0, 2), "[force] [replace]", "write the changes to the CIB", commit::commit),
     command(
         "ptest",
         (0, MANY),
         "[nograph] [scores] [actions] [utilization]",
-        "what the cluster would do",
+        "simulate the effect of the changes",
         simulate::run,
     )
     .old_names(&["simulate"]),
-    command("graph", (0, MANY), "[dot] <file> ...", "the transition as a graph", simulate::graph),
+    command("graph", (0, MANY), "[dot] <file> ...", "save the transition as a graph", simulate::graph),
     command("save", (1, MANY), "[xml] [<id>|type:<type> ...] <file>", "write objects to a file", show::save),
     command("load", (2, 3), "[xml] {replace|update|push} <file>", "read objects from a file", load::run),
-    command("schema", (0, 1), "[<schema>]", "the schema that the configuration follows", commit::schema),
-    command("upgrade", (0, 1), "force", "to the newest schema", commit::upgrade),
+    command("schema", (0, 1), "[<schema>]", "show or change the schema", schema::run),
+    command("upgrade", (0, 1), "force", "upgrade to the newest schema", schema::upgrade),
     command(
         "validate-all",
         (1, 1),
         "<id>",
         "let the agent check the parameters of a resource",
-        change::validate,
+        verify::validate_all,
     )
     .old_names(&["validate_all"]),
-    command("rsctest", (1, MANY), "<id> ...", "try resources outside of the cluster", delegated::missing),
+    command("rsctest", (1, MANY), "<id> ...", "try resources outside of the cluster", delegated::not_built),
 ];
 
-/// Warns about comments that belong to no object, because only `show xml` displays them.
-pub fn warn_about_stray_comments(shell: &Shell) {
-    let Some(work) = &shell.work else { return };
-    let cib = &work.cib;
-    let sections = cib.configuration().into_iter().flat_map(|top| cib.children(top).collect::<Vec<_>>());
-    for section in sections {
-        for node in cib.document().nodes(section).filter(|node| cib.comment(*node).is_some()) {
-            let text = cib.comment(node).unwrap_or_default().split_whitespace().collect::<Vec<_>>().join(" ");
-            say::warning(format!("a comment in {} is only seen by 'show xml': {text}", cib.name(section)));
+/// The form in which objects are shown, saved, edited or loaded.
+#[derive(Clone, Copy)]
+enum Format {
+    Commands,
+    Xml,
+}
+
+impl Format {
+    /// Returns the format that an optional leading `xml` selects, and the remaining arguments.
+    fn split_from(arguments: &[String]) -> (Format, &[String]) {
+        match arguments.split_first() {
+            Some((first, rest)) if first == "xml" => (Format::Xml, rest),
+            _ => (Format::Commands, arguments),
         }
     }
+}
+
+/// Returns the working copy, as `Shell::work` does, without keeping the host from being used at the same time.
+fn work_and_host<'s>(shell: &'s mut Shell) -> Result<(&'s mut WorkingCopy, &'s mut dyn Host), Failure> {
+    shell.work()?;
+    let work = shell.work.as_mut().ok_or(Failure::Reported)?;
+    let host: &'s mut dyn Host = &mut *shell.host;
+    Ok((work, host))
 }

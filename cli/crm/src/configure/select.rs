@@ -1,12 +1,17 @@
 //! Selects objects by names, patterns, `type:`, `tag:` and `related:`. `and` intersects two selections.
 
-use crate::language::{Kind, glob};
+use crate::language::{Kind, is_child, matches_glob};
 use crate::settings::SECRETS;
 use crate::work::{Object, WorkingCopy, name_of, objects};
 use rhapsody_cib::Cib;
+use rhapsody_xml::Element;
 
-/// The result of a selection.
-pub struct Picked {
+/// The attributes in which a constraint without sets names a resource or a node.
+const REFERENCE_ATTRIBUTES: [&str; 5] = ["rsc", "with-rsc", "first", "then", "node"];
+
+/// The result of [`select`].
+pub struct Selection {
+    /// The selected objects, each only once.
     pub objects: Vec<Object>,
     /// Names that match no object.
     pub missing: Vec<String>,
@@ -14,93 +19,93 @@ pub struct Picked {
     pub secrets: Vec<String>,
 }
 
-/// The sort rank of a kind. Locations, colocations and orders share a rank, so they are sorted by id among each other.
-fn sort_rank(kind: Kind) -> u32 {
-    match kind {
-        Kind::Location | Kind::Colocation | Kind::Order => Kind::Location as u32,
-        Kind::Ticket | Kind::Topology => Kind::Ticket as u32,
-        kind => kind as u32,
-    }
-}
-
-pub fn sort(cib: &Cib, objects: &mut [Object]) {
-    objects.sort_by_cached_key(|object| {
-        let id = cib.attr(object.element, "id").unwrap_or_else(|| name_of(cib, *object));
-        (sort_rank(object.kind), id.to_owned())
-    });
-}
-
 /// Returns the objects that `words` select, or all objects if there is no selector.
-pub fn pick(work: &WorkingCopy, words: &[String]) -> Picked {
-    let cib = &work.cib;
-    let all = objects(cib);
-    let mut picked = Picked { objects: Vec::new(), missing: Vec::new(), secrets: vec![SECRETS.to_owned()] };
-    let mut has_selector = false;
-    let mut intersects = false;
+pub fn select(work: &WorkingCopy, words: &[String]) -> Selection {
+    let candidates = objects(&work.cib);
+    let mut selected: Option<Vec<Object>> = None;
+    let mut missing = Vec::new();
+    let mut secrets = vec![SECRETS.to_owned()];
+    let mut follows_and = false;
     for word in words {
         if let Some(pattern) = word.strip_prefix("obscure:") {
-            picked.secrets.push(pattern.to_owned());
+            secrets.push(pattern.to_owned());
             continue;
         }
         if word == "and" {
-            intersects = true;
+            follows_and = true;
             continue;
         }
-        let matching: Vec<Object> =
-            all.iter().copied().filter(|object| is_selected(work, *object, word)).collect();
-        let is_pattern = word.contains(':') || word.contains(['*', '?']) || word == "changed";
-        if matching.is_empty() && !is_pattern {
-            picked.missing.push(word.clone());
+        let mut matching: Vec<Object> =
+            candidates.iter().copied().filter(|object| is_selected(work, *object, word)).collect();
+        if matching.is_empty() && is_plain_name(word) {
+            missing.push(word.clone());
         }
-        if intersects {
-            picked.objects.retain(|object| matching.contains(object));
+        let so_far = selected.get_or_insert_default();
+        if follows_and {
+            so_far.retain(|object| matching.contains(object));
         } else {
-            picked.objects.extend(matching);
+            matching.retain(|object| !so_far.contains(object));
+            so_far.extend(matching);
         }
-        (has_selector, intersects) = (true, false);
+        follows_and = false;
     }
-    if !has_selector {
-        picked.objects = all;
-    } else {
-        let mut seen = Vec::new();
-        picked.objects.retain(|object| {
-            let is_first = !seen.contains(object);
-            seen.push(*object);
-            is_first
-        });
-    }
-    picked
+    Selection { objects: selected.unwrap_or(candidates), missing, secrets }
 }
 
-fn is_selected(work: &WorkingCopy, object: Object, word: &str) -> bool {
+/// Whether a selector names one object. Other selectors may match nothing without being an error.
+fn is_plain_name(selector: &str) -> bool {
+    !selector.contains([':', '*', '?']) && selector != "changed"
+}
+
+fn is_selected(work: &WorkingCopy, object: Object, selector: &str) -> bool {
     let cib = &work.cib;
     let name = name_of(cib, object);
-    match word.split_once(':') {
+    match selector.split_once(':') {
         Some(("type", kind)) => Kind::of_command(kind) == Some(object.kind),
-        Some(("tag", tag)) => {
-            let tags = cib.tags().into_iter().flat_map(|tags| cib.children(tags));
-            let mut tags = tags.filter(|e| cib.attr(*e, "id") == Some(tag));
-            tags.any(|tag| cib.children(tag).any(|e| cib.attr(e, "id") == Some(name)))
-        }
+        Some(("tag", tag)) => is_tagged(cib, tag, name),
         Some(("related", id)) => name == id || refers_to(cib, object, id),
-        _ if word == "changed" => work.is_touched(object.kind, name),
-        _ => glob(word, name),
+        _ if selector == "changed" => work.is_touched(object.kind, name),
+        _ => matches_glob(selector, name),
     }
+}
+
+/// Whether the tag `tag_id` lists the object `name`.
+fn is_tagged(cib: &Cib, tag_id: &str, name: &str) -> bool {
+    let Some(tags) = cib.tags() else { return false };
+    cib.children(tags)
+        .filter(|tag| cib.attr(*tag, "id") == Some(tag_id))
+        .flat_map(|tag| cib.children(tag))
+        .any(|reference| cib.attr(reference, "id") == Some(name))
 }
 
 /// Whether `object` is a constraint, tag or container that refers to `id`.
 fn refers_to(cib: &Cib, object: Object, id: &str) -> bool {
-    let e = object.element;
-    if object.kind.is_container() {
-        return cib
-            .children(e)
-            .any(|child| crate::language::is_child(cib.name(child)) && cib.attr(child, "id") == Some(id));
+    let Object { kind, element } = object;
+    let has_id = |inner: Element| cib.attr(inner, "id") == Some(id);
+    if kind.is_container() {
+        return cib.children(element).any(|child| is_child(cib.name(child)) && has_id(child));
     }
-    if !object.kind.is_constraint() && object.kind != Kind::Tag {
+    if !kind.is_constraint() && kind != Kind::Tag {
         return false;
     }
-    ["rsc", "with-rsc", "first", "then", "node"].into_iter().any(|name| cib.attr(e, name) == Some(id))
-        || cib.descendants(e).any(|inner| {
-            matches!(cib.name(inner), "resource_ref" | "obj_ref") && cib.attr(inner, "id") == Some(id)
-        })
+    let is_reference = |inner: Element| matches!(cib.name(inner), "resource_ref" | "obj_ref");
+    REFERENCE_ATTRIBUTES.into_iter().any(|name| cib.attr(element, name) == Some(id))
+        || cib.descendants(element).any(|inner| is_reference(inner) && has_id(inner))
+}
+
+/// Sorts objects for display: by kind, and then by id.
+pub fn sort(cib: &Cib, objects: &mut [Object]) {
+    objects.sort_by_cached_key(|object| {
+        let id = cib.attr(object.element, "id").unwrap_or_else(|| name_of(cib, *object));
+        (sort_group(object.kind), id.to_owned())
+    });
+}
+
+/// Returns the kind among whose objects those of `kind` are sorted.
+fn sort_group(kind: Kind) -> Kind {
+    match kind {
+        Kind::Colocation | Kind::Order => Kind::Location,
+        Kind::Topology => Kind::Ticket,
+        _ => kind,
+    }
 }

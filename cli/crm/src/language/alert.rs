@@ -8,7 +8,9 @@ use super::line::{Line, quoted, value};
 use super::words::{Syntax, Words};
 use rhapsody_xml::{Document, Element};
 
+/// The kinds of events that `select` takes as a single word. It also takes `attributes { NAME ... }`.
 const SELECTIONS: [&str; 3] = ["nodes", "fencing", "resources"];
+/// The attribute lists that an alert or a recipient may have.
 const LISTS: [&str; 2] = ["attributes", "meta"];
 
 pub fn read(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
@@ -30,6 +32,7 @@ pub fn read(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     }
 }
 
+/// Reads the kinds of events after `select`.
 fn read_select(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     let select = doc.append(doc.root(), "select");
     loop {
@@ -44,26 +47,27 @@ fn read_select(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
             return Ok(());
         }
         *words = ahead;
-        let chosen = doc.append(select, "select_attributes");
+        let selection = doc.append(select, "select_attributes");
         while !words.take("}") {
             let name = words.expect("the name of an attribute, or }")?;
-            let e = doc.append(chosen, "attribute");
-            doc.set_attr(e, "name", name);
+            let attribute = doc.append(selection, "attribute");
+            doc.set_attr(attribute, "name", name);
         }
     }
 }
 
+/// Reads a recipient and its lists after `to`. Recipients are numbered from 1 to form their ids.
 fn read_recipient(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
-    let braces = words.take("{");
-    let text = words.expect("a recipient")?;
-    let root = doc.root();
-    let alert = doc.attr(root, "id").unwrap_or_default().to_owned();
-    let e = doc.append(root, "recipient");
-    let number = doc.children_named(root, "recipient").count();
-    doc.set_attr(e, "id", &format!("{alert}-recipient-{number}"));
-    doc.set_attr(e, "value", text);
-    attributes::read_all(words, doc, e, &LISTS)?;
-    if braces && !words.take("}") {
+    let in_braces = words.take("{");
+    let address = words.expect("a recipient")?;
+    let alert = doc.root();
+    let recipient = doc.append(alert, "recipient");
+    let number = doc.children_named(alert, "recipient").count();
+    let id = format!("{}-recipient-{number}", doc.attr(alert, "id").unwrap_or_default());
+    doc.set_attr(recipient, "id", &id);
+    doc.set_attr(recipient, "value", address);
+    attributes::read_all(words, doc, recipient, &LISTS)?;
+    if in_braces && !words.take("}") {
         return Err(words.fail("Expected }"));
     }
     Ok(())
@@ -71,22 +75,22 @@ fn read_recipient(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
 
 // ---- rendering
 
-pub fn write(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
+pub fn write(context: &RenderContext, alert: Element, lines: &mut Vec<Line>) {
     let doc = context.doc;
-    let path = doc.attr(e, "path").unwrap_or_default();
+    let path = doc.attr(alert, "path").unwrap_or_default();
     lines[0].shown_as(quoted(path), path);
-    attributes::write_description(context, e, lines);
-    let children: Vec<Element> = doc.children(e).collect();
-    for (i, child) in children.iter().enumerate() {
+    attributes::write_description(context, alert, lines);
+    let mut children = doc.children(alert).peekable();
+    while let Some(child) = children.next() {
         let mut line = Line::new(1);
-        match doc.name(*child) {
-            "instance_attributes" => attributes::write(context, *child, "attributes", &mut line),
-            "meta_attributes" => attributes::write(context, *child, "meta", &mut line),
-            "select" => write_select(doc, *child, &mut line),
+        match doc.name(child) {
+            "instance_attributes" => attributes::write(context, child, "attributes", &mut line),
+            "meta_attributes" => attributes::write(context, child, "meta", &mut line),
+            "select" => write_select(doc, child, &mut line),
             _ => {
-                let next = children.get(i + 1).map(|next| doc.name(*next));
-                let braces = matches!(next, Some("instance_attributes" | "meta_attributes"));
-                write_recipient(context, *child, braces, &mut line);
+                let next_tag = children.peek().map(|next| doc.name(*next));
+                let in_braces = matches!(next_tag, Some("instance_attributes" | "meta_attributes"));
+                write_recipient(context, child, in_braces, &mut line);
             }
         }
         lines.push(line);
@@ -95,11 +99,11 @@ pub fn write(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
 
 fn write_select(doc: &Document, select: Element, line: &mut Line) {
     line.word("select");
-    for chosen in doc.children(select) {
-        line.word(doc.name(chosen).trim_start_matches("select_"));
-        if doc.name(chosen) == "select_attributes" {
+    for selection in doc.children(select) {
+        line.word(doc.name(selection).trim_start_matches("select_"));
+        if doc.name(selection) == "select_attributes" {
             line.word("{");
-            for attribute in doc.children(chosen) {
+            for attribute in doc.children(selection) {
                 line.word(doc.attr(attribute, "name").unwrap_or_default());
             }
             line.word("}");
@@ -107,23 +111,23 @@ fn write_select(doc: &Document, select: Element, line: &mut Line) {
     }
 }
 
-/// With `braces`, the recipient is enclosed so that the lists after it are not read as its own.
-fn write_recipient(context: &RenderContext, e: Element, braces: bool, line: &mut Line) {
+/// With `in_braces`, the recipient is enclosed so that the lists after it are not read as its own.
+fn write_recipient(context: &RenderContext, recipient: Element, in_braces: bool, line: &mut Line) {
     let doc = context.doc;
-    let text = doc.attr(e, "value").unwrap_or_default();
+    let address = doc.attr(recipient, "value").unwrap_or_default();
     line.word("to");
-    if braces {
+    if in_braces {
         line.word("{");
     }
-    line.shown_as(value(text), text);
-    if let Some(text) = doc.attr(e, "description") {
+    line.shown_as(value(address), address);
+    if let Some(text) = doc.attr(recipient, "description") {
         line.pair("description", text);
     }
-    for list in doc.children(e) {
+    for list in doc.children(recipient) {
         let keyword = if doc.name(list) == "meta_attributes" { "meta" } else { "attributes" };
         attributes::write(context, list, keyword, line);
     }
-    if braces {
+    if in_braces {
         line.word("}");
     }
 }

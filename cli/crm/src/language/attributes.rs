@@ -5,11 +5,11 @@
 
 use super::line::{Line, OBSCURED, value};
 use super::words::{Syntax, Words};
-use super::{RenderContext, rule};
+use super::{RenderContext, rule, split_at_colon};
 use rhapsody_xml::{Document, Element};
 
 /// Each keyword that begins a list, and the list's element name.
-pub const LISTS: [(&str, &str); 5] = [
+const LISTS: [(&str, &str); 5] = [
     ("params", "instance_attributes"),
     ("attributes", "instance_attributes"),
     ("meta", "meta_attributes"),
@@ -56,34 +56,54 @@ pub fn short_score(text: &str) -> String {
     text.replace("INFINITY", "inf")
 }
 
+/// Whether `text` is an integer or infinity, with an optional sign.
 pub fn is_score(text: &str) -> bool {
     let digits = text.strip_prefix(['+', '-']).unwrap_or(text);
     let is_number = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
     is_number || digits.eq_ignore_ascii_case("inf") || digits.eq_ignore_ascii_case("infinity")
 }
 
-/// Reads a list after its keyword into a new element below `parent`.
-pub fn read(words: &mut Words, doc: &mut Document, parent: Element, tag: &str) -> Result<Element, Syntax> {
+/// Reads a list after its keyword into a new `tag` element below `parent`.
+pub fn read(words: &mut Words, doc: &mut Document, parent: Element, tag: &str) -> Result<(), Syntax> {
     let list = doc.append(parent, tag);
     if let Some(id) = words.take_value("id-ref") {
         doc.set_attr(list, "id-ref", id);
-        return Ok(list);
+        return Ok(());
     }
     if let Some(id) = words.take_value("id") {
         doc.set_attr(list, "id", id);
     }
-    if words.peek().and_then(|word| word.strip_suffix(':')).is_some_and(is_score) {
-        let text = words.take_label().unwrap_or_default();
+    if let Some(text) = take_label_if(words, is_score) {
         doc.set_attr(list, "score", &score(text));
     }
     read_rules(words, doc, list)?;
-    while read_pair(words, doc, list, ValueIs::Optional)? {}
-    Ok(list)
+    while read_pair(words, doc, list, ValueIs::Optional) {}
+    Ok(())
 }
 
-pub fn read_rules(words: &mut Words, doc: &mut Document, list: Element) -> Result<(), Syntax> {
+/// Reads an optional id, written as `$id=ID` or as the label `ID:`, into `element`.
+pub fn read_optional_id(words: &mut Words, doc: &mut Document, element: Element) {
+    if let Some(id) = words.take_value("id") {
+        doc.set_attr(element, "id", id);
+    } else if let Some(id) = take_label_if(words, is_id) {
+        doc.set_attr(element, "id", id);
+    }
+}
+
+fn is_id(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-'))
+}
+
+/// Consumes the next word if it is `LABEL:` and the label satisfies `is_valid`.
+fn take_label_if<'a>(words: &mut Words<'a>, is_valid: fn(&str) -> bool) -> Option<&'a str> {
+    let label = words.peek()?.strip_suffix(':')?;
+    if is_valid(label) { words.take_label() } else { None }
+}
+
+/// Reads any number of rules, each after the keyword `rule`, into `parent`.
+pub fn read_rules(words: &mut Words, doc: &mut Document, parent: Element) -> Result<(), Syntax> {
     while words.take("rule") {
-        rule::read(words, doc, list)?;
+        rule::read(words, doc, parent)?;
     }
     Ok(())
 }
@@ -95,67 +115,72 @@ pub enum ValueIs {
     Optional,
 }
 
-/// Reads the next word if it is a pair, and returns whether it was.
-pub fn read_pair(
-    words: &mut Words,
-    doc: &mut Document,
-    list: Element,
-    value_is: ValueIs,
-) -> Result<bool, Syntax> {
-    let Some(word) = words.peek() else { return Ok(false) };
-    if let Some(reference) = word.strip_prefix('@').filter(|rest| !rest.is_empty()) {
-        let nvpair = doc.append(list, "nvpair");
-        let (id, name) = reference.split_once(':').map_or((reference, None), |(id, name)| (id, Some(name)));
-        doc.set_attr(nvpair, "id-ref", id);
-        if let Some(name) = name {
+/// Reads the next word if it is a pair or a reference to one, and returns whether it was.
+pub fn read_pair(words: &mut Words, doc: &mut Document, list: Element, value_is: ValueIs) -> bool {
+    let Some(word) = words.peek() else { return false };
+    if let Some(reference) = word.strip_prefix('@').filter(|reference| !reference.is_empty()) {
+        append_reference(doc, list, reference);
+    } else if let Some((name, text)) = word.split_once('=') {
+        if name.is_empty() {
+            return false;
+        }
+        append_pair(doc, list, name, Some(text));
+    } else if value_is == ValueIs::Optional && !words.is_any(KEYWORDS) && !word.ends_with(':') {
+        append_pair(doc, list, word, None);
+    } else {
+        return false;
+    }
+    words.next();
+    true
+}
+
+/// Appends an `nvpair` that refers to another one. `reference` is `ID[:NAME]`.
+fn append_reference(doc: &mut Document, list: Element, reference: &str) {
+    let (id, name) = split_at_colon(reference);
+    let nvpair = doc.append(list, "nvpair");
+    doc.set_attr(nvpair, "id-ref", id);
+    if let Some(name) = name {
+        doc.set_attr(nvpair, "name", name);
+    }
+}
+
+/// Appends an `nvpair`. `name` may begin with the pair's id, as in `$ID:NAME`.
+fn append_pair(doc: &mut Document, list: Element, name: &str, text: Option<&str>) {
+    let nvpair = doc.append(list, "nvpair");
+    match name.strip_prefix('$').and_then(|rest| rest.split_once(':')) {
+        Some((id, name)) => {
+            doc.set_attr(nvpair, "id", id);
             doc.set_attr(nvpair, "name", name);
         }
-        words.next();
-        return Ok(true);
+        None => doc.set_attr(nvpair, "name", name),
     }
-    let (name, text) = match word.split_once('=') {
-        Some((name, text)) if !name.is_empty() => (name, Some(text)),
-        Some(_) => return Ok(false),
-        None if value_is == ValueIs::Required || words.is_any(KEYWORDS) || word.ends_with(':') => {
-            return Ok(false);
-        }
-        None => (word, None),
-    };
-    let (id, name) = match name.strip_prefix('$').and_then(|rest| rest.split_once(':')) {
-        Some((id, name)) => (Some(id), name),
-        None => (None, name),
-    };
-    let nvpair = doc.append(list, "nvpair");
-    if let Some(id) = id {
-        doc.set_attr(nvpair, "id", id);
-    }
-    doc.set_attr(nvpair, "name", name);
     if let Some(text) = text {
         doc.set_attr(nvpair, "value", text);
     }
-    words.next();
-    Ok(true)
 }
 
 /// Reads an optional `description=TEXT`, which may appear between lists. Returns whether it was there.
-pub fn read_description(words: &mut Words, doc: &mut Document, e: Element) -> bool {
-    let text = words.take_value("description");
-    if let Some(text) = text {
-        doc.set_attr(e, "description", text);
-    }
-    text.is_some()
+pub fn read_description(words: &mut Words, doc: &mut Document, object: Element) -> bool {
+    let Some(text) = words.take_value("description") else { return false };
+    doc.set_attr(object, "description", text);
+    true
 }
 
 /// Reads any sequence of descriptions and of lists that begin with one of `keywords`.
-pub fn read_all(words: &mut Words, doc: &mut Document, e: Element, keywords: &[&str]) -> Result<(), Syntax> {
+pub fn read_all(
+    words: &mut Words,
+    doc: &mut Document,
+    object: Element,
+    keywords: &[&str],
+) -> Result<(), Syntax> {
     loop {
-        if read_description(words, doc, e) {
+        if read_description(words, doc, object) {
             continue;
         }
-        let known = LISTS.iter().find(|(keyword, _)| keywords.contains(keyword) && words.is(keyword));
-        let Some((_, tag)) = known else { return Ok(()) };
+        let next_list = LISTS.iter().find(|(keyword, _)| keywords.contains(keyword) && words.is(keyword));
+        let Some((_, tag)) = next_list else { return Ok(()) };
         words.next();
-        read(words, doc, e, tag)?;
+        read(words, doc, object, tag)?;
     }
 }
 
@@ -181,6 +206,7 @@ pub fn write(context: &RenderContext, list: Element, keyword: &str, line: &mut L
     }
 }
 
+/// Appends a pair, or a reference to one, to `line`. The value of a secret is masked.
 pub fn write_pair(context: &RenderContext, nvpair: Element, line: &mut Line) {
     let doc = context.doc;
     let name = doc.attr(nvpair, "name");
@@ -199,24 +225,29 @@ pub fn write_pair(context: &RenderContext, nvpair: Element, line: &mut Line) {
     };
 }
 
-/// Renders an object's lists in document order, one on each line. `instance` is the keyword for `instance_attributes`.
-pub fn write_all(context: &RenderContext, e: Element, instance: &str, lines: &mut Vec<Line>) {
+/// Renders `keyword` and the list as a new line.
+pub fn write_line(context: &RenderContext, list: Element, keyword: &str, lines: &mut Vec<Line>) {
+    let mut line = Line::new(1);
+    write(context, list, keyword, &mut line);
+    lines.push(line);
+}
+
+/// Renders an object's lists in document order, one on each line. `instance_keyword` introduces `instance_attributes`.
+pub fn write_all(context: &RenderContext, object: Element, instance_keyword: &str, lines: &mut Vec<Line>) {
     let doc = context.doc;
-    for child in doc.children(e) {
-        let keyword = match doc.name(child) {
-            "instance_attributes" => instance,
-            "meta_attributes" => "meta",
-            "utilization" => "utilization",
-            _ => continue,
-        };
-        let mut line = Line::new(1);
-        write(context, child, keyword, &mut line);
-        lines.push(line);
+    for child in doc.children(object) {
+        match doc.name(child) {
+            "instance_attributes" => write_line(context, child, instance_keyword, lines),
+            "meta_attributes" => write_line(context, child, "meta", lines),
+            "utilization" => write_line(context, child, "utilization", lines),
+            _ => {}
+        }
     }
 }
 
-pub fn write_description(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
-    if let Some(text) = context.doc.attr(e, "description") {
+/// Renders the object's description, if it has one, as a new line.
+pub fn write_description(context: &RenderContext, object: Element, lines: &mut Vec<Line>) {
+    if let Some(text) = context.doc.attr(object, "description") {
         let mut line = Line::new(1);
         line.pair("description", text);
         lines.push(line);

@@ -1,52 +1,55 @@
 //! Parses and renders `location`, `colocation`, `order` and `rsc_ticket`.
 
 use super::line::Line;
-use super::sets::{self, Member};
+use super::sets::{self, Sets};
 use super::words::{Syntax, Words};
 use super::{RenderContext, attributes, rule};
 use rhapsody_xml::{Document, Element};
 
+/// The valid values of an order's `kind`.
 const ORDER_KINDS: [&str; 3] = ["Mandatory", "Optional", "Serialize"];
 /// The valid values of `loss-policy`.
 const LOSS_POLICIES: [&str; 4] = ["stop", "demote", "fence", "freeze"];
 
-/// Writes a member's id, and its role or action, into these attributes of the constraint.
-fn put_member(doc: &mut Document, member: &Member, (id_attribute, qualifier_attribute): (&str, &str)) {
-    let root = doc.root();
-    doc.set_attr(root, id_attribute, &member.id);
-    if let Some(qualifier) = &member.qualifier {
-        doc.set_attr(root, qualifier_attribute, qualifier);
-    }
+/// The XML attributes in which a constraint without sets names one resource.
+struct Slot {
+    id: &'static str,
+    /// The attribute for the resource's role or action.
+    qualifier: &'static str,
 }
 
-fn put_attributes(doc: &mut Document, pairs: &[(String, String)]) {
-    let root = doc.root();
-    for (name, text) in pairs {
-        doc.set_attr(root, name, text);
-    }
+/// How a kind of constraint expresses its resources and options in XML.
+struct Layout {
+    /// The meaning of the suffix in `RSC:SUFFIX`: `role` or `action`.
+    qualifier: &'static str,
+    /// One slot for each resource of the form without sets.
+    slots: &'static [Slot],
+    /// The attributes that may follow the resources as `NAME=VALUE`.
+    options: &'static [&'static str],
 }
+
+const COLOCATION: Layout = Layout {
+    qualifier: "role",
+    slots: &[Slot { id: "rsc", qualifier: "rsc-role" }, Slot { id: "with-rsc", qualifier: "with-rsc-role" }],
+    options: &["node-attribute", "influence"],
+};
+const ORDER: Layout = Layout {
+    qualifier: "action",
+    slots: &[Slot { id: "first", qualifier: "first-action" }, Slot { id: "then", qualifier: "then-action" }],
+    options: &["symmetrical"],
+};
+const TICKET: Layout = Layout {
+    qualifier: "role",
+    slots: &[Slot { id: "rsc", qualifier: "rsc-role" }],
+    options: &["loss-policy"],
+};
 
 /// `ID RSC|/PATTERN/|{ SET } [role=ROLE] [resource-discovery=HOW] SCORE: NODE | rule ...`.
 pub fn read_location(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     words.at_least(2)?;
     let root = doc.root();
     doc.set_attr(root, "id", words.expect("a name")?);
-    if words.take("{") {
-        let resources = sets::read(words, "role", &[], Some("}"))?;
-        if !words.take("}") {
-            return Err(words.fail_before("Unmatched opening bracket"));
-        }
-        resources.append_to(doc, root);
-    } else {
-        let word = words.peek().unwrap_or_default();
-        let pattern = word.strip_prefix('/').and_then(|rest| rest.strip_suffix('/'));
-        match pattern {
-            Some("") => return Err(words.fail("Expected resource, or a pattern between slashes")),
-            Some(pattern) => doc.set_attr(root, "rsc-pattern", pattern),
-            None => doc.set_attr(root, "rsc", word),
-        }
-        words.next();
-    }
+    read_location_resources(words, doc)?;
     while let Some((name, text)) = words.peek().and_then(|word| word.split_once('=')) {
         let name = name.strip_prefix('$').unwrap_or(name);
         if !matches!(name, "role" | "resource-discovery" | "score") {
@@ -67,6 +70,27 @@ pub fn read_location(words: &mut Words, doc: &mut Document) -> Result<(), Syntax
     words.end()
 }
 
+/// `RSC|/PATTERN/|{ SET }`.
+fn read_location_resources(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
+    let root = doc.root();
+    if words.take("{") {
+        let resources = sets::read(words, "role", &[], Some("}"))?;
+        if !words.take("}") {
+            return Err(words.fail_before("Unmatched opening bracket"));
+        }
+        resources.append_to(doc, root);
+        return Ok(());
+    }
+    let word = words.peek().unwrap_or_default();
+    match word.strip_prefix('/').and_then(|rest| rest.strip_suffix('/')) {
+        Some("") => return Err(words.fail("Expected resource, or a pattern between slashes")),
+        Some(pattern) => doc.set_attr(root, "rsc-pattern", pattern),
+        None => doc.set_attr(root, "rsc", word),
+    }
+    words.next();
+    Ok(())
+}
+
 /// `ID SCORE: RSC[:ROLE] WITH-RSC[:ROLE] ... [node-attribute=NAME]`.
 pub fn read_colocation(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     words.at_least(2)?;
@@ -74,18 +98,11 @@ pub fn read_colocation(words: &mut Words, doc: &mut Document) -> Result<(), Synt
     doc.set_attr(root, "id", words.expect("a name")?);
     let Some(score) = words.take_label() else { return Err(words.fail("Expected <score>:")) };
     doc.set_attr(root, "score", &attributes::score(score));
-    let resources = sets::read(words, "role", &["node-attribute", "influence"], None)?;
+    let resources = read_resources(words, &COLOCATION)?;
     if resources.is_empty() {
         return Err(words.fail("Expected <rsc>[:<role>] <with-rsc>[:<role>], or sets"));
     }
-    put_attributes(doc, &resources.attributes);
-    match resources.plain(2) {
-        Some([first, second]) => {
-            put_member(doc, first, ("rsc", "rsc-role"));
-            put_member(doc, second, ("with-rsc", "with-rsc-role"));
-        }
-        _ => resources.append_to(doc, root),
-    }
+    store_resources(doc, &resources, &COLOCATION);
     Ok(())
 }
 
@@ -95,33 +112,28 @@ pub fn read_order(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     let root = doc.root();
     doc.set_attr(root, "id", words.expect("a name")?);
     if let Some(label) = words.take_label() {
-        let kind = ORDER_KINDS.into_iter().find(|kind| kind.eq_ignore_ascii_case(label));
-        let kind = match (kind, attributes::score(label).as_str()) {
-            (Some(kind), _) => kind,
-            // Scores of orders are deprecated, so they are converted to a kind.
-            (None, "0") => "Optional",
-            (None, score) if attributes::is_score(score) => "Mandatory",
-            _ => {
-                return Err(
-                    words.fail(format!("Invalid kind: {label}, it is one of {}", ORDER_KINDS.join(", ")))
-                );
-            }
+        let Some(kind) = order_kind(label) else {
+            return Err(words.fail(format!("Invalid kind: {label}, it is one of {}", ORDER_KINDS.join(", "))));
         };
         doc.set_attr(root, "kind", kind);
     }
-    let resources = sets::read(words, "action", &["symmetrical"], None)?;
+    let resources = read_resources(words, &ORDER)?;
     if resources.is_empty() {
         return Err(words.fail("Expected <first>[:<action>] <then>[:<action>], or sets"));
     }
-    put_attributes(doc, &resources.attributes);
-    match resources.plain(2) {
-        Some([first, second]) => {
-            put_member(doc, first, ("first", "first-action"));
-            put_member(doc, second, ("then", "then-action"));
-        }
-        _ => resources.append_to(doc, root),
-    }
+    store_resources(doc, &resources, &ORDER);
     Ok(())
+}
+
+/// Returns the `kind` for the label of an order. Scores of orders are deprecated, so they are converted to a kind.
+fn order_kind(label: &str) -> Option<&'static str> {
+    if label == "0" {
+        Some("Optional")
+    } else if attributes::is_score(label) {
+        Some("Mandatory")
+    } else {
+        ORDER_KINDS.into_iter().find(|kind| kind.eq_ignore_ascii_case(label))
+    }
 }
 
 /// `ID TICKET: RSC[:ROLE] ... [loss-policy=POLICY]`.
@@ -131,48 +143,63 @@ pub fn read_ticket(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> 
     doc.set_attr(root, "id", words.expect("a name")?);
     let Some(ticket) = words.take_label() else { return Err(words.fail("Expected <ticket-id>:")) };
     doc.set_attr(root, "ticket", ticket);
-    let resources = sets::read(words, "role", &["loss-policy"], None)?;
-    let policy = resources.attributes.iter().find(|(name, _)| name == "loss-policy");
-    if let Some((_, policy)) = policy.filter(|(_, policy)| !LOSS_POLICIES.contains(&policy.as_str())) {
-        return Err(
-            words.fail_before(format!("loss-policy is one of {}, not {policy}", LOSS_POLICIES.join(", ")))
-        );
+    let resources = read_resources(words, &TICKET)?;
+    if let Some((_, policy)) = resources.attributes.iter().find(|(name, _)| name == "loss-policy")
+        && !LOSS_POLICIES.contains(&policy.as_str())
+    {
+        let valid = LOSS_POLICIES.join(", ");
+        return Err(words.fail_before(format!("loss-policy is one of {valid}, not {policy}")));
     }
     if resources.is_empty() {
         return Err(words.fail("Expected <rsc>[:<role>], or sets"));
     }
-    put_attributes(doc, &resources.attributes);
-    match resources.plain(1) {
-        Some([first]) => put_member(doc, first, ("rsc", "rsc-role")),
-        _ => resources.append_to(doc, root),
-    }
+    store_resources(doc, &resources, &TICKET);
     Ok(())
+}
+
+/// Reads the resources and options up to the end of the line.
+fn read_resources(words: &mut Words, layout: &Layout) -> Result<Sets, Syntax> {
+    sets::read(words, layout.qualifier, layout.options, None)
+}
+
+/// Adds the options and resources to the constraint. Resources that do not fit the slots become sets.
+fn store_resources(doc: &mut Document, resources: &Sets, layout: &Layout) {
+    let root = doc.root();
+    for (name, text) in &resources.attributes {
+        doc.set_attr(root, name, text);
+    }
+    let Some(members) = resources.plain(layout.slots.len()) else {
+        resources.append_to(doc, root);
+        return;
+    };
+    for (member, slot) in members.iter().zip(layout.slots) {
+        doc.set_attr(root, slot.id, &member.id);
+        if let Some(qualifier) = &member.qualifier {
+            doc.set_attr(root, slot.qualifier, qualifier);
+        }
+    }
 }
 
 // ---- rendering
 
-pub fn write_location(context: &RenderContext, e: Element, lines: &mut Vec<Line>) {
+pub fn write_location(context: &RenderContext, location: Element, lines: &mut Vec<Line>) {
     let doc = context.doc;
     let line = &mut lines[0];
-    if let Some(pattern) = doc.attr(e, "rsc-pattern") {
+    if let Some(pattern) = doc.attr(location, "rsc-pattern") {
         line.word(format!("/{pattern}/"));
-    } else if let Some(id) = doc.attr(e, "rsc") {
+    } else if let Some(id) = doc.attr(location, "rsc") {
         line.word(id);
     } else {
         line.word("{");
-        sets::write(context, e, "role", line);
+        sets::write(context, location, "role", line);
         line.word("}");
     }
-    for name in ["role", "resource-discovery"] {
-        if let Some(text) = doc.attr(e, name) {
-            line.pair(name, text);
-        }
-    }
-    if let Some(node) = doc.attr(e, "node") {
-        let score = doc.attr(e, "score").unwrap_or_default();
+    write_options(doc, location, &["role", "resource-discovery"], line);
+    if let Some(node) = doc.attr(location, "node") {
+        let score = doc.attr(location, "score").unwrap_or_default();
         line.word(format!("{}:", attributes::short_score(score))).word(node);
     }
-    for rule in doc.children_named(e, "rule") {
+    for rule in doc.children_named(location, "rule") {
         let mut line = Line::new(1);
         line.word("rule");
         rule::write(context, rule, &mut line);
@@ -180,56 +207,43 @@ pub fn write_location(context: &RenderContext, e: Element, lines: &mut Vec<Line>
     }
 }
 
-/// Renders the resources of a colocation or an order, either as a pair or as sets.
-fn write_pair(
-    context: &RenderContext,
-    e: Element,
-    qualifier: &str,
-    names: [(&str, &str); 2],
-    line: &mut Line,
-) {
-    let doc = context.doc;
-    if doc.has_attr(e, names[0].0) {
-        for (id, qualifier) in names {
-            sets::write_member(line, doc.attr(e, id), doc.attr(e, qualifier));
-        }
-    } else {
-        sets::write(context, e, qualifier, line);
-    }
-}
-
-pub fn write_colocation(context: &RenderContext, e: Element, line: &mut Line) {
-    let doc = context.doc;
-    if let Some(score) = doc.attr(e, "score") {
+pub fn write_colocation(context: &RenderContext, colocation: Element, line: &mut Line) {
+    if let Some(score) = context.doc.attr(colocation, "score") {
         line.word(format!("{}:", attributes::short_score(score)));
     }
-    write_pair(context, e, "role", [("rsc", "rsc-role"), ("with-rsc", "with-rsc-role")], line);
-    for name in ["node-attribute", "influence"] {
-        if let Some(text) = doc.attr(e, name) {
-            line.pair(name, text);
-        }
-    }
+    write_resources(context, colocation, &COLOCATION, line);
 }
 
-pub fn write_order(context: &RenderContext, e: Element, line: &mut Line) {
-    let doc = context.doc;
-    if let Some(kind) = doc.attr(e, "kind") {
+pub fn write_order(context: &RenderContext, order: Element, line: &mut Line) {
+    if let Some(kind) = context.doc.attr(order, "kind") {
         line.word(format!("{kind}:"));
     }
-    write_pair(context, e, "action", [("first", "first-action"), ("then", "then-action")], line);
-    if let Some(text) = doc.attr(e, "symmetrical") {
-        line.pair("symmetrical", text);
-    }
+    write_resources(context, order, &ORDER, line);
 }
 
-pub fn write_ticket(context: &RenderContext, e: Element, line: &mut Line) {
+pub fn write_ticket(context: &RenderContext, constraint: Element, line: &mut Line) {
+    line.word(format!("{}:", context.doc.attr(constraint, "ticket").unwrap_or_default()));
+    write_resources(context, constraint, &TICKET, line);
+}
+
+/// Renders the resources of a constraint, from its slots or else from its sets, and then its options.
+fn write_resources(context: &RenderContext, constraint: Element, layout: &Layout, line: &mut Line) {
     let doc = context.doc;
-    line.word(format!("{}:", doc.attr(e, "ticket").unwrap_or_default()));
-    match doc.attr(e, "rsc") {
-        Some(id) => sets::write_member(line, Some(id), doc.attr(e, "rsc-role")),
-        None => sets::write(context, e, "role", line),
+    if doc.has_attr(constraint, layout.slots[0].id) {
+        for slot in layout.slots {
+            sets::write_member(line, doc.attr(constraint, slot.id), doc.attr(constraint, slot.qualifier));
+        }
+    } else {
+        sets::write(context, constraint, layout.qualifier, line);
     }
-    if let Some(text) = doc.attr(e, "loss-policy") {
-        line.pair("loss-policy", text);
+    write_options(doc, constraint, layout.options, line);
+}
+
+/// Appends `NAME=VALUE` for each of these XML attributes that the constraint has.
+fn write_options(doc: &Document, constraint: Element, names: &[&str], line: &mut Line) {
+    for name in names {
+        if let Some(text) = doc.attr(constraint, name) {
+            line.pair(name, text);
+        }
     }
 }

@@ -1,5 +1,6 @@
 //! The rendered form of an object: lines of words, with quotes where a value needs them.
 
+use crate::script;
 use rhapsody_text::printable::is_unprintable;
 
 /// A word in two forms: `shown` is printed, possibly quoted or masked, and `raw` is the value that it represents.
@@ -37,12 +38,16 @@ pub fn quoted(text: &str) -> String {
 /// The mask that is shown in place of a secret.
 pub const OBSCURED: &str = "******";
 
-/// Whether every printed word parses back to its raw value. The language has no escape for a line break.
+/// Whether every printed word, other than a masked secret, parses back to its raw value. The language has no escape for
+/// a line break or any other unprintable character.
 pub fn is_readable(lines: &[Line]) -> bool {
-    let obscured = format!("={}", value(OBSCURED));
+    let masked_value = format!("={}", value(OBSCURED));
     lines.iter().flat_map(|line| &line.words).all(|Word { shown, raw }| {
-        let is_exact = || crate::script::reads_as(shown, raw) || shown.ends_with(&obscured);
-        (shown.is_empty() && raw.is_empty()) || (!shown.contains(is_unprintable) && is_exact())
+        // An empty word only widens the gap between its neighbours.
+        if shown.is_empty() && raw.is_empty() {
+            return true;
+        }
+        !shown.contains(is_unprintable) && (script::reads_as(shown, raw) || shown.ends_with(&masked_value))
     })
 }
 
@@ -82,7 +87,7 @@ pub fn join(lines: &[Line]) -> String {
         if i > 0 {
             text.push_str(" \\\n");
         }
-        (0..line.depth).for_each(|_| text.push('\t'));
+        text.extend(std::iter::repeat_n('\t', line.depth));
         let words: Vec<&str> = line.words.iter().map(|word| word.shown.as_str()).collect();
         text.push_str(&words.join(" "));
     }
@@ -100,11 +105,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_have_quotes_where_they_need_them() {
+    fn values_are_quoted_only_where_necessary() {
         assert_eq!(value("10s"), "10s");
         assert_eq!(value("a b"), "\"a b\"");
         assert_eq!(value(""), "\"\"");
         assert_eq!(value("say \"x\""), "\"say \\\"x\\\"\"");
+    }
+
+    #[test]
+    fn lines_are_joined_with_continuations_and_keep_their_raw_words() {
         let mut first = Line::new(0);
         first.word("primitive").word("x");
         let mut second = Line::new(1);

@@ -9,21 +9,25 @@ mod alert;
 pub mod attributes;
 mod bundle;
 mod constraint;
+mod glob;
 pub mod line;
 mod node;
 pub mod normalize;
 mod options;
+mod render;
 mod resource;
 mod round_trip;
 mod rule;
 mod sets;
+mod short_xpath;
 mod topology;
 mod words;
 
+pub use glob::matches_glob;
+pub use render::{Shown, show};
 pub use words::{Syntax, Words};
 
-use line::Line;
-use rhapsody_xml::{Document, Element};
+use rhapsody_xml::Document;
 use rustc_hash::FxHashSet;
 
 /// The element that refers to a member of a group, clone or bundle. crmsh's `xml` command uses the same one.
@@ -37,6 +41,7 @@ pub enum Kind {
     Primitive,
     Bundle,
     Group,
+    /// A promotable clone in its obsolete form, the `master` element.
     Ms,
     Clone,
     Tag,
@@ -44,72 +49,86 @@ pub enum Kind {
     Colocation,
     Order,
     Ticket,
+    /// The fencing topology, with all its levels.
     Topology,
+    /// A set of cluster options.
     Property,
     RscDefaults,
     OpDefaults,
+    /// An ACL role.
     Role,
+    /// A user to whom ACL roles are assigned.
     Target,
     Alert,
 }
 
-/// Each kind with its command, element name and CIB section, in the order of the variants.
-const KINDS: [(Kind, &str, &str, &str); 19] = [
-    (Kind::Node, "node", "node", "nodes"),
-    (Kind::Template, "rsc_template", "template", "resources"),
-    (Kind::Primitive, "primitive", "primitive", "resources"),
-    (Kind::Bundle, "bundle", "bundle", "resources"),
-    (Kind::Group, "group", "group", "resources"),
-    (Kind::Ms, "ms", "master", "resources"),
-    (Kind::Clone, "clone", "clone", "resources"),
-    (Kind::Tag, "tag", "tag", "tags"),
-    (Kind::Location, "location", "rsc_location", "constraints"),
-    (Kind::Colocation, "colocation", "rsc_colocation", "constraints"),
-    (Kind::Order, "order", "rsc_order", "constraints"),
-    (Kind::Ticket, "rsc_ticket", "rsc_ticket", "constraints"),
-    (Kind::Topology, "fencing_topology", "fencing-topology", ""),
-    (Kind::Property, "property", "cluster_property_set", "crm_config"),
-    (Kind::RscDefaults, "rsc_defaults", "meta_attributes", "rsc_defaults"),
-    (Kind::OpDefaults, "op_defaults", "meta_attributes", "op_defaults"),
-    (Kind::Role, "role", "acl_role", "acls"),
-    (Kind::Target, "acl_target", "acl_target", "acls"),
-    (Kind::Alert, "alert", "alert", "alerts"),
+/// The names of a kind in the language and in the CIB.
+struct KindRow {
+    kind: Kind,
+    command: &'static str,
+    tag: &'static str,
+    section: &'static str,
+}
+
+const fn row(kind: Kind, command: &'static str, tag: &'static str, section: &'static str) -> KindRow {
+    KindRow { kind, command, tag, section }
+}
+
+/// Indexed by `Kind`, so the rows must be in the order of the variants.
+static KINDS: [KindRow; 19] = [
+    row(Kind::Node, "node", "node", "nodes"),
+    row(Kind::Template, "rsc_template", "template", "resources"),
+    row(Kind::Primitive, "primitive", "primitive", "resources"),
+    row(Kind::Bundle, "bundle", "bundle", "resources"),
+    row(Kind::Group, "group", "group", "resources"),
+    row(Kind::Ms, "ms", "master", "resources"),
+    row(Kind::Clone, "clone", "clone", "resources"),
+    row(Kind::Tag, "tag", "tag", "tags"),
+    row(Kind::Location, "location", "rsc_location", "constraints"),
+    row(Kind::Colocation, "colocation", "rsc_colocation", "constraints"),
+    row(Kind::Order, "order", "rsc_order", "constraints"),
+    row(Kind::Ticket, "rsc_ticket", "rsc_ticket", "constraints"),
+    row(Kind::Topology, "fencing_topology", "fencing-topology", ""),
+    row(Kind::Property, "property", "cluster_property_set", "crm_config"),
+    row(Kind::RscDefaults, "rsc_defaults", "meta_attributes", "rsc_defaults"),
+    row(Kind::OpDefaults, "op_defaults", "meta_attributes", "op_defaults"),
+    row(Kind::Role, "role", "acl_role", "acls"),
+    row(Kind::Target, "acl_target", "acl_target", "acls"),
+    row(Kind::Alert, "alert", "alert", "alerts"),
 ];
 
 impl Kind {
     pub fn all() -> impl Iterator<Item = Kind> {
-        KINDS.iter().map(|row| row.0)
+        KINDS.iter().map(|row| row.kind)
     }
 
-    fn row(self) -> &'static (Kind, &'static str, &'static str, &'static str) {
-        &KINDS[self as usize]
-    }
-
+    /// The command that defines an object of this kind.
     pub fn command(self) -> &'static str {
-        self.row().1
+        KINDS[self as usize].command
     }
 
     /// The name of the XML element.
     pub fn tag(self) -> &'static str {
-        self.row().2
+        KINDS[self as usize].tag
     }
 
     /// The CIB section that holds this kind. Empty for the fencing topology, which is itself a section.
     pub fn section(self) -> &'static str {
-        self.row().3
+        KINDS[self as usize].section
     }
 
     /// Looks a kind up by its command. `master` is an alias of `ms`.
     pub fn of_command(command: &str) -> Option<Kind> {
         let command = if command == "master" { "ms" } else { command };
-        KINDS.iter().find(|row| row.1 == command).map(|row| row.0)
+        Kind::all().find(|kind| kind.command() == command)
     }
 
     /// Looks a kind up by its element name and section.
     pub fn of_tag(tag: &str, section: &str) -> Option<Kind> {
-        KINDS.iter().find(|row| row.2 == tag && (row.3 == section || row.3.is_empty())).map(|row| row.0)
+        Kind::all().find(|kind| kind.tag() == tag && (kind.section() == section || *kind == Kind::Topology))
     }
 
+    /// Whether objects of this kind have other resources as members.
     pub fn is_container(self) -> bool {
         matches!(self, Kind::Bundle | Kind::Group | Kind::Ms | Kind::Clone)
     }
@@ -126,6 +145,10 @@ impl Kind {
     pub fn is_options(self) -> bool {
         matches!(self, Kind::Property | Kind::RscDefaults | Kind::OpDefaults)
     }
+
+    pub fn is_defaults(self) -> bool {
+        matches!(self, Kind::RscDefaults | Kind::OpDefaults)
+    }
 }
 
 /// The XML of one object, outside any configuration.
@@ -140,6 +163,7 @@ pub type AgentParts = (String, Option<String>, String);
 
 /// The facts about the cluster that parsing needs.
 pub struct ParseContext<'a> {
+    /// The names of the cluster's nodes.
     pub nodes: &'a [String],
     /// Resolves a possibly abbreviated agent name.
     pub agent: &'a dyn Fn(&str) -> Result<AgentParts, String>,
@@ -148,6 +172,7 @@ pub struct ParseContext<'a> {
 /// The document and settings that rendering needs.
 pub struct RenderContext<'a> {
     pub doc: &'a Document,
+    /// The names of the cluster's nodes.
     pub nodes: &'a [String],
     /// Ids that are the target of an `id-ref`, and so must be shown.
     pub referenced: &'a FxHashSet<String>,
@@ -161,42 +186,8 @@ impl RenderContext<'_> {
     }
 
     fn is_secret(&self, name: &str) -> bool {
-        self.secrets.iter().any(|pattern| glob(pattern, name))
+        self.secrets.iter().any(|pattern| matches_glob(pattern, name))
     }
-}
-
-/// Matches `text` against a pattern in which `*` is any string and `?` is any one character.
-pub fn glob(pattern: &str, text: &str) -> bool {
-    let (pattern, text): (Vec<char>, Vec<char>) = (pattern.chars().collect(), text.chars().collect());
-    let (mut p, mut t) = (0, 0);
-    // The backtracking point: the position of the last `*`, and that in the text where its match ends.
-    let mut star: Option<(usize, usize)> = None;
-    while t < text.len() {
-        match pattern.get(p) {
-            Some('*') => {
-                star = Some((p, t));
-                p += 1;
-            }
-            Some(c) if *c == '?' || *c == text[t] => {
-                p += 1;
-                t += 1;
-            }
-            _ => match star {
-                Some((at, from)) => {
-                    star = Some((at, from + 1));
-                    p = at + 1;
-                    t = from + 1;
-                }
-                None => return false,
-            },
-        }
-    }
-    pattern[p..].iter().all(|c| *c == '*')
-}
-
-/// Whether `text` is valid as a label before a colon.
-fn is_label(text: &str) -> bool {
-    !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-'))
 }
 
 /// Parses a definition. The first word is the command's name.
@@ -219,10 +210,7 @@ pub fn read(words: &[String], context: &ParseContext) -> Result<Fragment, Syntax
         Kind::Order => constraint::read_order(&mut words, &mut doc),
         Kind::Ticket => constraint::read_ticket(&mut words, &mut doc),
         Kind::Topology => topology::read(&mut words, &mut doc, context),
-        Kind::Property | Kind::RscDefaults | Kind::OpDefaults => {
-            let set = doc.root();
-            options::read(&mut words, &mut doc, set)
-        }
+        Kind::Property | Kind::RscDefaults | Kind::OpDefaults => options::read(&mut words, &mut doc),
         Kind::Role => access::read_role(&mut words, &mut doc),
         Kind::Target => access::read_target(&mut words, &mut doc),
         Kind::Alert => alert::read(&mut words, &mut doc),
@@ -235,71 +223,7 @@ pub fn is_child(tag: &str) -> bool {
     matches!(tag, "primitive" | "group" | CHILD)
 }
 
-/// Renders an object as lines.
-fn lines(context: &RenderContext, kind: Kind, e: Element) -> Vec<Line> {
-    let mut first = Line::new(0);
-    first.word(kind.command());
-    if !matches!(kind, Kind::Node | Kind::Topology) && !kind.is_options() {
-        first.word(context.doc.attr(e, "id").unwrap_or_default());
-    }
-    let mut lines = vec![first];
-    match kind {
-        Kind::Node => node::write_node(context, e, &mut lines),
-        Kind::Template | Kind::Primitive => resource::write_primitive(context, e, &mut lines),
-        Kind::Group | Kind::Ms | Kind::Clone => resource::write_container(context, e, &mut lines),
-        Kind::Bundle => bundle::write(context, e, &mut lines),
-        Kind::Tag => {
-            for reference in context.doc.children_named(e, "obj_ref") {
-                lines[0].word(context.doc.attr(reference, "id").unwrap_or_default());
-            }
-        }
-        Kind::Location => constraint::write_location(context, e, &mut lines),
-        Kind::Colocation => constraint::write_colocation(context, e, &mut lines[0]),
-        Kind::Order => constraint::write_order(context, e, &mut lines[0]),
-        Kind::Ticket => constraint::write_ticket(context, e, &mut lines[0]),
-        Kind::Topology => topology::write(context, e, &mut lines),
-        Kind::Property | Kind::RscDefaults | Kind::OpDefaults => options::write(context, e, &mut lines),
-        Kind::Role => access::write_role(context, e, &mut lines),
-        Kind::Target => access::write_target(context, e, &mut lines),
-        Kind::Alert => alert::write(context, e, &mut lines),
-    }
-    lines
-}
-
-/// A rendered object.
-pub struct Shown {
-    pub text: String,
-    /// The syntax error, if the object is shown as XML because its rendered command does not parse.
-    pub problem: Option<Syntax>,
-}
-
-/// Renders the command that defines this object. Falls back to `xml` if the language cannot express it.
-pub fn show(context: &RenderContext, kind: Kind, e: Element) -> Shown {
-    let lines = lines(context, kind, e);
-    let as_xml = || context.doc.write(e).trim_end().replace("\r\n", "\n").replace('\n', " \\\n");
-    // The language has no syntax for rules that select resources or operations.
-    let is_selector = |e| matches!(context.doc.name(e), "rsc_expression" | "op_expression");
-    if !line::is_readable(&lines) || (kind.is_options() && context.doc.descendants(e).any(is_selector)) {
-        // Both kinds of defaults hold the same elements, so only the section tells which is meant.
-        let text = match kind.section() {
-            section if section.ends_with("_defaults") => format!("xml <{section}>{}</{section}>", as_xml()),
-            _ => format!("xml {}", as_xml()),
-        };
-        return Shown { text, problem: None };
-    }
-    let problem = match round_trip::check(context, kind, e, &lines) {
-        Ok(true) => return Shown { text: comments(context.doc, e) + &line::join(&lines), problem: None },
-        Ok(false) => None,
-        Err(problem) => Some(problem),
-    };
-    Shown { text: format!("xml {}", as_xml()), problem }
-}
-
-/// Renders the comments within an object, which are printed before it.
-fn comments(doc: &Document, e: Element) -> String {
-    let comments = doc.nodes(e).filter_map(|node| doc.comment(node));
-    // A line without its `#` would be read as a command.
-    let mark = |line: &str| if line.starts_with('#') { "" } else { "# " };
-    let lines = comments.flat_map(str::lines).map(str::trim).filter(|line| !line.is_empty());
-    lines.fold(String::new(), |text, line| text + mark(line) + &rhapsody_text::printable::line(line) + "\n")
+/// Splits `HEAD[:TAIL]` at its first colon.
+pub fn split_at_colon(word: &str) -> (&str, Option<&str>) {
+    word.split_once(':').map_or((word, None), |(head, tail)| (head, Some(tail)))
 }

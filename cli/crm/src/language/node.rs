@@ -3,23 +3,18 @@
 use super::attributes;
 use super::line::Line;
 use super::words::{Syntax, Words};
-use super::{RenderContext, is_label};
-use rhapsody_xml::Document;
+use super::{RenderContext, split_at_colon};
+use rhapsody_xml::{Document, Element};
 
+/// The valid values of a node's `type`.
 const TYPES: [&str; 3] = ["normal", "member", "remote"];
 
-/// `[$id=]ID: NAME[:TYPE]` or `NAME[:TYPE]`, and lists.
+/// `[$id=ID|ID:] NAME[:TYPE] [attributes ...] [utilization ...]`.
 pub fn read_node(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     words.at_least(1)?;
     let root = doc.root();
-    if let Some(id) = words.take_value("id") {
-        doc.set_attr(root, "id", id);
-    } else if words.peek().and_then(|word| word.strip_suffix(':')).is_some_and(is_label) {
-        let id = words.take_label().unwrap_or_default();
-        doc.set_attr(root, "id", id);
-    }
-    let word = words.peek().unwrap_or_default();
-    let (name, kind) = word.split_once(':').map_or((word, None), |(name, kind)| (name, Some(kind)));
+    attributes::read_optional_id(words, doc, root);
+    let (name, kind) = split_at_colon(words.peek().unwrap_or_default());
     if name.is_empty() || kind.is_some_and(|kind| !TYPES.contains(&kind)) {
         return Err(words.fail(format!("Expected uname[:type], where type is {}", TYPES.join(", "))));
     }
@@ -29,6 +24,7 @@ pub fn read_node(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
         doc.set_attr(root, "type", kind);
     }
     attributes::read_description(words, doc, root);
+    // Pairs without a keyword are node attributes.
     if words.peek().is_some_and(|word| word.contains('=')) {
         attributes::read(words, doc, root, "instance_attributes")?;
     }
@@ -51,24 +47,31 @@ pub fn read_tag(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
         if reference.contains('=') {
             return Err(words.fail_before("Expected the name of an object"));
         }
-        let e = doc.append(root, "obj_ref");
-        doc.set_attr(e, "id", reference);
+        let obj_ref = doc.append(root, "obj_ref");
+        doc.set_attr(obj_ref, "id", reference);
     }
     Ok(())
 }
 
 // ---- rendering
 
-pub fn write_node(context: &RenderContext, e: rhapsody_xml::Element, lines: &mut Vec<Line>) {
+/// Renders a node. Its id is omitted if it equals the name.
+pub fn write_node(context: &RenderContext, node: Element, lines: &mut Vec<Line>) {
     let doc = context.doc;
-    let name = doc.attr(e, "uname").unwrap_or_default();
-    if let Some(id) = doc.attr(e, "id").filter(|id| *id != name) {
+    let name = doc.attr(node, "uname").unwrap_or_default();
+    if let Some(id) = doc.attr(node, "id").filter(|id| *id != name) {
         lines[0].word(format!("{id}:"));
     }
-    match doc.attr(e, "type") {
+    match doc.attr(node, "type") {
         Some(kind) => lines[0].word(format!("{name}:{kind}")),
         None => lines[0].word(name),
     };
-    attributes::write_description(context, e, lines);
-    attributes::write_all(context, e, "attributes", lines);
+    attributes::write_description(context, node, lines);
+    attributes::write_all(context, node, "attributes", lines);
+}
+
+pub fn write_tag(context: &RenderContext, tag: Element, line: &mut Line) {
+    for reference in context.doc.children_named(tag, "obj_ref") {
+        line.word(context.doc.attr(reference, "id").unwrap_or_default());
+    }
 }

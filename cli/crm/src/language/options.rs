@@ -3,32 +3,27 @@
 use super::attributes::{self, ValueIs};
 use super::line::Line;
 use super::words::{Syntax, Words};
-use super::{RenderContext, is_label, rule};
+use super::{RenderContext, rule};
 use rhapsody_xml::{Document, Element};
 
-/// Parses into `set`. If no id is given, the set later gets the default id of its section.
-pub fn read(words: &mut Words, doc: &mut Document, set: Element) -> Result<(), Syntax> {
-    if let Some(id) = words.take_value("id") {
-        doc.set_attr(set, "id", id);
-    } else if words.peek().and_then(|word| word.strip_suffix(':')).is_some_and(is_label) {
-        let id = words.take_label().unwrap_or_default();
-        doc.set_attr(set, "id", id);
-    }
+/// Parses a set of options. If no id is given, the set later gets the default id of its section.
+pub fn read(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
+    let set = doc.root();
+    attributes::read_optional_id(words, doc, set);
     attributes::read_rules(words, doc, set)?;
     while let Some(word) = words.peek() {
-        if word.split_once('=').is_some_and(|(_, text)| text.is_empty()) {
-            let name = word.trim_end_matches('=');
-            return Err(
-                words.fail(format!("Empty value for {name} is not allowed; 'delete' removes an object"))
-            );
+        if let Some((name, "")) = word.split_once('=') {
+            let text = format!("Empty value for {name} is not allowed; 'delete' removes an object");
+            return Err(words.fail(text));
         }
-        if !attributes::read_pair(words, doc, set, ValueIs::Required)? {
+        if !attributes::read_pair(words, doc, set, ValueIs::Required) {
             break;
         }
     }
     words.end()
 }
 
+/// Renders the id of a set on the command's line, and each rule and option on a line of its own.
 pub fn write(context: &RenderContext, set: Element, lines: &mut Vec<Line>) {
     let doc = context.doc;
     lines[0].word(format!("{}:", doc.attr(set, "id").unwrap_or_default()));

@@ -1,0 +1,60 @@
+//! Commands that query cluster options.
+
+use crate::say;
+use crate::shell::{CommandResult, Shell};
+use rhapsody_agents_catalog::{Described, Metadata, Parameter};
+use rhapsody_cib::{Cib, boolean};
+
+const COLUMNS: usize = 2;
+const COLUMN_WIDTH: usize = 40;
+
+/// Prints the names of the cluster options, the deprecated ones last. Of those that the cluster sets itself, only
+/// `have-watchdog` is included.
+pub fn list(shell: &Shell) {
+    let metadata = shell.host.agents().described(Described::ClusterProperties);
+    let mut options: Vec<&Parameter> = metadata
+        .parameters
+        .iter()
+        .filter(|option| !option.generated || option.name == "have-watchdog")
+        .collect();
+    options.sort_unstable_by(|a, b| a.deprecated.cmp(&b.deprecated).then_with(|| a.name.cmp(&b.name)));
+    for row in options.chunks(COLUMNS) {
+        let cells: Vec<String> = row.iter().map(|option| format!("{:<COLUMN_WIDTH$}", option.name)).collect();
+        say::line(cells.concat().trim_end());
+    }
+}
+
+/// `get_property [--true] NAME ...`: prints each option's value or default. With `--true`, prints whether that is true.
+pub fn get(shell: &mut Shell, words: &[String]) -> CommandResult {
+    let metadata = shell.host.agents().described(Described::ClusterProperties);
+    let cib = &shell.work()?.cib;
+    let as_boolean = words[1..].iter().any(|word| matches!(word.as_str(), "-t" | "--true"));
+    let mut unset = Vec::new();
+    for name in words[1..].iter().filter(|word| !word.starts_with('-')) {
+        match effective_value(cib, &metadata, name) {
+            value if as_boolean => say::line(value.is_some_and(boolean::is_true)),
+            Some(value) => say::line(value),
+            None => unset.push(name.as_str()),
+        }
+    }
+    if unset.is_empty() {
+        Ok(())
+    } else {
+        Err(format!("configure.get_property: {}: Property not set", unset.join(", ")).into())
+    }
+}
+
+/// Returns the configured value of an option, or else its default. A `stonith-` option that is configured only under
+/// its `fencing-` name has that value, with a warning.
+fn effective_value<'a>(cib: &'a Cib, metadata: &'a Metadata, name: &str) -> Option<&'a str> {
+    if let Some(value) = cib.property(name) {
+        return Some(value);
+    }
+    if let Some(new_name) = name.strip_prefix("stonith-").map(|rest| format!("fencing-{rest}"))
+        && let Some(value) = cib.property(&new_name)
+    {
+        say::warning(format!("\"{name}\" is not configured but \"{new_name}\", its new name, is"));
+        return Some(value);
+    }
+    metadata.parameter(name)?.default.as_deref()
+}
