@@ -34,13 +34,13 @@ rhapsody-core runs the cluster on this node.
 Usage: rhapsody-core [--node-name NAME]     run in the foreground until the node leaves
        rhapsody-core --follow               the same for a service manager: if a core runs already,
                                             pass signals on to it and end with it
-       rhapsody-core stop [--timeout S]     leave in order: stop or move resources, then end
+       rhapsody-core stop [--timeout S]     shut down cleanly: stop or move resources, then exit
        rhapsody-core detach                 end, and leave resources running (package upgrade)
        rhapsody-core check-upgrade          whether this program can replace the running core and read
                                             the stored data: exit code 0, or 1 with the reason
        rhapsody-core status                 whether it runs: exit code 0, or 3 if not
-       rhapsody-core unit ACTION UNIT MS    what the cluster does with a unit of systemd: start, stop,
-                                            monitor, reload; ends like an agent
+       rhapsody-core unit ACTION UNIT MS    start, stop, probe, monitor or reload a systemd unit as the
+                                            cluster does, within MS milliseconds; exits with an OCF code
        rhapsody-core witness [--listen ADDRESS:PORT]
                                             run the witness that `rhapsody qdevice setup` has set up
        rhapsody-core witness status [--full] [CLUSTER]

@@ -49,6 +49,7 @@ pub fn read(resource: &ActionResource, finished: &Finished) -> Described {
     let has_action = |action: &str| named_elements(&doc, "action").any(|(_, name)| name == action);
     let is_true =
         |element: Element, attribute: &str| matches!(doc.attr(element, attribute), Some("1" | "true"));
+    // `fixed` lists the parameters that only a restart can change. It is `None` if the agent cannot reload at all.
     let (reload, fixed) = if has_action(RELOAD_AGENT) {
         (RELOAD_AGENT, Some(parameters_where(&doc, |parameter, _| !is_true(parameter, "reloadable"))))
     } else if has_action(LEGACY_RELOAD) {

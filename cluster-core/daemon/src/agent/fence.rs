@@ -117,7 +117,7 @@ fn action_command(
     locations.surroundings.give_to_fence_agent(&mut command);
     command.timeout_ms = timeout_ms;
     command.grace_ms = GRACE_MS;
-    // A line break in a value would inject another parameter.
+    // A parameter that does not fit on one `name=value` line is left out, because it would inject another one.
     let lines = params.iter().filter(|(name, value)| !name.contains(['\n', '=']) && !value.contains('\n'));
     command.stdin = Some(lines.map(|(name, value)| format!("{name}={value}\n")).collect());
     Ok(command)

@@ -14,7 +14,12 @@ pub(super) struct Alert {
     pub variables: Vec<(&'static str, String)>,
 }
 
-/// Remembers the facts from earlier events that an alert needs.
+/// The action that an alert names for a fencing that another node has started. [`EventData::Fenced`] has no action.
+const DEFAULT_FENCE_ACTION: &str = "reboot";
+/// The `op-status` of an operation whose agent has run to its end.
+const STATUS_DONE: i32 = 0;
+
+/// Turns events into alerts, and remembers the facts from earlier events that this needs.
 #[derive(Default)]
 pub(super) struct Translator {
     /// The members of the last view.
@@ -26,7 +31,7 @@ pub(super) struct Translator {
 impl Translator {
     /// Returns the alerts that an event causes. `node_id_of` maps the name of a node to its id.
     pub fn translate(&mut self, event: &Event, node_id_of: impl Fn(&str) -> Option<u32>) -> Vec<Alert> {
-        // The member on which it happened sends the alert.
+        // The journal also has events of other members. Each of them sends the alerts for its own events.
         if event.is_elsewhere() {
             return Vec::new();
         }
@@ -42,13 +47,16 @@ impl Translator {
             EventData::FenceFailed { node, action, reason, .. } => {
                 vec![fencing_alert(&node, &or_empty(action), Err(or_empty(reason)))]
             }
+            // This event names no action, so the description of the alert has none.
             EventData::FenceDeviceFailed { node, reason, .. } => vec![fencing_alert(&node, "", Err(reason))],
-            // All members receive any other success as `Fenced`.
+            // Only unfencing is reported from this event. A successful `off` or `reboot` also causes `Fenced` on every
+            // member, and must not be reported twice.
             EventData::FenceSucceeded { node, action, .. } if action == "on" => {
                 vec![fencing_alert(&node, &action, Ok(()))]
             }
             EventData::Fenced { node } => {
-                let action = self.fence_actions.remove(&node).unwrap_or_else(|| "reboot".to_owned());
+                let action =
+                    self.fence_actions.remove(&node).unwrap_or_else(|| DEFAULT_FENCE_ACTION.to_owned());
                 vec![fencing_alert(&node, &action, Ok(()))]
             }
             // An alert about the failure of an alert could repeat for ever.
@@ -114,7 +122,7 @@ fn operation_alert(data: EventData) -> Option<Alert> {
         ("rsc", resource),
         ("task", operation),
         ("interval", or_empty(interval_ms)),
-        ("desc", result_text(status.unwrap_or(0), rc).to_owned()),
+        ("desc", result_text(status.unwrap_or(STATUS_DONE), rc).to_owned()),
         ("status", or_empty(status)),
         ("target_rc", or_empty(target_rc)),
         ("rc", rc.to_string()),
@@ -138,26 +146,33 @@ fn fencing_alert(node: &str, action: &str, result: Result<(), String>) -> Alert 
     Alert { kind: Kind::Fencing, attribute: None, variables }
 }
 
-/// Pacemaker's description of an operation's result. `status` is the `op-status`. Only if that is 0 (done), the OCF
-/// exit code `rc` is meaningful.
+/// Pacemaker's description of an operation's result. `status` is the `op-status`. The OCF exit code `rc` is meaningful
+/// only with [`STATUS_DONE`].
 fn result_text(status: i32, rc: i32) -> &'static str {
-    match (status, rc) {
-        (0, 0) => "ok",
-        (0, 1) => "error",
-        (0, 2) => "invalid parameter",
-        (0, 3) => "unimplemented feature",
-        (0, 4) => "insufficient privileges",
-        (0, 5) => "not installed",
-        (0, 6) => "not configured",
-        (0, 7) => "not running",
-        (0, 8) => "promoted",
-        (0, 9) => "promoted (failed)",
-        (0, _) => "unknown",
-        (1, _) => "Cancelled",
-        (2, _) => "Timed Out",
-        (3, _) => "Not Supported",
-        (7, _) => "Not installed",
+    match status {
+        STATUS_DONE => exit_code_text(rc),
+        1 => "Cancelled",
+        2 => "Timed Out",
+        3 => "Not Supported",
+        7 => "Not installed",
         _ => "Error",
+    }
+}
+
+/// Pacemaker's description of an OCF exit code.
+fn exit_code_text(rc: i32) -> &'static str {
+    match rc {
+        0 => "ok",
+        1 => "error",
+        2 => "invalid parameter",
+        3 => "unimplemented feature",
+        4 => "insufficient privileges",
+        5 => "not installed",
+        6 => "not configured",
+        7 => "not running",
+        8 => "promoted",
+        9 => "promoted (failed)",
+        _ => "unknown",
     }
 }
 

@@ -157,6 +157,7 @@ impl Alerts {
 }
 
 impl Queue {
+    /// Whether another agent may start: none is running, or the latest one has delayed the queue for long enough.
     fn is_ready(&self, now_mono_ms: u64) -> bool {
         let is_late = now_mono_ms >= self.started_mono_ms + HEAD_OF_LINE_TIMEOUT_MS;
         self.running == 0 || (is_late && self.running < RUNNING_MAX)

@@ -64,7 +64,7 @@ impl Supervised {
             let files = OperationFiles::new(directory, description.id);
             let state = match watch_supervisor(&files) {
                 Some(pidfd) => State::Adopted(pidfd),
-                None => State::Finished(files.result().unwrap_or_else(|| give_up(&files))),
+                None => State::Finished(files.result().unwrap_or_else(|| kill_lost_agent(&files))),
             };
             Supervised { description, kill_at: None, files, state }
         };
@@ -89,10 +89,15 @@ impl Supervised {
         }
     }
 
-    /// Sends SIGTERM to the agent's process group, or SIGKILL on the second call.
+    /// Takes the next step in ending the agent. The caller must call it again at [`kill_at`](Self::kill_at), while
+    /// that is set.
+    ///
+    /// The first call sends SIGTERM to the agent's process group, and sets `kill_at` to the end of `grace`. The second
+    /// sends SIGKILL. If the agent has not started yet, `kill_at` only schedules another look, which then sends SIGKILL
+    /// at once. An agent that has already exited gets no signal.
     pub fn cancel(&mut self, grace: Duration) {
         let Some(agent) = self.files.agent() else {
-            // The agent has not started yet, so it needs no grace period. Check again soon.
+            // An agent that is killed just after its start needs no grace period.
             self.kill_at = self.result().is_none().then(|| Instant::now() + START_POLL);
             return;
         };
@@ -114,7 +119,7 @@ impl Supervised {
             State::Adopted(_) => self.files.result(),
             State::Finished(_) => return,
         };
-        let finished = State::Finished(recorded.unwrap_or_else(|| give_up(&self.files)));
+        let finished = State::Finished(recorded.unwrap_or_else(|| kill_lost_agent(&self.files)));
         if let State::Running(supervisor) = std::mem::replace(&mut self.state, finished) {
             pool.release(supervisor);
         }
@@ -141,9 +146,10 @@ fn watch_supervisor(files: &OperationFiles) -> Option<OwnedFd> {
     None
 }
 
-/// Kills an agent that has lost its supervisor, and returns the result for that.
-fn give_up(files: &OperationFiles) -> OperationResult {
-    // The group may outlive its leader. The leader's pid is not reused while the group exists.
+/// Kills an agent that has lost its supervisor. Returns a result that marks the operation as lost.
+fn kill_lost_agent(files: &OperationFiles) -> OperationResult {
+    // The agent leads a process group, whose other members may outlive it. So the group is killed even if no process
+    // has the agent's pid. If another process has that pid, the group is gone: a pid is not reused before that.
     if let Some(agent) = files.agent().filter(|agent| agent.is_alive() || Process::of(agent.pid).is_none()) {
         agent.signal_group(Signal::KILL);
     }

@@ -17,7 +17,8 @@ use std::time::Duration;
 
 /// A shorter pause in feeding is not logged, because every join has one.
 const PAUSE_LOG_THRESHOLD_MS: u64 = 500;
-/// A timeout action other than a reset must be this far ahead of the watchdog.
+/// A timeout action other than a reset, such as a power-off, begins this long before the watchdog would fire.
+/// Otherwise the watchdog's reset would come first.
 const LEAD_MS: u64 = 500;
 /// The time allowed for a last line to reach the log, and again for a flush.
 const WRITE_GRACE: Duration = Duration::from_millis(50);
@@ -29,7 +30,8 @@ pub(super) struct Watchdog {
     pub settings: Settings,
     /// The timeout, the number of disks and the slot, as the other nodes know them.
     pub armed: Announcement,
-    /// `None` after both a feeder and its standby have died, until the watchdog may be fed again.
+    /// The open device. It is `None` if both an earlier feeder and its standby have died. Opening the device feeds it,
+    /// so this feeder then opens it only when feeding is allowed.
     pub device: Option<Device>,
     pub readers: Readers,
     /// The state that this feeder begins with.
@@ -45,7 +47,8 @@ impl Watchdog {
         FeedLoop::new(self, context).run(device_lock)
     }
 
-    /// Disarms, hastens or feeds the device, and opens it first if necessary.
+    /// Disarms the device, gives it the shortest timeout ([`Action::Hasten`]), or feeds it. Opens it first if necessary.
+    /// A device that cannot be disarmed (`nowayout`) is fed instead.
     fn apply_to_device(&mut self, action: Action, path: &Path) -> io::Result<()> {
         let device = match self.device.take() {
             Some(device) => device,
@@ -63,7 +66,7 @@ impl Watchdog {
     }
 }
 
-/// The state of the feeder between two ticks.
+/// The state of the feeder between two ticks. Times are milliseconds on the monotonic clock.
 struct FeedLoop<'a> {
     context: &'a FeederContext,
     device_path: PathBuf,
@@ -115,6 +118,7 @@ impl<'a> FeedLoop<'a> {
             let now = clock::mono_ms();
             let action = self.feeder.decide(now, &lease, node_process_exists);
             let problem = self.carry_out(action);
+            // A device that is still open could not be disarmed, and must be fed further.
             if action == Action::Disarm && problem.is_none() && self.watchdog.device.is_none() {
                 return self.report_disarmed();
             }
@@ -130,6 +134,8 @@ impl<'a> FeedLoop<'a> {
         }
     }
 
+    /// Passes the queued reads of the disks to the feeder. A failed read is skipped: a disk without a recent successful
+    /// read counts as lost.
     fn handle_readings(&mut self) {
         for reading in self.watchdog.readers.readings.try_iter() {
             if reading.cleared {
@@ -141,9 +147,13 @@ impl<'a> FeedLoop<'a> {
         }
     }
 
-    /// Reads the latest grant. Returns whether the node process that has written it counts as existing.
+    /// Reads the latest grant, or keeps the previous one if the file is just being written.
+    ///
+    /// Returns whether the node process that wrote the grant still exists. That is false if there has never been a
+    /// grant, or if its writer was found dead *before* the read. The order matters: a process may write a last grant
+    /// and exit, and its exit must not be judged by the grant before that. A writer that is seen for the first time
+    /// counts as existing, and is checked at the next tick.
     fn refresh_grant(&mut self) -> bool {
-        // The process is checked before the grant is read, so that the last grant of an ended process is not missed.
         let dead_process = self.state.serves.filter(|process| !process.is_alive());
         self.grant = self.context.grants.read().or(self.grant);
         self.state.serves = self.grant.map(|grant| grant.by);
@@ -160,11 +170,13 @@ impl<'a> FeedLoop<'a> {
         lease
     }
 
-    /// Returns the reason if the watchdog is starved, or if the device has failed.
+    /// Applies the feeder's decision to the device. Returns the reason if the watchdog is starved, or if the device has
+    /// failed.
     fn carry_out(&mut self, action: Action) -> Option<String> {
         match action {
             Action::Starve(cause) => Some(cause.to_string()),
-            // Setting the timeout also feeds the device, which must not happen once the node is known to be fenced.
+            // The pill was already known before this tick, so an earlier feeder has acted on it. Setting the timeout
+            // again would also feed the device, and so postpone the reset.
             Action::Hasten(_) if self.state.fenced => None,
             // A shorter timeout would cut off a power-off or a crash dump.
             Action::Hasten(pill) if self.kernel.is_some() && pill != Command::Reset => None,
@@ -194,7 +206,7 @@ impl<'a> FeedLoop<'a> {
         }
     }
 
-    /// Starts the standby as soon as the device is open.
+    /// Starts the standby as soon as the device is open. A failure is retried at the next tick.
     fn ensure_standby(&mut self, device_lock: &DeviceLock) {
         if !self.has_standby
             && let Some(device) = &self.watchdog.device
@@ -221,6 +233,7 @@ impl<'a> FeedLoop<'a> {
     }
 }
 
+/// Keeps this process in RAM, so that paging cannot delay a feeding.
 fn lock_memory(context: &FeederContext) {
     if !sys::lock_memory() && !sys::lock_within_limit() {
         let text = "RLIMIT_MEMLOCK leaves some memory unlocked, so heavy paging can reset this machine";
@@ -232,6 +245,7 @@ fn lock_memory(context: &FeederContext) {
 
 /// Logs why the watchdog is not fed, and when it is fed again.
 struct PauseLog {
+    /// When the last tick without a problem took place.
     fed_at: u64,
     /// The problem that the log shows as current.
     logged: Option<String>,

@@ -1,4 +1,7 @@
 //! Reads this node's slot, on one thread for each disk, so that a hung disk holds up nothing else.
+//!
+//! A poison pill stays in the slot after it has fenced the node. So the first read of a disk in a boot takes a pill to
+//! be an old one, and clears it. A pill that a later read finds is obeyed.
 
 use super::{Log, spawn};
 use crate::clock;
@@ -25,7 +28,8 @@ pub struct Reading {
     pub disk: usize,
     /// When the read began, in milliseconds on the monotonic clock.
     pub started: u64,
-    /// A pill may have been cleared since the last read that succeeded.
+    /// The reader may have erased a pill from the slot since its last successful read. The feeder then does not trust
+    /// this disk until the other disks have confirmed that the pill was not a new one.
     pub cleared: bool,
     pub result: Result<DiskContent, String>,
 }
@@ -48,12 +52,13 @@ pub struct Readers {
 struct Reader {
     path: String,
     slot_name: String,
+    /// The slot to try first if this node has none on the disk yet.
     preferred_slot: u8,
     /// The open disk, and the index of this node's slot on it.
     open: Option<(Disk, u8)>,
-    /// The disk has not been read in this boot, so a pill on it is cleared.
-    is_new: bool,
-    /// The next [`Reading::cleared`].
+    /// No read of this disk has succeeded in this boot yet.
+    is_unread: bool,
+    /// The value of [`Reading::cleared`] for the next read that succeeds.
     cleared: bool,
     is_armed: Arc<AtomicBool>,
     /// `SBD_STARTMODE=clean`: a pill that is found at the start is not cleared, and prevents the start.
@@ -72,7 +77,8 @@ pub fn start(
     let (to_feeder, readings) = sync_channel(QUEUED_READINGS_MAX);
     let is_armed = Arc::new(AtomicBool::new(inherited.is_some()));
     for (disk, path) in settings.disks.iter().enumerate() {
-        // The crashed feeder may have cleared a pill from a disk that did not count yet.
+        // A late disk was missing when the watchdog was armed, and the crashed feeder did not trust it yet. It is
+        // unknown how far that feeder got, so assume both: the disk may be unread, and a pill may have been erased.
         let is_late = inherited.is_some_and(|memory| memory.late_disks.contains(&disk));
         let reader = Reader {
             path: path.clone(),
@@ -80,7 +86,7 @@ pub fn start(
             // Nodes that start together should not compete for one slot.
             preferred_slot: (node_id.wrapping_sub(1) % SLOTS_PER_DISK) as u8,
             open: None,
-            is_new: inherited.is_none() || is_late,
+            is_unread: inherited.is_none() || is_late,
             cleared: is_late,
             is_armed: is_armed.clone(),
             needs_clear_slot: settings.needs_clear_slot,
@@ -134,7 +140,8 @@ impl Reader {
             slot.command.ok_or_else(|| io::Error::other("this node's slot has an unknown message"))?;
         if message != Command::Clear {
             self.log.warn(format!("{} has the message '{}' from {}", self.path, message.name(), slot.sender));
-            // Only pills are obeyed. After an `exit`, the other nodes would still rely on this watchdog.
+            // Only pills are obeyed. In particular `exit` is not: it would stop a watchdog that the other nodes still
+            // rely on.
             if !message.is_pill() || self.clears_pills() {
                 self.cleared |= message.is_pill();
                 disk.clear(index)?;
@@ -142,12 +149,15 @@ impl Reader {
             }
         }
         self.open = Some((disk, index));
-        self.is_new = false;
+        self.is_unread = false;
         Ok(DiskContent { timeouts, message })
     }
 
     /// Whether a pill that is found now is taken to be from an earlier boot, and is cleared.
+    ///
+    /// Before the watchdog is armed, every pill is, unless `SBD_STARTMODE=clean` forbids that. Afterwards, only a pill
+    /// on a disk that is read for the first time is.
     fn clears_pills(&self) -> bool {
-        if self.is_armed.load(Ordering::SeqCst) { self.is_new } else { !self.needs_clear_slot }
+        if self.is_armed.load(Ordering::SeqCst) { self.is_unread } else { !self.needs_clear_slot }
     }
 }

@@ -14,13 +14,15 @@ const START_TIMEOUT_US: u32 = 90_000_000;
 
 /// Sleeps for the configured delay, and extends the start timeout of systemd meanwhile.
 pub fn wait(paths: &Paths) {
-    // After a crash or an upgrade resources are running, and the others expect this node back at once.
+    // A corosync.conf that is still in force means that the core has crashed or is being upgraded. Resources are then
+    // running, and the other nodes expect this one back at once.
     if !paths.watchdog_enabled().exists() || paths.corosync_conf_in_force().exists() {
         return;
     }
     let seconds = match Policy::read(paths).start_delay {
         Delay::Seconds(0) => return,
         Delay::Seconds(seconds) => seconds,
+        // Unreadable settings cause no delay here. The feeder reports them when it arms the watchdog.
         Delay::Msgwait => Settings::read(paths).map_or(0, |settings| msgwait_s(&settings)),
     };
     log::info(format!("SBD_DELAY_START delays the start by {seconds} s"));

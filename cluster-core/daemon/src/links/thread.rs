@@ -116,7 +116,7 @@ impl LinksThread {
             let now = clock::mono_ms();
             self.send_heartbeats(now);
             if now >= self.publish_at {
-                self.ping();
+                self.send_pings();
                 self.publish();
             }
             self.report_connectivity(now);
@@ -201,7 +201,8 @@ impl LinksThread {
             Kind::Heartbeat => {
                 let Some((heard_on, heartbeat)) = opened.body.split_first() else { return };
                 if peers.on_heartbeat(now, (from, link), *heard_on, Beat::read(heartbeat).as_ref()) {
-                    // This heartbeat can make the peer a member, which must not show with its links down.
+                    // The routes may have changed. They are published at once, because this heartbeat can make the
+                    // peer a member, and the status must not show a member whose links are all down.
                     self.publish_at = 0;
                 }
                 self.backoff.remove(&(from, link));
@@ -216,7 +217,8 @@ impl LinksThread {
         }
     }
 
-    fn ping(&mut self) {
+    /// Sends the pings that are due. Their replies measure the latency of each link.
+    fn send_pings(&mut self) {
         for ((peer, link), echo) in self.setup.peers.next_pings(clock::mono_us()) {
             self.send_echo(peer, link, echo);
         }
@@ -228,6 +230,7 @@ impl LinksThread {
         }
     }
 
+    /// Runs the queued commands. If the event loop holds their lock, they wait for the next round.
     fn run_commands(&mut self) {
         // Reading the eventfd resets it.
         let mut wake_count = [0; size_of::<u64>()];
@@ -269,6 +272,7 @@ impl LinksThread {
                 self.sockets[link] = None;
             }
         }
+        // What is known about a link to a peer is dropped if the peer's address on it has changed.
         self.setup.peers.retain(|(id, link)| {
             let address = |addresses: &Addresses| addresses.get(&id)?.get(link).copied();
             address(&addresses) == address(&self.setup.addresses)
@@ -318,7 +322,7 @@ impl LinksThread {
         }
     }
 
-    /// `None` for a peer without a session.
+    /// The key, sockets and addresses with which the event loop sends data to a peer. `None` if it has no session.
     fn route(&self, now: u64, to: NodeId) -> Option<Route> {
         let ends = self.sockets.iter().zip(self.setup.addresses.get(&to)?).take(LINKS_MAX).enumerate();
         let links: Vec<RouteLink> = ends
@@ -361,7 +365,8 @@ impl LinksThread {
         }
     }
 
-    /// Publishes the routes and the state. If their lock is held, that waits for the next round.
+    /// Publishes the routes and the state, and reports a changed authkey. Whatever meets a held lock or a full queue is
+    /// left for a later call.
     fn publish(&mut self) {
         let now = clock::mono_ms();
         let peers = self.setup.addresses.keys().copied().filter(|id| *id != self.setup.id);
@@ -376,16 +381,21 @@ impl LinksThread {
         self.state.longest_silence_ms = links.longest_silences_ms(now).collect();
         self.state.dropping_long = links.dropping_long().collect();
         self.state.on_former_key = self.setup.sessions.on_former_key().collect();
+        self.report_new_key();
+        let dropped = self.setup.sessions.dropped();
+        self.state.dropped = dropped.iter().map(|(reason, count)| (reason.name(), *count)).collect();
+        if let Ok(mut shared) = self.shared.state.try_lock() {
+            shared.clone_from(&self.state);
+        }
+    }
+
+    /// Sends [`LinkEvent::NewKey`] if the sessions use another authkey than was last reported.
+    fn report_new_key(&mut self) {
         let secret = self.setup.sessions.secret();
         if *secret != self.reported_secret
             && (self.to_node)(LinkEvent::NewKey(secret.authkey().to_vec())).is_ok()
         {
             self.reported_secret = secret.clone();
-        }
-        let dropped = self.setup.sessions.dropped();
-        self.state.dropped = dropped.iter().map(|(reason, count)| (reason.name(), *count)).collect();
-        if let Ok(mut shared) = self.shared.state.try_lock() {
-            shared.clone_from(&self.state);
         }
     }
 

@@ -14,7 +14,8 @@ use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 
 impl Shell {
-    /// Handles a client's request to put this node's corosync.conf into force.
+    /// Handles a client's request to put this node's corosync.conf into force. Returns an exit code if this process
+    /// must end.
     pub fn reload(&mut self, requester: Requester) -> Option<i32> {
         let next = match self.read_for_reload() {
             Ok(next) => next,
@@ -23,7 +24,8 @@ impl Shell {
                 return None;
             }
         };
-        // If the file has changed, the key is applied only after the members have accepted the file.
+        // With an unchanged file, only the key can be new, and it is applied at once. The key of a changed file is
+        // applied later, when the members have accepted that file.
         if next.text == self.setup.text {
             self.use_key(&next.authkey);
         }
@@ -42,7 +44,8 @@ impl Shell {
     /// Reads the file from the disk. Fails if it has a change that a running cluster cannot apply.
     fn read_for_reload(&self) -> anyhow::Result<Setup> {
         let mut next = Setup::read(&self.paths, Some(&self.setup.name), &self.setup.text)?;
-        // The version of a file without a nodelist also counts the nodes that were found.
+        // A file with a complete nodelist may need a higher `config_version` to count as new. With discovery, the
+        // version is left alone, because it is derived from that of the list of discovered nodes.
         if next.networks.is_empty() {
             let version = |written, is_changed| self.driver.version_of_reload(written, is_changed);
             next.text = with_version(&next.text, &self.setup.text, version)?;
@@ -65,8 +68,9 @@ impl Shell {
         }
     }
 
-    /// Applies the key that was read when this version of corosync.conf was written, if it is still in force.
-    pub fn use_key_of(&mut self, version: u64, key: anyhow::Result<Vec<u8>>) {
+    /// Changes to the `key` that was read when `version` of corosync.conf was stored. Does nothing if another version
+    /// has come into force since. If the key could not be read, the former one stays in use.
+    pub fn use_key_if_current(&mut self, version: u64, key: anyhow::Result<Vec<u8>>) {
         if version != self.setup.version {
             return;
         }
@@ -141,7 +145,10 @@ fn has_same_endpoints(old: &Setup, new: &Setup, peer: NodeId, link: usize) -> bo
         && old.ports.get(link) == new.ports.get(link)
 }
 
-/// Writes the file, unless the one on disk is at least as new. This waits for the disk, so the loop never calls it.
+/// Writes the file, unless the one on disk is at least as new. A missing or unreadable one is replaced.
+///
+/// If the nodes were discovered, only their list is stored, and the administrator's file stays as it is. This waits for
+/// the disk, so the loop never calls it.
 pub(super) fn store(paths: &Paths, corosync: &CorosyncConf) -> anyhow::Result<()> {
     if let Some(found) = discovery::discovered_nodes(&corosync.text) {
         return discovery::store(paths, &found);
@@ -159,8 +166,11 @@ pub(super) fn store(paths: &Paths, corosync: &CorosyncConf) -> anyhow::Result<()
     Ok(())
 }
 
-/// Returns the text with the version that `decide` chooses from the written version and whether a setting has
-/// changed. If it chooses the version in force, the result is the text in force.
+/// Returns the text of a reloaded file, with the `config_version` that it must have.
+///
+/// `decide` chooses that version. Its arguments are the version written in `text` (0 if there is none), and whether any
+/// other setting differs from the file `in_force`. If it chooses the version of `in_force`, nothing is to change, and
+/// that file's text is returned.
 fn with_version(text: &str, in_force: &str, decide: impl Fn(u64, bool) -> u64) -> anyhow::Result<String> {
     let (mut new, old) = (Conf::parse(text)?, Conf::parse(in_force)?);
     let settings = |conf: &Conf| {
@@ -172,7 +182,7 @@ fn with_version(text: &str, in_force: &str, decide: impl Fn(u64, bool) -> u64) -
         version if version == old.config_version() => in_force.to_owned(),
         version if version == new.config_version() => text.to_owned(),
         version => {
-            // This sets the version that follows the given one.
+            // `succeed` takes the version of the predecessor, and writes one more.
             new.succeed(version - 1);
             new.to_text()
         }

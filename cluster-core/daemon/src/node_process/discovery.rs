@@ -33,8 +33,11 @@ pub fn store(paths: &Paths, found: &Found) -> anyhow::Result<()> {
         .with_context(|| format!("cannot write {}", path.display()))
 }
 
-/// Whether the nodes or their names have to be found. A cluster that release 0.1.0 has run with a nodelist without
-/// names has stored the addresses as names, and keeps them.
+/// Whether the nodes or their names have to be discovered, because corosync.conf lacks them.
+///
+/// There is one exception. With a nodelist that has no names, release 0.1.0 named each node by its address, and those
+/// names are in the CIB. Discovery would rename the nodes, so such a cluster does without it. It is recognised by a
+/// nodelist and a stored CIB, but no stored list of discovered nodes.
 pub fn is_needed(paths: &Paths, conf: &Conf) -> bool {
     let is_named_by_address = || {
         !conf.values("nodelist.node.nodeid").is_empty()
@@ -56,7 +59,7 @@ struct LocalNode {
 }
 
 /// Builds the initial setup from this machine and the nodes that were discovered earlier. The node's `name` defaults
-/// to the host name.
+/// to the host name. A stored list that cannot be parsed counts as empty, and its nodes are discovered again.
 pub fn initial_setup(paths: &Paths, conf: &Conf, name: Option<&str>) -> anyhow::Result<Setup> {
     setup::refuse_errors(conf)?;
     let stored =
@@ -139,7 +142,7 @@ fn first_address(entry: &Node) -> Option<Ipv4Addr> {
 }
 
 /// Starts the discovery of other nodes, if corosync.conf needs it. A node that would have quorum alone first waits
-/// for others, and adds them to `setup`.
+/// for others, and adds them to `setup`. A failure to store the list is only logged.
 pub fn search(
     paths: &Paths,
     setup: &mut Setup,
@@ -167,8 +170,9 @@ pub fn search(
         *setup = next.with_identity_of(setup);
         discovery.set_in_force(Some(found.clone()));
     }
-    // The list is stored even without a new node, because this machine's address may have changed. With a nodelist,
-    // `is_needed` depends on the file.
+    // The list is stored even if no node is new, because this machine's address may have changed. With a nodelist it
+    // is stored even for a lone node: without the stored list, `is_needed` would take this cluster for one of release
+    // 0.1.0 at the next start.
     if (found.nodes.len() > 1 || has_nodelist)
         && let Err(error) = store(paths, &found)
     {
@@ -178,7 +182,7 @@ pub fn search(
 }
 
 impl Shell {
-    /// Handles a new list of discovered nodes.
+    /// Handles a new list of discovered nodes. Returns an exit code if this process must end.
     pub fn handle_found(&mut self, found: Found) -> Option<i32> {
         match self.corosync_conf_with(found) {
             Ok(Some(corosync)) => self.handle(Input::Found(Box::new(corosync))),
@@ -198,7 +202,8 @@ impl Shell {
         if conf.searches().is_empty() {
             return Ok(None);
         }
-        // The version of the completed file is the sum of both.
+        // The version of the completed file is the `config_version` on disk plus the version of the list. The latter is
+        // raised as far as necessary for that sum to exceed the version in force.
         found.version = found.version.max((self.setup.version + 1).saturating_sub(conf.config_version()));
         let names: Vec<&str> = found.nodes.iter().map(|node| node.name.as_str()).collect();
         log::info(format!("nodes that found each other: {}", names.join(", ")));

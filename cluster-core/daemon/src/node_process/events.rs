@@ -14,6 +14,7 @@ use rhapsody_protocol::Request;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 
+/// Something that the event loop must handle.
 pub enum LoopEvent {
     Link(LinkEvent),
     Witness(rhapsody_witness::client::Input),
@@ -48,7 +49,7 @@ pub enum LoopEvent {
     ClientGone {
         client: ClientId,
     },
-    /// From the client of this connection to the permit socket.
+    /// An event of a client of the permit socket, with the number of its connection.
     Permit(u64, permits::ClientEvent),
     /// The CIB was serialized for clients. `key` identifies its state.
     SnapshotWritten {
@@ -60,7 +61,7 @@ pub enum LoopEvent {
         seq: u64,
         result: Result<(), String>,
     },
-    /// The write of this version has ended. The key that the file names was read with it.
+    /// The write of this version of corosync.conf has ended. `key` is the authkey that the file names.
     CorosyncConfStored {
         version: u64,
         result: Result<(), String>,
@@ -82,15 +83,17 @@ pub enum LoopEvent {
     },
     /// The discovered nodes, including this one.
     Found(Found),
-    /// The key that corosync.conf on this disk names.
+    /// The authkey on this disk, read because a peer uses an unknown one. The links adopt it if it is that one.
     KeyOnDisk(Vec<u8>),
-    /// The key on this disk, read periodically. It is only compared, because no peer has used another key.
+    /// The authkey on this disk, read periodically. It is never adopted, and only serves to warn if it differs from the
+    /// one in use.
     KeyChecked(Vec<u8>),
     /// The disks that sbd reads have changed.
     SbdDisks(Option<String>),
 }
 
 impl Shell {
+    /// Dispatches an event. Like all handlers of the loop, it returns an exit code if this process must end.
     pub(super) fn handle_event(&mut self, event: LoopEvent) -> Option<i32> {
         match event {
             LoopEvent::Link(event) => self.handle_link_event(event),
@@ -116,7 +119,7 @@ impl Shell {
             }
             LoopEvent::Persisted { seq, result } => self.handle(Input::Persisted { seq, result }),
             LoopEvent::CorosyncConfStored { version, result, key } => {
-                self.use_key_of(version, key);
+                self.use_key_if_current(version, key);
                 self.driver.on_corosync_conf_stored(now(), result);
                 self.carry_out_effects()
             }

@@ -38,7 +38,10 @@ pub struct FeederLink {
 }
 
 impl FeederLink {
-    /// Returns once the watchdog is armed; `None` if this node uses none.
+    /// Connects to the running feeder or starts one, and waits until the watchdog is armed.
+    ///
+    /// A watchdog that is already armed is always taken over, even if it has been disabled since. Otherwise the result
+    /// is `None` if the watchdog is not enabled, or if the sbd daemon has the device.
     pub fn attach(paths: &Paths, node: &str, node_id: u32) -> anyhow::Result<Option<FeederLink>> {
         let is_enabled = paths.watchdog_enabled().exists();
         if !is_enabled && !paths.watchdog("state").exists() {
@@ -47,14 +50,16 @@ impl FeederLink {
         let (grants, states) = shared::open(paths)?;
         let pid_file = paths.watchdog("pid");
         let state = states.read().unwrap_or_default();
-        // A feeder with an error only keeps a refused device from firing.
+        // A running feeder without an error is about to arm the watchdog, which counts as armed. One with an error has
+        // failed to, and only stays to feed a device that it cannot disarm.
         let is_armed = state.armed.is_some() || (state.error.is_none() && lock::owner(&pid_file).is_some());
         // The sbd daemon cannot be stopped, and has the device until the next boot.
         if !is_armed && (!is_enabled || sbd::is_running()) {
             return Ok(None);
         }
         let command = feeder_command(node, node_id)?;
-        // The lease of the last process ends here, because it may be the long one of a detached node.
+        // The first grant replaces that of the previous node process, which may be valid for long if that process has
+        // detached. It confirms no quorum, but keeps two facts: whether resources may run, and an order to reset.
         let last_lease = grants.read().filter(|_| is_armed).map_or(Lease::RELEASED, |grant| grant.lease);
         let this_process = Process::current();
         grants.write(&Grant {
@@ -101,7 +106,8 @@ impl FeederLink {
         Ok(is_missing)
     }
 
-    /// Kills a feeder of an earlier version. That feeds the watchdog, so it is done only while feeding is allowed.
+    /// Kills a feeder of an earlier version, so that a current one replaces it. Its death closes the device, and Linux
+    /// then feeds the watchdog. That could postpone a due reset, so the kill waits until feeding is allowed anyway.
     fn end_outdated_feeder(&mut self, lease: &Lease) {
         if self.state.version >= shared::VERSION {
             return;
@@ -127,7 +133,8 @@ impl FeederLink {
     /// Passes a lease to the feeder, and restarts the feeder if it has ended.
     pub fn grant(&mut self, lease: Lease) {
         if std::mem::take(&mut self.is_first_grant) {
-            // Once a lease is granted, a stall of this thread resets the machine.
+            // From now on, a stall of this thread resets the machine. So it gets a high priority, and the program's code
+            // is locked in RAM, on another thread because that reads the disk.
             sys::set_highest_ordinary_priority();
             let _ = std::thread::Builder::new().name("lock".to_owned()).spawn(sys::lock_code);
         }
@@ -163,7 +170,8 @@ impl FeederLink {
         join_or_none(&self.ignored)
     }
 
-    /// The paths of the disks that the feeder cannot read, as the value of a node attribute.
+    /// Reads which disks the feeder has lost, and returns their paths as the value of a node attribute. While the
+    /// feeder is just writing its state, the previous list is returned.
     pub fn lost_disks(&mut self) -> Option<String> {
         if let Some(state) = self.states.read() {
             self.state.lost_disks = state.lost_disks;

@@ -23,7 +23,7 @@ const STARTUP_ANNOUNCE_INTERVAL_MS: u64 = 200;
 const ANNOUNCE_INTERVAL_MS: u64 = 2000;
 /// The limit of packets read from one socket in one round. The rest stays queued.
 const BATCH_MAX: usize = 64;
-/// A node that announces another list is answered at once, but with at least this interval between announcements.
+/// A node that announces another list gets this node's list at once, but with at least this interval between announcements.
 const REPLY_INTERVAL_MS: u64 = 50;
 /// After this much silence, a node's name and address may be taken by another node.
 const SILENCE_TIMEOUT_MS: u64 = 15_000;
@@ -124,14 +124,16 @@ impl Announcer {
         }
     }
 
-    /// Exchanges the lists with the event loop. Returns false when the search has ended.
+    /// Exchanges data with the event loop: picks up a new authkey and the list that the node uses, and publishes the
+    /// discovered list. While the two lists differ, the discovered one is reported at each change, and periodically in
+    /// case a report was dropped. Returns false when the search has ended.
     fn sync_with_loop(&mut self) -> bool {
         let mut shared = self.shared.lock();
         if let Some(secret) = shared.secret.take() {
             self.secret = secret;
         }
         let Some(in_force) = &shared.in_force else { return false };
-        // Merges the list in force. It has no sender, and displaces no node as silent.
+        // Adds the nodes of the list in force. Unlike an announcement, that list never replaces a conflicting entry.
         self.found.hear(in_force, NO_NODE, |_| false);
         let now = clock::mono_ms();
         let has_changed = self.found != shared.found;

@@ -1,6 +1,6 @@
 //! The handshake, which two incarnations complete before they exchange anything else.
 //!
-//! 1. A hello carries a challenge, the echo of the challenge in the hello it answers, and the salt
+//! 1. A hello carries a challenge, the echo of the peer's challenge if it is a reply, and the salt
 //!    of the receiver's incarnation that the sender has accepted, if any. Its key is made from the authkey
 //!    and the sender's salt.
 //! 2. A node whose current challenge is echoed accepts the sender's incarnation and draws a new
@@ -20,7 +20,7 @@ const HELLO_INTERVAL_MS: u64 = 50;
 /// The shortest interval between replies to hellos.
 const REPLY_INTERVAL_MS: u64 = 5;
 const KEY_PURPOSE: &[u8] = b"rhapsody link hello";
-/// Fills the echo of a hello that answers none, and the accepted salt while there is no session.
+/// Fills the echo of a hello that is not a reply, and the accepted salt while there is no session.
 const ABSENT: [u8; 16] = [0; 16];
 
 /// The key of the hellos from the incarnation with this salt.

@@ -5,7 +5,7 @@
 //!
 //! 1. A node with the new authkey sends probes: empty heartbeats, sealed with keys derived from it.
 //! 2. A node that can open a probe or a hello with its *offered* authkey (the one on its disk)
-//!    adopts that authkey. It answers a probe, and both sides then send with the new keys.
+//!    adopts that authkey. It replies to a probe with its own, and both sides then send with the new keys.
 //! 3. The former keys are dropped with the first other packet that arrives under the new ones.
 
 use super::{KeysUsed, Peer, Salt, Session, SessionKeys, Sessions, handshake};

@@ -105,6 +105,7 @@ impl Agents {
     }
 
     /// Takes over the operations of an earlier node process. Returns the id and the purpose of each.
+    /// A run without a valid [`Tag`], such as that of an alert, is not an operation and is skipped.
     pub fn adopt(&mut self, runs: &[KnownOperation]) -> Vec<(u64, Purpose)> {
         let mut operations = Vec::new();
         for run in runs.iter().filter(|run| run.id < FIRST_FENCE_RUN) {
@@ -197,13 +198,14 @@ impl Agents {
         Run { id: self.last_number, tag: String::new(), label, command, start_before_mono_ms: None }
     }
 
-    /// The executor's number for an operation or a fence request.
+    /// The executor's run number for the driver's id of a call. A fence request has a separate one, whereas an
+    /// operation runs under its own id.
     pub fn run_of(&self, call: u64) -> u64 {
         let is_call = |running: &Running| matches!(running, Running::Fence { id, .. } if *id == call);
         self.running.iter().find(|(_, running)| is_call(running)).map_or(call, |(run, _)| *run)
     }
 
-    /// Interprets the result of a run. `None` for a fence agent of an earlier node process.
+    /// Interprets the result of a run. `None` for an unknown run, such as a fence agent of an earlier node process.
     pub fn finished(&mut self, id: u64, result: &OperationResult) -> Option<Step> {
         Some(match self.running.remove(&id)? {
             Running::Operation(tag) => self.operation_result(id, &tag, result),
