@@ -47,8 +47,8 @@ impl Watchdog {
         FeedLoop::new(self, context).run(device_lock)
     }
 
-    /// Disarms the device, gives it the shortest timeout ([`Action::Hasten`]), or feeds it. Opens it first if necessary.
-    /// A device that cannot be disarmed (`nowayout`) is fed instead.
+    /// Disarms the device, gives it the shortest timeout ([`Action::Hasten`]), or feeds it. Opens it first if
+    /// necessary. A device that cannot be disarmed (`nowayout`) is fed instead.
     fn apply_to_device(&mut self, action: Action, path: &Path) -> io::Result<()> {
         let device = match self.device.take() {
             Some(device) => device,

@@ -133,8 +133,8 @@ impl FeederLink {
     /// Passes a lease to the feeder, and restarts the feeder if it has ended.
     pub fn grant(&mut self, lease: Lease) {
         if std::mem::take(&mut self.is_first_grant) {
-            // From now on, a stall of this thread resets the machine. So it gets a high priority, and the program's code
-            // is locked in RAM, on another thread because that reads the disk.
+            // From now on, a stall of this thread resets the machine. So it gets a high priority, and the program's
+            // code is locked in RAM, on another thread because that reads the disk.
             sys::set_highest_ordinary_priority();
             let _ = std::thread::Builder::new().name("lock".to_owned()).spawn(sys::lock_code);
         }

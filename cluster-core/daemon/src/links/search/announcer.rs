@@ -23,7 +23,8 @@ const STARTUP_ANNOUNCE_INTERVAL_MS: u64 = 200;
 const ANNOUNCE_INTERVAL_MS: u64 = 2000;
 /// The limit of packets read from one socket in one round. The rest stays queued.
 const BATCH_MAX: usize = 64;
-/// A node that announces another list gets this node's list at once, but with at least this interval between announcements.
+/// A node that announces another list gets this node's list at once, but no sooner than this after the last
+/// announcement.
 const REPLY_INTERVAL_MS: u64 = 50;
 /// After this much silence, a node's name and address may be taken by another node.
 const SILENCE_TIMEOUT_MS: u64 = 15_000;
