@@ -114,8 +114,7 @@ fn dispatch(args: &[String]) -> anyhow::Result<i32> {
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     match words[..] {
         ["unit", action, unit, timeout_ms] => {
-            let timeout = Duration::from_millis(timeout_ms.parse().unwrap_or(0));
-            Ok(systemd::unit::run(action, unit, timeout))
+            Ok(systemd::unit::run(action, unit, parse_milliseconds(timeout_ms)?))
         }
         ["witness", ..] => witness::server::main(Paths::from_env(), &args[1..]).map(|()| 0),
         ["watchdog", node, node_id] => {
@@ -128,6 +127,12 @@ fn dispatch(args: &[String]) -> anyhow::Result<i32> {
         ["stand-in"] => stand_in::run(&Paths::from_env()).map(|()| 0),
         _ => run(parse(&words).map_err(anyhow::Error::msg)?),
     }
+}
+
+fn parse_milliseconds(text: &str) -> anyhow::Result<Duration> {
+    let milliseconds =
+        text.parse().map_err(|_| anyhow::anyhow!("'{text}' is not a number of milliseconds"))?;
+    Ok(Duration::from_millis(milliseconds))
 }
 
 fn parse(words: &[&str]) -> Result<Arguments, String> {
@@ -220,4 +225,15 @@ fn exits_by(process: Process, deadline: Instant) -> bool {
     let Some(pidfd) = process.watch() else { return true };
     let remaining = executor::timespec(deadline.saturating_duration_since(Instant::now()));
     poll(&mut [PollFd::new(&pidfd, PollFlags::IN)], Some(&remaining)).is_ok_and(|ready| ready > 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_timeout_that_is_not_a_number_is_refused() {
+        assert_eq!(parse_milliseconds("9000").unwrap(), Duration::from_secs(9));
+        assert!(parse_milliseconds("9s").unwrap_err().to_string().contains("'9s'"));
+    }
 }
