@@ -57,6 +57,8 @@ impl<'a> Context<'a> {
 }
 
 /// Whether a failed start or monitor is to be cleared, because its parameters changed or the monitor was removed.
+///
+/// Only the `last_failure` entry of a history qualifies, and never one of a removed resource or of a part of a bundle.
 pub fn failure_is_obsolete<'a>(
     context: impl Into<Context<'a>>,
     primitive: ResourceIdx,
@@ -130,6 +132,11 @@ fn comparable_parameters(context: Context, primitive: ResourceIdx, node: NodeIdx
     parameters
 }
 
+/// Compares `parameters` with the digests of the history entry.
+///
+/// `op-digest` covers all parameters. If the agent can reload, a one-time operation also has `op-restart-digest`, which
+/// covers only those that it cannot reload; `op-force-restart` lists them. A change is reloadable if the first digest
+/// differs and the second does not.
 fn classify_change(
     context: Context,
     primitive: ResourceIdx,
@@ -138,7 +145,6 @@ fn classify_change(
     parameters: &Values,
 ) -> Change {
     let recorded = |name| context.input.doc.attr(record.element, name);
-    // This digest covers only the parameters that the agent cannot reload.
     let restart_digest = recorded("op-restart-digest").filter(|_| record.interval_ms == 0);
     if let Some(restart_digest) = restart_digest {
         let non_reloadable = recorded("op-force-restart");
@@ -154,8 +160,9 @@ fn classify_change(
     if restart_digest.is_none() {
         return Change::Other;
     }
-    // If only the operation's own parameters differ, a restart is needed: the agent has not declared those reloadable.
-    let [resource_digest, _public] = resource_digests(context, primitive, node);
+    // If the recorded digest equals that of the resource's parameters alone, the difference lies in the parameters of
+    // the operation. The agent has not declared those reloadable, so a restart is needed.
+    let resource_digest = resource_digests(context, primitive, node).all;
     if recorded("op-digest") == Some(resource_digest.as_str()) { Change::Other } else { Change::Reloadable }
 }
 
@@ -174,18 +181,26 @@ fn only_secrets_differ(
         })
 }
 
-/// The digests of all parameters of a primitive and of its public ones, without those of any operation.
+/// The digests of a primitive's own parameters, without those of any operation.
+pub struct ResourceDigests {
+    /// Covers all parameters.
+    pub all: String,
+    /// Leaves out the private parameters, and those that the cluster itself interprets.
+    pub public: String,
+}
+
+/// Computes the digests of the parameters that the primitive has on the node.
 pub fn resource_digests<'a>(
     context: impl Into<Context<'a>>,
     primitive: ResourceIdx,
     node: NodeIdx,
-) -> [String; 2] {
+) -> ResourceDigests {
     let context = context.into();
     let parameters = context.config.parameters(context.input, primitive, context.attributes(Some(node)));
-    [
-        digest_of(&parameters, |_| true),
-        public_digest(context, primitive, &parameters, DEFAULT_PRIVATE_PARAMETERS),
-    ]
+    ResourceDigests {
+        all: digest_of(&parameters, |_| true),
+        public: public_digest(context, primitive, &parameters, DEFAULT_PRIVATE_PARAMETERS),
+    }
 }
 
 /// The digest without the parameters that `private` lists, and without those that the cluster itself interprets.

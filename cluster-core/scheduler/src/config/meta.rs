@@ -127,6 +127,7 @@ pub(super) fn flag(meta: &Values, name: &str, default: bool) -> bool {
     }
 }
 
+/// An unknown value counts as the default, `stop_start`.
 fn multiple_active(meta: &Values) -> MultipleActive {
     let policy = meta.get("multiple-active").map(|text| text.to_ascii_lowercase());
     match policy.as_deref() {
@@ -146,6 +147,7 @@ fn migration_threshold(configured: Option<i32>) -> i32 {
     }
 }
 
+/// A missing or invalid `failure-timeout` counts as 0: failures do not expire.
 fn failure_timeout_s(meta: &Values) -> i64 {
     let seconds = meta.get("failure-timeout").and_then(|text| duration::parse_seconds(text));
     seconds.map_or(0, |seconds| seconds.min(u32::MAX.into()) as i64)

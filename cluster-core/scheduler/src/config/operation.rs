@@ -148,6 +148,8 @@ pub(super) fn read(
     operations
 }
 
+/// Reads an `<op>`, and warns about a missing name or an unusable `on-fail`. Other invalid values count as unset without
+/// a warning: the interval is then 0, the operation is for any role, and it is enabled.
 fn read_operation(
     doc: &Document,
     element: Element,
@@ -161,7 +163,7 @@ fn read_operation(
         return None;
     };
     let interval = doc.attr(element, "interval").unwrap_or("0");
-    // The entries of a history hold the interval in 32 bits.
+    // The interval is capped, because the entries of a history hold it in 32 bits.
     let interval_ms = duration::parse_ms(interval).unwrap_or(0).min(u32::MAX.into());
     let role = doc.attr(element, "role").and_then(Role::parse);
     if let Some(text) = doc.attr(element, "on-fail") {

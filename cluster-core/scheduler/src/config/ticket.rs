@@ -70,6 +70,7 @@ fn read_constraint(
 ) -> Result<Vec<TicketDependency>, String> {
     let ticket = doc.attr(element, "ticket").ok_or("it names no ticket")?;
     let references = references(doc, element)?;
+    // An unknown `loss-policy` counts as unset, so that the resource still depends on its ticket.
     let mut configured_policy = doc.attr(element, "loss-policy").and_then(LossPolicy::parse);
     if configured_policy == Some(LossPolicy::Fence) && !config.settings.fencing {
         let text = format!("The loss-policy of '{id}' counts as 'stop' because fencing is disabled");

@@ -70,8 +70,9 @@ impl<'a> Decision<'a> {
                 side.affinities(self.facts, primitive).find(|affinity| affinity.source == *source)?;
             Some(Relation { affinity, side })
         };
-        // A member in the middle of a group has both relations. On the predecessor's node, only the successor can have
-        // changed the score.
+        // A member in the middle of a group has two affinities with the same source: to its predecessor (the primary)
+        // and from its successor (the dependent). The primary changes the scores only of nodes that it is not on, so a
+        // change on the primary's node must come from the dependent.
         match (find(Side::Primary), find(Side::Dependent)) {
             (Some(primary), Some(dependent)) if self.primary_nodes(primary.affinity).contains(&node) => {
                 Some(dependent)
@@ -137,7 +138,8 @@ impl<'a> Decision<'a> {
         format!("it {constraint_text} '{other}', which is {state} {location}{source_text}")
     }
 
-    /// Finds the bans that keep the other resource from the node, through any number of colocations.
+    /// Finds the bans that keep the other resource from the node, through any number of colocations. There are
+    /// none unless the relation is a mandatory, positive colocation.
     pub(super) fn origins(&self, relation: Relation, node: NodeIdx) -> Vec<Origin> {
         let config = &self.cluster.config;
         let mut origins: Vec<Origin> = Vec::new();
@@ -166,6 +168,9 @@ impl<'a> Decision<'a> {
     }
 
     /// Whether the term keeps the primitive from the node by itself, and not by passing on another resource's ban.
+    ///
+    /// A finite negative term counts too if the primitive's total on the node is negative and it is placed nowhere. The
+    /// instance limit of a clone never counts.
     fn is_original_ban(&self, primitive: ResourceIdx, node: NodeIdx, term: &Term) -> bool {
         let is_excluded = self.placement.score(primitive, node).is_some_and(|score| score < 0);
         let is_unplaced = is_excluded && self.placement[primitive].node.is_none();

@@ -14,8 +14,8 @@ pub(super) type Params = BTreeMap<String, String>;
 pub(super) struct Attributes<'a> {
     ctx: PlanContext<'a>,
     plan: &'a Plan,
-    /// The configured attributes of the latest probe that has the same ones on every node. The probes of a primitive
-    /// are consecutive, and they make up most of a large graph.
+    /// The configured attributes of the primitive that was probed last, if they are the same on every node. Probes make
+    /// up most of a large graph, and those of one primitive are consecutive, so one cached entry suffices.
     cached_probe: Option<(ResourceIdx, Params)>,
     /// The `CRM_meta_notify_*` variables of each clone.
     notify_environments: FxHashMap<ResourceIdx, Vec<(String, String)>>,

@@ -129,7 +129,10 @@ impl<'a> Exporter<'a> {
             .is_some_and(|arrival| self.plan.graph.runs(arrival))
     }
 
-    /// An anonymous instance is known to its node without a number.
+    /// The resource of an action, or `None` for a collection.
+    ///
+    /// Its `id` is the one under which the node runs the agent and records the result. For an anonymous instance that is
+    /// normally the id without the instance number, and `long_id` then has the number.
     fn resource(&self, primitive: ResourceIdx) -> Option<ActionResource> {
         let resource = &self.ctx.config[primitive];
         let agent = resource.agent()?;

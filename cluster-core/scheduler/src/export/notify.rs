@@ -2,7 +2,7 @@
 //! Clone Notifications").
 
 use crate::config::{Config, NodeIdx, ResourceIdx, Role};
-use crate::graph::changing;
+use crate::graph::notified_changes;
 use crate::plan::{Plan, PlanContext};
 use crate::steps::Verb;
 
@@ -26,7 +26,8 @@ pub(super) fn environment(ctx: PlanContext, plan: &Plan, clone: ResourceIdx) -> 
         }
     }
     for verb in Verb::ALL {
-        let steps = changing(ctx, &plan.steps, &plan.resolution, clone, verb).map(|step| &plan.steps[step]);
+        let steps =
+            notified_changes(ctx, &plan.steps, &plan.resolution, clone, verb).map(|step| &plan.steps[step]);
         let entries = steps.filter_map(|step| Some((step.resource?, step.node)));
         environment.set_lists(verb.name(), &sorted(config, entries));
     }

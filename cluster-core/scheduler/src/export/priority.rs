@@ -5,7 +5,10 @@ use crate::lower::Affinity;
 use crate::plan::PlanContext;
 use crate::steps::{Mark, Step, Task, When};
 
-/// Actions that complete a change of a clone get the highest priority, so that their dependents need not wait.
+/// The priority of a step's action. It is normally that of its resource, and 0 for an action without a resource.
+///
+/// The end of a change of a clone or bundle, and the notifications after a change, get the highest priority. Other
+/// resources wait for those actions.
 pub(super) fn priority(ctx: PlanContext, step: &Step) -> i32 {
     let Some(rsc) = step.resource else { return 0 };
     let resource = &ctx.config[rsc];
@@ -18,8 +21,11 @@ pub(super) fn priority(ctx: PlanContext, step: &Step) -> i32 {
     }
 }
 
-/// The first member of a promotable group also has the scores of the colocations that draw its promotion to its node
-/// (case `promotion/cloned-group-with-primitive`).
+/// The amount by which colocations raise the priority of the first member of a promotable cloned group. It is 0 for
+/// any other resource.
+///
+/// It is the sum of the scores of the colocations in which the clone's promoted role is the dependent, and whose primary
+/// is placed on the member's node. The scheduler's test case `promotion/cloned-group-with-primitive` shows this.
 fn promotion_colocation_score(ctx: PlanContext, primitive: ResourceIdx) -> i32 {
     let config = ctx.config;
     let is_first_member_of =

@@ -8,7 +8,7 @@ mod probes;
 mod weak_waits;
 
 pub use cycles::cycles;
-pub use notices::changing;
+pub use notices::notified_changes;
 
 use crate::adjacency::Adjacency;
 use crate::plan::PlanContext;
@@ -28,9 +28,10 @@ pub struct Graph {
 /// Keeps the steps that run and the waits between them, and adds the notifications.
 pub fn select(ctx: PlanContext, steps: &Steps, precedences: &Precedences, resolution: &Resolution) -> Graph {
     let mut runs: Vec<bool> = steps.iter().map(|(step, _)| resolution.runs(steps, step)).collect();
-    let (notices, mut waits) = notices::derive(ctx, steps, resolution);
+    let (notices, mut waits) = notices::steps_and_waits(ctx, steps, resolution);
     runs.resize(steps.count() + notices.len(), true);
     waits.extend(&precedences.waits);
+    // Where a milestone does not run, a direct wait replaces the waits that would have led through it.
     let bypasses = precedences.bypasses.iter().filter(|bypass| !runs[bypass.milestone.index()]);
     waits.extend(bypasses.map(|bypass| bypass.wait));
     waits.extend(probes::waits(ctx, steps, precedences, &runs));

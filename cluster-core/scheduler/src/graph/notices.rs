@@ -7,7 +7,7 @@ use crate::resolve::Resolution;
 use crate::steps::{Mark, Need, Step, StepIdx, Steps, Task, Verb, When};
 
 /// The notification steps of all resources with `notify=true`, and the waits that order them.
-pub(super) fn derive(
+pub(super) fn steps_and_waits(
     ctx: PlanContext,
     steps: &Steps,
     resolution: &Resolution,
@@ -25,9 +25,9 @@ pub(super) fn derive(
     (notices.added, notices.waits)
 }
 
-/// The steps in a clone about which its instances are notified. A stop on a lost node counts even while that node
-/// cannot be fenced.
-pub fn changing(
+/// The starts, stops, promotes or demotes in a clone about which its instances are notified: those that are required
+/// and not blocked. A stop on an unclean node counts even if it is blocked because the node cannot be fenced.
+pub fn notified_changes(
     ctx: PlanContext,
     steps: &Steps,
     resolution: &Resolution,
@@ -77,7 +77,7 @@ impl Notices<'_> {
     /// Adds the notifications before and after one kind of change in a clone.
     fn add_for_change(&mut self, clone: ResourceIdx, verb: Verb) {
         let (ctx, steps, resolution) = (self.ctx, self.steps, self.resolution);
-        if changing(ctx, steps, resolution, clone, verb).next().is_none() {
+        if notified_changes(ctx, steps, resolution, clone, verb).next().is_none() {
             return;
         }
         let mut after_fencing = Vec::new();
@@ -111,7 +111,7 @@ impl Notices<'_> {
         self.resolution.runs(self.steps, begin).then_some(Milestones { begin, done })
     }
 
-    /// A monitor must not find the instance in the middle of a change.
+    /// Makes the primitive's monitors wait for `until`, so that they do not find it in the middle of a change.
     fn delay_monitors(&mut self, primitive: ResourceIdx, until: StepIdx) {
         let steps = self.steps;
         for (monitor, _) in
@@ -121,19 +121,25 @@ impl Notices<'_> {
         }
     }
 
-    /// The nodes on which a primitive is active at the time of a notification.
+    /// The nodes on which a primitive is active at the time of a notification. An unmanaged one is never notified.
+    ///
+    /// Every primitive has a start step for the node that it is placed on, and a stop step for each node that it may
+    /// have to leave, even if those steps do not run. Starts and promotes come after the stops, so their notifications
+    /// go to the node of the start step. Those of stops and demotes go to the nodes of the stop steps.
     fn recipient_nodes(&self, primitive: ResourceIdx, verb: Verb, when: When) -> Vec<NodeIdx> {
         let (steps, resolution) = (self.steps, self.resolution);
         if !self.ctx.observed[primitive].managed {
             return Vec::new();
         }
         if verb.raises() {
+            // An instance that starts in this transition is not yet active for the notification before the starts.
             let starts_later =
                 |start| (verb, when) == (Verb::Start, When::Pre) && resolution.is_required(start);
             let start =
                 steps.start(primitive).filter(|&start| !resolution.is_blocked(start) && !starts_later(start));
             return start.and_then(|start| steps[start].node).into_iter().collect();
         }
+        // An instance that stops in this transition is no longer active for the notification after the stops.
         let has_stopped = |stop| (verb, when) == (Verb::Stop, When::Post) && resolution.is_required(stop);
         let is_fenced = |node: NodeIdx| steps.fencings[node.index()].is_some();
         steps

@@ -19,13 +19,18 @@ pub(super) fn waits(
         let relevant = probes.filter(|&probe| wait.node.is_none() || steps[probe].node == wait.node);
         waits.extend(relevant.map(|before| Precedence { before, after: wait.after }));
     }
-    add_waits_of_restarts(ctx.config, steps, precedences, runs, &mut waits);
+    delay_restarts_until_probed(ctx.config, steps, precedences, runs, &mut waits);
     waits
 }
 
-/// A resource that would restart because a primitive starts is not stopped before that primitive is probed, since the
-/// primitive may already be running (case `graph/probes-before-stops`).
-fn add_waits_of_restarts(
+/// Makes the stops of a resource wait for the probes of each primitive whose start would restart that resource.
+///
+/// Suppose that B is ordered after A, and A has not been probed. The transition assumes that A is stopped, so it starts
+/// A and restarts B. If the probe finds A running, the transition is aborted and B need not have stopped at all. The
+/// scheduler's test case `graph/probes-before-stops` shows this.
+///
+/// No waits are added between the instances of one clone, or for stops that fencing implies.
+fn delay_restarts_until_probed(
     config: &Config,
     steps: &Steps,
     precedences: &Precedences,
@@ -51,9 +56,10 @@ fn add_waits_of_restarts(
     }
 }
 
-/// Follows restart dependencies, for one starting primitive after another.
+/// A depth-first search for the resources that the start of a primitive would restart.
 ///
-/// A resource is marked with the primitive whose search has found it, so the marks never have to be cleared.
+/// One value serves the searches for all primitives. Instead of a flag, each resource holds the primitive whose search
+/// last reached it. The marks of an earlier search then count as unset, and never have to be cleared.
 struct RestartSearch<'a> {
     config: &'a Config,
     dependencies_by_cause: Adjacency<RestartDependency>,
@@ -78,7 +84,6 @@ impl<'a> RestartSearch<'a> {
     /// Calls `on_restart` once for each resource that a start of the primitive would restart, directly or not.
     fn for_each_restarted(&mut self, primitive: ResourceIdx, mut on_restart: impl FnMut(ResourceIdx)) {
         let config = self.config;
-        let mark = Some(primitive);
         // The start of an instance is also a start of its clone.
         let mut stack: Vec<ResourceIdx> = if config.clone_of(primitive).is_some() {
             config.lineage(primitive).collect()
@@ -88,24 +93,30 @@ impl<'a> RestartSearch<'a> {
         while let Some(cause) = stack.pop() {
             for dependency in self.dependencies_by_cause.get(cause.index()) {
                 let effect = dependency.effect;
-                if self.restarted_by[effect.index()] == mark {
+                if self.restarted_by[effect.index()] == Some(primitive) {
                     continue;
                 }
                 if !dependency.reaches_members {
-                    if self.visited_by[effect.index()].replace(primitive) != mark {
+                    // `effect` is not reported as restarted, but the resources that depend on it may be.
+                    if set_mark(&mut self.visited_by, effect, primitive) {
                         stack.push(effect);
                     }
                     continue;
                 }
                 for rsc in config.subtree(effect) {
-                    if self.visited_by[rsc.index()].replace(primitive) != mark {
+                    if set_mark(&mut self.visited_by, rsc, primitive) {
                         stack.push(rsc);
                     }
-                    if self.restarted_by[rsc.index()].replace(primitive) != mark {
+                    if set_mark(&mut self.restarted_by, rsc, primitive) {
                         on_restart(rsc);
                     }
                 }
             }
         }
     }
+}
+
+/// Marks `rsc` as reached by the search for `primitive`. Returns false if it already had that mark.
+fn set_mark(marks: &mut [Option<ResourceIdx>], rsc: ResourceIdx, primitive: ResourceIdx) -> bool {
+    marks[rsc.index()].replace(primitive) != Some(primitive)
 }

@@ -12,8 +12,9 @@ pub(super) fn select(
     weak_waits: &[Precedence],
 ) -> Vec<Precedence> {
     let is_run = |step: StepIdx| runs[step.index()];
-    // A migration does not wait for a start that only completes another migration.
-    let ends_migration = |step: StepIdx| {
+    // A weak wait for a step of a migrating primitive is dropped: for example, a migration does not wait for a start that
+    // only completes another migration.
+    let is_of_migrating_primitive = |step: StepIdx| {
         steps[step]
             .resource
             .and_then(|primitive| steps.find(primitive, Task::MigrateFrom))
@@ -21,7 +22,7 @@ pub(super) fn select(
     };
     let candidates = weak_waits
         .iter()
-        .filter(|wait| is_run(wait.before) && is_run(wait.after) && !ends_migration(wait.before));
+        .filter(|wait| is_run(wait.before) && is_run(wait.after) && !is_of_migrating_primitive(wait.before));
     without_cycles(runs.len(), waits, candidates.copied().collect())
 }
 

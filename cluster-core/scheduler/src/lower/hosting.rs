@@ -34,7 +34,9 @@ fn general_nodes(config: &Config) -> NodeScores {
     nodes.map(|node| (node, config[node].score)).collect()
 }
 
-/// The connections of a bundle may use any node even in an asymmetric cluster, because no location reaches them.
+/// Whether the resource may use the [`general_nodes`] without a location constraint. In a symmetric cluster, all may
+/// except those inside a bundle's containers. A bundle's connections may even in an asymmetric cluster, because the
+/// bundle's location constraints are not passed on to them.
 fn may_use_general_nodes(config: &Config, rsc: ResourceIdx) -> bool {
     let is_bundle_connection = config.bundle_of(rsc).is_some() && config[rsc].connects.is_some();
     !runs_inside_bundle(config, rsc) && (config.settings.symmetric || is_bundle_connection)
@@ -54,19 +56,22 @@ fn admit_to_replica_node(config: &Config, instance: ResourceIdx, node: NodeIdx) 
     preferences
 }
 
-/// The node of a replica is not a candidate for other resources. Some still get a score of minus infinity for it,
-/// because the final scores are meant to equal Pacemaker's.
+/// Explicit bans from `node`, the guest node of the replica that runs `instance`.
+///
+/// That node is not among the default candidates of other resources. These bans exist so that the reported scores equal
+/// Pacemaker's, which have minus infinity on that node for the resources selected below.
 fn ban_from_replica_node(config: &Config, instance: ResourceIdx, node: NodeIdx) -> Vec<Preference> {
     let scores = banned([node]);
     let ban = |rsc, source| Preference::new(rsc, scores.clone(), Effect::Admit, source);
     if !config.settings.symmetric {
-        // The connections of this replica and of each later one.
+        // Asymmetric cluster: the connections of this replica and of each later one are banned.
         let replicas = config.bundle_of(instance).into_iter().flat_map(|(_, bundle)| &bundle.replicas);
         let from_this_one = replicas.skip_while(|replica| replica.node != Some(node));
         let connections = from_this_one.filter_map(|replica| replica.connection);
         return connections.map(|connection| ban(connection, Source::RemoteNode)).collect();
     }
-    // If the node has an entry in `<nodes>`, the resources up to the replica's container.
+    // Symmetric cluster: if the node has an entry in `<nodes>`, the replica's container and all resources that precede
+    // it in the configuration are banned.
     let Some(container) = config[node].container.filter(|_| config[node].element.is_some()) else {
         return Vec::new();
     };
@@ -75,6 +80,11 @@ fn ban_from_replica_node(config: &Config, instance: ResourceIdx, node: NodeIdx) 
 }
 
 /// Bans resources from the kinds of nodes that cannot run them. Unmanaged resources are exempt.
+///
+/// - A connection, or the container of a guest outside bundles, runs only on a member.
+/// - A fence device does not run on a node that is reached through a connection.
+/// - The node of a bundle's replica runs nothing but the bundle's primitive.
+/// - A resource whose `container` holds a guest node runs only on that guest node.
 pub fn bans(cluster: &Cluster) -> Vec<Preference> {
     let config = &cluster.config;
     let ban_where =

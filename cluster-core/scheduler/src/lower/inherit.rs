@@ -54,7 +54,10 @@ fn pass_to_instances(collection: ResourceIdx, instances: &[ResourceIdx], items: 
     }
 }
 
-/// The first member gets the primaries of its group, and the last member gets the dependents.
+/// Passes the affinities of the group `rsc` on to its members.
+///
+/// The first member is placed first and the others follow it, so it gets the affinities in which the group is the
+/// dependent. The last member gets those in which the group is the primary.
 fn pass_to_members(
     cluster: &Cluster,
     affinities: &[Affinity],
@@ -69,6 +72,7 @@ fn pass_to_members(
         primaries.iter().copied().filter(|&index| lookup(affinities, index).binds()).collect();
 
     // The members are together, so a colocation of one member with a resource outside the group applies to all.
+    // The first member already has its own primaries, and the last member its own dependents.
     if group.chained {
         let is_external = |affinity: &Affinity, other: ResourceIdx| {
             matches!(affinity.source, Source::Colocation(_)) && cluster.config[other].parent != Some(rsc)
@@ -92,7 +96,8 @@ fn pass_to_members(
     items[first.index()].primaries.extend(primaries);
     items[last.index()].dependents.extend(dependents);
 
-    // An unmanaged member does not follow the one before it, so those after it cannot rely on it.
+    // Later members normally obey the group's mandatory colocations by following their predecessor. An unmanaged member
+    // stays where it is and so breaks that chain. Each member after it therefore gets those colocations directly.
     let from_first_unmanaged = group.members.iter().skip_while(|&&member| cluster.observed[member].managed);
     for member in from_first_unmanaged.skip(1) {
         items[member.index()].primaries.extend(&mandatory_primaries);

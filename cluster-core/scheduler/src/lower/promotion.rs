@@ -25,7 +25,8 @@ pub fn for_clone(cluster: &Cluster, clone: ResourceIdx) -> Option<Promotion> {
     })
 }
 
-/// The attribute is named after the id in the history. For an anonymous instance, the id without a number counts too.
+/// Where to find the primitive's promotion score: in the node attribute `master-ID`, with the id under which its history
+/// is recorded. For an anonymous instance, the id without the instance number is tried next.
 fn score_attribute(cluster: &Cluster, primitive: ResourceIdx) -> ScoreAttribute {
     let resource = &cluster.config[primitive];
     let recorded_id = cluster.observed[primitive].history_id.as_ref().unwrap_or(&resource.id);
@@ -38,14 +39,17 @@ fn score_attribute(cluster: &Cluster, primitive: ResourceIdx) -> ScoreAttribute 
 }
 
 impl ScoreAttribute {
-    /// Reads the primitive's promotion score from the attributes of the node.
+    /// Reads the primitive's promotion score from the attributes of the node. An invalid score counts as 0.
     pub fn read(&self, cluster: &Cluster, node: NodeIdx) -> Option<i32> {
         let text = self.names.iter().find_map(|name| cluster.observed[node].attr(name))?;
         Some(cluster.config.settings.score(text).unwrap_or(0))
     }
 
-    /// Whether the score on the node counts for this instance. An instance with a history is not drawn to a node by
-    /// the score that another instance has set there.
+    /// Whether the promotion score on the node counts for this instance. Anonymous instances share one attribute, so
+    /// the score may have been set by another instance. It counts in any of these cases:
+    /// - The instance is not active, and its state is not known on any node.
+    /// - The instance is active on the node, or its state there is known.
+    /// - The clone is anonymous, none of its instances is active on the node, and the state of one is known there.
     pub fn applies(&self, cluster: &Cluster, node: NodeIdx) -> bool {
         let Cluster { config, observed, .. } = cluster;
         let state = &observed[self.unit];
@@ -64,7 +68,9 @@ impl ScoreAttribute {
     }
 }
 
-/// Instances prefer the nodes on which they could be promoted. `earlier` shows on which nodes they may run.
+/// Adds the positive promotion scores of each instance to its placement scores, so that it prefers the nodes on which
+/// it could be promoted. `earlier` has all other preferences; a primitive's promotion score does not count on a node
+/// where their sum is negative.
 pub fn preferences(cluster: &Cluster, items: &[Item], earlier: &[Preference]) -> Vec<Preference> {
     let config = &cluster.config;
     let totals = placement_totals(config, earlier);
@@ -115,7 +121,7 @@ fn instance_score(cluster: &Cluster, attributes: &[ScoreAttribute], totals: &Tot
     sum.min(INFINITY)
 }
 
-/// The instance with the best promotion score chooses its node first.
+/// Raises the priority of each instance to its highest promotion score, so that the best candidate is placed first.
 pub fn raise_priorities(items: &mut [Item], preferences: &[Preference]) {
     for preference in preferences.iter().filter(|preference| preference.source == Source::PromotionScore) {
         let priority = &mut items[preference.resource.index()].priority;

@@ -60,6 +60,8 @@ impl<'a> StateBuilder<'a> {
         }
     }
 
+    /// Replays one `<lrm_resource>` and applies it to its primitive. It is skipped if it has no id, if it has neither
+    /// entries nor a shutdown lock, or if it has no owner.
     fn read_history(&mut self, node: NodeIdx, element: Element) {
         let doc = self.input.doc;
         let Some(id) = doc.attr(element, "id") else { return };
@@ -77,7 +79,8 @@ impl<'a> StateBuilder<'a> {
             Owner::Anonymous { clone, first } => self.assign_instance(clone, first, node),
         };
         let records = first_record as u32..self.observed.records.len() as u32;
-        // A number in the name is kept only as long as the node has something active under it.
+        // Actions have to use the id under which the node knows the primitive. An id with an instance number is
+        // remembered only while the primitive is active under it, so that the next start no longer uses the number.
         if (replayed.is_active() || without_instance(id) == id) && self.config[primitive].id != id {
             self.state_mut(primitive).history_id = Some(id.into());
         }
@@ -98,8 +101,8 @@ impl<'a> StateBuilder<'a> {
         self.apply_history(primitive, node, replayed);
     }
 
-    /// Settles the verdicts of the records from `first_record` on, and folds them. Also returns the cleanups that
-    /// expired failures need.
+    /// Corrects the verdicts of the records from `first_record` on, marks expired failures, and replays the records.
+    /// Returns the resulting state, and the cleanups that the expired failures need.
     fn replay_records(
         &mut self,
         primitive: ResourceIdx,

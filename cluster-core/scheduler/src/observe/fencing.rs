@@ -5,8 +5,10 @@ use super::{ChoreKind, History, Observed};
 use crate::config::{NoQuorum, NodeIdx, NodeKind, ResourceIdx};
 
 impl StateBuilder<'_> {
-    /// A node that is offline while a resource is active on it has not left cleanly, regardless of its reported
-    /// state.
+    /// Requests fencing of an offline node whose history shows the primitive as active, because such a node has not
+    /// left cleanly. Does nothing if the node is in maintenance or the primitive is unmanaged.
+    ///
+    /// A guest is recovered through its container, which works without fencing. Other nodes need fencing to be enabled.
     pub fn fence_if_offline(&mut self, primitive: ResourceIdx, node: NodeIdx) {
         let (node_config, state) = (&self.config[node], &self.observed[node]);
         if state.online || state.maintenance || !self.observed[primitive].managed {
@@ -19,6 +21,8 @@ impl StateBuilder<'_> {
             self.request_fencing(node, "");
         } else if self.config.settings.fencing && !state.is_unclean() {
             if node_config.connection.is_some_and(|connection| !self.observed[connection].failed) {
+                // The connection has not failed, so it may yet be recovered on another member. `unseen` lets the later
+                // stages skip the fencing in that case.
                 self.observed.nodes[node.index()].unseen = true;
                 let caveat = "fencing will be revoked if remote connection can be re-established elsewhere";
                 self.request_fencing(node, &format!("{id} is active there ({caveat})"));
@@ -28,17 +32,20 @@ impl StateBuilder<'_> {
         }
     }
 
-    /// Without quorum only the nodes of this partition can be fenced.
+    /// Whether the cluster is able and allowed to fence the node. Without quorum it may fence only the nodes of its own
+    /// partition, unless `no-quorum-policy` is `ignore`.
     pub fn can_be_fenced(&self, node: NodeIdx) -> bool {
         let has_quorum = self.observed.quorate || self.config.settings.no_quorum == NoQuorum::Ignore;
         self.config.can_fence() && (has_quorum || self.observed[node].online)
     }
 
-    /// Marks the node unclean for this reason. A guest is fenced by recovering its container instead.
+    /// Marks a member or remote node unclean for the reason `why`. A guest is not marked: its container is recovered
+    /// instead, unless that is unmanaged or has already failed.
     pub fn request_fencing(&mut self, node: NodeIdx, why: &str) {
         let node_config = &self.config[node];
         let is_managed = |primitive: ResourceIdx| self.observed[primitive].managed;
         match (node_config.container, node_config.connection) {
+            // A guest node.
             (Some(container), _) => {
                 if is_managed(container) && !self.observed[container].failed {
                     self.mark_for_recovery(container);
@@ -47,12 +54,14 @@ impl StateBuilder<'_> {
             }
             // A deleted guest whose container is gone as well.
             (None, Some(connection)) if self.was_guest(connection) => self.mark_for_recovery(connection),
+            // A remote node.
             (None, Some(connection)) => {
                 let needs_reconnect = is_managed(connection);
                 let state = &mut self.observed.nodes[node.index()];
                 state.needs_reconnect |= needs_reconnect;
                 state.mark_unclean(why);
             }
+            // A member, or a remote node that has no connection.
             (None, None) => self.observed.nodes[node.index()].mark_unclean(why),
         }
     }
@@ -64,7 +73,8 @@ impl StateBuilder<'_> {
             && self.observed[connection].histories.iter().any(names_container)
     }
 
-    /// Clearing the failure of a connection lets it start again, which must not happen before the fencing.
+    /// Postpones clearing the failures of a connection with a `reconnect_interval` until its unclean node is fenced.
+    /// The failure is what keeps such a connection stopped, so clearing it earlier would reconnect before the fencing.
     pub fn delay_clearing_until_fenced(&mut self) {
         let Observed { chores, nodes, .. } = &mut self.observed;
         for cleanup in chores.iter_mut().filter(|cleanup| cleanup.kind == ChoreKind::ClearFailures) {

@@ -27,7 +27,8 @@ impl Owner {
 }
 
 impl StateBuilder<'_> {
-    /// Finds the owner of a history, and adds a removed resource if the configuration has none.
+    /// Finds the owner of a history, and adds a removed resource if the configuration has none. Returns `None` if
+    /// that is impossible because the history names no agent.
     pub fn find_or_add_owner(&mut self, node: NodeIdx, history: Element, id: &str) -> Option<Owner> {
         let config = &self.config;
         if let Some(owner) = anonymous_owner(config, node, without_instance(id)) {
@@ -48,11 +49,19 @@ impl StateBuilder<'_> {
         primitive
     }
 
-    /// Chooses the instance of an anonymous clone that a history on the node belongs to: the one that is already
-    /// active there, else the first idle one, else a new surplus one. Returns that instance's counterpart of `first`.
+    /// Chooses the instance of an anonymous clone that a history on the node belongs to.
+    ///
+    /// `first` is the history's primitive in the clone's first instance, which is a group or the primitive itself.
+    /// The result is the same primitive in the chosen instance:
+    /// - If instances are already active on the node, the first of them in which this primitive is not active yet.
+    ///   That keeps the members of a cloned group in one instance.
+    /// - Otherwise the first instance that is active nowhere, and in which this primitive is not blocked. If
+    ///   [`Self::needs_surplus_instance`] holds, only the instances beyond `clone-max` are considered.
+    /// - If there is no such instance, a surplus one is added to the configuration.
     pub fn assign_instance(&mut self, clone: ResourceIdx, first: ResourceIdx, node: NodeIdx) -> ResourceIdx {
         let first_instance = self.config[clone].children[0];
-        // All instances have the same layout.
+        // The entries of an instance are consecutive, and in the same order in all instances. So a primitive has the
+        // same distance from the index of its instance in each of them.
         let offset = first.0 - first_instance.0;
         let primitive_in = |instance: ResourceIdx| ResourceIdx(instance.0 + offset);
 
@@ -82,14 +91,17 @@ impl StateBuilder<'_> {
         members.find_map(|primitive| self.observed[primitive].active.first().copied())
     }
 
-    /// An instance on a lost node that needs no fencing starts elsewhere at once, if there is room. Its number must be
-    /// free for that, so the lost copy counts as a surplus instance.
+    /// Whether a history on the node has to be assigned to an instance beyond `clone-max`.
+    ///
+    /// A primitive that does not require fencing may start elsewhere while it still counts as active on an offline or
+    /// unclean node. That start needs a free regular instance, so the copy on the lost node must not occupy one. This
+    /// does not apply to a guest node, nor to a clone with one instance for each node, which has no other node to use.
     fn needs_surplus_instance(&self, clone: ResourceIdx, primitive: ResourceIdx, node: NodeIdx) -> bool {
         let (config, state) = (&self.config, &self.observed[node]);
         let is_lost = (!state.online || state.is_unclean()) && config[node].container.is_none();
-        let is_everywhere =
+        let has_instance_for_each_node =
             config[clone].as_clone().is_some_and(|clone| clone.max as usize == config.nodes.len());
-        is_lost && !config[primitive].needs_fencing() && !is_everywhere
+        is_lost && !config[primitive].needs_fencing() && !has_instance_for_each_node
     }
 }
 

@@ -104,6 +104,7 @@ struct Report<'a> {
 #[derive(Clone, Copy)]
 enum Membership {
     Online,
+    /// It has not finished joining the DC, and is treated as in standby until it has.
     Joining {
         online: bool,
     },
@@ -138,10 +139,13 @@ impl<'a> Report<'a> {
         (settings.node_pending_timeout_s > 0).then(|| since.saturating_add(settings.node_pending_timeout_s))
     }
 
-    /// The first arm that matches decides. `is_overdue` says that the joining deadline has passed.
+    /// The state of the member when fencing is enabled. The first arm that matches decides.
+    ///
+    /// `is_overdue` says that the joining deadline has passed.
     fn membership_with_fencing(&self, is_overdue: bool) -> Membership {
         let member = self.member == Some(true);
         let unclean = |why| Membership::Unclean { why, online: member };
+        // Any other node has not joined yet, or has left cleanly, so its absence is no reason to fence it.
         let is_expected_or_terminated = self.expected || self.terminate;
         match self {
             // A node that was asked to shut down may leave.
@@ -160,6 +164,7 @@ impl<'a> Report<'a> {
                 Membership::Offline
             }
             Report { terminate: true, .. } => unclean("fencing was requested"),
+            // From here on, the node is expected to be a member.
             Report { member: Some(false), .. } => Membership::Lost,
             Report { running: false, .. } => unclean("peer process is no longer available"),
             Report { join: "member", .. } => Membership::Online,
@@ -168,6 +173,8 @@ impl<'a> Report<'a> {
         }
     }
 
+    /// The state of the member when fencing is disabled. A node that has left the membership is assumed to be down.
+    /// One is unclean only if it is still in the membership and its controller has stopped unexpectedly.
     fn membership_without_fencing(&self) -> Membership {
         match self {
             Report { member: None | Some(false), .. } => Membership::Offline,

@@ -1,5 +1,9 @@
-//! A live migration is recorded in halves: `migrate_to` on the source, `migrate_from` on the target, then
-//! a stop on the source. Each half is read together with the history of the other node.
+//! Interprets the history entries of a live migration.
+//!
+//! A migration takes three operations: `migrate_to` on the source, `migrate_from` on the target, and a stop on the
+//! source. The first two are called its *halves* here. Each node records only its own half, which does not show where
+//! the primitive is now. So the history that is being replayed (the *subject*) is compared with the history of the
+//! same primitive on the other node (the *peer*).
 
 use super::replay::Subject;
 use super::{Migration, Record, Verdict, rc, records_of};
@@ -10,11 +14,13 @@ use crate::config::{NodeIdx, Role, Task};
 pub(super) struct MigrationEffects {
     /// The other node, if the primitive may be active there although that node's history does not say so.
     pub active_on: Option<NodeIdx>,
-    /// A failed migration may have left the primitive partly on that node.
+    /// A failed migration may have left only a part of the primitive on `active_on`, so it has to be stopped.
     pub is_suspect: bool,
+    /// A migration whose `migrate_to` has succeeded, and which can continue with its `migrate_from`.
     pub half_done: Option<Migration>,
     /// A node where the primitive is not known to be active, but where the migration may have left something.
     pub to_stop_on: Option<NodeIdx>,
+    /// The migration cannot be completed, so the primitive has to be recovered.
     pub failed: bool,
 }
 
@@ -26,6 +32,7 @@ struct Peer {
 }
 
 impl Peer {
+    /// Returns `None` if `record` names no other node, an unknown one, or the subject's own.
     fn read(subject: Subject, record: &Record) -> Option<Peer> {
         let doc = subject.input.doc;
         let node = other_node(subject, record).filter(|&node| node != subject.node)?;
@@ -43,11 +50,16 @@ impl Peer {
             .rfind(|record| record.task == task && other_node(subject, record) == Some(subject.node))
     }
 
-    /// Whether the peer has recorded the primitive's state since the migration. Its own history then decides.
+    /// Whether an operation on the peer has determined the primitive's state there since the migration. If so, the
+    /// migration no longer says anything about the peer.
+    ///
+    /// The time of the migration is that of the peer's own half. If the peer has not recorded one, it is that of the
+    /// subject's half.
     fn has_newer_state(&self, peer_half: Option<&Record>, subject_half: &Record) -> bool {
         self.records.iter().filter(|record| determines_state(record)).any(|record| match peer_half {
             Some(half) => is_later(record, half),
-            // Call ids of different nodes are hardly comparable, but there are no times to compare.
+            // A time of 0 means that none was recorded. Each node counts its call ids separately, so comparing those
+            // is only a last resort.
             None if record.time == 0 || subject_half.time == 0 => is_later(record, subject_half),
             None => record.time > subject_half.time,
         })
@@ -88,11 +100,13 @@ fn is_later(record: &Record, than: &Record) -> bool {
     }
 }
 
+/// Whether a later entry of the same history has determined the primitive's state on that node.
 fn is_superseded(record: &Record, records: &[Record]) -> bool {
     records.iter().any(|other| determines_state(other) && is_later(other, record))
 }
 
-/// Handles a pending `migrate_to`. If its node is lost, it is unknown whether the primitive has arrived.
+/// Handles a pending `migrate_to`. If the source is unclean, the result will never be known and the primitive may have
+/// arrived, so it is stopped on the target, provided that the target is online.
 pub(super) fn handle_pending(subject: Subject, record: &Record, migration_effects: &mut MigrationEffects) {
     if subject.nodes[subject.node.index()].is_unclean() {
         migration_effects.to_stop_on =
@@ -100,7 +114,8 @@ pub(super) fn handle_pending(subject: Subject, record: &Record, migration_effect
     }
 }
 
-/// Handles a successful `migrate_to`. Returns the role on the source.
+/// Handles a successful `migrate_to`, which is one of the source's `records`. Returns the role on the source right
+/// after that operation: `Stopped` if the migration is complete but for its final stop, and otherwise `Started`.
 pub(super) fn handle_success(
     subject: Subject,
     record: &Record,
@@ -111,6 +126,7 @@ pub(super) fn handle_success(
     let superseded = is_superseded(record, records);
     let arrival = target.newest_half(subject, Task::MigrateFrom);
     let target_has_newer_state = target.has_newer_state(arrival, record);
+    // Both histories go on after the `migrate_to`, so their later entries determine the state of both nodes.
     if superseded && (arrival.is_some() || target_has_newer_state) {
         return Role::Started;
     }
@@ -132,13 +148,17 @@ pub(super) fn handle_success(
         }
         // `migrate_from` did not succeed, and may have left the primitive on the target.
         _ if may_be_on_target => migration_effects.active_on = Some(target.node),
-        // The target is offline or has changed its state since, so the migration cannot be completed.
+        // The target is offline or has changed its state since, so the migration cannot be completed. That is a failure
+        // unless a later operation on the source has dealt with it.
         _ => migration_effects.failed |= !superseded,
     }
     Role::Started
 }
 
 /// Handles a failure of either half, after which the primitive may be active on both nodes.
+///
+/// The primitive counts as active on an online peer, with two exceptions: a peer without any result is going to be
+/// probed, and a peer with a newer state is described by its own history.
 pub(super) fn handle_failure(subject: Subject, record: &Record, migration_effects: &mut MigrationEffects) {
     let Some(peer) = Peer::read(subject, record) else { return };
     let peer_task = if record.task == Task::MigrateTo { Task::MigrateFrom } else { Task::MigrateTo };

@@ -18,6 +18,8 @@ impl StateBuilder<'_> {
         is_reachable
     }
 
+    /// Whether the node's histories count, judging by the state so far.
+    ///
     /// With `shutdown-lock`, the histories of a node that is down count too, because they hold its locks.
     fn is_reachable(&self, node: NodeIdx) -> bool {
         let (node_config, settings) = (&self.config[node], &self.config.settings);
@@ -68,7 +70,7 @@ impl StateBuilder<'_> {
         if container_failed {
             state.needs_reconnect = true;
         } else if !connection_failed && (is_stopped || host_is_lost) {
-            // A stopped node has nothing to recover, but one that was running on a lost host does.
+            // A node whose connection or container is stopped needs no reconnect. One whose host was lost does.
             state.needs_reconnect = !is_stopped;
         }
     }

@@ -62,9 +62,11 @@ pub(super) fn append(doc: &Document, history: Element, records: &mut Vec<Record>
     sort_oldest_first(doc, &mut records[first..]);
 }
 
+/// Sorts finished entries by call id. A pending entry has no call id yet. It goes to the end, unless a finished entry is
+/// known to be newer (see [`is_planned_after`]); then it goes before the first such entry.
 fn sort_oldest_first(doc: &Document, records: &mut [Record]) {
+    // `false` sorts before `true`, so the pending entries come last.
     records.sort_by_key(|record| (record.call_id < 0, record.call_id, record.time));
-    // An entry has no call id while it is pending. It is newer than all but those that were planned later.
     let first_pending = records.partition_point(|record| record.call_id >= 0);
     for position in first_pending..records.len() {
         let pending = records[position];

@@ -48,6 +48,7 @@ pub(super) fn replay(subject: Subject, records: &[Record]) -> HistoryState {
             Verdict::Pending => replayed.apply_pending(subject, record),
             Verdict::Done => replayed.apply_success(subject, record, records),
             Verdict::Failed => replayed.apply_failure(subject, record, records),
+            // A probe has found that the agent cannot work on this node, so the primitive cannot be active there.
             Verdict::Unavailable => {
                 replayed.role = Role::Stopped;
                 replayed.failure = None;
@@ -70,7 +71,8 @@ impl HistoryState {
         self.failure.map(|(on_fail, _)| on_fail)
     }
 
-    /// A pending operation may take effect at any moment, so it counts as done.
+    /// Records the first pending operation other than a probe. A pending start or promote may take effect at any moment,
+    /// so it raises the role already. A pending stop or demote may still fail, so it does not lower the role.
     fn apply_pending(&mut self, subject: Subject, record: &Record) {
         match record.task {
             Task::Start => self.role = Role::Started,
@@ -87,6 +89,7 @@ impl HistoryState {
         }
     }
 
+    /// Sets the role that the operation has led to, and forgets an earlier failure from which it has recovered.
     fn apply_success(&mut self, subject: Subject, record: &Record, records: &[Record]) {
         let repeats_failed_operation = self.failure.is_some_and(|(_, failed)| {
             (failed.task, failed.interval_ms) == (record.task, record.interval_ms)
@@ -120,6 +123,7 @@ impl HistoryState {
         }
     }
 
+    /// Records a failed operation with its `on-fail`, and derives the role and the bans that follow from it.
     fn apply_failure(&mut self, subject: Subject, record: &Record, records: &[Record]) {
         let doc = subject.input.doc;
         let has_exited = record.has_exited(doc);
@@ -132,7 +136,9 @@ impl HistoryState {
         self.stop_failed_hard |= ban.is_some() && record.task == Task::Stop && has_exited;
 
         let on_fail = response_to(subject, record, status);
-        // Stopping the container stops its contents.
+        // An ignored failure counts as if the agent had returned the expected code. So does a failed stop inside a
+        // container that is going to be restarted, because stopping the container stops its contents. That failure is
+        // still recorded, since it is what causes the restart.
         if on_fail == OnFail::Ignore || (on_fail == OnFail::RestartContainer && record.task == Task::Stop) {
             self.apply_success(subject, &Record { rc: record.expected_rc(doc), ..*record }, records);
             self.failure_ignored = true;

@@ -84,9 +84,9 @@ fn decide_for_node(
 fn device_entry(ctx: PlanContext, device: ResourceIdx, node: NodeIdx) -> Digests {
     let resource = &ctx.config[device];
     let agent = resource.agent().map_or("", |agent| &agent.name);
-    let [all, secure] =
-        digest::resource_digests(ctx, device, node).map(|digest| format!("{}:{agent}:{digest}", resource.id));
-    Digests { all, secure }
+    let digests = digest::resource_digests(ctx, device, node);
+    let entry = |digest: &str| format!("{}:{agent}:{digest}", resource.id);
+    Digests { all: entry(&digests.all), secure: entry(&digests.public) }
 }
 
 /// Whether the node has recorded digests, and some device has its current entry in neither attribute.

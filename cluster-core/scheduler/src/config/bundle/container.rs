@@ -48,7 +48,8 @@ pub(super) fn parameters(spec: &Spec, number: u32) -> Values {
     ])
 }
 
-/// The options of `docker run` or `podman run`. The empty words give the spaces that the digests require.
+/// The options of `docker run` or `podman run`. The two empty words produce a leading space and an extra
+/// one after the configured `options`. Both are part of the digests of running containers, so they have to stay.
 fn run_options(spec: &Spec, number: u32, mounts: &[Mount]) -> String {
     let address = spec.addresses.get(number as usize);
     let network = spec.runtime_option("network");
