@@ -60,8 +60,10 @@ impl RecordedAgents {
         self.index.agents.get(&name.to_string())
     }
 
-    /// Fence agents are found here only if the recorded test mocks `crm_resource`, because the real one searches the
-    /// system's directories.
+    /// Returns whether the agent's metadata may be read from this directory.
+    ///
+    /// In the recorded tests, pcs gets metadata from `crm_resource`. The real tool looks for fence agents only in the
+    /// system's directories, so a test can see the recorded fence agents only if it mocks that tool.
     fn is_visible(&self, name: &AgentName) -> bool {
         !name.is_stonith() || settings::is_mocked("crm_resource")
     }

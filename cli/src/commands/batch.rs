@@ -1,4 +1,7 @@
 //! `batch`: runs commands from standard input, and applies either all their changes or none.
+//!
+//! The commands change an in-memory copy of the CIB, the "held copy" of [`Context::hold`]. It is validated and written
+//! once, after the last command.
 
 use super::{Noun, Verb, find};
 use crate::Done;
@@ -24,10 +27,11 @@ fn run(context: &mut Context, words: &[String]) -> Done {
         .map_err(|error| Failure::Message(format!("unable to read the commands: {error}")))?;
     let lines = shell::commands(&text).map_err(|error| line_error(error.line_number, &error.problem))?;
     context.hold()?;
-    // For each change of the held copy, the line that made it.
+    // `origins[n]` is the line that made change number `n`, so that an invalid change can be reported with its line.
     let mut origins: Vec<&shell::Line> = Vec::new();
     for line in &lines {
         run_line(context, line)?;
+        // A line may make any number of changes. Each new one gets this line as its origin.
         origins.resize(context.change_count(), line);
     }
     if let Err(invalid_change) = context.verify_held() {

@@ -7,7 +7,7 @@ use std::io::{IsTerminal, Write};
 
 /// Fails unless `--yes` was given or the user confirms.
 pub fn require(context: &Context, warning: &str) -> Done {
-    if context.options.has("--yes") || confirmed(warning, "use --yes to proceed")? {
+    if context.options.has("--yes") || prompt_on_terminal(warning, "use --yes to proceed")? {
         return Ok(());
     }
     Err(cancelled())
@@ -20,7 +20,7 @@ pub fn is_forced(context: &Context) -> bool {
 
 /// Like [`require`], but also accepts `--force`. If stdin is not a terminal, fails with `hint`.
 pub fn require_unless_forced(context: &Context, warning: &str, hint: &str) -> Done {
-    if is_forced(context) || confirmed(warning, hint)? {
+    if is_forced(context) || prompt_on_terminal(warning, hint)? {
         return Ok(());
     }
     Err(Failure::message("Canceled, nothing was changed"))
@@ -32,18 +32,18 @@ pub fn cancelled() -> Failure {
 }
 
 /// Shows the warning and returns whether the user confirms. If stdin is not a terminal, fails with `hint`.
-pub fn confirmed(warning: &str, hint: &str) -> Result<bool, Failure> {
+pub fn prompt_on_terminal(warning: &str, hint: &str) -> Result<bool, Failure> {
     if !std::io::stdin().is_terminal() {
         return Err(Failure::Message(format!("{warning}; {hint}")));
     }
     prompt(warning)
 }
 
-/// Like [`confirmed`], but reads the reply without checking for a terminal.
+/// Like [`prompt_on_terminal`], but reads the reply without checking for a terminal.
 pub fn prompt(warning: &str) -> Result<bool, Failure> {
     eprint!("{warning}\nType 'yes' or 'y' to proceed, anything else to cancel: ");
     let _ = std::io::stderr().flush();
     let line = rhapsody_text::input::stdin_line()
-        .map_err(|error| Failure::Message(format!("cannot read the answer: {error}")))?;
+        .map_err(|error| Failure::Message(format!("cannot read the reply: {error}")))?;
     Ok(matches!(line.trim(), "yes" | "y"))
 }

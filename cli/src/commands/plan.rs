@@ -1,4 +1,6 @@
 //! `plan FILE`, `apply FILE`: reads the file, runs the planner of `ops` on a held copy, and prints its steps.
+//!
+//! The held copy is the in-memory copy of the CIB that [`Context::hold`] makes. `plan` discards it; `apply` writes it.
 
 use super::{Noun, Verb, confirm, indented_list, usage};
 use crate::Done;
@@ -100,6 +102,7 @@ fn plan_file(context: &mut Context, path: &str) -> Result<Vec<String>, Failure> 
     apply_to_copy(context, &wanted, directory, context.options.force())
 }
 
+/// Writes the held copy, after the user has confirmed any deletions.
 fn commit(context: &mut Context) -> Done {
     confirm_deletions(context)?;
     context.commit()?;

@@ -62,7 +62,10 @@ pub fn site_address(context: &mut Context) -> Result<String, Failure> {
     address.ok_or_else(|| Failure::message("cannot determine local site ip, please specify site parameter"))
 }
 
-/// Returns whether a cluster resource uses the instance. It is false if no cluster runs here.
+/// Returns whether a cluster resource uses the instance.
+///
+/// Any failure to read the configuration counts as "not used", because booth is also set up on hosts that have no
+/// cluster to query, such as an arbitrator.
 pub fn is_used(context: &mut Context, name: &str) -> bool {
     let response = context.run_raw(table::CONFIGURATION_GET, &Default::default());
     let config = response.ok().and_then(|response| table::CONFIGURATION_GET.answer(response.result).ok());

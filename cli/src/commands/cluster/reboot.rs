@@ -72,7 +72,8 @@ pub fn start(context: &mut Context, words: &[String]) -> Done {
     request.force_flags = context.force_flags();
     let script = Script::from_options(context)?;
     if script.is_some() {
-        // Only this process has the command and the user's ssh keys, so it must outlive the other nodes' reboots.
+        // The command of `--run` is run by this process, which has the user's ssh keys. A reboot of this node ends the
+        // process, so this node must be the last one.
         request.last = local_node(context)?;
         request.runs_command = true;
     }
@@ -146,8 +147,10 @@ fn progress_line(reboot: &RollingReboot) -> String {
     printable::line(&format!("{time} {}", reboot.progress())).into_owned()
 }
 
-/// Polls until the state can be read. pcsd and the cluster may be down for a while, as the node reboots or the command
-/// upgrades them.
+/// Returns the state of the rolling reboot, and retries failed requests for up to `timeout_s` seconds.
+///
+/// Failures are expected: pcsd and the cluster are down while their node reboots, and the command of `--run` may restart
+/// them in an upgrade.
 fn await_state(context: &mut Context, timeout_s: u64) -> Result<RollingReboot, Failure> {
     let since = Instant::now();
     while since.elapsed().as_secs() < timeout_s {
@@ -160,7 +163,9 @@ fn await_state(context: &mut Context, timeout_s: u64) -> Result<RollingReboot, F
         }
         std::thread::sleep(POLL_INTERVAL);
     }
-    Err(Failure::message("the cluster does not answer; run 'rhapsody cluster reboot status' on another node"))
+    Err(Failure::message(
+        "the cluster does not respond; run 'rhapsody cluster reboot status' on another node",
+    ))
 }
 
 /// Prints each step until the rolling reboot ends, and runs `script` whenever a node reaches the command step.
@@ -193,7 +198,10 @@ fn follow(context: &mut Context, script: Option<&Script>) -> Done {
     }
 }
 
-/// Runs the script on `node`, and reports the result unless the rolling reboot has left the state `reboot` meanwhile.
+/// Runs the script on `node`, and sends its result to the cluster. `reboot` is the state before the script runs.
+///
+/// If the state has changed meanwhile, for example because the rolling reboot was cancelled, the result is dropped: the
+/// cluster no longer waits for it.
 fn run_command_step(context: &mut Context, script: &Script, node: &str, reboot: &RollingReboot) -> Done {
     let mut ended = CommandEnded::default();
     ended.node = node.to_owned();

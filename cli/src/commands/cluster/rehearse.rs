@@ -105,6 +105,8 @@ fn request_plan(context: &mut Context, resources: &[String]) -> Result<Vec<Rehea
     Ok(plan)
 }
 
+/// Returns the name for the report's heading. It is empty if the CIB has none or cannot be parsed, which is no reason to
+/// refuse the rehearsal.
 fn cluster_name(context: &mut Context) -> Result<String, Failure> {
     let cib = Cib::parse(&context.run(rest::CLUSTER_CIB, &CibOf::default())?).ok();
     Ok(cib.as_ref().and_then(|cib| cib.property("cluster-name")).unwrap_or_default().to_owned())
@@ -115,7 +117,8 @@ fn rehearse(context: &mut Context, cluster: String, plan: Vec<RehearsedMove>, ti
     let began_at = now();
     let mut moves = Vec::new();
     for mut planned in plan {
-        if planned.result != MoveResult::Planned || Verdict::from_moves(&moves) == Verdict::Failed {
+        let is_skipped = planned.result != MoveResult::Planned;
+        if is_skipped || Verdict::from_moves(&moves) == Verdict::Failed {
             moves.push(planned);
             continue;
         }
@@ -129,7 +132,8 @@ fn rehearse(context: &mut Context, cluster: String, plan: Vec<RehearsedMove>, ti
             }
         }
     }
-    // Run the readiness check again, so that the status includes the results of the rehearsal.
+    // Run the readiness check again, so that the status includes the results of the rehearsal. An error is ignored,
+    // because the moves have been made and must be reported in any case.
     let _ = context.run_raw(rest::CLUSTER_CHECK, &Check { probe: true, ..Check::default() });
     Report { cluster, began_at, ended_at: now(), result: Verdict::from_moves(&moves), moves }
 }

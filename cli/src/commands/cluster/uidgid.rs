@@ -123,8 +123,11 @@ fn check_name(name: &str) -> Done {
     Ok(())
 }
 
-/// Returns each file with its entry, sorted by file name. Files without a uidgid section are skipped. The list is empty
-/// if the directory does not exist, or if a test has disabled it.
+/// Returns each file with its entry, sorted by file name. The list is empty if the directory does not exist, or if a
+/// test has disabled it.
+///
+/// A file that cannot be read or parsed, or that names no user or group, is skipped without a message. One stray file
+/// therefore does not prevent the listing or removal of the others.
 fn read_entries() -> Result<Vec<(PathBuf, Entry)>, Failure> {
     let Some(directory) = settings::corosync_uidgid() else { return Ok(Vec::new()) };
     let listing = match fs::read_dir(&directory) {

@@ -33,6 +33,7 @@ impl fmt::Display for Problem {
     }
 }
 
+/// Fails if there is any [`Problem`] or upgrade warning. A warning is enough to fail.
 pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !words.is_empty() {
         return Err(usage());

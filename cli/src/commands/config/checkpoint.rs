@@ -15,6 +15,7 @@ use rhapsody_ops::table;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
 use rhapsody_rest::files::{Checkpoint, CheckpointOf};
+use rhapsody_text::printable;
 use similar::{Algorithm, ChangeTag, capture_diff_slices};
 use std::collections::BTreeMap;
 
@@ -31,25 +32,34 @@ pub fn list(context: &mut Context, words: &[String]) -> Done {
     if listing.checkpoints.is_empty() {
         eprintln!("No checkpoints available");
     }
-    let described_count = described_count(context);
-    let first_described = listing.checkpoints.len().saturating_sub(described_count);
-    let mut previous = None;
-    for (index, Checkpoint { number, written }) in listing.checkpoints.into_iter().enumerate() {
-        let mut line = format!("checkpoint {number}: date {}", format_local(written as i64));
-        // The checkpoint before the first described one is read too, as the base of the comparison.
-        if described_count > 0 && index + 1 >= first_described {
-            let response = context.run_raw(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
-            let cib = response.result.as_str().and_then(|text| Cib::parse(text).ok());
-            if index >= first_described
-                && let Some(cib) = &cib
-            {
-                line += &describe(previous.as_ref(), cib);
-            }
-            previous = cib;
-        }
-        context.line(rhapsody_text::printable::line(&line));
+    let checkpoints = listing.checkpoints;
+    let (older, newest) = checkpoints.split_at(checkpoints.len().saturating_sub(described_count(context)));
+    for checkpoint in older {
+        context.line(printable::line(&heading(checkpoint)));
+    }
+    // Each of the newest checkpoints is compared with its predecessor. For the first, that is the last older one.
+    let mut previous = match older.last() {
+        Some(checkpoint) if !newest.is_empty() => read_if_available(context, checkpoint.number)?,
+        _ => None,
+    };
+    for checkpoint in newest {
+        let cib = read_if_available(context, checkpoint.number)?;
+        let description = cib.as_ref().map(|cib| describe(previous.as_ref(), cib)).unwrap_or_default();
+        context.line(printable::line(&format!("{}{description}", heading(checkpoint))));
+        previous = cib;
     }
     Ok(())
+}
+
+fn heading(checkpoint: &Checkpoint) -> String {
+    format!("checkpoint {}: date {}", checkpoint.number, format_local(checkpoint.written as i64))
+}
+
+/// Returns the CIB of a checkpoint, or `None` if pcsd refuses the request or the CIB cannot be parsed. Such a checkpoint
+/// is still listed, but without a description.
+fn read_if_available(context: &mut Context, number: u64) -> Result<Option<Cib>, Failure> {
+    let response = context.run_raw(rest::CONFIG_CHECKPOINT, &CheckpointOf { number })?;
+    Ok(response.result.as_str().and_then(|text| Cib::parse(text).ok()))
 }
 
 /// Returns how many of the newest checkpoints to describe. Each description takes a request for a whole CIB.
@@ -57,7 +67,7 @@ fn described_count(context: &Context) -> usize {
     if context.options.has("--full") {
         usize::MAX
     } else if crate::version::is_called_pcs() {
-        // Under the name pcs, programs read these lines.
+        // Scripts that call this program as `pcs` parse the lines, and expect nothing after the date.
         0
     } else {
         DESCRIBED_MAX
@@ -147,7 +157,9 @@ pub fn restore(context: &mut Context, words: &[String]) -> Done {
     let [number] = words else { return Err(usage()) };
     let mut cib = parse(&read_checkpoint(context, number)?)?;
     let current = parse(&cluster::cib_text(context)?)?;
-    // Copy the current CIB's last-write attributes, so that the push undoes all earlier changes but no concurrent one.
+    // A push is refused if it would undo changes, which it detects by comparing the last-write attributes with those of
+    // the live CIB. A restore is meant to undo changes, so the checkpoint gets the current attributes. A change that is
+    // made between this read and the push is still detected.
     let root = cib.root();
     for name in Cib::LAST_WRITE {
         match current.attr(current.root(), name) {

@@ -12,7 +12,7 @@ use rhapsody_rest::state::CibOf;
 use rhapsody_text::printable;
 
 pub fn run(context: &mut Context, words: &[String]) -> Done {
-    // pcs had `config export pcs-commands`, whose error names the replacement.
+    // Older versions of pcs have `config export pcs-commands`. Its users get an error that names the replacement.
     if words.first().is_some_and(|word| word.starts_with("pcs-commands")) {
         return Err(missing::error(&["config".to_owned(), "export".to_owned()]));
     }

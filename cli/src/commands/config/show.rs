@@ -44,8 +44,8 @@ pub fn cib_sections(context: &mut Context, config: Configuration) -> Result<Vec<
     let config = context.for_display(config);
     let resources = config.resources.unwrap_or_default();
     let (services, devices) = split_off_fence_devices(&resources);
-    let resource_defaults = defaults::lines(&config.resource_defaults.unwrap_or_default(), false);
-    let operation_defaults = defaults::lines(&config.operation_defaults.unwrap_or_default(), false);
+    let resource_defaults = defaults::lines(&config.resource_defaults.unwrap_or_default(), Ids::Hidden);
+    let operation_defaults = defaults::lines(&config.operation_defaults.unwrap_or_default(), Ids::Hidden);
     Ok(vec![
         titled("Resources:", resource::config::text(&services, &resources, &[])),
         titled("Stonith Devices:", resource::config::text(&devices, &resources, &[])),
@@ -79,7 +79,9 @@ fn tags_section(lines: Vec<String>) -> Vec<String> {
     std::iter::once("Tags:".to_owned()).chain(lines.iter().map(|line| format!(" {line}"))).collect()
 }
 
-/// Reads the cluster's corosync.conf. When files are used, reads the `--corosync_conf` file, or else this machine's.
+/// Reads the file of `--corosync_conf`; or else, with `-f`, this machine's corosync.conf; or else the cluster's.
+///
+/// If the cluster's file cannot be parsed, the result is `None`, so that the sections of the CIB are still shown.
 fn read_corosync_conf(context: &mut Context) -> Result<Option<Conf>, Failure> {
     if let Some(path) = context.options.value("--corosync_conf") {
         return target_conf::read(path).map(Some);

@@ -15,6 +15,8 @@ pub fn all(context: &mut Context, words: &[String]) -> Done {
     print_selected(context, words, |all| all)
 }
 
+/// Lists the location constraints. After `resources` or `nodes` they are grouped, and the output is always text:
+/// `--output-format` has no effect on those two forms.
 pub fn location(context: &mut Context, words: &[String]) -> Done {
     match words {
         [keyword, ids @ ..] if keyword == "resources" => print_by_resource(context, ids),

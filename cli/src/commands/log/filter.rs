@@ -14,7 +14,8 @@ pub struct Filter {
 
 impl Filter {
     pub fn from_options(options: &Options) -> Filter {
-        // The log is also read while the cluster is down, and for resources that have been removed.
+        // Events name primitives, so a group or clone is replaced by the primitives in it. If that lookup fails, the id
+        // is used as given, because the log must also work while the cluster is down, and for removed resources.
         let resources = options.value("--resource").map(|id| {
             local_cib(options).and_then(|cib| primitives_in(&cib, id)).unwrap_or_else(|| vec![id.to_owned()])
         });
@@ -49,7 +50,8 @@ fn primitives_in(cib: &Cib, id: &str) -> Option<Vec<String>> {
     Some(primitives.filter_map(|element| cib.attr(element, "id")).map(str::to_owned).collect())
 }
 
-/// Returns whether the entry concerns the node or resource `name`. `subject` is the one in the event's fields, if any.
+/// Returns whether the entry concerns the node or resource `name`. `subject` is the node or resource that the
+/// event's fields name, if any. For an event with several subjects, the words of the line are searched instead.
 fn is_about(entry: &Entry<'_>, subject: Option<&str>, name: &str) -> bool {
     match subject {
         // `web:1` is an instance of `web`.

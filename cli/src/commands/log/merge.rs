@@ -29,6 +29,7 @@ pub fn merge(journals: &[OfNode]) -> (Vec<Entry<'_>>, Story) {
     let mut occurrences: BTreeMap<String, Occurrence> = BTreeMap::new();
     let mut entries: Vec<Entry<'_>> = Vec::new();
     for (journal, event) in events_by_time(journals) {
+        // A failover spans several nodes, so every formatter must see the event. Only its own journal's makes lines.
         for (other, formatter) in formatters.iter_mut().enumerate() {
             if other != journal {
                 formatter.overhear(event);
@@ -44,6 +45,7 @@ pub fn merge(journals: &[OfNode]) -> (Vec<Entry<'_>>, Story) {
                 entries.push(Entry { node: &journals[journal].node, event, line });
             }
         }
+        // The event may show that an earlier line was wrong, for example that a failover did not last. Replace that line.
         if let Some((disproved_text, correction)) = formatters[journal].take_withdrawn()
             && let Some(entry) = entries.iter_mut().rfind(|entry| entry.line.text == disproved_text)
         {
@@ -64,8 +66,10 @@ fn events_by_time(journals: &[OfNode]) -> Vec<(usize, &Event)> {
     events
 }
 
-/// A node's own record of an event is preferred. Another node's copy of an operation is needed only if the journal of
-/// the node that ran it is missing. A single journal is shown in full.
+/// Returns whether the event belongs in the merged log.
+///
+/// A journal also has events that happened on other nodes. With a single journal, all are shown. With several, such an
+/// event is dropped, unless it is about a resource and the journal of the node on which it happened is missing.
 fn is_needed(event: &Event, journals: &[OfNode]) -> bool {
     if !event.is_elsewhere() || journals.len() == 1 {
         return true;

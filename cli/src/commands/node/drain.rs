@@ -8,11 +8,14 @@ use crate::{Done, dry_run};
 use rhapsody_rest as rest;
 use rhapsody_rest::rolling::{NodeDrain, NodeReturn, TIMEOUT_S};
 
-/// The most steps that one request has. That is the request of a rehearsal.
+/// The largest number of steps, each with its own timeout, that pcsd performs for one request. A rehearsal has that many.
 const REQUEST_STEPS_MAX: u64 = 4;
 
-/// Returns the timeout of each step in seconds, and raises `--wait` to cover a whole request. Call it before the first
-/// request, because the target takes its timeout from `--wait` when it is created.
+/// Returns the timeout of one step in seconds, which is the value of `--wait` or else the default.
+///
+/// It also multiplies `--wait` by [`REQUEST_STEPS_MAX`]. The connection to pcsd derives its own timeout from that option,
+/// and must not expire while pcsd is still working through the steps. The connection reads the option only when it is
+/// created, so call this before the first request.
 pub fn configure_timeouts(context: &mut Context) -> Result<u64, Failure> {
     let step_s = context.wait_seconds()?.filter(|seconds| *seconds > 0).unwrap_or(TIMEOUT_S);
     context.options.set("--wait", Some(&step_s.saturating_mul(REQUEST_STEPS_MAX).to_string()));
@@ -37,6 +40,8 @@ pub fn drain(context: &mut Context, words: &[String]) -> Done {
 
 /// Shows which other nodes the drain will wait for. It takes them from a preview, because the drain's own reports
 /// arrive only with its response, and the wait can be long.
+///
+/// The preview's other reports, including errors, are dropped, because the drain itself reports them again.
 fn print_awaited_nodes(context: &mut Context, request: &NodeDrain) -> Done {
     let params = serde_json::from_value(rest::NODE_DRAIN.params(request)).unwrap_or_default();
     let preview = rest::preview::Request { command: rest::NODE_DRAIN.name.to_owned(), params };

@@ -16,6 +16,8 @@ pub enum Mode {
     Maintenance,
 }
 
+/// Puts the nodes into `mode`. `--reason` and `--until` are recorded by pcsd on the live cluster, so a dry run leaves
+/// them out and shows only the change of the mode.
 pub fn enter(context: &mut Context, words: &[String], mode: Mode) -> Done {
     check_arguments(context, words)?;
     if context.options.has("--reason") || context.options.has("--until") {

@@ -120,24 +120,24 @@ pub fn describe_lines(parameter: &Parameter, description: &str) -> Vec<String> {
 
 /// Formats the name, followed by its flags in parentheses.
 fn heading(parameter: &Parameter) -> String {
-    let mut notes = Vec::new();
+    let mut flags = Vec::new();
     if parameter.advanced {
-        notes.push("advanced use only".to_owned());
+        flags.push("advanced use only".to_owned());
     }
     if parameter.required {
-        notes.push("required".to_owned());
+        flags.push("required".to_owned());
     }
     if parameter.deprecated {
-        notes.push("deprecated".to_owned());
+        flags.push("deprecated".to_owned());
     }
     // Groups with this prefix are generated for the older `unique` flag, and are not shown.
     if let Some(group) = parameter.unique_group.as_ref().filter(|group| !group.starts_with("__pcs")) {
-        notes.push(format!("unique group: {group}"));
+        flags.push(format!("unique group: {group}"));
     }
-    if notes.is_empty() {
+    if flags.is_empty() {
         parameter.name.clone()
     } else {
-        format!("{} ({})", parameter.name, notes.join("; "))
+        format!("{} ({})", parameter.name, flags.join("; "))
     }
 }
 

@@ -50,7 +50,7 @@ pub fn resources(context: &mut Context) -> Result<Resources, Failure> {
     context.run(table::RESOURCE_GET_CONFIGURED_RESOURCES, &Default::default())
 }
 
-/// [`resources`], then [`Context::for_display`].
+/// Like [`resources`], with the values prepared for output by [`Context::for_display`].
 pub fn for_display(context: &mut Context) -> Result<Resources, Failure> {
     resources(context).map(|resources| context.for_display(resources))
 }

@@ -154,7 +154,8 @@ fn warn_of_late_keywords(keyword: &str, parent_words: &Groups) {
         if !parent_words.has(word) {
             continue;
         }
-        // Only the name `pcs` prints deprecations, but this form is easily misread, so it always gets a warning.
+        // `deprecated!` prints only if the program is called as `pcs`. But `clone meta ...` looks as if it set the
+        // clone's attributes, so it gets a warning under any other name too.
         if is_clone_meta(keyword, word) && !crate::version::is_called_pcs() {
             eprintln!(
                 "Warning: 'meta' after '{keyword}' sets those of the resource itself; add --future for the \

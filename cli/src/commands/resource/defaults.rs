@@ -60,7 +60,7 @@ pub fn config(context: &mut Context, words: &[String], kind: Kind) -> Done {
     match format {
         "json" => context.line(json::line(&defaults)),
         "cmd" => context.commands(&commands(&defaults, kind)),
-        _ => lines(&defaults, full).iter().for_each(|line| context.line(line)),
+        _ => lines(&defaults, Ids::shown_if(full)).iter().for_each(|line| context.line(line)),
     }
     Ok(())
 }
@@ -69,20 +69,19 @@ fn is_expired(set: &Nvset) -> bool {
     set.rule.as_ref().is_some_and(|rule| rule.in_effect == "EXPIRED")
 }
 
-/// Formats the sets as text. `show_ids` adds the ids of pairs and rules.
-pub fn lines(defaults: &Defaults, show_ids: bool) -> Vec<String> {
-    let instance = defaults.instance_attributes.iter().flat_map(|set| set_lines("Attributes", set, show_ids));
-    let meta = defaults.meta_attributes.iter().flat_map(|set| set_lines("Meta Attrs", set, show_ids));
+/// Formats the sets as text. `ids` applies to the pairs and rules; a set's own id is always shown.
+pub fn lines(defaults: &Defaults, ids: Ids) -> Vec<String> {
+    let instance = defaults.instance_attributes.iter().flat_map(|set| set_lines("Attributes", set, ids));
+    let meta = defaults.meta_attributes.iter().flat_map(|set| set_lines("Meta Attrs", set, ids));
     instance.chain(meta).collect()
 }
 
-fn set_lines(title: &str, set: &Nvset, show_ids: bool) -> Vec<String> {
+fn set_lines(title: &str, set: &Nvset, ids: Ids) -> Vec<String> {
     let effect = set.rule.as_ref().map_or("", nvset_text::effect_suffix);
     let mut heading = format!("{title}{effect}: {}", set.id);
     if !set.options.is_empty() {
         heading.push_str(&format!(" {}", nvset_text::options_line(&set.options)));
     }
-    let ids = Ids::shown_if(show_ids);
     let mut body = Vec::new();
     for nvpair in sorted_by_name(&set.nvpairs) {
         let id = ids.suffix(&nvpair.id);

@@ -148,14 +148,17 @@ fn print_names(context: &mut Context, operation: Call<Nothing, Vec<String>>) -> 
     Ok(())
 }
 
+/// Lists the standards of agents. Any arguments are ignored.
 pub fn standards(context: &mut Context, _words: &[String]) -> Done {
     print_names(context, table::RESOURCE_AGENT_LIST_STANDARDS)
 }
 
+/// Lists the providers of OCF agents. Any arguments are ignored.
 pub fn providers(context: &mut Context, _words: &[String]) -> Done {
     print_names(context, table::RESOURCE_AGENT_LIST_OCF_PROVIDERS)
 }
 
+/// Lists all agents, or those of `STANDARD[:PROVIDER]`. Further arguments are ignored.
 pub fn agents(context: &mut Context, words: &[String]) -> Done {
     let request = AgentsRequest { standard_provider: words.first().cloned() };
     let names: Vec<String> =

@@ -66,6 +66,7 @@ impl Filter {
 
 /// Formats all resources of one kind.
 fn overview_text(mut model: Status, kind: ResourceKind, filter: &Filter) -> String {
+    // If the filter hides the resources of both kinds, report that none is active, instead of that none is configured.
     let is_filtered = filter.hide_inactive || filter.node.is_some();
     if is_filtered && filtered_text(&model, None, filter).is_none() {
         return NO_ACTIVE_RESOURCES.to_owned();
@@ -103,6 +104,7 @@ fn resource_or_tag_text(
 /// Formats the resource `id`, or all resources. Returns `None` if the text would list no resource.
 fn filtered_text(model: &Status, id: Option<&str>, filter: &Filter) -> Option<String> {
     let text = model.pcs_resources_text(filter.hide_inactive, id, filter.node.as_deref());
+    // Instead of an empty list, the formatter returns one of these sentences.
     let is_placeholder = matches!(
         text.trim().trim_start_matches("* "),
         "" | "No resources" | NO_ACTIVE_RESOURCES | NO_RESOURCES

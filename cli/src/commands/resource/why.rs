@@ -163,7 +163,10 @@ fn node_lines(node: &NodeReasons) -> Vec<String> {
     lines
 }
 
-/// On an unavailable node, a negative score that only comes from another resource's absence adds no information.
+/// Returns whether `part` only repeats the node's obstacle, such as being offline.
+///
+/// The obstacle also keeps the other resources of a group or colocation off the node, which gives this resource a
+/// negative score there. That score is worth showing only if it has `origins`, which are bans of those other resources.
 fn is_implied_by_obstacle(node: &NodeReasons, part: &Part) -> bool {
     !node.obstacles.is_empty() && part.other.is_some() && part.score < 0 && part.origins.is_empty()
 }

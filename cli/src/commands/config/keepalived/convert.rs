@@ -101,6 +101,7 @@ fn uname_rule(nodes: &BTreeSet<&str>, operator: &str, separator: &str) -> String
 impl<'a> Builder<'a> {
     /// Adds the resource group for one set of addresses. The first peer with the highest priority supplies its settings.
     fn add_group(&mut self, peers: &[Peer<'a>], omissions: &mut Omissions) {
+        // Of equal priorities `max_by_key` returns the last, so the peers are reversed to get the first.
         let Some(preferred) = peers.iter().rev().map(|peer| peer.group).max_by_key(|group| group.priority)
         else {
             return;
@@ -127,7 +128,11 @@ impl<'a> Builder<'a> {
         self.add_scores(&id, peers);
     }
 
-    /// Adds the resource for `address`, and returns its id. Refuses an address that one resource cannot express.
+    /// Adds the resource for `address`, and returns its id.
+    ///
+    /// One resource serves all nodes, so it has one prefix length and at most one interface. If the peers use different
+    /// interfaces, it names none, and the agent chooses the interface by the address's network. The address is recorded
+    /// as refused if the prefix lengths differ, or if the agent would have to choose but the address has no network.
     fn add_address(&mut self, address: &Address, peers: &[Peer<'_>], omissions: &mut Omissions) -> String {
         let Address { ip, prefix, interface, label } = address;
         let mut nic = interface.as_ref();
@@ -135,7 +140,6 @@ impl<'a> Builder<'a> {
             let other = group.addresses.iter().find(|other| other.ip == *ip).unwrap_or(address);
             let interface_differs = other.interface != *interface;
             if interface_differs {
-                // Without a name, the agent finds the interface by the address's network.
                 nic = None;
             }
             let has_no_network = matches!(*prefix, IPV4_HOST_PREFIX | IPV6_HOST_PREFIX);
@@ -170,14 +174,23 @@ impl<'a> Builder<'a> {
         self.resources.insert(id, resource);
     }
 
-    /// Adds the location scores. A negative score would ban the group, so a penalty for failing a check becomes a bonus
-    /// for passing it. Nodes without that check always get the bonus.
+    /// Adds the location constraints that make the group prefer the node that keepalived would elect.
+    ///
+    /// A node's base score is its priority. keepalived subtracts a negative weight while a check fails, but here a
+    /// negative total would ban the group from the node. So the weight is added while the check passes instead, which
+    /// ranks the nodes in the same order. A node that does not track the check can never fail it, so it gets that bonus
+    /// permanently, as part of its base score.
+    ///
+    /// For example, n1 has the priority 110 and a check with the weight -20, and n2 has the priority 100 and no check.
+    /// Then n2 always scores 120, while n1 scores 130 if the check passes and 110 if it fails.
+    ///
+    /// A check with [`BAN_WEIGHT`] gets a bonus in the same way, and also bans the group from a node on which it fails.
     fn add_scores(&mut self, group_id: &str, peers: &[Peer<'a>]) {
         let trackers = self.register_trackers(peers);
         for Peer { node, group } in peers {
-            let spared =
+            let untracked =
                 trackers.iter().filter(|tracker| tracker.weight <= 0 && !tracker.nodes.contains(node));
-            let score = group.priority + spared.map(Tracker::bonus).sum::<i64>();
+            let score = group.priority + untracked.map(Tracker::bonus).sum::<i64>();
             let location = json!({"type": "location", "resource": group_id, "node": node, "score": score});
             self.constraints.push(location);
         }

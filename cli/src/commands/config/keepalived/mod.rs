@@ -30,7 +30,7 @@ struct Omissions {
     /// Keywords of the VRRP protocol and of the daemon itself.
     unneeded: BTreeSet<String>,
     /// Differences in behaviour that do not prevent the import.
-    notes: BTreeSet<String>,
+    warnings: BTreeSet<String>,
 }
 
 impl Omissions {
@@ -42,7 +42,7 @@ impl Omissions {
             lines.push(format!("Not needed without VRRP: {}", keywords.join(", ")));
         }
         lines.extend(self.refused.iter().map(|setting| format!("Left out: {setting}")));
-        lines.extend(self.notes.iter().cloned());
+        lines.extend(self.warnings.iter().cloned());
         lines.iter().map(|line| format!("# {}\n", printable::line(line))).collect()
     }
 }
@@ -53,7 +53,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let node_files = read_arguments(words).map_err(Failure::Message)?;
     let (text, omissions) = import(&node_files, context.options.force()).map_err(Failure::Message)?;
-    for line in omissions.refused.iter().chain(&omissions.notes) {
+    for line in omissions.refused.iter().chain(&omissions.warnings) {
         eprintln!("Warning: {}", printable::line(line));
     }
     context.line(text.trim_end());

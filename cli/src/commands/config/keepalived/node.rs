@@ -220,7 +220,7 @@ impl Reader<'_> {
             group.preempts = member.preempts;
         }
         if member.tracked.iter().any(|tracked| tracked.weight != BAN_WEIGHT) {
-            self.note(format!("{}: the weights of {} apply to the whole group.", group.name, member.name));
+            self.warn(format!("{}: the weights of {} apply to the whole group.", group.name, member.name));
         }
         group.addresses.extend(member.addresses);
         group.tracked.extend(member.tracked);
@@ -284,7 +284,7 @@ impl Reader<'_> {
     fn parse_user(&mut self, item: &Item, words: &[String]) -> Option<String> {
         match words {
             [user, group] if user != group => {
-                self.note(format!("Scripts of the user {user} run with that user's own group, not {group}."));
+                self.warn(format!("Scripts of the user {user} run with that user's own group, not {group}."));
             }
             [_, _, _, ..] => self.refuse(item, "has too many words; put a command with arguments in quotes"),
             _ => {}
@@ -332,21 +332,21 @@ impl Reader<'_> {
                 ("dev", Some(name)) => address.interface = Some(name.clone()),
                 ("label", Some(label)) => address.label = label.rsplit(':').next().map(str::to_owned),
                 ("scope", Some(scope)) if scope == "global" => {}
-                ("brd", Some(_)) => self.note(format!("{ip} gets the broadcast address of its network.")),
+                ("brd", Some(_)) => self.warn(format!("{ip} gets the broadcast address of its network.")),
                 (word, _) => self.refuse(item, &format!("has '{word}', which has no equivalent")),
             }
         }
         Some(address)
     }
 
-    /// Records a keyword that is not converted: as unneeded, in a note, or as refused.
+    /// Records a keyword that is not converted: as unneeded, in a warning, or as refused.
     fn record_unused(&mut self, item: &Item) {
         let keyword = item.keyword.as_str();
         let is_gratuitous_arp = keyword.trim_start_matches("vrrp_").starts_with("garp_");
         if is_gratuitous_arp || UNNEEDED_KEYWORDS.contains(&keyword) {
             self.omissions.unneeded.insert(keyword.to_owned());
         } else if MAIL_KEYWORDS.contains(&keyword) {
-            self.note(
+            self.warn(
                 "The settings for mail are left out. \
                  Create an alert with the program /usr/lib/rhapsody/alerts/mail.",
             );
@@ -359,7 +359,7 @@ impl Reader<'_> {
         self.omissions.refused.push(format!("{}: '{}' {problem}", item.location, item.keyword));
     }
 
-    fn note(&mut self, text: impl Into<String>) {
-        self.omissions.notes.insert(text.into());
+    fn warn(&mut self, text: impl Into<String>) {
+        self.omissions.warnings.insert(text.into());
     }
 }

@@ -37,7 +37,8 @@ pub fn hooks(
 ) -> Vec<Parameters> {
     let leaving = leaving_script(scripts, name, omissions);
     let notify = scripts.get("notify");
-    // A group stops in reverse order, and `notify` must run last in both directions.
+    // The `notify` script must run after the more specific scripts, both on start and on stop. A group starts its members
+    // in order and stops them in reverse, so `notify` gets two hooks: the first for the stop, and the last for the start.
     let hooks = [
         notify.map(|script| script.hook("on_stop", &notify_arguments(kind, name, "BACKUP"))),
         leaving.map(|script| script.hook("on_stop", "")),
@@ -47,14 +48,14 @@ pub fn hooks(
     hooks.into_iter().flatten().collect()
 }
 
-/// Selects the script that runs when the addresses leave a node, and notes the different ones that are dropped.
+/// Selects the script that runs when the addresses leave a node, and warns of each different one that is dropped.
 fn leaving_script<'a>(scripts: &'a Scripts<'_>, name: &str, omissions: &mut Omissions) -> Option<&'a Script> {
     let mut candidates =
         LEAVING_KEYWORDS.into_iter().filter_map(|keyword| Some((keyword, scripts.get(keyword)?)));
     let (used, script) = candidates.next()?;
     for (unused, _) in candidates.filter(|(_, other)| *other != script) {
-        let note = format!("{name}: {used} runs whenever the addresses leave a node, and {unused} never.");
-        omissions.notes.insert(note);
+        let warning = format!("{name}: {used} runs whenever the addresses leave a node, and {unused} never.");
+        omissions.warnings.insert(warning);
     }
     Some(script)
 }
