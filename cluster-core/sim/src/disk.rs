@@ -43,8 +43,9 @@ impl Disk {
         Disk { stored: Some(document), ..Disk::default() }
     }
 
-    /// Completes a write as the real store does. A later write supersedes an earlier one, and the same configuration
-    /// with different persistent state replaces the current file.
+    /// Completes a write as the real store does. It is ignored if a later write has completed already. Otherwise the
+    /// current file becomes the previous one, unless the configuration is the same and only the node's persistent
+    /// state differs.
     pub fn put(&mut self, write: WriteId, document: Document) {
         if write < self.last_write {
             return;
@@ -60,8 +61,9 @@ impl Disk {
         self.missed = None;
     }
 
-    /// Removes a stored version that is above the one being written, because it was rolled back. That needs no free
-    /// space.
+    /// If `next` has a lower version than the stored file, the node has rolled a change back. This then deletes the
+    /// stored file, so that the previous one takes its place. Deleting needs no free space, so it also happens when
+    /// the write of `next` fails. It is skipped if a later write has completed already.
     pub fn roll_back(&mut self, write: WriteId, next: &Document) {
         if write >= self.last_write && self.version().is_some_and(|stored| stored > version_of(next)) {
             self.stored = self.older.take();

@@ -125,8 +125,12 @@ pub struct Position {
 }
 
 impl Position {
-    /// Whether this configuration contains `change`. A later quorate view began with every earlier change. Within one
-    /// view an equal version is not enough, because a rolled-back change may have had it.
+    /// Whether this configuration contains `change`. It does in three cases:
+    ///
+    /// - It is that very revision.
+    /// - It was in force in a later quorate view, because such a view starts with all changes of earlier ones.
+    /// - It has a higher version in the view of the change. An equal version is not enough, because a different
+    ///   change that was rolled back may have had the same version.
     pub fn includes(&self, change: &Revision) -> bool {
         self.revision == *change || (self.since, self.revision.version) > (change.made_in, change.version)
     }

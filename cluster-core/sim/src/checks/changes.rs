@@ -8,7 +8,8 @@ use crate::xml::has_marker;
 use rhapsody_node::format::SPEAKS;
 
 impl Checks {
-    /// Records that node `m` has acknowledged the change with this marker to its client.
+    /// Records that node `m` has acknowledged the change with this marker to its client. If it is not on a majority
+    /// of the disks and the witness stores nothing, it is also recorded as one that may be lost.
     pub fn acknowledge(world: &mut World, m: usize, marker: String) {
         if world.plan.witness_is_stateless
             && !Self::is_majority(world, m, &disks_with(&world.machines, &marker))
@@ -18,8 +19,9 @@ impl Checks {
         world.checks.acknowledged.push(marker);
     }
 
-    /// Must be called before a disk loses data. A change that `lms` let this node acknowledge alone has no other
-    /// copy, so it may be lost (docs/known-limits.md).
+    /// Must be called before the disk of machine `m` loses data. With an `lms` witness, a node may acknowledge a
+    /// change that is on no other disk. The loss of such a change is a known limit (docs/known-limits.md), so this
+    /// stops requiring it to survive, and allows its version to be used again.
     pub fn before_damage(world: &mut World, m: usize) {
         if !world.plan.has_lms_witness() {
             return;
@@ -29,12 +31,15 @@ impl Checks {
         if lost == 0 {
             return;
         }
-        // Another disk may have the version of a lost change for one that was never acknowledged.
+        // Each lost change had raised the epoch by one, so lower the highest acknowledged version by their number.
+        // The newest version on the other disks is only an upper bound, because it may belong to a change that was
+        // never acknowledged.
         let (admin_epoch, epoch) = checks.highest_acknowledged;
         let without_lost = (admin_epoch, epoch.saturating_sub(lost as u64));
         let others = (0..machines.len()).filter(|other| *other != m);
         let newest_elsewhere = others.filter_map(|other| machines[other].disk.version()).max();
         checks.highest_acknowledged = without_lost.min(newest_elsewhere.unwrap_or_default());
+        // No stored version is relied on here, so every version above the highest acknowledged one may be reused.
         checks.forget_versions_above((0, 0));
     }
 
@@ -82,7 +87,8 @@ fn disks_with(machines: &[Machine], marker: &str) -> Vec<usize> {
     (0..machines.len()).filter(|m| machines[*m].disk.has(marker)).collect()
 }
 
-/// Whether another partition was allowed to replace the change, and the losing configuration was kept.
+/// Whether the loss of an acknowledged change is acceptable. The settings of the run must have allowed two partitions
+/// to accept changes, and a node must have saved the configuration with the change when it lost the merge.
 fn has_lost_allowed_merge(world: &World, marker: &str) -> bool {
     let checks = &world.checks;
     // Both halves of a two-node cluster may have accepted changes, unless one of them was fenced in time.

@@ -1,4 +1,8 @@
 //! Checks that a version identifies one configuration (S3), and that the CIB's cache key identifies its content.
+//!
+//! The first check remembers the digest that quorate nodes had for each version, and fails if it sees another. But a
+//! power cut may lose a change that was never acknowledged, and the next change then rightly gets the same version.
+//! Such versions are marked as reusable, and their digests are compared only within one view.
 
 use super::Checks;
 use crate::disk::Version;
@@ -6,11 +10,12 @@ use crate::world::World;
 use rhapsody_node::membership::view::ViewId;
 
 impl Checks {
-    /// S3: quorate nodes with one version have one digest.
+    /// S3: if node `m` is quorate, its digest is the one that quorate nodes have had for the same version.
     pub fn same_configuration(world: &mut World, m: usize) {
         let Some(node) = world.machines[m].node().filter(|node| node.is_quorate()) else { return };
         let belief = node.belief();
         let version = belief.config;
+        // Digests are compared within a scope. The default view id stands for the whole run.
         let scope = match &belief.view {
             Some(view) if is_unique_only_within_view(world, version) => view.id,
             _ => ViewId::default(),
@@ -63,15 +68,16 @@ impl Checks {
         world.checks.forget_unstored_versions(versions.max().unwrap_or_default());
     }
 
-    /// Allows the reuse of the versions above `stored` that were never acknowledged, because a power cut has lost them.
+    /// Marks the versions seen so far as reusable, if they are above both `stored` and the highest acknowledged one.
     pub fn forget_versions_above(&mut self, stored: Version) {
         let durable = stored.max(self.highest_acknowledged);
         let versions = self.digests.keys().map(|(_, version)| *version);
         self.reusable_versions.extend(versions.filter(|version| *version > durable));
     }
 
-    /// Called when all machines are off and no disk has a later version than `newest`. Disks that missed writes do
-    /// not know the last view numbers either, so a version may be reused even within the same view number.
+    /// Drops the digests of the versions above both `newest`, the highest on any disk, and the highest acknowledged
+    /// one. Called when all machines are off. Marking them as reusable would not be enough: the last view numbers may
+    /// be lost too, so a version may recur under the same view id.
     pub fn forget_unstored_versions(&mut self, newest: Version) {
         let durable = newest.max(self.highest_acknowledged);
         self.digests.retain(|(_, version), _| *version <= durable);

@@ -1,7 +1,9 @@
-//! Checks that the crash of a node process stops and starts no resource (S8).
+//! Checks that the crash of a node process stops and starts no resource (S8). There are two checks:
 //!
-//! A stop can be attributed to a crash only if there is no other fault near it. But a crash that leaves the node's
-//! state of each resource unchanged cannot cause a stop. That is checked at every crash, whatever else goes wrong.
+//! - No resource starts or stops shortly after a crash. This applies only if the crash is the only recent fault,
+//!   because another fault may be a good reason for a start or a stop.
+//! - The restarted process has the same state for each resource as the one that crashed, and so has no reason to act.
+//!   This does not depend on other faults.
 
 use super::{Checks, idle};
 use crate::world::World;
@@ -38,7 +40,8 @@ impl Checks {
             && self.settled_since.is_some_and(|since| since + SETTLED_BEFORE_MS < crashed_at)
     }
 
-    /// Prepares the check of the crash that ends a run. S8 applies only if no action is due anyway.
+    /// Called before the crash that ends a run. From then on every start and stop is a violation of S8, unless the
+    /// cluster has a reason of its own for one: a shutdown, a running stop, or an action that is due.
     pub fn final_crash(world: &mut World, m: usize) {
         // The crash cancels a blocked shutdown, so resources may start again.
         let has_shutdown = world.machines[m].node().is_some_and(knows_of_shutdown);
@@ -52,10 +55,13 @@ impl Checks {
         world.checks.settled_since = None;
     }
 
-    /// Checks, directly after a node process has started, that it has the resource states of the one that crashed.
+    /// Checks, directly after a node process has started, that it has the resource states of the one that crashed. If
+    /// that one died within a step, the states from before the step are accepted too. Resources that were or are busy
+    /// are skipped.
     pub fn state_survives_crash(world: &mut World, m: usize) {
         let before = std::mem::take(&mut world.machines[m].states_at_crash);
-        // A node that is declared fenced ignores a failed stop in order to retry it. Its next process does so again.
+        // Without a crash there is nothing to compare. A node that is declared fenced is skipped too, because each of
+        // its processes disregards a failed stop in order to retry it, which changes the state on purpose.
         if before.is_empty() || world.checks.falsely_fenced.contains_key(&m) {
             return;
         }

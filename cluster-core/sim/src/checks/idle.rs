@@ -48,7 +48,8 @@ fn is_idle_dc(machine: &Machine, now: u64) -> bool {
     now >= machine.resumes_at() && belief.idle && belief.quorate
 }
 
-/// The actions that the scheduler would compute for this machine's current CIB.
+/// The actions that the scheduler would compute for this machine's current CIB, as text. Pseudo-actions,
+/// cancellations, notifications and operations on nodes outside the view are left out.
 pub(super) fn pending_actions(world: &World, m: usize) -> Vec<String> {
     let Some(node) = world.machines[m].node() else { return Vec::new() };
     let options = rhapsody_scheduler::Options {
@@ -60,8 +61,9 @@ pub(super) fn pending_actions(world: &World, m: usize) -> Vec<String> {
     let members = node.belief().view.map(|view| view.members).unwrap_or_default();
     let is_member = |name: &str| members.keys().any(|id| world.machines[machine_index(*id)].name == name);
     let actions = transition.actions.iter().filter(|action| {
-        // Every transition cancels a monitor that has failed in maintenance. Every transition also notifies agents of
-        // a blocked stop or start, as in crm_simulate.
+        // Cancellations and notifications can recur in every transition, and so do not show that work is left. That
+        // happens for a monitor that has failed in maintenance, and for the notifications about a blocked stop or
+        // start, as in crm_simulate.
         action.kind != ActionKind::Pseudo
             && !matches!(action.task.as_str(), "cancel" | "notify")
             && (action.task == "stonith" || action.node.as_deref().is_some_and(is_member))
@@ -77,13 +79,13 @@ fn is_expected_to_find_work(world: &World, dc: usize) -> bool {
     histories.any(|history| needs_two_transitions(&cib, history)) || has_unstoppable_copy(world, &cib)
 }
 
-/// Whether a resource with this history is recovered over two transitions. There are two such cases.
+/// Whether the scheduler is expected to find more work for a resource after the transition that has recovered it.
+/// That is so in two cases:
 ///
-/// An instance whose promotion failed, or whose reload failed in the promoted role, is skipped by only one
-/// transition.
-///
-/// A history keeps only the last failure and the last operation. If the latter is a demote, the restart between the
-/// two is not visible, so the next transition has another one.
+/// - Its last failure is a promotion or a reload. After such a failure in the promoted role, one transition passes
+///   over the instance, but the next one considers it again.
+/// - It has a failure, and its last operation is a demote. The history keeps only those two entries, so the scheduler
+///   cannot see that the resource was restarted between them, and restarts it again.
 fn needs_two_transitions(cib: &Cib, history: Element) -> bool {
     recorded_task(cib, history, LAST_FAILURE).is_some_and(|failed| {
         matches!(failed, "promote" | "reload-agent")
@@ -98,9 +100,10 @@ fn recorded_task<'a>(cib: &'a Cib, history: Element, suffix: &str) -> Option<&'a
     cib.attr(entry, "operation")
 }
 
-/// Whether a resource runs twice after a split without fencing. While one copy is in maintenance or its node is
-/// detached, every transition restarts the resources that are ordered after it. That continues even if that machine
-/// is off, because the DC cannot know.
+/// Whether a resource is active on two nodes, in reality or according to the CIB, in a run with maintenance or a
+/// detached node. A split without fencing can leave two copies. The DC cannot stop the one on such a node, so every
+/// transition restarts the resources that are ordered after it. The CIB counts too, because the DC does not learn
+/// that such a node has lost power.
 fn has_unstoppable_copy(world: &World, cib: &Cib) -> bool {
     if !world.plan.has_injection(maintenance::BEGIN) && !world.plan.has_injection(upgrades::DETACH) {
         return false;

@@ -31,6 +31,7 @@ impl Checks {
     }
 }
 
+/// Records a new view of machine `m`. Fails if it is older than the previous one, or lacks quorum without a reason.
 fn check_and_record_view(world: &mut World, m: usize, view: &View) -> Result<(), String> {
     let history = &mut world.checks.machines[m];
     let previous = std::mem::replace(&mut history.view, view.id);
@@ -59,8 +60,9 @@ fn should_have_quorum(world: &World, m: usize, view: &View) -> bool {
         && Checks::is_in_healthy_majority(world, m)
 }
 
-/// A falsely fenced member may report another node as down that is running again. Treats that one as falsely fenced
-/// too.
+/// A falsely fenced member brings outdated status into a view. The view may then believe that some other node is
+/// down, although that node has restarted and runs resources. That is a consequence of the false fencing and not a
+/// bug, so this marks each such node as falsely fenced too.
 fn spread_false_fencing(world: &mut World, m: usize, view: &View) {
     if !world.checks.has_falsely_fenced_member(view) {
         return;
@@ -85,6 +87,8 @@ fn spread_false_fencing(world: &mut World, m: usize, view: &View) {
 fn end_false_fencing(checks: &mut Checks, view: &View) {
     if view.members.len() > 1 {
         checks.falsely_fenced.retain(|m, fenced_at| {
+            // In the simulation an incarnation is derived from the time at which its process started, so it can be
+            // compared with the time of the fencing.
             view.members.get(&node_id(*m)).is_none_or(|incarnation| *incarnation <= *fenced_at)
         });
     }

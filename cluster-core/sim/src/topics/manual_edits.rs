@@ -111,10 +111,14 @@ fn must_keep_quorum(world: &mut World, m: usize) {
 }
 
 fn lacks_quorum_without_excuse(world: &World, m: usize) -> bool {
-    !other_topic_has_removed_a_node(world) && world.machines[m].node().is_some_and(|node| !node.is_quorate())
+    !other_topic_may_have_cost_quorum(world)
+        && world.machines[m].node().is_some_and(|node| !node.is_quorate())
 }
 
-fn other_topic_has_removed_a_node(world: &World) -> bool {
+/// Whether something other than the edit may explain a loss of quorum. That is so once an injection that takes a node
+/// out of the cluster has run. In a run with any other injection, it is also so if a machine is down, was paused
+/// within the last two tokens, or has lost power before.
+fn other_topic_may_have_cost_quorum(world: &World) -> bool {
     let injections = &world.plan.injections;
     let was_cut_off = injections.iter().any(|injection| {
         matches!(injection.name, devices::WRONG_CONFIRMATION | upgrades::DETACH | leaving::TWO_STOPS)

@@ -53,8 +53,13 @@ pub struct Topic {
     pub repair: fn(&mut World),
 }
 
-/// The order and the names must not change, so add a new topic at the end. The first topic changes the number of
-/// nodes, each name seeds the topic's generator, and `named.txt` identifies failed runs by the number of topics.
+/// All topics, in the order in which they are applied to a plan. Add a new one at the end, and rename none, or the
+/// failed runs in `named.txt` can no longer be reproduced:
+///
+/// - A topic builds on the plan that the earlier ones have left. For example, the first may change the number of
+///   nodes.
+/// - The name seeds the topic's random generator, which is why some names differ from those of their modules.
+/// - `named.txt` gives the number of topics for a run, and the run uses that many from the start of this list.
 const ALL: &[(&str, Topic)] = &[
     ("configuration", configuration::TOPIC),
     ("operators", operators::TOPIC),

@@ -82,6 +82,7 @@ fn delete(cib: &mut Cib) {
     }
 }
 
+/// Adds the resource, unless it exists because its deletion was not applied.
 fn create(cib: &mut Cib, value: &str) {
     let Ok(parsed) = rhapsody_cib::Document::parse(&primitive(value)) else { return };
     if let (None, Some(resources)) = (find_primitive(cib), cib.resources()) {

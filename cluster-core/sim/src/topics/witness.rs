@@ -124,7 +124,8 @@ fn send_garbage(world: &mut World, m: usize, magnitude: u64) {
     world.garble_witness(m, &bytes);
 }
 
-/// The side with the vote gets a change, and fails around the time of its commit. Then the other side gets a change.
+/// Splits the cluster into halves. Then, three times, the side that has quorum fails, often just while it commits a
+/// change. Each failure gives the other side a chance to win the vote without having that change.
 fn draw_split(plan: &mut Plan, rng: &mut Rng) {
     let at = rng.between(FIRST_MS, 12_000);
     let first = rng.index(plan.nodes);

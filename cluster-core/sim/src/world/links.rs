@@ -27,7 +27,7 @@ const POLL_MAX_MS: u64 = 100;
 /// A packet between two nodes.
 #[derive(Clone)]
 pub enum Packet {
-    /// A heartbeat, with the links on which the sender receives the recipient's packets.
+    /// A heartbeat. The number is the bit mask of the links on which the sender receives the recipient's packets.
     Heartbeat(u8, Rc<Beat>),
     /// Data of the cluster protocol.
     Datagram(Vec<u8>),

@@ -136,7 +136,7 @@ impl World {
         }
     }
 
-    /// Schedules an event for an absolute time.
+    /// Schedules an event for an absolute time, or for now if that time has passed.
     pub fn at(&mut self, time: u64, event: Event) {
         self.queue.push(time.max(self.now), event);
     }

@@ -58,7 +58,8 @@ impl World {
         self.after(downtime_ms, Event::Boot { m });
     }
 
-    /// Applies a fence device's `on`, `off` or `reboot` to these supplies of machine `m`, or else to its storage.
+    /// Applies a fence device's `on`, `off` or `reboot` to the supplies of machine `m` that the device `feeds`. A
+    /// device that feeds none switches the machine's access to its storage instead.
     pub(super) fn switch(&mut self, m: usize, feeds: &'static [usize], action: &str) {
         if feeds.is_empty() {
             return self.switch_storage(m, action);

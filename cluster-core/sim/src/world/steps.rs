@@ -76,8 +76,9 @@ impl World {
         Now { mono_ms: self.now - machine.booted_at + MONO_AT_BOOT_MS, wall_ms }
     }
 
-    /// Runs a node's timers only at the deadline that it has requested, so that a forgotten deadline causes a
-    /// failure.
+    /// Handles a wake-up, unless it is outdated. It runs the links, and runs the node's timers only if the deadline
+    /// that the node has requested is due. So a node that forgets to request a deadline hangs, and the checks notice
+    /// that.
     pub(super) fn wake(&mut self, m: usize, process_id: u64) {
         let machine = &mut self.machines[m];
         let Some(process) = &mut machine.process else { return };
@@ -127,7 +128,9 @@ impl World {
         self.submit_step(m, step);
     }
 
-    /// Submits a step to the node. On a slow processor, steps queue up, while heartbeats keep their priority.
+    /// Submits a step to the node. Normally it runs at once. On a machine with a slow processor each step takes
+    /// `step_ms`, so it is queued behind the earlier ones. The first step of a process is never queued, and
+    /// heartbeats are not affected, because they are not steps.
     pub fn submit_step(&mut self, m: usize, step: Step) {
         let machine = &mut self.machines[m];
         let is_free = machine.step_ms == 0 && machine.busy_until.is_none_or(|until| self.now > until);
@@ -135,8 +138,9 @@ impl World {
             return self.step_node(m, step);
         }
         if let (Step::Input(Input::Timer), Some(process)) = (&step, &mut machine.process) {
+            // Clear the deadline, so that the timer does not fire again while it waits. The next step sets a new one.
             process.deadline = u64::MAX;
-            // Every queued step runs the node's timers, and sets the deadline again.
+            // Any step also runs the node's timers, so none is needed for them if another step is queued.
             if machine.busy_until > Some(self.now) {
                 return;
             }
@@ -146,7 +150,9 @@ impl World {
         self.later_in_process(m, done_at - self.now, move |world| world.step_node(m, step));
     }
 
-    /// Lets the node take a step, checks its state, and carries out the effects.
+    /// Lets the node take a step, checks its state, and carries out the effects. A client's request to a paused node
+    /// waits instead. If the machine's `dies_after` applies, only that many effects are carried out, and then the
+    /// process restarts.
     fn step_node(&mut self, m: usize, step: Step) {
         let machine = &self.machines[m];
         if self.now < machine.resumes_at() && step.is_from_client() {

@@ -11,13 +11,16 @@ use std::collections::VecDeque;
 const RETRY_MIN_MS: u64 = 50;
 const RETRY_MAX_MS: u64 = 400;
 const ECHOES_PER_HEARTBEAT: u64 = 4;
-/// The limit of unrequested reads and messages between two echoes, so that a flood cannot keep the node busy.
+/// The highest value of `Connection::unsolicited`. Above it the connection is closed, so that a witness that floods
+/// the node cannot keep it busy.
 const UNSOLICITED_MAX: u32 = 200;
-/// A request may be followed by one read and one reply, which are not unsolicited.
+/// The amount by which a normal reply raises `Connection::unsolicited`: one for the read, and one for the message.
 const SOLICITED_PER_REQUEST: u32 = 2;
-/// How far a vote's view numbers may be ahead of the current view, so that a witness cannot exhaust them.
+/// How far a vote's view numbers may be ahead of the current view. The cluster continues from those numbers, so a
+/// faulty witness could otherwise use them all up.
 const VIEWS_AHEAD_MAX: u64 = 1 << 32;
 
+/// The state of one connection, which is lost when it closes. Times are milliseconds on the caller's clock.
 #[derive(Debug, Default)]
 pub(super) struct Connection {
     stage: Stage,
@@ -27,9 +30,9 @@ pub(super) struct Connection {
     pub tls: bool,
     /// The witness supports the extension that persists changes.
     pub extended: bool,
-    /// The connection is closed at this time, unless an echo is answered first.
+    /// The connection is closed at this time, unless the handshake or the reply to an echo postpones it.
     pub expires: u64,
-    /// Until an echo is answered, there is no lease.
+    /// The witness has replied to an echo. No vote counts before that.
     pub has_lease: bool,
     /// The state of the witness's disk in the last reply to an echo.
     pub disk_is_failing: bool,
@@ -38,10 +41,12 @@ pub(super) struct Connection {
     pub next_echo: u64,
     /// The unanswered echoes, oldest first.
     echoes: VecDeque<SentEcho>,
-    /// See [`UNSOLICITED_MAX`].
+    /// Measures the traffic that the client has not asked for. Each read and each message adds one, each request
+    /// subtracts [`SOLICITED_PER_REQUEST`], and each echo resets it.
     unsolicited: u32,
     /// The current partition was described on this connection.
     pub reported: bool,
+    /// The witness's last decision for the current partition. [`Client::answer`] says whether it counts.
     pub answer: Answer,
     /// An administrator has called [`Client::force`] for the current partition.
     pub forced: bool,
@@ -77,6 +82,7 @@ impl Connection {
 }
 
 impl Client {
+    /// Opens a connection and begins the handshake, if a witness is configured.
     pub(super) fn connect(&mut self) {
         let Some(settings) = self.settings.clone() else { return };
         self.connection_number += 1;
@@ -112,6 +118,7 @@ impl Client {
         self.outputs.push(Output::Send(Message { sequence: Some(connection.sequence), ..message }.encode()));
     }
 
+    /// Sends an echo and schedules the next. Also repeats the request for the vote, if the witness needs that.
     pub(super) fn send_echo(&mut self) {
         let (Some(connection), Some(settings)) = (&mut self.connection, &self.settings) else { return };
         connection.next_echo = self.now + settings.heartbeat_ms / ECHOES_PER_HEARTBEAT;
@@ -244,7 +251,8 @@ impl Client {
         Ok(())
     }
 
-    /// Stores the vote in a message, unless it is for an earlier partition.
+    /// Stores the decision in a message, unless it is for an earlier partition. Fails if a witness with the extension
+    /// grants a range of view numbers that is empty, does not reach beyond the current view, or is too far ahead.
     fn handle_vote(&mut self, message: &Message) -> Result<(), String> {
         let (Some(connection), Some(partition)) = (&mut self.connection, &self.partition) else {
             return Ok(());
@@ -261,6 +269,7 @@ impl Client {
                 Answer::Granted(Grant { views: message.views })
             }
             Some(Vote::Yes) => return Err("its vote has invalid view numbers".to_owned()),
+            // A refusal names a revision if the reason is that the partition is outdated.
             Some(Vote::No) if message.revision.is_some() => Answer::Stale,
             Some(Vote::No) => Answer::Refused,
             Some(Vote::AskLater | Vote::Wait | Vote::Unchanged) | None => connection.answer,

@@ -1,8 +1,12 @@
-//! A node's end of the connection.
+//! A node's end of the connection to the witness.
 //!
-//! A vote is a lease for one partition. The lease runs from the sending of the last echo that was answered, so it ends
-//! before the witness drops a silent client. On a new connection, a vote counts only after one lease period, because a
-//! restarted witness may have forgotten a vote that another partition still counts.
+//! The witness gives its vote to one partition. Two rules keep a node from counting a vote that has moved elsewhere:
+//!
+//! - The vote is a lease. The client sends echoes, and each reply extends the lease to `lease_ms` after the echo was
+//!   sent. That is shorter than the silence after which the witness drops a client, so a node that is cut off stops
+//!   counting the vote before the witness gives it to another partition.
+//! - On a new connection, a vote counts only after one lease period. The witness may have restarted, and forgotten a
+//!   vote that another partition counts until its own lease ends.
 //!
 //! All times are milliseconds on the caller's monotonic clock.
 
@@ -123,7 +127,8 @@ pub struct Client {
 }
 
 impl Client {
-    /// Applies a corosync.conf. There is no vote until the next [`report`](Self::report).
+    /// Applies a corosync.conf; `settings` is `None` if it has no witness. The connection is closed if the settings
+    /// for it have changed. There is no vote until the next [`report`](Self::report).
     pub fn configure(&mut self, settings: Option<&Settings>, identity: Identity) {
         if settings.map(connection_settings) != self.settings.as_ref().map(connection_settings) {
             self.close(None);
@@ -139,7 +144,8 @@ impl Client {
         }
     }
 
-    /// Requests the vote for this partition, and releases the vote for any other.
+    /// Requests the vote for this partition, and releases the vote for any other. If no witness is configured, or the
+    /// partition is that of the last call, this only stores `position` for later reports.
     pub fn report(&mut self, now: u64, partition: Partition, position: Position) {
         self.position = position;
         if self.settings.is_none() || self.partition.as_ref() == Some(&partition) {
@@ -161,7 +167,8 @@ impl Client {
         self.partition.as_ref()
     }
 
-    /// The witness's answer as of the last [`tick`](Self::tick).
+    /// The witness's decision as of the last [`tick`](Self::tick). A vote that must not be counted yet, by the rules
+    /// in the [module's documentation](self), is returned as [`Answer::Undecided`].
     pub fn answer(&self) -> Answer {
         if self.contact_until > 0 && self.now >= self.contact_until {
             return Answer::Unreachable;
@@ -171,8 +178,9 @@ impl Client {
             Answer::Granted(_) if !connection.has_lease || self.now < connection.trusted_from => {
                 Answer::Undecided
             }
-            // A witness without persistent state would let a node with a new disk replace the cluster's configuration
-            // with an empty one.
+            // A vote without view numbers is from a witness that persists nothing, and so cannot refuse an outdated
+            // partition. A node without any configuration, as after the replacement of its disk, rejects that vote
+            // itself. With quorum, its empty configuration would replace the cluster's.
             Answer::Granted(Grant { views: None })
                 if self.position.revision.is_unset() && !connection.forced =>
             {
@@ -188,6 +196,7 @@ impl Client {
     }
 
     /// Requests the vote despite [`Answer::Stale`], because an administrator accepts the loss of the missed changes.
+    /// Does nothing in any other state.
     pub fn force(&mut self) {
         let is_stale = self.answer() == Answer::Stale;
         let Some(connection) = self.connection.as_mut().filter(|_| is_stale) else { return };
@@ -239,7 +248,9 @@ impl Client {
 
     /// Advances the time: connects, sends echoes, and expires the connection and the heuristics.
     pub fn tick(&mut self, now: u64) {
-        // Silence during a stall of this process says nothing about the witness. The lease ends nevertheless.
+        // A call that is more than half a lease late means that this process has stalled. The witness is not to blame
+        // for that silence, so it gets another lease period before it counts as unreachable. The vote is not
+        // extended: the connection still expires below.
         let has_stalled = self.deadline().is_some_and(|due| now > due + self.lease_ms() / 2);
         if has_stalled && self.now < self.contact_until {
             self.contact_until = now + self.lease_ms();
@@ -306,6 +317,7 @@ impl Client {
         self.connection.as_ref().is_some_and(Connection::is_established)
     }
 
+    /// Forgets the report of the partition, and the witness's decision about it.
     fn reset_answer(&mut self) {
         if let Some(connection) = &mut self.connection {
             connection.answer = Answer::Undecided;

@@ -9,6 +9,7 @@ use std::ops::RangeInclusive;
 /// The heartbeat intervals that a client may choose.
 const HEARTBEAT_MS: RangeInclusive<u32> = 1000..=120_000;
 
+/// A client's settings, its latest reports, and what it was sent. Times are milliseconds on the server's clock.
 #[derive(Debug, Default)]
 pub struct Client {
     pub connection: ConnectionId,
@@ -21,6 +22,7 @@ pub struct Client {
     /// The nodes in the client's corosync.conf.
     pub configured: BTreeSet<NodeId>,
     pub config_version: u64,
+    /// The view of its last list of members, or until then that of its `Init` message.
     pub ring: Ring,
     /// `None` until the client has reported its members.
     pub partition: Option<Partition>,
@@ -36,9 +38,11 @@ pub struct Client {
     pub pending_reply: Option<Vec<u8>>,
     /// The sequence number of the last decision that was sent.
     sequence: u32,
+    /// See [`Client::may_hold_vote`]. Unlike `decision`, this outlasts the report of a new partition.
     may_hold_vote: bool,
 }
 
+/// The result of an election for one client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Decision {
     Granted(Views),
@@ -159,6 +163,7 @@ impl Client {
         Message { ring: Some(self.ring), vote: Some(vote), ..request.reply(kind) }
     }
 
+    /// Applies the options that the request has, and returns the reply. Returns `None` for an invalid heartbeat.
     fn handle_set_option(&mut self, request: &Message) -> Option<Message> {
         let Message { heartbeat_ms, keep_active, .. } = *request;
         if let Some(heartbeat_ms) = heartbeat_ms {
@@ -168,7 +173,8 @@ impl Client {
         Some(Message { heartbeat_ms, keep_active, ..request.reply(Kind::SetOptionReply) })
     }
 
-    /// Stores a node list, and returns the vote for the reply. A list of members must include the client's own `node`.
+    /// Stores a node list, and returns the vote for the reply. Returns `None` if the type of the list is missing, or
+    /// if a list of members lacks its ring or the client's own `node`.
     fn handle_node_list(&mut self, node: NodeId, message: &Message) -> Option<Vote> {
         let nodes: BTreeSet<NodeId> = message.nodes.iter().copied().collect();
         match message.list? {
@@ -179,6 +185,8 @@ impl Client {
             }
             List::Members => {
                 self.ring = message.ring.filter(|_| nodes.contains(&node))?;
+                // The other options may be absent: only clients with the extension send `need`, `position` and
+                // `forced`, and only those with heuristics send `health`.
                 let need = message.need.unwrap_or_default();
                 self.partition = Some(Partition { ring: self.ring, members: nodes, need });
                 self.position = message.position.filter(|_| self.extended);
@@ -191,7 +199,9 @@ impl Client {
         }
     }
 
-    /// Handles the confirmation of a decision. Only that of the latest one, if it is a refusal, releases the vote.
+    /// Handles the client's confirmation of a decision. If it confirms the latest decision, and that is a refusal,
+    /// the client no longer counts the vote. The confirmation of an earlier refusal proves nothing, because a grant
+    /// may have followed it.
     fn handle_confirmation(&mut self, confirmation: &Message) {
         let is_refusal = matches!(self.decision, Some(Decision::Refused | Decision::Stale(_)));
         if is_refusal && confirmation.sequence == Some(self.sequence) {

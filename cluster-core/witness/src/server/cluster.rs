@@ -1,7 +1,15 @@
 //! The clients of one cluster, and the steps by which the vote moves between them.
 //!
-//! Refusals go out first. The winner gets the vote when they are confirmed, no disconnected client can still count the
-//! vote, and the decision is on disk. A failing disk does not hold up a vote whose view numbers it has stored ahead.
+//! Two partitions must never count the vote at the same time. So after each election:
+//!
+//! 1. The members of the losing partitions are sent a refusal.
+//! 2. The witness waits until each loser that had the vote has confirmed its refusal. If such a client has
+//!    disconnected instead, a persistent witness waits until that client's lease must have run out.
+//! 3. The winner is assigned a range of view numbers, which is written to disk.
+//! 4. The winner's members are sent the vote. If the write is slow, [`Disk::allows_vote`] says whether they may get
+//!    it before the write has completed.
+//!
+//! Times are milliseconds on the caller's monotonic clock.
 
 use super::client::{Client, Decision, Views, silence_timeout_ms};
 use super::disk::Disk;
@@ -14,9 +22,11 @@ use std::collections::BTreeMap;
 /// The number of views after its first for which a vote remains valid.
 const VIEWS_PER_GRANT: u64 = 8;
 
+/// The connected clients of one cluster, and the state of its vote.
 #[derive(Debug, Default)]
 pub struct Cluster {
     id: ClusterId,
+    /// The witness writes `memory` to disk.
     is_persistent: bool,
     /// The latest state, which may not be on disk yet.
     memory: Memory,
@@ -81,7 +91,8 @@ impl Cluster {
         Ok(node)
     }
 
-    /// Removes a client. If it may hold the vote, a persistent witness reserves the vote until the client's timeout.
+    /// Removes a client, and holds a new election. The client may not have noticed the disconnection, and may still
+    /// count the vote. A persistent witness therefore reserves the vote until the client would have timed out.
     pub fn leave(&mut self, now: u64, node: NodeId, out: &mut Vec<Output>) {
         if let Some(client) = self.clients.remove(&node)
             && client.may_hold_vote()
@@ -158,6 +169,7 @@ impl Cluster {
         self.decide(now, out);
     }
 
+    /// The time at which the reservation of the vote ends or a write becomes overdue, whichever is first.
     pub fn deadline(&self) -> Option<u64> {
         self.reserved_until.into_iter().chain(self.disk.deadline()).min()
     }
@@ -169,7 +181,8 @@ impl Cluster {
         }
     }
 
-    /// Holds an election, refuses the losers, and grants the vote once no loser can still hold it.
+    /// Holds an election, refuses the losers, and grants the vote once no loser can still hold it. Does nothing while
+    /// the reports of the clients contradict each other. It is called again after each event that may unblock it.
     fn decide(&mut self, now: u64, out: &mut Vec<Output>) {
         self.reserved_until.take_if(|until| now >= *until);
         let Some(candidates) = election::candidates(&self.clients, &self.memory) else { return };
@@ -186,7 +199,9 @@ impl Cluster {
         }
     }
 
-    /// Sends a refusal to the members of all candidates but the winner. Returns whether one may still hold the vote.
+    /// Sends a refusal to the members of all candidates but the winner. Without a winner, a candidate that awaits
+    /// members is not refused either. Returns whether a refused client may still count the vote, because it has not
+    /// confirmed the refusal yet.
     fn refuse_losers(
         &mut self,
         candidates: &[Candidate],
@@ -233,16 +248,24 @@ impl Cluster {
         }
     }
 
-    /// Chooses the view numbers for a new winner.
+    /// Chooses the range of view numbers in which a new winner may count the vote. It does not begin before the
+    /// winner's current view.
     fn next_views(&self, partition: &Partition) -> Views {
-        // A majority of the nodes shares a member with every quorum, which already orders their views.
+        // When partitions merge, the configuration of the latest quorate view wins, so quorate views must be numbered
+        // in the order in which they happened. A partition that has quorum only with the vote may share no node with
+        // the previous quorum. Its range must therefore begin above all that were granted before. A majority needs no
+        // such help, because one of its members knows the number of the previous quorate view.
         let floor = if partition.need == Need::Decisive { self.memory.views } else { 0 };
         let (current_view, _) = partition.ring;
         let first = floor.saturating_add(1).max(current_view);
         Views { first, last: first.saturating_add(VIEWS_PER_GRANT) }
     }
 
-    /// Updates the cluster's state for a grant, and requests a write if one is needed.
+    /// Records the winner as the holder of the vote, and requests a write if that changes the state or this process
+    /// has not written it yet.
+    ///
+    /// The stored revision is replaced by the winner's only if there is none, or if the winner
+    /// [overrides](Candidate::overrides_memory) it. Otherwise only a `Record` message changes it.
     fn store_grant(&mut self, now: u64, winner: &Candidate, views: Views, out: &mut Vec<Output>) {
         let mut memory = Memory {
             holders: winner.partition.members.clone(),
@@ -261,8 +284,10 @@ impl Cluster {
         if memory == self.memory && !self.disk.needs_first_write() {
             return;
         }
-        // The other fields need not delay the vote. View numbers are reserved ahead, and clients do not rely on the
-        // stored holders: they wait for one lease period on every new connection.
+        // The vote has to wait for a change of these three fields, however slow the disk is. It need not wait for
+        // `views`, because earlier writes have reserved view numbers ahead. Nor need it wait for `holders`, because
+        // clients allow for a witness that has forgotten them: on a new connection they count a vote only after one
+        // lease period.
         let is_required = memory.heartbeat_ms != self.memory.heartbeat_ms
             || memory.revision != self.memory.revision
             || memory.config_version != self.memory.config_version;
@@ -272,6 +297,7 @@ impl Cluster {
         }
     }
 
+    /// The connected clients that have reported the candidate's partition.
     fn members_of(&mut self, candidate: &Candidate) -> impl Iterator<Item = &mut Client> {
         self.clients.values_mut().filter(|client| client.partition.as_ref() == Some(&candidate.partition))
     }

@@ -1,6 +1,9 @@
-//! How much of a cluster's [`Memory`] is on the disk, and whether that is enough to vote.
+//! Tracks how much of a cluster's [`Memory`] is on the disk, and whether that is enough to vote.
 //!
-//! Each write reserves view numbers ahead. So votes stay ordered across a restart, even if later writes fail.
+//! Each vote is valid for a range of view numbers. A restarted witness must not hand out a range again, so the disk
+//! must have a number that is at least the end of the range before the vote is sent. To be able to vote while the
+//! disk is slow or failing, each write stores a number that is [`VIEWS_AHEAD`] higher than needed. The numbers up to
+//! the stored one are called reserved.
 
 use super::Memory;
 
@@ -49,6 +52,7 @@ impl Disk {
     /// Registers the completion of the write with this number.
     pub fn handle_written(&mut self, now: u64, number: u64) {
         self.written = self.written.max(number);
+        // The disk has made progress, so the wait for any further pending write starts again.
         self.busy_since = Some(now);
         if self.is_current() {
             self.written_views = self.requested_views;
@@ -84,6 +88,7 @@ impl Disk {
         self.busy_since.filter(|_| !self.is_overdue).map(|since| since + OPTIONAL_WRITE_TIMEOUT_MS)
     }
 
+    /// Marks the pending write as overdue once its deadline has passed.
     pub fn tick(&mut self, now: u64) {
         self.is_overdue |= self.deadline().is_some_and(|at| now >= at);
     }

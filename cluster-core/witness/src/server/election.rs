@@ -10,15 +10,18 @@ use std::collections::BTreeMap;
 /// A partition that asks for the vote.
 pub struct Candidate {
     pub partition: Partition,
+    /// The heartbeat interval of its members.
     pub heartbeat_ms: u64,
-    /// The partition shares a node with the last winner.
+    /// The partition shares a node with the one that got the vote last.
     pub is_active: bool,
-    /// The partition needs the vote on every member, and not all are connected.
+    /// The partition has quorum only with the vote, and some of its members are not connected. It cannot win yet,
+    /// because it becomes quorate only when every member has received the vote. Always false without the extension.
     pub awaits_members: bool,
-    /// The partition needs the vote, but lacks the persisted change or has an older corosync.conf.
+    /// The partition has quorum only with the vote, but lacks the persisted change or has an older corosync.conf. It
+    /// cannot win, unless `overrides_memory` applies, in which case this is false.
     pub is_stale: bool,
-    /// The partition is behind the persisted state, but has all nodes or an administrator's consent. A cluster that was
-    /// set up again under its old name is such a case.
+    /// The partition is behind the persisted state, but may replace that state with its own. That is so if it has all
+    /// configured nodes, as when a cluster was set up again under its old name, or if an administrator has forced it.
     pub overrides_memory: bool,
     /// `None` for clients without the extension.
     pub latest: Option<LatestConfiguration>,
@@ -36,21 +39,27 @@ pub struct LatestConfiguration {
 /// The higher rank wins. The fields are compared in order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
+    /// The partition has quorum even without the vote.
     is_majority: bool,
-    /// With `lms` a newcomer never takes the vote from an active partition.
+    /// The algorithm is `lms`, and the partition shares a node with the one that got the vote last.
     is_incumbent: bool,
     /// The connected members, plus those whose heuristics pass, minus those whose heuristics fail.
     score: usize,
     connected_members: usize,
     /// The partition had the vote last, and all members have `keep_active_partition_tie_breaker`.
     keeps_vote: bool,
+    /// The tie breaker names a node, and that node is a member.
     has_tie_breaker_node: bool,
-    /// The highest node id if that one wins ties, or else the negated lowest.
+    /// The last resort. With [`TieBreaker::Highest`] this is the highest id of a member. Otherwise it is the lowest
+    /// id, negated so that the partition with the lowest id ranks highest.
     node_id_order: i64,
 }
 
-/// Returns one candidate for each reported partition. Returns `None` while the clients contradict each other, because
-/// some have yet to notice a change.
+/// Returns one candidate for each reported partition.
+///
+/// Returns `None` if an election would be premature: a holder of the vote has reconnected and not reported its
+/// partition yet, or a client names a member that reports a different partition. The latter means that one of the two
+/// has yet to notice a change of membership.
 pub fn candidates(clients: &BTreeMap<NodeId, Client>, memory: &Memory) -> Option<Vec<Candidate>> {
     let mut candidates: Vec<Candidate> = Vec::new();
     for (node, client) in clients {
@@ -73,7 +82,8 @@ pub fn candidates(clients: &BTreeMap<NodeId, Client>, memory: &Memory) -> Option
     Some(candidates)
 }
 
-/// Returns the eligible candidate with the highest rank.
+/// Returns the candidate with the highest rank, among those that would have quorum with the vote, are not stale, and
+/// await no members.
 pub fn winner(candidates: &[Candidate]) -> Option<&Candidate> {
     let eligible = candidates
         .iter()
@@ -86,20 +96,24 @@ struct ReportedPartition<'a> {
     partition: &'a Partition,
     /// The members that are connected.
     members: Vec<&'a Client>,
-    /// The member whose settings apply.
+    /// The connected member with the lowest node id. Its settings and its corosync.conf stand for the partition's.
     first: &'a Client,
 }
 
 impl ReportedPartition<'_> {
+    /// Compares the partition with the persisted state, and ranks it.
     fn assess(&self, memory: &Memory) -> Candidate {
         let nodes = &self.partition.members;
         let is_complete = self.members.len() == nodes.len();
         let is_active = !nodes.is_disjoint(&memory.holders);
         let is_decisive = self.first.extended && self.partition.need == Need::Decisive;
         let latest = self.latest_configuration();
+        // Only clients with the extension report their configuration. While a member is not connected, the partition
+        // is not judged, because that member may be the one that has the persisted change.
         let is_behind = is_complete && latest.is_some() && self.is_older_than(memory);
         let is_forced = self.members.iter().any(|member| member.forced);
-        let overrides_memory = is_behind && (is_forced || nodes.is_superset(&self.first.configured));
+        let has_all_nodes = nodes.is_superset(&self.first.configured);
+        let overrides_memory = is_behind && (is_forced || has_all_nodes);
         Candidate {
             partition: self.partition.clone(),
             heartbeat_ms: self.first.heartbeat_ms,
@@ -144,6 +158,7 @@ impl ReportedPartition<'_> {
         }
     }
 
+    /// Returns `None` if the partition would have no quorum even with the vote.
     fn rank(&self, is_active: bool) -> Option<Rank> {
         let need = self.need();
         if need == Need::Insufficient {

@@ -107,6 +107,7 @@ impl Armed {
         self.unread.clone_from(&self.memory.late_disks);
     }
 
+    /// Whether the device resets the machine, because it has not been fed for too long.
     fn has_fired(&self, driver: Driver, now: u64) -> bool {
         let timeouts = match driver {
             Driver::Exact => 1,
@@ -124,7 +125,9 @@ impl Watchdog {
 }
 
 impl World {
-    /// Arms the watchdog, as a node process does before it starts. Returns false if too few disks are reachable.
+    /// Arms the watchdog as a node process does before it starts, unless the machine has none or it is armed already.
+    /// Returns whether the process may start. It may not if too few sbd disks are reachable, and then another attempt
+    /// to start it is scheduled.
     pub(super) fn arm_watchdog(&mut self, m: usize) -> bool {
         let Some(plan) = &self.plan.watchdogs else { return true };
         let Some(timeout_s) = plan.timeouts_s.get(m).copied().flatten() else { return true };
@@ -167,7 +170,8 @@ impl World {
         }
     }
 
-    /// Kills the feeder. Its standby has the device open too, and takes over.
+    /// Kills the feeder. If the device is open, the feeder's standby takes over at once. Otherwise there is no feeder
+    /// until the node grants its next lease.
     pub fn kill_feeder(&mut self, m: usize) {
         let watchdog = &mut self.machines[m].watchdog;
         watchdog.hung_until = 0;
@@ -194,6 +198,7 @@ impl World {
         }
     }
 
+    /// Resets the machine, and schedules its boot. A reset by timeout must have been caused by a fault.
     fn reset(&mut self, m: usize, cause: Reset) {
         if cause == Reset::Timeout {
             Checks::reset_has_a_reason(self, m);
@@ -234,6 +239,7 @@ impl World {
         match action {
             Action::Feed | Action::FeedAndClose => {
                 armed.fed_at = self.now;
+                // Feeding opens the device again, unless the rival program has it.
                 armed.is_open = !armed.is_taken;
                 if action == Action::FeedAndClose {
                     self.close_watchdog(m);
