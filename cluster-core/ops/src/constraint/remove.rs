@@ -85,6 +85,25 @@ fn remove_rule(doc: &mut Document, rule: Element) {
         && doc.attr(parent, "node").is_none()
         && doc.children(parent).next().is_none()
     {
-        doc.remove(parent);
+        if doc.name(parent) == "rule" {
+            remove_rule(doc, parent);
+        } else {
+            doc.remove(parent);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_nested_rule_is_removed_with_its_outer_rule_and_its_location() {
+        let text = "<cib><configuration><constraints><rsc_location id='l' rsc='a'>\
+                    <rule id='outer'><rule id='inner'/></rule></rsc_location></constraints></configuration></cib>";
+        let mut doc = Document::parse(text).unwrap();
+        let inner = find_constraint_or_rule(&doc, "inner").unwrap();
+        remove_rule(&mut doc, inner);
+        assert!(find_constraint_or_rule(&doc, "l").is_none());
     }
 }
