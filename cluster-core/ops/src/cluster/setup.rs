@@ -67,9 +67,10 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
             .forceable(request.force_flags.force(), messages::corosync_nodes_missing_or_too_many(NODES_MAX));
         work.reports.check()?;
     }
-    work.conf = plan(request, work.env, &mut work.reports)?.build();
+    let conf = plan(request, work.env, &mut work.reports)?.build();
     // Parse the canonical text, so that the result has the same structure as the written file.
-    work.conf = Conf::parse(&work.conf.canonical()).unwrap_or_default();
+    work.conf = Conf::parse(&conf.canonical())
+        .or_else(|error| work.reports.stop(messages::parse_error_corosync_conf(&error.to_string())))?;
     Ok(())
 }
 
