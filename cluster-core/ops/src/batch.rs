@@ -100,7 +100,8 @@ fn run_in_place(
     env: &Env<'_>,
     validations: &mut usize,
 ) -> Outcome {
-    // Two cases need the old CIB beside the new one: a push, and a hidden secret, whose value is taken from there.
+    // Two kinds of request need the old CIB as well as the new one, so they run on a copy: one that replaces the
+    // whole CIB, and one with a masked secret (`****`), whose real value is restored from the old CIB.
     if table::declaration(name).is_some_and(|command| command.replaces_cib)
         || params_json.contains(secrets::HIDDEN)
     {

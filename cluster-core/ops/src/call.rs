@@ -57,7 +57,7 @@ impl<R, T: DeserializeOwned> Call<R, T> {
 }
 
 fn parse_error_text(name: &str, error: &serde_json::Error) -> String {
-    format!("the answer to '{name}' is not understood: {error}")
+    format!("cannot parse the response to '{name}': {error}")
 }
 
 fn to_json<R: Serialize>(request: &R) -> Value {

@@ -155,7 +155,10 @@ fn append_set(doc: &mut Document, section: Section, id: Option<&str>) -> Element
     set
 }
 
-/// A rule on the agent (`has_resource_rule`) limits a set of resource defaults to the names that primitives have.
+/// Warns of the names in `pairs` that Pacemaker does not know in this section.
+///
+/// `has_resource_rule` means that the set's rule selects resources by their agent. Such a set applies only to
+/// primitives, so the meta attributes of clones are unknown in it.
 fn warn_of_unknown_names(work: &mut Work<'_>, section: Section, has_resource_rule: bool, pairs: &Attributes) {
     let (types, tables): (&[&str], &[&[Setting]]) = match section {
         Section::Resource if has_resource_rule => (&["primitive", "stonith"], &[PRIMITIVE_META, OTHER_META]),

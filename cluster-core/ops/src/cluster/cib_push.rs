@@ -161,8 +161,10 @@ fn refuse_older_version(work: &mut Work<'_>, new: &Cib) -> Result<(), Stop> {
     stop_as_forceable(work, messages::cib_push_error_older(&text(pushed), &text(current)))
 }
 
-/// Refuses a copy that was taken before the cluster's last change. Epochs cannot show that, because edits of the copy
-/// raise its epoch too, so the record of the last write is compared.
+/// Refuses a copy that was taken before the cluster's last change, because pushing it would undo that change.
+///
+/// Epochs cannot show this, because editing the copy raises its epoch too. Instead, the attributes that record the time
+/// and the client of the last write are compared. Nothing is checked for a file, or if either CIB lacks that time.
 fn refuse_to_undo(work: &mut Work<'_>, new: &Cib) -> Result<(), Stop> {
     let last_write = |cib: &Cib| Cib::LAST_WRITE.map(|name| cib.attr(cib.root(), name).map(str::to_owned));
     let ([Some(copy_written), copy_client], [Some(live_written), live_client]) =

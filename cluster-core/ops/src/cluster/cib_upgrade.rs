@@ -14,13 +14,15 @@ pub struct Request {}
 pub fn run(work: &mut Work<'_>, _: Request) -> Result<(), Stop> {
     let old_configuration = configuration_xml(&work.cib);
     if work.upgrade() {
-        // The upgrade has raised `admin_epoch` and restarted the epoch at 1. End with the same version as cibadmin,
-        // for which a new schema name alone advances only `num_updates`.
+        // `upgrade` has incremented `admin_epoch`, and reset `epoch` to 1 and `num_updates` to 0. The version is
+        // now set to the one that `cibadmin --upgrade` ends with, which depends on what the upgrade changed.
         let mut version = work.cib.version();
         if configuration_xml(&work.cib) == old_configuration {
+            // Only the name of the schema changed. cibadmin counts that in `num_updates`, not in `epoch`.
             version.epoch = 1;
             version.num_updates = 2;
         } else {
+            // The configuration was rewritten, which starts the next epoch.
             version.epoch = 2;
             version.num_updates = 0;
         }

@@ -2,6 +2,7 @@
 
 use super::node_files;
 use super::remote_checks::{address_or_name, is_address_taken, is_name_taken, match_count_problem};
+use crate::node::guest_name;
 use crate::options::{CIB_PORT, Check, Kind, Options, Table};
 use crate::resource::tree;
 use crate::work::{ForceFlags, Stop, Work};
@@ -46,6 +47,7 @@ pub fn add(work: &mut Work<'_>, request: Add) -> Result<(), Stop> {
     let mut options = request.options;
     Check::new("guest", OPTIONS).attributes(&options, &mut work.reports);
     let address = match options.get("remote-addr") {
+        // An empty address is not written to the CIB, so the node is reached by its name.
         Some(given) if given.is_empty() => name.clone(),
         given => address_or_name(work, &name, given.map(String::as_str)),
     };
@@ -136,9 +138,4 @@ fn is_identified_by(doc: &Document, guest: Element, identifier: &str) -> bool {
 /// The primitives that define a guest node.
 pub(super) fn guests(doc: &Document) -> Vec<Element> {
     tree::primitives(doc).into_iter().filter(|primitive| guest_name(doc, *primitive).is_some()).collect()
-}
-
-/// The name of the guest node that a primitive defines, if any.
-pub(super) fn guest_name(doc: &Document, primitive: Element) -> Option<&str> {
-    nvset::value(doc, primitive, "meta_attributes", "remote-node")
 }

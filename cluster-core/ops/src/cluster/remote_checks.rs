@@ -1,7 +1,8 @@
 //! The checks of names and addresses that remote and guest nodes share.
 
-use super::node_guest::{guest_name, guests};
+use super::node_guest::guests;
 use super::node_remote::remotes;
+use crate::node::guest_name;
 use crate::nvset;
 use crate::resource::tree;
 use crate::work::{NodeNames, Work};

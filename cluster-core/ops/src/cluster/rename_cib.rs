@@ -25,6 +25,7 @@ const NODE_REFERENCES: [NodeReference; 2] = [
 pub struct Request {
     pub old_name: String,
     pub new_name: String,
+    /// Has no effect, because no check of this operation can be forced.
     pub force_flags: ForceFlags,
 }
 

@@ -87,7 +87,7 @@ fn vacate_id(work: &mut Work<'_>, id: &str) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Checks that the nodes exist. This is only possible in a live cluster.
+/// Checks that the nodes exist. The check needs a live cluster, and `force` skips it without a warning.
 fn check_nodes(work: &mut Work<'_>, request: &Request) {
     if !work.env.live || request.force {
         return;

@@ -57,7 +57,8 @@ pub fn run(work: &mut Work<'_>, request: Request) -> Result<(), Stop> {
     if !request.force {
         check_duplicates(work, first, then)?;
     }
-    // Only a mandatory, symmetrical order suggests that stopping `first` also demotes `then`.
+    // The warning is that stopping `first` does not demote `then`. Users expect that only of an order that is
+    // mandatory and symmetrical.
     if !attributes.iter().any(|(name, value)| weakens_order(name, value)) {
         pitfalls::check_mandatory_order(work, first, then);
     }

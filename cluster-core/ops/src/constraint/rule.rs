@@ -22,17 +22,18 @@ const RULE_OPTIONS: &Table =
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Request {
-    /// `REGEX` if `resource_id` is a pattern, and otherwise `PLAIN`.
+    /// `REGEX` if `resource_id` is a pattern, and otherwise `PLAIN`. Any other value counts as `PLAIN`.
     pub resource_id_type: String,
     pub resource_id: String,
     /// The text of the rule, such as `#uname eq n1`.
     pub rule: String,
     /// `id`, `role`, `score`, `score-attribute`.
     pub rule_options: Options,
-    /// `id`, `resource-discovery`.
+    /// `id`, `resource-discovery`. Other names are ignored.
     pub constraint_options: Options,
     pub force_flags: ForceFlags,
-    /// The id of an existing location constraint that gets the rule; the resource is then not given.
+    /// The id of an existing location constraint that gets the rule and loses its node and score. `resource_id` is
+    /// then ignored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub add_to: Option<String>,
 }

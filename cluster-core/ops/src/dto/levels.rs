@@ -46,6 +46,9 @@ pub struct AttributeLevel {
 }
 
 /// Reads all fencing levels, grouped by the type of their target.
+///
+/// A CIB that violates the schema can still be shown: an unreadable index becomes 0, which no valid level has, and a
+/// level without a target is skipped.
 pub fn read(doc: &Document) -> Levels {
     let mut levels = Levels::default();
     let Some(section) = sections::get(doc, "fencing-topology") else { return levels };

@@ -62,7 +62,7 @@ fn is_remote_connection(doc: &Document, primitive: Element) -> bool {
 }
 
 /// The name of the guest node that the primitive runs, if any.
-fn guest_name(doc: &Document, primitive: Element) -> Option<&str> {
+pub(crate) fn guest_name(doc: &Document, primitive: Element) -> Option<&str> {
     nvset::value(doc, primitive, "meta_attributes", "remote-node")
 }
 

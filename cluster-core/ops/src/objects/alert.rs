@@ -1,6 +1,6 @@
 //! Reads and writes the specs of alerts, with their recipients.
 
-use super::{Target, attributes, changes, description};
+use super::{Target, attribute_updates, attributes, description};
 use crate::alert;
 use crate::resource::create::Attributes;
 use crate::resource::tree;
@@ -72,8 +72,8 @@ pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: AlertSpec) -
     let request = alert::Request {
         alert_id: Some(target.id.to_owned()),
         path: Some(spec.path),
-        instance_attribute_dict: changes(&current.parameters, &spec.parameters),
-        meta_attribute_dict: changes(&current.meta, &spec.meta),
+        instance_attribute_dict: attribute_updates(&current.parameters, &spec.parameters),
+        meta_attribute_dict: attribute_updates(&current.meta, &spec.meta),
         description: Some(spec.description.unwrap_or_default()),
     };
     if target.existing.is_some() {
@@ -97,8 +97,8 @@ fn write_recipients(work: &mut Work<'_>, target: &Target<'_>, specs: Vec<Recipie
             alert_id: target.id.to_owned(),
             recipient_id: existing.map(|recipient| tree::id(&work.cib, recipient)),
             recipient_value: existing.is_none().then_some(spec.value),
-            instance_attribute_dict: changes(&current.parameters, &spec.parameters),
-            meta_attribute_dict: changes(&current.meta, &spec.meta),
+            instance_attribute_dict: attribute_updates(&current.parameters, &spec.parameters),
+            meta_attribute_dict: attribute_updates(&current.meta, &spec.meta),
             description: Some(spec.description.unwrap_or_default()),
             allow_same_value: target.flags.force(),
         };

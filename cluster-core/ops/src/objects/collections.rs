@@ -1,6 +1,6 @@
 //! Reads and writes the specs of groups and clones. Both wrap resources that already exist.
 
-use super::{Target, attributes, changes, description};
+use super::{Target, attribute_updates, attributes, description};
 use crate::resource::create::Attributes;
 use crate::resource::{clone, group, tree, unclone};
 use crate::work::{Stop, Work};
@@ -65,7 +65,7 @@ pub(super) fn write_group(work: &mut Work<'_>, target: &Target<'_>, spec: GroupS
     let group = target.element(&work.cib)?;
     order_members(&mut work.cib, group, &spec.members)?;
     target.set_description(&mut work.cib, spec.description.as_deref())?;
-    target.update_meta(work, changes(&current.meta, &spec.meta))
+    target.update_meta(work, attribute_updates(&current.meta, &spec.meta))
 }
 
 fn add_and_remove_members(
@@ -108,7 +108,7 @@ pub(super) fn write_clone(work: &mut Work<'_>, target: &Target<'_>, spec: CloneS
                 &current.resource,
             ));
         }
-        Some(current) => target.update_meta(work, changes(&current.meta, &spec.meta))?,
+        Some(current) => target.update_meta(work, attribute_updates(&current.meta, &spec.meta))?,
         None => {
             let request = clone::Request {
                 resource_id: spec.resource,

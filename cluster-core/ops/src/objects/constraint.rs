@@ -104,6 +104,10 @@ pub(super) fn read(cib: &Cib, element: Element) -> ConstraintSpec {
     }
 }
 
+/// Creates the constraint, or replaces the existing one at the same position.
+///
+/// A spec may omit defaults, so it can differ from the existing constraint and still mean the same. To detect that, the
+/// replacement is created and read back. If it reads the same as the old constraint, the CIB is restored.
 pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpec) -> Result<(), Stop> {
     let Some(old) = target.existing else { return create(work, target, spec).map(drop) };
     let current = json!(read(&work.cib, old));
@@ -113,12 +117,11 @@ pub(super) fn write(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSp
     let before = work.cib.clone();
     work.cib.remove(old);
     let new = create(work, target, spec)?;
-    // The spec may have differed only by omitting defaults.
     if current == json!(read(&work.cib, new)) {
         work.cib = before;
         return Ok(());
     }
-    // A spec shows neither further rules nor a lifetime, so the replacement loses them.
+    // A spec holds only the first rule and no `lifetime` element. Losing the others requires `FORCE`.
     if before.children_named(old, "rule").count() > 1 || before.child(old, "lifetime").is_some() {
         work.forceable(target.flags.force(), messages::id_already_exists_with_more_rules(target.id));
     }
@@ -240,7 +243,8 @@ fn ticket_request(target: &Target<'_>, spec: ConstraintSpec) -> ticket::Request 
 fn create_rule_location(work: &mut Work<'_>, target: &Target<'_>, spec: ConstraintSpec) -> Result<(), Stop> {
     let ConstraintSpec { resource, resource_pattern, role, rule, score, mut options, .. } = spec;
     let score_attribute = options.shift_remove("score-attribute");
-    // A ban with a lifetime has the role Started, which only the constraint can hold.
+    // The rule operation accepts only the roles Promoted and Unpromoted. Started, which `resource ban` and
+    // `resource move` write, is therefore set on the constraint instead of its rule.
     let (constraint_role, rule_role) = match role.as_deref().and_then(values::role) {
         Some("Started") => (role, None),
         _ => (None, role),

@@ -30,6 +30,7 @@ pub(super) struct FencingLevelSpec {
     value: Option<String>,
 }
 
+/// Reads a level. An unreadable index becomes 0, which no valid level has.
 pub(super) fn read(cib: &Cib, level: Element) -> FencingLevelSpec {
     let text = |name| cib.attr(level, name).map(str::to_owned);
     FencingLevelSpec {

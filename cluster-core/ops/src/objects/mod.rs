@@ -202,10 +202,12 @@ pub fn put(work: &mut Work<'_>, request: Request) -> Result<Written, Stop> {
             group::AddRequest { group_id, resource_id_list: vec![id.clone()], ..Default::default() };
         group::add(work, request)?;
     }
+    // A missing element is not always created: a property with an empty value stays absent.
     Ok(Written { created: target.existing.is_none() && kind.find(&work.cib, &id).is_some() })
 }
 
-/// Removes the field `group`, which [`ResourceSpec`] does not have, and returns its value.
+/// Removes the field `group`, which [`ResourceSpec`] does not have, and returns its value. A value that is not a
+/// string, such as null, counts as no group.
 fn take_group_id(spec: &mut Value) -> Option<String> {
     let group = spec.as_object_mut()?.shift_remove("group")?;
     group.as_str().map(str::to_owned)
@@ -259,7 +261,7 @@ fn attributes(cib: &Cib, owner: Element, kind: &str) -> Attributes {
 }
 
 /// The update from `current` to `wanted` in the form that operations take: an empty value removes an attribute.
-fn changes(current: &Attributes, wanted: &Attributes) -> Attributes {
+fn attribute_updates(current: &Attributes, wanted: &Attributes) -> Attributes {
     let value = |attributes: &Attributes, name: &String| attributes.get(name).cloned().unwrap_or_default();
     let differing =
         wanted.keys().chain(current.keys()).filter(|name| value(current, name) != value(wanted, name));

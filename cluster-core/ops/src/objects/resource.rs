@@ -1,6 +1,6 @@
 //! Reads and writes the specs of primitives and fence devices.
 
-use super::{Target, attributes, changes, description};
+use super::{Target, attribute_updates, attributes, description};
 use crate::node::attribute;
 use crate::nvset::{self, CHECK_LEVEL};
 use crate::resource::create::{self, Attributes};
@@ -92,7 +92,8 @@ pub(super) fn write_fence_device(
 ) -> Result<(), Stop> {
     if let Some(device) = target.existing {
         let agent = agent::stonith(work, &spec.agent)?;
-        // Creation adds `provides` implicitly, so applying the same spec again must not remove it.
+        // Creating a device that unfences adds the meta attribute `provides`, although the spec lacks it. Keep it, so
+        // that applying the same spec again changes nothing.
         if let Some(provides) = nvset::value(&work.cib, device, "meta_attributes", "provides")
             && work.env.agents.metadata(&agent).is_ok_and(|metadata| metadata.provides_unfencing())
         {
@@ -131,14 +132,14 @@ fn update(
     }
     let request = update::Request {
         resource_id: target.id.to_owned(),
-        instance_attributes: changes(&current.parameters, &spec.parameters),
+        instance_attributes: attribute_updates(&current.parameters, &spec.parameters),
         force: target.flags.force(),
         ..Default::default()
     };
     if !request.instance_attributes.is_empty() {
         update::run(work, request)?;
     }
-    target.update_meta(work, changes(&current.meta, &spec.meta))?;
+    target.update_meta(work, attribute_updates(&current.meta, &spec.meta))?;
     if spec.operations != current.operations {
         set_operations(work, target, agent, spec.operations.clone())?;
     }
@@ -151,7 +152,10 @@ struct ExistingOp {
     options: OperationOptions,
 }
 
-/// Operations are changed in place, because a spec does not show the attribute sets that are nested in them.
+/// Makes the primitive's operations match the `given` ones.
+///
+/// Existing `op` elements are edited rather than replaced, because they may contain attribute sets that a spec does not
+/// show. Each is matched by action and interval, or else by action alone. Those without a match are removed.
 fn set_operations(
     work: &mut Work<'_>,
     target: &Target<'_>,
@@ -192,8 +196,10 @@ fn complete_operations(
     work.check()?;
     let present_actions: Vec<_> =
         given.iter().chain(existing.iter().map(|op| &op.options)).map(name_and_role).collect();
-    let mut completed = operations::complete(work, given, metadata.as_deref(), true);
-    // Defaults for further actions would override the cluster's `op_defaults`.
+    let with_defaults = true;
+    let mut completed = operations::complete(work, given, metadata.as_deref(), with_defaults);
+    // Drop the agent's defaults for actions that neither the spec nor the resource has. Adding them would override
+    // the cluster's `op_defaults`, which have applied to those actions so far.
     completed.retain(|operation| present_actions.contains(&name_and_role(operation)));
     Ok(completed)
 }
@@ -234,6 +240,6 @@ fn set_description_and_utilization(
 ) -> Result<(), Stop> {
     target.set_description(&mut work.cib, spec.description.as_deref())?;
     let current = attributes(&work.cib, target.element(&work.cib)?, "utilization");
-    let attributes = changes(&current, &spec.utilization);
+    let attributes = attribute_updates(&current, &spec.utilization);
     attribute::resource(work, attribute::Request { name: target.id.to_owned(), attributes, force: false })
 }

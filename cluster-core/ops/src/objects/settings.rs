@@ -1,6 +1,6 @@
 //! Reads and writes the specs of nodes and cluster properties.
 
-use super::{Kind, Target, attributes, changes};
+use super::{Kind, Target, attribute_updates, attributes};
 use crate::node::attribute;
 use crate::nvset;
 use crate::property::{config::READONLY, set};
@@ -42,7 +42,7 @@ pub(super) fn read_node(cib: &Cib, node: Element) -> NodeSpec {
 pub(super) fn write_node(work: &mut Work<'_>, target: &Target<'_>, spec: NodeSpec) -> Result<(), Stop> {
     let Some(node) = target.existing else { return work.stop(Kind::Node.not_found(target.id)) };
     let current = read_node(&work.cib, node);
-    let mut changed = changes(&current.attributes, &spec.attributes);
+    let mut changed = attribute_updates(&current.attributes, &spec.attributes);
     let flags =
         [("standby", current.standby, spec.standby), ("maintenance", current.maintenance, spec.maintenance)];
     for (name, was_on, is_on) in flags {
@@ -56,7 +56,7 @@ pub(super) fn write_node(work: &mut Work<'_>, target: &Target<'_>, spec: NodeSpe
     }
     let request = |attributes| attribute::Request { name: target.id.to_owned(), attributes, force: false };
     attribute::set(work, request(changed))?;
-    attribute::utilization(work, request(changes(&current.utilization, &spec.utilization)))
+    attribute::utilization(work, request(attribute_updates(&current.utilization, &spec.utilization)))
 }
 
 /// The first `cluster_property_set`, which is the one that commands write.
@@ -75,7 +75,7 @@ pub(super) fn write_properties(
     target: &Target<'_>,
     spec: Attributes,
 ) -> Result<(), Stop> {
-    let cluster_properties = changes(&read_properties(&work.cib), &spec);
+    let cluster_properties = attribute_updates(&read_properties(&work.cib), &spec);
     if cluster_properties.is_empty() {
         return Ok(());
     }

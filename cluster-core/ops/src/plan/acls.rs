@@ -13,43 +13,72 @@ pub fn between(changes: &mut Difference, creations: &mut Difference, current: &A
         changes.push(&Section::Acls.existing(&old.id), Request::RemoveRole(request));
     }
     create_roles(creations, &created);
-    // Removing a role also unassigns it, so the next round assigns a replaced one again.
-    let is_removed = |role: &String| {
-        !wanted.roles.iter().any(|new| new.id == *role) || created.iter().any(|new| new.id == *role)
+    let is_role_removed = |role: &str| {
+        let is_wanted = wanted.roles.iter().any(|new| new.id == role);
+        let is_replaced = created.iter().any(|new| new.id == role);
+        !is_wanted || is_replaced
     };
-    let mut assignments = Difference::default();
     for kind in [MemberKind::User, MemberKind::Group] {
-        let (current, wanted) = (kind.members(current), kind.members(wanted));
-        for old in current {
-            let subject = Section::Acls.existing(&old.id);
-            let Some(new) = wanted.iter().find(|new| new.id == old.id) else {
-                changes.push(&subject, kind.remove(old));
-                continue;
-            };
-            for role in old.roles.iter().filter(|role| !new.roles.contains(role) && !is_removed(role)) {
-                changes.push(&subject, kind.unassign(old, role));
-            }
-            for role in new.roles.iter().filter(|role| !old.roles.contains(role)) {
-                assignments.push(&subject, kind.assign(old, role));
-            }
-        }
-        for new in wanted.iter().filter(|new| !current.iter().any(|old| old.id == new.id)) {
-            creations.push(&Section::Acls.created(&new.id), kind.create(new));
-        }
+        remove_members_and_assignments(changes, kind, current, wanted, is_role_removed);
+        create_members(creations, kind, current, wanted);
     }
-    creations.extend(assignments);
+    for kind in [MemberKind::User, MemberKind::Group] {
+        assign_new_roles(creations, kind, current, wanted);
+    }
 }
 
+/// Adds the steps that remove unwanted users or groups, and unassign unwanted roles from the remaining ones. A role
+/// that is removed needs no such step, because its removal unassigns it.
+fn remove_members_and_assignments(
+    steps: &mut Difference,
+    kind: MemberKind,
+    current: &Acls,
+    wanted: &Acls,
+    is_role_removed: impl Fn(&str) -> bool,
+) {
+    for old in kind.members(current) {
+        let subject = Section::Acls.existing(&old.id);
+        let Some(new) = kind.find(wanted, &old.id) else {
+            steps.push(&subject, kind.remove(old));
+            continue;
+        };
+        for role in &old.roles {
+            if !new.roles.contains(role) && !is_role_removed(role) {
+                steps.push(&subject, kind.unassign(old, role));
+            }
+        }
+    }
+}
+
+/// Adds the steps that create the missing users or groups, with their roles.
+fn create_members(steps: &mut Difference, kind: MemberKind, current: &Acls, wanted: &Acls) {
+    for new in kind.members(wanted).iter().filter(|new| kind.find(current, &new.id).is_none()) {
+        steps.push(&Section::Acls.created(&new.id), kind.create(new));
+    }
+}
+
+/// Adds the steps that assign missing roles to existing users or groups.
+///
+/// A role that is being replaced still appears as assigned here, although its removal will unassign it. The planner
+/// compares the configurations again after running the steps, and that comparison assigns it again.
+fn assign_new_roles(steps: &mut Difference, kind: MemberKind, current: &Acls, wanted: &Acls) {
+    for old in kind.members(current) {
+        let Some(new) = kind.find(wanted, &old.id) else { continue };
+        for role in new.roles.iter().filter(|role| !old.roles.contains(role)) {
+            steps.push(&Section::Acls.existing(&old.id), kind.assign(old, role));
+        }
+    }
+}
+
+/// Adds the steps that create `roles`.
+///
+/// A permission can only name an element that exists. So a role with a permission on one of these `roles` is created
+/// empty, and gets all its permissions once every role exists.
 fn create_roles(steps: &mut Difference, roles: &[&Role]) {
-    // Permissions on roles wait until all roles exist.
     let mut later = Difference::default();
     for role in roles {
         let (subject, role_id) = (Section::Acls.created(&role.id), role.id.clone());
-        let permission = |permission: &acl::Permission| {
-            let (scope, value) = permission.scope.clone()?;
-            Some((permission.kind.clone()?, scope, value))
-        };
-        let mut permissions: Vec<_> = role.permissions.iter().filter_map(permission).collect();
+        let mut permissions: Vec<_> = role.permissions.iter().filter_map(permission_info).collect();
         if permissions.iter().any(|(_, _, value)| roles.iter().any(|role| role.id == *value)) {
             let permission_info_list = std::mem::take(&mut permissions);
             let request = acl::PermissionRequest { role_id: role_id.clone(), permission_info_list };
@@ -60,6 +89,13 @@ fn create_roles(steps: &mut Difference, roles: &[&Role]) {
         steps.push(&subject, Request::CreateRole(request));
     }
     steps.extend(later);
+}
+
+/// The permission in the form of a request, or `None` if it lacks its kind or scope. The role that is created without
+/// it then differs from the wanted one, so the planner refuses the plan.
+fn permission_info(permission: &acl::Permission) -> Option<acl::PermissionInfo> {
+    let (scope_type, scope) = permission.scope.clone()?;
+    Some((permission.kind.clone()?, scope_type, scope))
 }
 
 /// The two kinds of entries that have roles. Its methods build the requests for an entry of that kind.
@@ -75,6 +111,10 @@ impl MemberKind {
             MemberKind::User => &acls.users,
             MemberKind::Group => &acls.groups,
         }
+    }
+
+    fn find<'a>(self, acls: &'a Acls, id: &str) -> Option<&'a Member> {
+        self.members(acls).iter().find(|member| member.id == id)
     }
 
     fn create(self, member: &Member) -> Request {

@@ -54,7 +54,7 @@ pub fn attributes(sets: &[Nvset]) -> Attributes {
 
 /// The update from `current` to `wanted`, in which an empty value removes an attribute. `None` if they differ and
 /// either has rules or several sets.
-pub fn changes(current: &[Nvset], wanted: &[Nvset]) -> Option<Attributes> {
+pub fn attribute_updates(current: &[Nvset], wanted: &[Nvset]) -> Option<Attributes> {
     if !is_plain(current) || !is_plain(wanted) {
         return same(&current, &wanted).then(Attributes::new);
     }
@@ -80,6 +80,8 @@ fn normalize(value: Value, depth: usize) -> Value {
     }
 }
 
+/// Normalizes one serialized struct. JSON has no type names, so rules and order constraints are recognized by fields
+/// that only they have.
 fn normalize_object(mut fields: Map<String, Value>, depth: usize) -> Map<String, Value> {
     let is_rule = fields.contains_key("as_string") && fields.contains_key("expressions");
     if is_rule {
@@ -92,6 +94,7 @@ fn normalize_object(mut fields: Map<String, Value>, depth: usize) -> Map<String,
     normalize_roles(&mut fields);
     // Whether a rule is in effect is state, not configuration.
     fields.shift_remove("in_effect");
+    // The ids of resource sets and of other nested elements are generated when the object is written.
     fields.shift_remove("set_id");
     if depth > 0 {
         fields.shift_remove("id");
@@ -126,12 +129,13 @@ fn normalize_rule(rule: &mut Map<String, Value>) {
     }
 }
 
-/// The text of a rule as it reads after a command has written the rule. The id of the scratch copy does not matter.
+/// Normalizes the text of a rule, by writing the rule to a scratch document and reading it back. Returns `None` if it
+/// does not parse. The text is then compared as it is, and the step that writes the rule reports the error.
 fn canonical_rule_text(text: &str) -> Option<String> {
     let rule = rule_text::read(text, rule_text::Takes::default(), &mut Reports::default())?;
     let mut scratch = Document::new("rsc_location");
     let root = scratch.root();
-    let written = rule.write(&mut scratch, root, 0, None, "x");
+    let written = rule.write(&mut scratch, root, 0, None, "scratch");
     Some(dto::rule::read(&scratch, written, &nvset::unknown).as_string)
 }
 

@@ -55,8 +55,8 @@ pub fn between(
     if !same(&current.instance_attributes, &wanted.instance_attributes) {
         changes.refuse(None, "no command can set instance attributes in defaults".to_owned());
     }
-    // The order of sets is their precedence, and a new set comes last. So the sets that stay must be the first of the
-    // wanted ones, in their order.
+    // The order of sets decides their precedence, and commands can only append a set. So an existing set stays only
+    // if it equals the next wanted one. The other existing sets are removed, and the remaining wanted ones appended.
     let mut unmatched = wanted.meta_attributes.iter().peekable();
     for old in &current.meta_attributes {
         if unmatched.next_if(|new| same(old, *new)).is_none() {

@@ -50,7 +50,7 @@ pub fn entries(cib: &Cib) -> IndexSet<Entry> {
             _ => continue,
         };
         let id = tree::id(cib, element);
-        // Temporary constraints, such as bans, may be deleted with their resource.
+        // Temporary constraints, such as bans, are not listed, so that deleting one with its resource is not a loss.
         if section == "constraints" && operator::is_temporary_constraint(&id) {
             continue;
         }

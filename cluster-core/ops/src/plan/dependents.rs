@@ -9,7 +9,10 @@ use crate::resource::tree;
 use rhapsody_cib::{Cib, Element, boolean};
 
 /// Returns the reason for a refusal if the plan would delete an object or an operator's setting that the file does
-/// not mention. `keeps_state` is true for a cluster file, which preserves bans and maintenance unless it names them.
+/// not mention.
+///
+/// `keeps_state` is true for a cluster file. Applying one must preserve the state that operators have set with commands,
+/// such as bans and maintenance, unless the file names it. Losing that state is then a reason too.
 pub fn loss(cib: &Cib, current: &Configuration, wanted: &Configuration, keeps_state: bool) -> Option<String> {
     if keeps_state && let Some(reason) = lost_maintenance(cib, current, wanted) {
         return Some(reason);
@@ -24,7 +27,8 @@ pub fn loss(cib: &Cib, current: &Configuration, wanted: &Configuration, keeps_st
     lost_reference(cib, wanted, &replaced, keeps_state)
 }
 
-/// Finds a group or clone in maintenance that the plan removes while it keeps a member, which would leave maintenance.
+/// Returns the reason for a refusal if the plan removes a group or clone that is in maintenance or unmanaged, but keeps
+/// one of its members. The member inherits that setting, so the cluster would suddenly manage it again.
 fn lost_maintenance(cib: &Cib, current: &Configuration, wanted: &Configuration) -> Option<String> {
     let (old, new) = (current.resources.as_ref()?, wanted.resources.as_ref()?);
     let is_kept = |id: &str| {
@@ -56,7 +60,7 @@ fn stops_management(pair: &Nvpair) -> bool {
     }
 }
 
-/// Finds an attribute that an operator has set on a `replaced` resource, and that the file does not have.
+/// Returns the reason for a refusal if an operator has set an attribute on a `replaced` resource that the file lacks.
 fn lost_setting(current: &Configuration, wanted: &Configuration, replaced: &[&String]) -> Option<String> {
     let left_out = operator::leave_out(&mut current.clone(), wanted);
     replaced.iter().find_map(|resource| {
@@ -65,7 +69,8 @@ fn lost_setting(current: &Configuration, wanted: &Configuration, replaced: &[&St
     })
 }
 
-/// Finds an object that refers to a `replaced` resource, and that the file would not create again.
+/// Returns the reason for a refusal if an object refers to a `replaced` resource and would not be created again. That
+/// is so if the file lacks the object's whole section, or if it is a temporary constraint that the file does not list.
 fn lost_reference(
     cib: &Cib,
     wanted: &Configuration,

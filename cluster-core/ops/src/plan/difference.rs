@@ -41,7 +41,7 @@ impl Difference {
         wanted: &[Nvset],
         request: impl FnOnce(Attributes) -> Request,
     ) {
-        match compare::changes(current, wanted) {
+        match compare::attribute_updates(current, wanted) {
             Some(changes) if changes.is_empty() => {}
             Some(changes) => self.push(subject, request(changes)),
             None => self.refuse(

@@ -53,6 +53,7 @@ fn verify(text: &str, current: &Configuration, cib: &Cib, env: &Env<'_>) -> Vec<
     if !impossible.is_empty() {
         return impossible.into_iter().map(|impossible| impossible.reason).collect();
     }
+    // The export's secrets are not looked up. An unset reference resolves to the value that the cluster has.
     let resolved = Source::parse(text).and_then(|source| {
         source.resolve(current, cib, env, &|_| Ok(None)).map_err(|refusal| match refusal.cause {
             Cause::Impossible(reason) => format!("{}: {reason}", refusal.place.unwrap_or_default()),
@@ -120,7 +121,7 @@ impl Exporter<'_> {
         let default_name = if name.is_empty() { owner.to_owned() } else { format!("{owner}_{name}") };
         let mut variable =
             default_name.to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        // `a-b` and `a_b` must not share a password.
+        // Different owners, such as `a-b` and `a_b`, can map to one name, but each secret needs its own variable.
         while !self.variables.insert(variable.clone()) {
             variable.push('_');
         }
@@ -182,6 +183,7 @@ impl Exporter<'_> {
         let implied = self.implied.get(agent);
         let Listed { operations, has_defaults } = operations::listed(primitive, &implied);
         let mut meta = self.settings(&primitive.id, &primitive.meta_attributes);
+        // Creating a device that unfences adds `provides` by itself, so the file need not list it.
         if implied.provides_unfencing {
             meta.shift_remove("provides");
         }
@@ -242,7 +244,8 @@ impl Exporter<'_> {
 
     fn recipient(&mut self, recipient: &alert::Recipient, default_id: &str) -> model::Recipient {
         let value = self.setting(&recipient.id, "", &recipient.value);
-        // Without its value, only the id identifies the recipient in the cluster.
+        // A generated id is omitted, unless the value is a secret: the file then lacks the value, and only the id
+        // can match the recipient with the one in the cluster.
         let needs_id =
             matches!(value, Setting::Secret(_)) || !constraints::is_generated(&recipient.id, default_id);
         model::Recipient {
@@ -259,13 +262,16 @@ impl Exporter<'_> {
 fn fencing_levels(levels: &Levels) -> Vec<model::Level> {
     let mut requests = level_requests(levels);
     requests.sort_by_cached_key(|request| {
-        (level_name("", &request.target, &[]), request.level.clone(), request.devices.clone())
+        // Without a number and devices, the name of a level is only its target.
+        let target = level_name("", &request.target, &[]);
+        (target, request.level.clone(), request.devices.clone())
     });
     requests.into_iter().map(fencing_level).collect()
 }
 
 fn fencing_level(request: level::AddRequest) -> model::Level {
     let mut level = model::Level {
+        // Only an invalid CIB has an index that does not parse. It becomes 0, which no valid level has.
         level: request.level.parse().unwrap_or(0),
         devices: request.devices,
         ..Default::default()

@@ -1,6 +1,7 @@
 //! Finds the parts of a CIB that a cluster file has no field for.
 //!
-//! The check is on the XML and lists what is known, so that anything new is refused rather than dropped.
+//! The XML is compared with lists of the attributes and children that a file can express. An export therefore fails on
+//! anything unknown, instead of silently dropping it.
 
 use crate::nvset::CHECK_LEVEL;
 use crate::plan::operator;
@@ -37,18 +38,13 @@ fn collect_missing(cib: &Cib, element: Element, parts: &mut Vec<String>) {
         let is_repeated = key.is_some_and(|key| seen_keys.contains(&key));
         seen_keys.extend(key);
         let location = || format!("{} in {}", describe(cib, child), describe(cib, element));
-        let pair_name = nvpair_name(cib, child);
-        // Only `resource create` writes an empty value; to other commands it means removal.
-        let is_unwritable_empty_pair = pair_name.is_some()
-            && parent != "primitive"
-            && cib.attr(child, "value").is_none_or(str::is_empty);
         if !children.contains(&cib.name(child)) {
             parts.push(location());
         } else if is_repeated {
             parts.push(format!("the further {}", location()));
-        } else if parent == "op" && pair_name.is_some_and(|name| name != CHECK_LEVEL) {
+        } else if is_unsupported_operation_pair(cib, parent, child) {
             parts.push(location());
-        } else if is_unwritable_empty_pair {
+        } else if is_unwritable_empty_pair(cib, parent, child) {
             parts.push(format!("the empty {}", location()));
         } else {
             collect_missing(cib, child, parts);
@@ -56,7 +52,22 @@ fn collect_missing(cib: &Cib, element: Element, parts: &mut Vec<String>) {
     }
 }
 
-/// Whether an export may leave the element out: it is an empty set, or state of an operator or an agent.
+/// Whether `element` is an instance attribute of an operation other than `OCF_CHECK_LEVEL`, the only one that commands
+/// set. `set_owner` is the name of the element that has the attribute set.
+fn is_unsupported_operation_pair(cib: &Cib, set_owner: &str, element: Element) -> bool {
+    set_owner == "op" && nvpair_name(cib, element).is_some_and(|name| name != CHECK_LEVEL)
+}
+
+/// Whether `element` is a pair with an empty value that no command can write. Only `resource create` writes empty
+/// values, so the `set_owner` must be a primitive. To other commands, an empty value means removal.
+fn is_unwritable_empty_pair(cib: &Cib, set_owner: &str, element: Element) -> bool {
+    nvpair_name(cib, element).is_some()
+        && set_owner != "primitive"
+        && cib.attr(element, "value").is_none_or(str::is_empty)
+}
+
+/// Whether an export may leave the element out: an empty set, a temporary constraint such as a ban, or a property set
+/// in which an agent stores its state.
 fn is_omitted(cib: &Cib, element: Element) -> bool {
     let name = cib.name(element);
     let id = cib.attr(element, "id").unwrap_or_default();

@@ -13,14 +13,18 @@ use std::collections::{HashMap, HashSet};
 /// The number of resources that the id of a set constraint abbreviates.
 const ABBREVIATED_RESOURCES: usize = 3;
 
-/// An id for each constraint: its own, that of an equal one in the cluster, or a new one that is not `taken`.
+/// Returns an id for each of the `wanted` constraints, in their order. `taken` has the ids that are in use.
+///
+/// A constraint that has an id in the file keeps it. One without an id adopts that of a `current` constraint with the
+/// same meaning, so that the plan leaves that constraint alone. Otherwise it gets a new id.
 pub fn choose_ids(wanted: &[Constraint], current: &Constraints, mut taken: HashSet<String>) -> Vec<String> {
     let ids_in_file: HashSet<&String> = wanted.iter().flat_map(|constraint| &constraint.id).collect();
-    // The ids that the file does not name, by the content of their constraints. `pop` returns the first one.
+    // The existing ids that the file does not use, keyed by the content of their constraints. Each list is in reverse
+    // order, so that `pop` yields the earliest of several equal constraints.
     let mut adoptable: HashMap<String, Vec<String>> = HashMap::new();
     for old in to_file::convert(current).iter().rev() {
         let Some(id) = old.id.clone().filter(|id| !operator::is_temporary_constraint(id)) else { continue };
-        // A constraint that is not adopted below is removed, and its id is free.
+        // The plan removes this constraint unless the file names or adopts its id. Those ids are taken again below.
         taken.remove(&id);
         if !ids_in_file.contains(&id) {
             adoptable.entry(comparable_content(old)).or_default().push(id);
