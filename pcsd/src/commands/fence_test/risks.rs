@@ -4,7 +4,7 @@ use super::{Facts, reboot, sbd, verdict};
 use indexmap::IndexSet;
 use rhapsody_api::core::Quorum;
 use rhapsody_api::{Message, messages};
-use rhapsody_cib::duration;
+use rhapsody_cib::{Cib, Element, duration};
 use rhapsody_fencing::devices::Device;
 use rhapsody_rest::fencing::{ProbeResult, TestedDevice, TestedNode};
 
@@ -170,9 +170,18 @@ fn first_device<'a>(facts: &'a Facts, node: &str) -> Option<&'a Device> {
     facts.device(&levels.first()?.first()?.device).filter(|device| !sbd::is_watchdog(device))
 }
 
-/// Whether `priority-fencing-delay` can decide a fence race.
+/// Whether `priority-fencing-delay` can decide a fence race. It delays the fencing of the node whose resources have
+/// the higher total priority, so it has no effect unless some resource has a priority.
 fn priority_decides(facts: &Facts) -> bool {
     let cib = &facts.cib;
     facts.options().duration_ms("priority-fencing-delay") > 0
-        && cib.descendants(cib.root()).any(|element| cib.attr(element, "name") == Some("priority"))
+        && cib.descendants(cib.root()).any(|element| sets_resource_priority(cib, element))
+}
+
+/// Whether the element sets the meta attribute `priority` to something other than its default of 0. A parameter or a
+/// node attribute of that name does not count.
+fn sets_resource_priority(cib: &Cib, element: Element) -> bool {
+    cib.attr(element, "name") == Some("priority")
+        && cib.attr(element, "value").is_some_and(|value| value != "0")
+        && cib.parent(element).is_some_and(|set| cib.name(set) == "meta_attributes")
 }

@@ -213,6 +213,21 @@ fn pacemaker_has_a_fence_race_unless_the_delays_differ() {
 }
 
 #[test]
+fn priority_fencing_delay_decides_a_race_only_if_a_resource_has_a_priority() {
+    let facts = |parameters: &str, meta: &str| {
+        let meta = nvpairs(meta);
+        let defaults =
+            format!("<rsc_defaults><meta_attributes id='m'>{meta}</meta_attributes></rsc_defaults>");
+        let properties = "priority-fencing-delay=15s";
+        let fixture = Fixture { parameters, properties, sections: &defaults, ..Fixture::default() };
+        Facts { external_daemons: true, ..fixture.facts() }
+    };
+    assert_warning(&facts("", "priority=1"), None);
+    assert_warning(&facts("", "priority=0"), Some("Fence race"));
+    assert_warning(&facts("priority=1", ""), Some("Fence race"));
+}
+
+#[test]
 fn a_timeout_that_is_too_short_gets_a_warning() {
     assert_warning(&with_parameters("pcmk_reboot_timeout=1s"), Some("pcmk_reboot_timeout=4s"));
     assert_warning(&with_parameters("power_wait=60"), Some("its timeout is 60 s"));
