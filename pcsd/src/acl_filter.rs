@@ -34,7 +34,7 @@ pub fn knows_secrets(app: &App, user: &User) -> bool {
 }
 
 /// The number of elements, which shows whether filtering removed any.
-pub fn elements(cib: &Cib) -> usize {
+pub fn count_elements(cib: &Cib) -> usize {
     cib.descendants(cib.root()).count()
 }
 
@@ -58,7 +58,7 @@ fn readable_part(app: &App, user: &User, acls: Option<&Cib>, cib: Cib) -> Option
 }
 
 /// Checks that the ACLs allow actions that write to the status, such as cleanup and fencing.
-pub fn may_act(app: &App, user: &User, cib: &Cib) -> Result<(), String> {
+pub fn check_action(app: &App, user: &User, cib: &Cib) -> Result<(), String> {
     if !acl::concern(cib, &user.name) {
         return Ok(());
     }
@@ -69,7 +69,7 @@ pub fn may_act(app: &App, user: &User, cib: &Cib) -> Result<(), String> {
 
 /// Checks that the ACLs allow the change from `old` to `new`, which are filtered views of `cib`. The engine checks
 /// that too, but a command may have to act before it applies the change.
-pub fn may_change(app: &App, user: &User, cib: &Cib, old: &Cib, new: &Cib) -> Result<(), String> {
+pub fn check_change(app: &App, user: &User, cib: &Cib, old: &Cib, new: &Cib) -> Result<(), String> {
     let Some(difference) = patch::diff(old, new).filter(|_| acl::concern(cib, &user.name)) else {
         return Ok(());
     };

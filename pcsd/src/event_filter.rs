@@ -28,7 +28,9 @@ impl EventFilter {
         }
         let mut whole = cib::whole(ctx).await?;
         let visible = acl_filter::for_user(&ctx.app, &ctx.user, whole.clone());
-        if visible.is_none_or(|visible| acl_filter::elements(&visible) < acl_filter::elements(&whole)) {
+        if visible
+            .is_none_or(|visible| acl_filter::count_elements(&visible) < acl_filter::count_elements(&whole))
+        {
             return Err(ctx.stop(messages::not_authorized_to_see_log(&ctx.user.name)));
         }
         if acl_filter::knows_secrets(&ctx.app, &ctx.user) {

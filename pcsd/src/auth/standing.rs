@@ -22,8 +22,9 @@ pub fn current(paths: &Paths, user: &str) -> Option<String> {
     account_standing(user, &accounts::groups_of(user), &read_shadow())
 }
 
-/// The value to record for a token that was issued without one; `None` if the account is locked. It does not ask
-/// the name service, which may be unreachable at startup: [`current`] checks the account at each request.
+/// Returns the standing for a token of format 0, which has none, or `None` if the account is locked. Unlike
+/// [`current`], it does not query the name service, which may be unreachable when pcsd starts. That is safe because
+/// each request checks the account again.
 pub fn for_old_token(paths: &Paths, user: &str) -> Option<String> {
     if !uses_pam(paths) {
         return current(paths, user);

@@ -22,8 +22,8 @@ const EXCHANGE_INTERVAL: Duration = Duration::from_secs(10);
 /// The records that each node sent in one exchange.
 type RecordsByNode = BTreeMap<String, Vec<TokenRecord>>;
 
-/// The pending confirmations. They are stored, so that a restart neither ends a warning nor starts one about an old
-/// revocation.
+/// Which nodes have yet to confirm each revocation. This is stored in a file, so that after a restart the status warns
+/// of exactly the same revocations as before.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct Confirmations {
     format_version: u32,
@@ -66,8 +66,10 @@ fn local_revocations(app: &App) -> anyhow::Result<Vec<TokenRecord>> {
     Ok(app.api_tokens.records()?.into_iter().filter(is_revoked).collect())
 }
 
-/// Exchanges lists with all other nodes. Returns those with which that failed; they may still have received the
-/// revocations, which [`unconfirmed`] shows.
+/// Exchanges the token lists with all other nodes, and returns the nodes for which that failed.
+///
+/// A node that refuses the exchange is still sent the revocations, authenticated by the cluster key. So a failed node
+/// may have them all the same; [`unconfirmed`] lists those that do not.
 pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(String, PeerError)>> {
     let local = Records { records: app.api_tokens.records()? };
     let revoked = local_revocations(app)?;
@@ -171,7 +173,8 @@ pub async fn keep_synchronized(app: Arc<App>) {
     let tokens = &app.api_tokens;
     let mut was_woken = false;
     loop {
-        // Requests with a token wait until the node is synchronized, whether or not the exchange succeeds.
+        // After a start or a join, requests with an API token wait for the first exchange, which may bring
+        // revocations. They are released even if it fails, so that tokens stay usable while the other nodes are down.
         let is_awaited = !*tokens.synchronized.borrow();
         let is_due = is_awaited || was_woken || tokens.records().is_ok_and(|records| !records.is_empty());
         if is_due && let Err(error) = exchange(&app, peers::STATUS_TIMEOUT).await {

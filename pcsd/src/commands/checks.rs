@@ -46,7 +46,8 @@ enum Outcome {
     Fails(String),
 }
 
-/// Runs the checks that `new` adds or changes, unless it is a dry run.
+/// Tries the checks that `new` adds or changes, and refuses the change for their problems unless it is `forced`. It
+/// also warns of resources that do not wait for a check, which is all that a dry run does.
 pub async fn before_change(ctx: &Ctx, old: &Cib, new: &Cib, forced: bool, dry_run: bool) -> Done {
     let checks = checks_in(new);
     if checks.is_empty() {
@@ -106,14 +107,16 @@ fn plan_trial(old: &Cib, new: &Cib, check: Element, nodes: &[String]) -> Option<
     }
     let runs_on = match check::service_of(new, check) {
         Some(service) if is_unchanged(service) => active_nodes(old, service).into_iter().collect(),
-        // A service that changes too, for example its port, cannot pass yet.
+        // If the service is new or changes too, for example its port, the check cannot pass before the change is
+        // applied.
         _ if agent == SERVICE_CHECK => Vec::new(),
         _ => nodes.to_vec(),
     };
     Some(Trial { parameters: parameters(new, &id)?, id, agent, runs_on })
 }
 
-/// Runs a trial on the nodes, and returns the reasons to refuse the change.
+/// Runs a trial on the nodes, and returns the reasons to refuse the change: a node that lacks the agent, or a check
+/// that fails on every node that ran it. For a NodeCheck, the latter counts only if it would ban a running resource.
 async fn run_trial(ctx: &Ctx, old: &Cib, new: &Cib, trial: &Trial, nodes: &[String]) -> Vec<Message> {
     let id = &trial.id;
     let is_new_node_check = trial.agent == NODE_CHECK && tree::find(old, id).is_none();
@@ -133,6 +136,7 @@ async fn run_trial(ctx: &Ctx, old: &Cib, new: &Cib, trial: &Trial, nodes: &[Stri
             Ok(Outcome::NoAgent) => {
                 problems.push(messages::check_agent_missing(id, &node, "it lacks the agent"));
             }
+            // A pcsd that does not know this command refuses it, and its version lacks the agents too.
             Err(PeerError::Refused(_)) => {
                 problems.push(messages::check_agent_missing(id, &node, "it runs an older Rhapsody"));
             }
@@ -146,7 +150,9 @@ async fn run_trial(ctx: &Ctx, old: &Cib, new: &Cib, trial: &Trial, nodes: &[Stri
     problems
 }
 
-/// Sets a new NodeCheck's attribute in advance. Otherwise the first node to set its own would attract the resource.
+/// Marks a new NodeCheck as passed on this node before the check is added. Otherwise the nodes would set the attribute
+/// one after the other, and the resources that depend on it would move to the first. A failure is ignored, because the
+/// check sets the attribute itself once it runs.
 async fn publish_success(app: &App, check_id: &str, node: String) {
     let name = check::attribute(check_id);
     let update = AttributeUpdate { node: Some(node), name, value: Some("1".to_owned()), dampen_ms: None };

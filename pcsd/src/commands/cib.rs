@@ -22,9 +22,9 @@ pub async fn current(ctx: &Ctx) -> Done<Cib> {
 /// Like [`current`], for a copy that the user may edit and push back. Reports if elements or secrets are hidden.
 pub async fn copy(ctx: &Ctx) -> Done<Cib> {
     let whole = whole(ctx).await?;
-    let element_count = acl_filter::elements(&whole);
+    let element_count = acl_filter::count_elements(&whole);
     let visible = filter_for_user(ctx, whole)?;
-    if acl_filter::elements(&visible) < element_count {
+    if acl_filter::count_elements(&visible) < element_count {
         ctx.report(Report::debug(messages::cib_seen_in_part(&ctx.user.name)));
     }
     if secrets::are_hidden(&visible) {

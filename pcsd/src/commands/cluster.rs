@@ -38,7 +38,7 @@ pub async fn check_acls(ctx: &Ctx) -> Done {
         return Ok(());
     }
     let cib = super::cib::whole(ctx).await?;
-    crate::acl_filter::may_act(&ctx.app, &ctx.user, &cib)
+    crate::acl_filter::check_action(&ctx.app, &ctx.user, &cib)
         .map_err(|denied| ctx.stop(messages::not_authorized_by_acls(denied)))
 }
 

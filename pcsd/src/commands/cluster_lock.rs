@@ -1,9 +1,11 @@
-//! A cluster-wide lock for files outside the CIB. A command holds a lease on every node that responds, from before
-//! it reads until all nodes have what it wrote.
+//! A cluster-wide lock for files outside the CIB, such as corosync.conf.
 //!
-//! Locking every node avoids electing one: two commands that reach any common node conflict there, whatever else
-//! is down, cut off, joining or leaving. If each holds some nodes, the later command releases its leases. Those of
-//! a crashed holder expire. A node whose version has no leases is skipped.
+//! Each node grants one lease at a time. A command has the lock when it holds the lease of every node that responds,
+//! and keeps it from before it reads a file until all nodes have the new one. No node has to be elected for this: two
+//! commands exclude each other as long as there is one node that both can reach.
+//!
+//! If two commands each get some of the leases, the one that started later releases its leases and tries again. The
+//! leases of a crashed command expire. A node that runs a version of pcsd without leases is skipped.
 
 use super::{Ctx, Done};
 use crate::app::App;
@@ -88,8 +90,9 @@ pub struct Guard {
     _sender: oneshot::Sender<()>,
 }
 
-/// Waits for the lock. After `timeout`, the error describes the holder's command. `joining` has the hosts that the
-/// command adds to the cluster.
+/// Waits for the lock. `description` names the command to others that wait, and `joining` has the hosts that it adds
+/// to the cluster, which are locked too. After `timeout`, the error is the description of the command that has the
+/// lock.
 pub async fn take(
     app: &Arc<App>,
     description: String,
@@ -106,7 +109,7 @@ pub async fn take(
         contacted.extend(new.iter().cloned());
         reachable.extend(new);
         let Some(competitor) = acquire_on(app, &mut reachable, &requester).await else {
-            // The previous holder may have changed the node list.
+            // All leases are held. But the previous holder may have added nodes, whose leases are then needed too.
             if other_hosts(app, joining).is_subset(&contacted) {
                 return Ok(keep_renewing(app.clone(), contacted.into_iter().collect(), requester));
             }

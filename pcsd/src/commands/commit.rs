@@ -10,8 +10,8 @@ use rhapsody_api::{Message, Report, messages};
 use rhapsody_cib::Cib;
 use rhapsody_engine::{Change, EngineError, migration, node_state};
 
-/// The most attempts at a change. After their first conflict, the changes of one daemon are serialized by its retry
-/// lock, so only those of other nodes can cause another.
+/// The most attempts at a change. After its first conflict, a command holds this daemon's retry lock until its change
+/// is applied. Retries on one node therefore do not conflict with each other, and a small number is enough.
 const ATTEMPTS_MAX: usize = 12;
 
 /// One attempt at a change.
@@ -28,16 +28,17 @@ pub fn attempts() -> [Attempt; ATTEMPTS_MAX] {
     std::array::from_fn(|index| Attempt { may_retry: index + 1 < ATTEMPTS_MAX, force: false })
 }
 
-/// Applies the change from `old` to `new`. Returns false if the CIB has changed since `old` and the caller may retry.
+/// Applies the change from `old` to `new`. Returns true once it is applied, and false if another change came first and
+/// the caller should try again. Fails if an engine switch forbids the change.
 ///
-/// An empty change is submitted too. This node's copy may be out of date because of a change in progress, or because
-/// another partition has quorum.
+/// The change is submitted even if `new` equals `old`, so that the engine confirms that `old` is current. It may not
+/// be, if another change is in progress or another partition has quorum.
 pub async fn apply(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -> Done<bool> {
     super::engine::guard::check_change(ctx, old, &new, attempt.force)?;
     apply_unguarded(ctx, old, new, attempt).await
 }
 
-/// As [`apply`], for the changes of an engine switch itself.
+/// Like [`apply`], but ignores the guard of an engine switch. It is for the changes that the switch itself makes.
 pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -> Done<bool> {
     crate::auth::changes::authorize(&ctx.app.paths, &ctx.user, old, &new)
         .map_err(|denied| ctx.stop(denied))?;
@@ -50,6 +51,7 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -
     let is_empty = change.patch.is_empty();
     let response = submit(ctx, old, change, attempt.force).await;
 
+    // After a conflict, keep the daemon's retry lock in the context for the next attempt. Any other result releases it.
     let mut retry_lock = ctx.retry_lock.lock().await;
     if attempt.may_retry && matches!(response, Err(EngineError::Core(CoreError::Stale { .. }))) {
         if retry_lock.is_none() {
@@ -72,18 +74,19 @@ pub async fn apply_unguarded(ctx: &Ctx, old: &Cib, new: Cib, attempt: Attempt) -
 /// Builds the user's request to the engine.
 fn new_change(ctx: &Ctx, old: &Cib, new: Cib) -> Change {
     let from = old.version();
-    let patch = patch(old, new);
+    let patch = versioned_patch(old, new);
     let base = ConfigVersion { admin_epoch: from.admin_epoch, epoch: from.epoch };
     let groups = if ctx.user.is_superuser() { Vec::new() } else { ctx.user.groups(&ctx.app.paths) };
     Change { patch, base, force: false, user: ctx.user.name.clone(), groups }
 }
 
-/// Sends the change to the engine, and warns if it is applied without quorum. `force` takes effect only after a
-/// refusal.
+/// Sends the change to the engine, and warns if it is applied without quorum. With `force`, the change is still tried
+/// normally first, and is forced only if the engine refuses it for lack of quorum.
 async fn submit(ctx: &Ctx, old: &Cib, change: Change, force: bool) -> Result<ConfigVersion, EngineError> {
     let is_empty = change.patch.is_empty();
     let mut response = ctx.app.engine().apply(change.clone()).await;
-    // Retry once. The first node of a new cluster may make changes alone, but not one received before its first view.
+    // The first node of a new cluster may change the configuration without quorum, but it refuses a change that
+    // arrives before it has formed its first membership. A second try covers that moment.
     if is_refused_for_quorum(&response) && !force {
         response = ctx.app.engine().apply(change.clone()).await;
     }
@@ -104,7 +107,7 @@ fn is_refused_for_quorum(response: &Result<ConfigVersion, EngineError>) -> bool 
 }
 
 /// Returns the patch from `old` to `new`, which raises the version. It is empty if they are the same.
-fn patch(old: &Cib, mut new: Cib) -> String {
+fn versioned_patch(old: &Cib, mut new: Cib) -> String {
     let from = old.version();
     let mut to = new.version();
     if (to.admin_epoch, to.epoch) <= (from.admin_epoch, from.epoch) {
@@ -131,7 +134,8 @@ fn newly_unsupported(ctx: &Ctx, old: &Cib, new: &Cib) -> Vec<Message> {
         .collect()
 }
 
-/// Checks quorum again after a change, which may have waited for a view that has quorum.
+/// Whether the node lacks quorum after a change. It may have gained quorum while the change was pending. If the CIB
+/// cannot be read, this returns true, which only causes a warning.
 async fn still_lacks_quorum(ctx: &Ctx) -> bool {
     let snapshot = ctx.app.engine().snapshot().await.ok();
     snapshot

@@ -75,9 +75,11 @@ pub async fn journal_events(ctx: &Ctx, nothing: Nothing) -> Done<Vec<Event>> {
     Ok(tokio::task::spawn_blocking(read).await.unwrap_or_default())
 }
 
-/// Hides the history up to a time on this node. The time is stored in [`FenceMarks`], and the engine leaves earlier
-/// entries out of the history. The core can only remove all entries of a target, so this cleans up the targets that
-/// have no later entry.
+/// Hides the fencing history up to `params.until_ms` on this node.
+///
+/// The core cannot remove entries by time, only all entries of a target. So the time is stored in [`FenceMarks`], and
+/// the engine leaves earlier entries out when it returns the history. If that hides all entries of a target, they are
+/// also removed from the core.
 pub async fn forget(ctx: &Ctx, params: ForgetHistory) -> Done {
     cluster::check_acls(ctx).await?;
     let before = targets_in_history(ctx).await;

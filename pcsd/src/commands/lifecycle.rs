@@ -125,7 +125,8 @@ pub async fn start_nodes(ctx: &Ctx, nodes: &[String], wait: Wait) -> Done {
     stop_unless(started.len() == nodes.len())
 }
 
-/// Starts one node and returns its report. `idle_timeout` applies while the node waits for no systemd unit.
+/// Starts one node and returns its report. The start counts as timed out after `idle_timeout`, unless the node reports
+/// that it is waiting for systemd units.
 async fn start_node(
     ctx: &Ctx,
     node: &String,
@@ -239,6 +240,9 @@ async fn stop_membership(ctx: &Ctx, nodes: &[String]) -> bool {
 }
 
 /// Refuses to stop nodes if the others would lose quorum, and so stop their resources. An empty list means this node.
+///
+/// The votes come from this node if it runs the cluster, and otherwise from the nodes that are to stop. If none of
+/// them reports its votes or that it is stopped, the effect is unknown, and the stop is refused too.
 pub async fn check_quorum_survives(ctx: &Ctx, nodes: &[String]) -> Done {
     let local_member = ctx.app.engine().members().await.ok().map(|members| members.local);
     let stopping: Vec<String> = match &local_member {

@@ -29,7 +29,8 @@ pub async fn prepare(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &Nodes) -> D
     let Some(server) = signing_host(after).filter(|new| old_server.as_ref() != Some(new)) else {
         return Ok(());
     };
-    // The core would refuse the file, but by then the certificates of the old device would be gone.
+    // The core refuses to replace a device whose vote is needed, but only at the reload. Check that now, before the
+    // certificates for the old device are overwritten.
     if old_server.is_some() && qdevice::is_built_in(&ctx.app) {
         refuse_if_vote_is_needed(ctx).await?;
     }
@@ -42,7 +43,7 @@ pub async fn renew_certificates(ctx: &Ctx, conf: &Conf, skip_offline: bool) -> D
     let Some(server) = signing_host(conf).filter(|_| qdevice::is_built_in(&ctx.app)) else {
         return Ok(());
     };
-    // Options can be changed while the witness is down.
+    // An unreachable witness is no error, so that its options can be changed while it is down.
     let Some(ca) = certificates::ca_certificate_if_reachable(ctx, &server).await? else { return Ok(()) };
     let cluster = conf.settings().cluster_name.unwrap_or_default();
     if node_certificates::trusts(&ctx.app.paths, &ca)
@@ -50,13 +51,15 @@ pub async fn renew_certificates(ctx: &Ctx, conf: &Conf, skip_offline: bool) -> D
     {
         return Ok(());
     }
-    // The new witness does not know which nodes have the latest configuration.
+    // A reinstalled witness has lost its record of which nodes have the latest configuration. It must not be what
+    // gives quorum to these nodes, whose configuration may be out of date.
     refuse_if_vote_is_needed(ctx).await?;
     let nodes = push::query_nodes(ctx, &push::names(conf), skip_offline).await?;
     install(ctx, &nodes.reached, enroll(ctx, &server, &cluster).await?).await
 }
 
-/// Refuses to replace the device while the members have quorum only with its vote.
+/// Refuses to replace the device unless the members have quorum without its vote. Passes if the engine does not
+/// respond, as when the cluster is stopped.
 async fn refuse_if_vote_is_needed(ctx: &Ctx) -> Done {
     let Ok(quorum) = ctx.app.engine().quorum().await else { return Ok(()) };
     let member_votes: u32 = quorum.members.iter().map(|member| member.votes).sum();

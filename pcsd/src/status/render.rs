@@ -69,12 +69,12 @@ impl Inputs {
         let second = rhapsody_host::unix_seconds() as i64;
         let whole = Cib::parse(&self.snapshot.cib)
             .map_err(|error| EngineError::Failed(format!("the live CIB cannot be read: {error}")))?;
-        let element_count = acl_filter::elements(&whole);
+        let element_count = acl_filter::count_elements(&whole);
         let is_for_all = !acl::enabled(&whole) && !secrets::of_nodes(&whole);
         let cib = if is_for_all { whole } else { visible_part(app, user, whole)? };
 
         let mut status = self.take_status(app, &cib, second);
-        if acl_filter::elements(&cib) < element_count {
+        if acl_filter::count_elements(&cib) < element_count {
             status.seen_in_part();
         } else {
             status.warnings.extend(self.readiness_warning.take());

@@ -54,7 +54,9 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Contents> {
             ByHash::new()
         }),
     };
-    // Files of format 1 may lack `format_version` too. They differ from format 0 by the `standing` of users' tokens.
+    // A missing `format_version` does not prove format 0, because some files of format 1 lack it too. A token with a
+    // `standing` rules format 0 out. A file of format 1 that has only hosts' tokens is taken for format 0, which
+    // `migrate` allows for.
     let is_format_0 = format_version.is_none()
         && !by_hash.is_empty()
         && by_hash.values().all(|token| token.standing.is_empty());
@@ -112,12 +114,13 @@ fn checksum(tokens: &[StoredToken]) -> anyhow::Result<String> {
     Ok(hex(&Sha256::digest(serde_json::to_vec(tokens)?)))
 }
 
-/// Migrates tokens of format 0, which neither expire nor depend on a password. Their lifetime starts at the migration,
-/// and those of users are bound to the current password. The superuser's tokens stay unbound, because they cannot be
-/// distinguished from those of hosts.
+/// Migrates tokens of format 0, which neither expire nor depend on a password. Their lifetime starts at the migration.
+/// A user's token is bound to the current password, or dropped if the account is locked. The superuser's tokens are
+/// not bound, because they cannot be distinguished from those of hosts.
 pub(super) fn migrate(by_hash: &mut ByHash, paths: &Paths, lifetimes: &settings::Tokens) {
-    // Format 0 has no setting for lifetimes. If one is set, the file is of format 1 and has only hosts' tokens, which
-    // keep their age.
+    // The file may really be of format 1, with only hosts' tokens (see `read`). Configured lifetimes are evidence of
+    // that, because the versions that wrote format 0 had no such setting. The tokens then keep their age, so that the
+    // migration does not prolong them.
     let resets_age_of_hosts = *lifetimes == settings::Tokens::default();
     let now = unix_seconds();
     by_hash.retain(|_, token| {

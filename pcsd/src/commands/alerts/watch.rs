@@ -21,7 +21,8 @@ const INSPECTION_INTERVAL_WITH_PROBLEMS: Duration = Duration::from_secs(10);
 pub async fn run(app: Arc<App>) {
     let mut watch = Watch { last_inspection: None, summaries: None, readiness_due: Instant::now() };
     loop {
-        // A failover may begin between a change of the configuration and the tick that finds it.
+        // Take the time before the sleep. If an alert is configured during the sleep, its summaries then cover a
+        // failover that begins before the tick notices the alert.
         let tick_start_ms = now_ms();
         tokio::time::sleep(TICK).await;
         watch.tick(&app, tick_start_ms).await;
@@ -37,10 +38,17 @@ struct Watch {
     readiness_due: Instant,
 }
 
+/// The version of the configuration. Unlike that of the whole CIB, it does not change with the status.
+#[derive(Clone, Copy, PartialEq)]
+struct Epochs {
+    admin_epoch: u64,
+    epoch: u64,
+}
+
 /// The last inspection of the alert programs.
 struct Inspection {
     /// The `admin_epoch` and `epoch` of the configuration, if the engine reports them.
-    epochs: Option<(u64, u64)>,
+    epochs: Option<Epochs>,
     /// When to repeat the inspection even if the configuration is unchanged.
     repeat_at: Option<Instant>,
 }
@@ -49,6 +57,7 @@ impl Watch {
     async fn tick(&mut self, app: &Arc<App>, tick_start_ms: u64) {
         let Ok(version) = app.engine().version().await else {
             self.last_inspection = None;
+            // Keep the summaries while the engine is merely slow to respond, so that no failover is missed.
             self.summaries.take_if(|_| !app.engine().is_running());
             return;
         };
@@ -64,13 +73,14 @@ impl Watch {
         }
     }
 
-    fn is_inspection_due(&self, epochs: Option<(u64, u64)>) -> bool {
+    fn is_inspection_due(&self, epochs: Option<Epochs>) -> bool {
         self.last_inspection.as_ref().is_none_or(|last| {
             last.epochs != epochs || last.repeat_at.is_some_and(|time| Instant::now() >= time)
         })
     }
 
-    /// New summaries cover the failovers from `since_ms` on.
+    /// Keeps summaries only while a built-in alert program is configured. New ones cover the failovers from `since_ms`
+    /// on.
     fn start_or_stop_summaries(&mut self, app: &App, cib: Option<&Cib>, since_ms: u64) {
         if !cib.is_some_and(|cib| programs::enabled_targets(cib, None).iter().any(is_built_in)) {
             self.summaries = None;
@@ -81,8 +91,8 @@ impl Watch {
     }
 }
 
-fn configuration_epochs((admin_epoch, epoch, ..): VersionKey) -> (u64, u64) {
-    (admin_epoch, epoch)
+fn configuration_epochs((admin_epoch, epoch, ..): VersionKey) -> Epochs {
+    Epochs { admin_epoch, epoch }
 }
 
 /// Whether the CIB has an alert, or a node attribute about one. Other CIBs need not be parsed.
@@ -90,14 +100,14 @@ fn mentions_alerts(xml: &str) -> bool {
     xml.contains("<alert ") || xml.contains("#alert-")
 }
 
-/// Inspects the programs, and decides when to do so again. `cib` is `None` if it has no alerts.
-async fn inspect(app: &App, cib: Option<&Cib>, epochs: Option<(u64, u64)>) -> Inspection {
+/// Inspects the programs, and decides when to do so again. `cib` is `None` if it has no alerts or cannot be parsed.
+async fn inspect(app: &App, cib: Option<&Cib>, epochs: Option<Epochs>) -> Inspection {
     let interval = match cib {
         Some(cib) => {
             let has_problems = programs::inspect(app, cib).await;
             Some(if has_problems { INSPECTION_INTERVAL_WITH_PROBLEMS } else { INSPECTION_INTERVAL })
         }
-        // A new alert would change the epochs.
+        // Without alerts there is nothing to inspect until the epochs change.
         None if epochs.is_some() => None,
         None => Some(INSPECTION_INTERVAL),
     };
@@ -126,7 +136,8 @@ async fn current_verdict(app: &App) -> Option<ReadinessVerdict> {
     Some(ReadinessVerdict { is_ready: readiness.ready, text: text::verdict(&readiness) })
 }
 
-/// Queues the message that is due. Only the DC sends it; the other nodes discard it.
+/// Queues a message for a failover that is due or, if none is pending, for a change of readiness. Then takes the next
+/// message that the rate limit allows. Only the DC sends it; the other nodes discard it.
 async fn summarize(app: &Arc<App>, summaries: &mut Summaries, readiness_due: &mut Instant) {
     let failovers = Hub::get(app).await.failovers();
     match summaries.pending(&failovers) {

@@ -31,7 +31,7 @@ pub async fn run(ctx: &Ctx, name: &str, mut params: Value) -> Done<Value> {
         return Err(Stop);
     }
     if changed {
-        push::to_all(ctx, &before, after, skip_offline).await?;
+        push::distribute(ctx, &before, after, skip_offline).await?;
     }
     Ok(result)
 }

@@ -20,19 +20,28 @@ use std::time::Duration;
 /// The timeout of `cluster_destroy`. It allows for a node to move its resources first.
 const DESTROY_TIMEOUT: Duration = Duration::from_secs(180);
 
-/// Runs the operation on a copy of `before`, and returns the changed file.
-pub async fn changed<R: Serialize>(ctx: &Ctx, call: Call<R, ()>, request: &R, before: &Conf) -> Done<Conf> {
+/// Runs the operation on a copy of `before`, emits its reports, and returns the changed file. Nothing is written.
+pub async fn run_on_copy<R: Serialize>(
+    ctx: &Ctx,
+    call: Call<R, ()>,
+    request: &R,
+    before: &Conf,
+) -> Done<Conf> {
     let (after, outcome) = super::operate(ctx, call.name, call.params(request), before.clone()).await?;
     let Outcome { done, reports, .. } = outcome;
     reports.into_iter().for_each(|report| ctx.report(report));
     if done { Ok(after) } else { Err(Stop) }
 }
 
-/// Renames a node in corosync.conf. The new name is added to the nodes' known hosts before they get the file.
+/// Renames a node in corosync.conf.
+///
+/// Before the nodes get the file, the known host of the old name is copied to the new name, so that they can still
+/// reach the node. That is skipped if the new name is known already, or if this node has no readable entry for the old
+/// one.
 pub async fn rename(ctx: &Ctx, params: rename::Node) -> Done {
     let skip_offline = params.force_flags.skip_offline();
     let before = super::read(ctx)?;
-    let after = changed(ctx, conf::CLUSTER_RENAME_NODE_COROSYNC, &params, &before).await?;
+    let after = run_on_copy(ctx, conf::CLUSTER_RENAME_NODE_COROSYNC, &params, &before).await?;
     let nodes = push::query_nodes(ctx, &push::names(&before), skip_offline).await?;
     validate::check_reloadable(ctx, &before, &after, &nodes.running)?;
     let after = version::with_next_version(ctx, &before, after, &nodes.reached).await?;

@@ -31,8 +31,8 @@ pub fn names(conf: &Conf) -> Vec<String> {
     conf.settings().nodes.into_iter().map(|node| node.name).collect()
 }
 
-/// Sends `after` to all nodes of `before`.
-pub async fn to_all(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -> Done {
+/// Checks the change from `before` to `after`, sends the new file to all nodes of `before`, and has them reload it.
+pub async fn distribute(ctx: &Ctx, before: &Conf, after: Conf, skip_offline: bool) -> Done {
     if after.settings().quorum.device.is_some() && before.settings().quorum.device.is_none() {
         services::require(ctx, Daemon::Qdevice)?;
     }
@@ -113,8 +113,10 @@ pub fn skippable(report: Report, skip_offline: bool) -> Report {
     Report { context: report.context, ..Report::warning(report.message) }
 }
 
-/// Writes the file on the nodes. If that fails on one, the others are rolled back to `previous`, which is `None`
-/// for a file that was not derived from theirs.
+/// Writes `after` on the nodes. If that fails on one, the others are rolled back to `previous`. With `skip_offline` a
+/// failure is only a warning, unless the node has a conflicting file or no node has written the new one.
+///
+/// `previous` is `None` if `after` was not derived from the nodes' file. There is no rollback then.
 pub async fn send(
     ctx: &Ctx,
     nodes: &[String],
@@ -153,9 +155,10 @@ pub async fn send(
 /// How a node treats the file that it receives.
 #[derive(Clone, Copy)]
 enum WriteMode {
-    /// A change of the nodes' file. A node keeps its own if that is newer, or different at the same version.
+    /// The file is a change of the one that the nodes have. A node refuses it unless its `config_version` is higher.
     Derived,
-    /// Like `Derived`, but the file counts as edited manually: the nodes that it leaves out were not consulted.
+    /// The file was not derived from the one that the nodes have, as with `cluster sync`. A node checks the version as
+    /// for `Derived`, but at its next start treats the file as edited manually, not as written by a command.
     Manual,
     /// An older file, which replaces the node's unconditionally.
     Rollback,

@@ -71,7 +71,7 @@ impl Response {
             Some("reloaded") => Response::Reloaded,
             Some("not_running") => Response::NotRunning,
             _ => Response::Failed {
-                reason: json["message"].as_str().unwrap_or("unexpected answer").to_owned(),
+                reason: json["message"].as_str().unwrap_or("unexpected response").to_owned(),
                 is_refusal: json["refused"] == Value::Bool(true),
             },
         }
@@ -97,8 +97,9 @@ async fn request_reload(ctx: &Ctx, running: &[String]) -> Result<(), ReloadError
                 Ok(Response::NotRunning) => {}
                 Ok(Response::Failed { reason, is_refusal }) => {
                     let report = Report::error(messages::corosync_config_reload_error(&reason)).on_node(node);
-                    // A refusal is the cluster's, so another node would take as long and return the same. But after
-                    // another error, the earlier request may still take effect.
+                    // The whole cluster decides on a refusal, so there is no point in trying another node. But if an
+                    // earlier request has failed, it may still take effect, and the result is unknown in spite of the
+                    // refusal.
                     if is_refusal && errors.is_empty() {
                         ctx.report(report);
                         return Err(ReloadError::Refused);

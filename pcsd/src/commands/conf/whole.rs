@@ -20,6 +20,7 @@ const COROSYNC_KEY_BYTES_MIN: usize = 128;
 /// Sends this node's file to all nodes, whichever file they have, and reloads the running cluster.
 pub async fn sync(ctx: &Ctx, params: Everywhere) -> Done {
     let conf = super::read(ctx)?;
+    // An unsafe setting is tolerated if it is in force already. Without a readable record of that, none is tolerated.
     let in_force = std::fs::read_to_string(ctx.app.paths.corosync_conf_in_force()).unwrap_or_default();
     validate::refuse_unsafe(ctx, &conf, &Conf::parse(&in_force).unwrap_or_default())?;
     let names = push::names(&conf);
@@ -105,7 +106,7 @@ pub async fn authkey(ctx: &Ctx, params: Authkey) -> Done {
     reload::without_rollback(ctx, &nodes.running).await
 }
 
-/// Validates the length of a base64 key that the user has supplied.
+/// Validates the length of a base64 key that the user has supplied. Invalid base64 is refused as a key of length 0.
 fn check_key_length(ctx: &Ctx, key: &str, forced: bool) -> Done {
     let length = base64::engine::general_purpose::STANDARD.decode(key).unwrap_or_default().len();
     if !KEY_BYTES.contains(&length) {

@@ -12,7 +12,14 @@ use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
 use rhapsody_rest::cluster::engine::EngineSwitch;
 
-/// Leaves out the nodes that have died since the last request, and returns whether there are any.
+/// Adds the nodes that have become unreachable to `state.left_out` and `state.to_fence`, and returns whether there
+/// were any.
+///
+/// It fails instead if:
+/// - this node was itself left out earlier;
+/// - an unreachable node is evidently up, so that only its pcsd is at fault;
+/// - the request lacks `--skip-offline`;
+/// - the remaining nodes have no quorum.
 pub async fn leave_out(ctx: &Ctx, census: &Census, state: &mut State, request: &EngineSwitch) -> Done<bool> {
     let to = state.to;
     if state.left_out.contains(&cluster_files::own_name(&ctx.app)) {
@@ -24,6 +31,7 @@ pub async fn leave_out(ctx: &Ctx, census: &Census, state: &mut State, request: &
     }
     let online = online_members(ctx).await;
     if lost.iter().any(|(node, error)| online.contains(node) || shows_host_is_up(error)) {
+        // This always fails, because some node is unreachable.
         return census.require_all(ctx, to).map(|()| false);
     }
     if !request.force_flags.skip_offline() {
@@ -37,12 +45,16 @@ pub async fn leave_out(ctx: &Ctx, census: &Census, state: &mut State, request: &
         let text = format!("Node '{node}' does not respond, and will be fenced");
         ctx.warning(messages::engine_switch_caveat(to, text));
     }
-    // The lost node may have recorded one step more than the others.
+    // A lost node may have stored the next state before it failed, while the others did not. Skip that serial number,
+    // so that their states rank above its state when it returns.
     state.serial += 1;
     Ok(true)
 }
 
 /// Fails unless the nodes that continue the switch have quorum without those that are left out.
+///
+/// Exactly half of the votes is enough with `two_node` or a quorum device. But if all nodes of this half have
+/// rebooted, the other half may have continued the switch meanwhile, so that case needs `--force`.
 fn check_quorum(ctx: &Ctx, census: &Census, state: &State, forced: bool) -> Done {
     let conf = census.facts.first().and_then(|(_, facts)| Conf::parse(&facts.corosync_conf).ok());
     let settings = conf.unwrap_or_default().settings();
@@ -57,7 +69,7 @@ fn check_quorum(ctx: &Ctx, census: &Census, state: &State, forced: bool) -> Done
     let is_tie = present_votes == absent_votes;
     let half_suffices = settings.quorum.two_node || settings.quorum.device.is_some();
     if present_votes < absent_votes || (is_tie && !half_suffices) {
-        return Err(census.refuse(ctx, state.to, "the nodes that answer have no quorum"));
+        return Err(census.refuse(ctx, state.to, "the nodes that respond have no quorum"));
     }
     if is_tie && !forced && census.facts.iter().all(|(_, facts)| facts.has_rebooted) {
         let reason = "the other half may have gone on while this one was down, and its changes would be lost";
@@ -76,13 +88,17 @@ fn shows_host_is_up(error: &PeerError) -> bool {
     }
 }
 
+/// The names of the online members. The list is empty if the engine does not respond, as between its stop and start.
 async fn online_members(ctx: &Ctx) -> Vec<String> {
     let members = ctx.app.engine().members().await.map(|view| view.members).unwrap_or_default();
     members.into_iter().filter(|member| member.online).map(|member| member.name).collect()
 }
 
-/// Fences the nodes that were left out. They may still run their resources, which the new engine cannot know.
-/// Afterwards it cancels `wait_for_all`, if the others still lack quorum.
+/// Fences the nodes in `state.to_fence`, because they may still run resources of which the new engine knows nothing. A
+/// node is skipped if it has been fenced since it was left out, or has rejoined.
+///
+/// Afterwards it cancels `wait_for_all` if the remaining nodes lack quorum, because they would otherwise wait for the
+/// nodes that were left out.
 pub async fn fence(ctx: &Ctx, state: &mut State) -> Done {
     let engine = ctx.app.engine();
     while let Some((node, since)) = state.to_fence.pop_first() {

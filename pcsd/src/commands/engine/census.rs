@@ -13,6 +13,7 @@ use rhapsody_rest::cluster::engine::EngineSwitch;
 /// The nodes' responses at the beginning of a request.
 #[derive(Default)]
 pub struct Census {
+    /// Each node that responded, with its description of itself.
     pub facts: Vec<(String, Facts)>,
     /// The nodes whose request failed.
     pub unreachable: Vec<(String, PeerError)>,
@@ -47,7 +48,10 @@ impl Census {
         newest.filter(|state| state.serial > self.last_finished().serial).cloned()
     }
 
-    /// Returns the cluster's engine and the nodes that missed the end of the switch to it, if there are any.
+    /// Returns the engine that the last switch ended with, and the nodes that missed its end; `None` if no node did.
+    ///
+    /// A node missed the end if it still has that switch in progress, or if it has not recorded the end and uses the
+    /// other engine. This is meaningful only while there is no [`Census::unfinished`] switch.
     fn lagging_nodes(&self) -> Option<(EngineKind, Vec<String>)> {
         let serial = self.last_finished().serial;
         let (_, up_to_date) = self.facts.iter().find(|(_, facts)| facts.finished.serial == serial)?;
@@ -60,7 +64,8 @@ impl Census {
         (!nodes.is_empty()).then_some((engine, nodes))
     }
 
-    /// Completes the last switch on the nodes that missed its end. Returns whether there were any.
+    /// Completes the last switch on the nodes that missed its end, and returns whether there were any. A dry run only
+    /// names them. Fails if there are such nodes and the request is for the other engine.
     pub async fn catch_up(&self, ctx: &Ctx, request: &EngineSwitch) -> Done<bool> {
         let Some((engine, nodes)) = self.lagging_nodes() else { return Ok(false) };
         let missed = format!("{} missed the end of the last switch", nodes.join(", "));

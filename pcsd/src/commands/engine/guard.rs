@@ -16,10 +16,12 @@ const BETWEEN_STEPS: Duration = Duration::from_secs(5);
 /// Sets this node's guard for the recorded step.
 pub(super) fn update(app: &App) -> anyhow::Result<()> {
     let guard = match state::load(&app.paths)?.map(|state| state.step) {
-        // A cluster that is started manually after an interruption here has to be usable.
+        // At these steps the engine is stopped. If the switch is interrupted and the administrator starts the cluster
+        // manually, it must accept changes.
         None | Some(Step::Install) => Guard::Off,
         Some(Step::Stop) if !app.engine().is_running() => Guard::Off,
-        // The administrator may have to remove the cause of a planned action.
+        // This step fails if the new engine would act on resources. The administrator must be able to change the
+        // configuration to prevent that.
         Some(Step::Resume) => Guard::Maintenance,
         Some(Step::Freeze | Step::Stop | Step::Start | Step::Restore) => Guard::All,
     };

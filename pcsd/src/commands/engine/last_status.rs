@@ -1,4 +1,7 @@
-//! Follows the attributes and tickets that the old engine accepts until it has stopped.
+//! Stops the old engine on this node, and records its last node attributes and tickets for the new engine.
+//!
+//! The switch has saved the CIB earlier, but attributes and tickets can change until the engine has stopped, and it
+//! does not store them. So they are collected during the stop.
 
 use super::state;
 use crate::app::App;
@@ -21,7 +24,9 @@ pub struct LastStatus {
     /// This node's transient attributes.
     pub attributes: BTreeMap<String, String>,
     pub tickets: BTreeMap<String, TicketValues>,
-    /// True if the engine has run since the switch began, so that anything missing here was deleted.
+    /// True if these values replace the saved ones, so that an attribute or ticket that is missing here was deleted.
+    /// If false, they are only merged into the saved ones: the engine may have lost some in a restart or an earlier
+    /// stop.
     pub is_complete: bool,
 }
 
@@ -46,8 +51,8 @@ pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
             while let Some(event) = events.as_mut().and_then(|events| events.try_recv().ok()) {
                 last.merge_event(&event, &node);
             }
-            // From here on a missing value does not count as deleted, because the engine erases the attributes of a
-            // node that leaves.
+            // The engine erases the attributes of a node that leaves, so a CIB that is read during the stop must not
+            // mark the status as complete.
             last.merge_live_cib(app, &node, false).await?;
         }
     };
@@ -66,8 +71,11 @@ pub async fn stop_engine(app: &App) -> anyhow::Result<LastStatus> {
 }
 
 impl LastStatus {
-    /// Merges the live CIB's values and saves the result. `ran_throughout` means that the engine has run since the switch
-    /// began.
+    /// Merges the live CIB's values and saves the result. Does nothing if the CIB cannot be read, which is normal once
+    /// the engine has stopped.
+    ///
+    /// `ran_throughout` means that the engine has run since the switch began. The status is then marked as complete,
+    /// provided that this node is online and no earlier attempt has begun to stop the engine.
     async fn merge_live_cib(&mut self, app: &App, node: &str, ran_throughout: bool) -> anyhow::Result<()> {
         let Ok(snapshot) = app.engine().snapshot().await else { return Ok(()) };
         let Ok(cib) = Cib::parse(&snapshot.cib) else { return Ok(()) };

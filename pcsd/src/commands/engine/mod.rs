@@ -1,4 +1,9 @@
 //! `cluster engine` and `cluster engine switch`, the only commands that deal with both engines.
+//!
+//! A switch replaces the engine on all nodes while the resources keep running in maintenance mode. It is a sequence of
+//! [`Step`]s, which the node that received the command carries out by sending [`Task`]s to all nodes. Before each
+//! step, every node stores the [`State`] of the switch. So if the command is interrupted, it can be repeated on any
+//! node: it takes a [`Census`] of the stored states, and continues from the newest.
 
 mod absent;
 mod booth;
@@ -87,9 +92,12 @@ async fn plan_new_switch(ctx: &Ctx, census: &Census, request: &EngineSwitch) -> 
     Ok(Some(State { serial: census.last_finished().serial, ..state }))
 }
 
-/// Runs steps, and returns whether none is left. A step runs only once all nodes have recorded it; `is_recorded` says
-/// whether they have for `state`. It is announced when it is recorded, so that a client which requests one step at a
-/// time shows it while it runs.
+/// Runs the remaining steps, and returns whether the switch is finished. With `one_step`, it returns as soon as it has
+/// recorded the next step.
+///
+/// A step may run only after all nodes have recorded it as the next one. `is_recorded` is true if an earlier request
+/// has done that for `state`. A step is announced when it is recorded, not when it runs: a client that requests one
+/// step at a time then shows the step while it waits for it.
 async fn advance(ctx: &Ctx, state: &mut State, mut is_recorded: bool, request: &EngineSwitch) -> Done<bool> {
     loop {
         if is_recorded {

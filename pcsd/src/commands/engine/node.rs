@@ -74,6 +74,7 @@ async fn obstacles(app: &App, target: EngineKind, xml: &str) -> anyhow::Result<V
     let secrets = crate::secrets::needed(&cib);
     let mut obstacles = target.obstacles(cib, cluster_files::own_name(app)).await?;
     let store = app.secrets.store();
+    // Only the secrets that this node has a value for are verified.
     let unusable =
         secrets.iter().filter(|name| store.value(name).is_ok()).filter_map(|name| store.verified(name).err());
     obstacles.extend(unusable.map(|error| format!("{error:#}; run 'cibsecret sync'")));
@@ -81,7 +82,9 @@ async fn obstacles(app: &App, target: EngineKind, xml: &str) -> anyhow::Result<V
     Ok(obstacles)
 }
 
-/// The configuration that this engine has stored, and that of the other engine unless it may predate the switch.
+/// Returns the stored CIBs that may hold the newest configuration: that of the selected engine, and that of the other
+/// engine if it was written during this switch. The other engine's CIB is left out if its digest is among the
+/// `leftovers` from before the switch, or if those are unknown.
 fn stored_cibs(app: &App) -> anyhow::Result<Vec<String>> {
     let leftovers = state::load(&app.paths)?.and_then(|state| state.leftovers);
     let is_new = |xml: &String| leftovers.is_some_and(|digests| !digests.contains(&digest(xml)));
@@ -108,6 +111,7 @@ async fn stop(app: &App) -> anyhow::Result<LastStatus> {
     Ok(last)
 }
 
+/// The CIB that the engine which is not selected has stored. An unreadable one counts as absent.
 fn stored_by_other_engine(app: &App) -> Option<String> {
     let other = match app.engine().capabilities().engine {
         EngineKind::Embedded => EngineKind::Pacemaker,
@@ -153,7 +157,9 @@ async fn install(app: &App) -> anyhow::Result<()> {
     ensure!(!app.engine().is_running(), "the cluster was started again on this node");
     let cib = migration::without_status(Cib::parse(&state.cib)?);
     let target = app.engines.get(state.to);
-    // A node that was left out may return with this engine's history, and would win against a cluster without one.
+    // The target engine normally starts from empty files. The exception is a rollback with nodes left out: they still
+    // have this engine's history of the configuration. If the others erased theirs, such a node would count as more up
+    // to date when it returns, and its old configuration would win.
     if !state.is_reversed || state.left_out.is_empty() {
         erase(app, state.to)?;
     }

@@ -76,7 +76,8 @@ async fn stop(ctx: &Ctx, state: &mut State) -> Done {
     if let Ok(running) = ctx.app.engine().snapshot().await {
         super::preflight::check_pending_changes(ctx, state.to, parse(ctx, &running.cib)?).await?;
     }
-    // No node may stop before all of them refuse changes, also after a reboot or a manual start.
+    // Record `Step::Stop` on all nodes first, which makes them refuse changes while their engine runs. This is
+    // repeated even if it was recorded before, because a reboot or a manual start leaves a node without that guard.
     state.serial += 1;
     everywhere(ctx, state, Task::Record(Some(State { step: Step::Stop, ..state.clone() }))).await?;
     let nodes = participants(ctx, state)?;
@@ -154,7 +155,12 @@ async fn restore(ctx: &Ctx, state: &State) -> Done {
     task::run_on::<()>(ctx, &nodes, Task::Enable).await.map(drop)
 }
 
-/// Leaves maintenance mode, unless the new engine would then act on resources.
+/// Restores the administrator's `maintenance-mode`, after a simulation has shown that the new engine would leave the
+/// resources as they are.
+///
+/// Planned actions may be transient, so the simulation is repeated for up to [`SETTLE_TIMEOUT`]. Actions that remain
+/// fail the step, unless it is `forced` or they are due to a lost booth ticket. There is no wait if a node was left
+/// out, because the recovery of its resources will not disappear from the plan.
 async fn resume(ctx: &Ctx, state: &State, forced: bool) -> Done {
     let maintenance = state.maintenance.as_deref();
     let deadline = Instant::now() + SETTLE_TIMEOUT;
@@ -176,7 +182,7 @@ async fn resume(ctx: &Ctx, state: &State, forced: bool) -> Done {
     wait::idle_quietly(ctx, IDLE_WAIT).await
 }
 
-/// Returns the actions that this engine's own scheduler would take on resources and nodes.
+/// Returns the actions that the scheduler of `engine` would take on resources and nodes, given this CIB.
 pub async fn planned_actions(ctx: &Ctx, engine: EngineKind, cib: Cib) -> Done<Vec<String>> {
     let simulation = ctx.app.engines.get(engine).simulate(cib.clone()).await;
     Ok(migration::planned_actions(&cib, &simulation.map_err(|error| refused(ctx, &error))?))

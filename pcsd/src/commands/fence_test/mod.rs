@@ -124,9 +124,9 @@ async fn test(ctx: &Ctx, request: Test, is_forced: bool) -> Done<Vec<TestedNode>
         return Err(ctx.stop(messages::fencing_test_refused(&reason)));
     }
     facts.watchdogs = sbd::watchdogs(ctx, &facts).await?;
-    probe::from_members(ctx, &mut facts, &targets).await;
+    probe::query_from_members(ctx, &mut facts, &targets).await;
     let mut tested: Vec<_> = targets.iter().map(|node| verdict::of_node(&facts, node)).collect();
-    risks::all(&facts, &quorum, &tested).into_iter().for_each(|risk| ctx.warning(risk));
+    risks::warnings(&facts, &quorum, &tested).into_iter().for_each(|risk| ctx.warning(risk));
     for node in &mut tested {
         let result = match verdict::obstacle(&facts, &node.levels) {
             Some(obstacle) => Err(obstacle.to_owned()),

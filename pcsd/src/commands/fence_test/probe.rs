@@ -19,20 +19,22 @@ use rhapsody_rest::STONITH_TEST_PART;
 use rhapsody_rest::fencing::{DeviceProbe, ProbeDevices, ProbeResult, Probed};
 use std::time::{Duration, Instant};
 
-/// A target is queried from further members only until this many have received a response.
+/// Once this many members have received a response from a device about a target, no further member queries it.
 const RESPONSES_WANTED: usize = 2;
 const CONCURRENT_DEVICES: usize = 8;
 /// The timeout for all queries of one member.
 const MEMBER_TIMEOUT: Duration = Duration::from_secs(300);
-/// The prefix of a failure reason if the query did not run, and so proves nothing about the device.
+/// The prefix of a failure reason if the query did not run, and so proves nothing about the device. It is part of the
+/// text because [`ProbeResult::Failed`], which nodes exchange, carries nothing else.
 pub(super) const NOT_ASKED: &str = "unknown, because ";
 /// The reason why a device is skipped; see [`Facts::may_query`].
 pub(super) const MAY_DISTURB_MONITOR: &str = "a query could make Pacemaker's monitor of the device fail";
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const REASON_CHARS_MAX: usize = 300;
 
-/// Runs the queries from one member after the other, because many devices accept one connection at a time.
-pub(super) async fn from_members(ctx: &Ctx, facts: &mut Facts, targets: &[String]) {
+/// Has the members query the devices, and adds the results to `facts`. They do so one after the other, because many
+/// devices accept one connection at a time.
+pub(super) async fn query_from_members(ctx: &Ctx, facts: &mut Facts, targets: &[String]) {
     for member in facts.members.clone() {
         let request = request_for(facts, &member, targets);
         if request.targets.is_empty() || ctx.reports.is_abandoned() {
@@ -83,10 +85,12 @@ pub(super) async fn query_member(ctx: &Ctx, member: &str, request: ProbeDevices)
 /// Runs this node's queries. Agents and parameters come from the CIB, never from the request.
 pub async fn query_locally(ctx: &Ctx, request: ProbeDevices) -> Done<Probed> {
     cluster::check_acls(ctx).await?;
+    // A divisor of 1 gives each query the full timeout of its device.
     query_devices(ctx, request, 1).await
 }
 
-/// Queries the requested devices. Each query gets the device's timeout divided by `timeout_divisor`.
+/// Queries the requested devices. Each query gets the device's timeout divided by `timeout_divisor`. A device that is
+/// not in this node's CIB is skipped, and has no result.
 pub async fn query_devices(ctx: &Ctx, request: ProbeDevices, timeout_divisor: u64) -> Done<Probed> {
     let cib = cib::whole(ctx).await?;
     let here = cluster_files::own_name(&ctx.app);
@@ -113,9 +117,11 @@ struct Prober<'a> {
     app: &'a App,
     device: Device,
     agent_name: AgentName,
-    /// The agent's metadata. It becomes an error after a timeout or a refused permit, so that a dead or busy device is
-    /// waited for only once.
+    /// The agent's metadata, or the reason why it cannot be read.
     agent: Result<Agent, String>,
+    /// Set after a timeout or a refused permit. All further queries then fail at once with this reason, so that a dead
+    /// or busy device is waited for only once.
+    abort_reason: Option<String>,
     /// The cluster's `fencing-timeout`, for a device without a timeout of its own.
     default_timeout_ms: u64,
     timeout_divisor: u64,
@@ -131,7 +137,16 @@ impl Prober<'_> {
             Ok(_) => Err(format!("{} is not a fence agent", device.agent)),
             Err(reason) => Err(format!("{}: {reason}", device.agent)),
         };
-        Prober { app, device, agent_name, agent, default_timeout_ms, timeout_divisor, last_query_ms: 0 }
+        Prober {
+            app,
+            device,
+            agent_name,
+            agent,
+            abort_reason: None,
+            default_timeout_ms,
+            timeout_divisor,
+            last_query_ms: 0,
+        }
     }
 
     fn probe_all(mut self, here: &str, targets: Vec<String>) -> Vec<DeviceProbe> {
@@ -149,6 +164,7 @@ impl Prober<'_> {
 
     /// Queries the power state of a target, or only the device if its agent has no `status` action.
     fn probe(&mut self, target: &str) -> Result<ProbeResult, String> {
+        self.check_not_aborted()?;
         let agent = self.agent.clone()?;
         if !self.covers(target, &agent)? {
             return Ok(ProbeResult::NotListed);
@@ -175,10 +191,14 @@ impl Prober<'_> {
         }
     }
 
+    fn check_not_aborted(&self) -> Result<(), String> {
+        self.abort_reason.clone().map_or(Ok(()), Err)
+    }
+
     /// Runs a query with one retry, as real fencing does.
     fn query(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
         self.query_with_permit(action, target).or_else(|reason| {
-            if self.agent.is_err() {
+            if self.abort_reason.is_some() {
                 return Err(reason);
             }
             std::thread::sleep(RETRY_PAUSE);
@@ -189,7 +209,7 @@ impl Prober<'_> {
     /// Runs a query with a permit from the embedded core, so that it does not collide with the core's own use of the
     /// device. Pacemaker has no permits.
     fn query_with_permit(&mut self, action: &str, target: Option<&str>) -> Result<Reply, String> {
-        self.agent.as_ref().map_err(String::clone)?;
+        self.check_not_aborted()?;
         let timeout_ms = self.device.timeout_ms(action, self.default_timeout_ms) / self.timeout_divisor;
         if self.app.engine().capabilities().external_daemons {
             return self.query_once(action, target, timeout_ms, |_| ());
@@ -202,7 +222,7 @@ impl Prober<'_> {
             None => "the core on this node grants no permits".to_owned(),
         };
         let reason = format!("{NOT_ASKED}{refusal}");
-        self.agent = Err(reason.clone());
+        self.abort_reason = Some(reason.clone());
         Err(reason)
     }
 
@@ -222,7 +242,7 @@ impl Prober<'_> {
         if let Err(reason) = &reply
             && self.last_query_ms >= timeout_ms
         {
-            self.agent = Err(reason.clone());
+            self.abort_reason = Some(reason.clone());
         }
         reply
             .map_err(|reason| if reason.ends_with(NOT_RUN) { format!("{NOT_ASKED}{reason}") } else { reason })

@@ -3,7 +3,6 @@
 use super::{Facts, probe, risks, sbd};
 use crate::commands::Ctx;
 use rhapsody_api::core::{FenceAction, Quorum};
-use rhapsody_api::messages;
 use rhapsody_cib::Cib;
 use rhapsody_conf::{Conf, TieBreaker};
 use rhapsody_engine::node_state;
@@ -104,7 +103,8 @@ fn warn_of_slow_devices(ctx: &Ctx, facts: &Facts, devices: &[&Device], node: &st
     for device in devices.iter().filter(|device| !sbd::is_watchdog(device)) {
         let acting_ms = fenced_ms.saturating_sub(device.longest_delay_ms(node));
         if acting_ms > facts.timeout_ms(device) / 4 * 3 {
-            ctx.warning(messages::fencing_at_risk("timeout", risks::too_short(facts, device, acting_ms)));
+            let text = risks::describe_short_timeout(facts, device, acting_ms);
+            ctx.warning(risks::Kind::Timeout.message(text));
         }
     }
 }

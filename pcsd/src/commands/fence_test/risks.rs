@@ -16,21 +16,45 @@ pub const REQUESTS_UNTIL_OFF: u64 = 2;
 const MS_PER_MSGWAIT_SECOND: u64 = 1200;
 /// The seconds that a suggested `pcmk_delay_base` adds to the computed minimum.
 const DELAY_MARGIN_S: u64 = 10;
-/// The embedded core's time slots decide a race only with a device that is this fast.
+/// In a split, the embedded core lets the two nodes fence in alternating time slots. That prevents a race only if the
+/// device cuts the power within this time, before the other node's slot begins.
 const SLOT_MS: u64 = 1000;
 
-/// The warnings found so far, in order and without repetitions. Each is a kind and a text.
+/// What a warning is about. Clients receive it as the `kind` of the report.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Kind {
+    Device,
+    Quorum,
+    Race,
+    Timeout,
+}
+
+impl Kind {
+    /// Builds the message for a warning of this kind.
+    pub fn message(self, text: String) -> Message {
+        let name = match self {
+            Kind::Device => "device",
+            Kind::Quorum => "quorum",
+            Kind::Race => "race",
+            Kind::Timeout => "timeout",
+        };
+        messages::fencing_at_risk(name, text)
+    }
+}
+
+/// The warnings found so far, each with its text. It is an ordered set, because the same warning can come up for
+/// several nodes and should be shown once.
 #[derive(Default)]
-struct Risks(IndexSet<(&'static str, String)>);
+struct Risks(IndexSet<(Kind, String)>);
 
 impl Risks {
-    fn add(&mut self, kind: &'static str, text: String) {
+    fn add(&mut self, kind: Kind, text: String) {
         self.0.insert((kind, text));
     }
 }
 
 /// Returns the warnings for the nodes that can be fenced, and for the cluster as a whole.
-pub fn all(facts: &Facts, quorum: &Quorum, tested: &[TestedNode]) -> Vec<Message> {
+pub fn warnings(facts: &Facts, quorum: &Quorum, tested: &[TestedNode]) -> Vec<Message> {
     let mut risks = Risks::default();
     for TestedNode { node, levels, .. } in tested.iter().filter(|node| node.can_be_fenced) {
         add_quorum_risks(&mut risks, facts, quorum, node);
@@ -38,40 +62,45 @@ pub fn all(facts: &Facts, quorum: &Quorum, tested: &[TestedNode]) -> Vec<Message
             add_device_risks(&mut risks, facts, device, node);
         }
     }
-    if let Some(text) = race(facts) {
-        risks.add("race", text);
+    if let Some(text) = race_warning(facts) {
+        risks.add(Kind::Race, text);
     }
-    risks.0.into_iter().map(|(kind, text)| messages::fencing_at_risk(kind, text)).collect()
+    risks.0.into_iter().map(|(kind, text)| kind.message(text)).collect()
 }
 
 fn add_quorum_risks(risks: &mut Risks, facts: &Facts, quorum: &Quorum, node: &str) {
     if !reboot::keeps_quorum(&facts.conf, quorum, node) && !ignores_quorum(facts) {
-        risks.add("quorum", format!("If {node} fails, the other nodes have no quorum and will not fence it"));
+        risks.add(
+            Kind::Quorum,
+            format!("If {node} fails, the other nodes have no quorum and will not fence it"),
+        );
     }
+    // A node has this attribute while the quorum device is unable to write its disk.
     if sbd::attribute(facts, node, rhapsody_options::WITNESS_DISK_ATTRIBUTE).is_some() {
         let text = "The quorum device cannot write its disk, and may give no vote after a restart";
-        risks.add("quorum", text.to_owned());
+        risks.add(Kind::Quorum, text.to_owned());
     }
 }
 
 fn add_device_risks(risks: &mut Risks, facts: &Facts, tested: &TestedDevice, node: &str) {
     let id = &tested.device;
     let Some(device) = facts.device(id).filter(|_| tested.works) else {
-        risks.add("device", format!("'{id}' cannot fence {node}: {}", tested.detail));
+        risks.add(Kind::Device, format!("'{id}' cannot fence {node}: {}", tested.detail));
         return;
     };
     for probe in facts.probes_of(id, node) {
         if let Some(problem) = verdict::problem(facts, probe) {
-            risks.add("device", format!("'{id}' can fence {node} only from some nodes; {problem}"));
+            risks.add(Kind::Device, format!("'{id}' can fence {node} only from some nodes; {problem}"));
         } else if probe.result == ProbeResult::Reachable {
             risks.add(
-                "device",
+                Kind::Device,
                 format!("'{id}' has no status action, so only --really can check its targets"),
             );
         }
     }
-    for text in [timeout(facts, device, node), sbd::timeout_risk(facts, device, node)].into_iter().flatten() {
-        risks.add("timeout", text);
+    let timeout_warnings = [timeout_warning(facts, device, node), sbd::timeout_risk(facts, device, node)];
+    for text in timeout_warnings.into_iter().flatten() {
+        risks.add(Kind::Timeout, text);
     }
 }
 
@@ -86,7 +115,7 @@ fn agent_delay_ms(device: &Device, name: &str) -> u64 {
 }
 
 /// Returns a warning if the device is estimated to need longer than its timeout.
-pub fn timeout(facts: &Facts, device: &Device, node: &str) -> Option<String> {
+pub fn timeout_warning(facts: &Facts, device: &Device, node: &str) -> Option<String> {
     let probe = facts.probes_of(&device.id, node).find(|probe| verdict::problem(facts, probe).is_none())?;
     let acting_ms = match probe.msgwait_s {
         Some(msgwait_s) => u64::from(msgwait_s) * MS_PER_MSGWAIT_SECOND,
@@ -95,11 +124,11 @@ pub fn timeout(facts: &Facts, device: &Device, node: &str) -> Option<String> {
     let needed_ms = acting_ms
         .saturating_add(agent_delay_ms(device, "delay"))
         .saturating_add(agent_delay_ms(device, "power_wait"));
-    (needed_ms > facts.timeout_ms(device)).then(|| too_short(facts, device, needed_ms))
+    (needed_ms > facts.timeout_ms(device)).then(|| describe_short_timeout(facts, device, needed_ms))
 }
 
 /// The warning about a timeout that is too short. It suggests twice the time that the device needs.
-pub fn too_short(facts: &Facts, device: &Device, needed_ms: u64) -> String {
+pub fn describe_short_timeout(facts: &Facts, device: &Device, needed_ms: u64) -> String {
     let needed_s = needed_ms.div_ceil(1000);
     let timeout_s = facts.timeout_ms(device) / 1000;
     format!(
@@ -127,14 +156,19 @@ impl Delay {
         }
     }
 
-    /// The time by which one of the two delays is certain to end before the other.
+    /// The least time between the ends of the two delays. It is 0 if their ranges overlap.
     fn gap_ms(&self, other: &Delay) -> u64 {
         self.min_ms.saturating_sub(other.max_ms).max(other.min_ms.saturating_sub(self.max_ms))
     }
 }
 
 /// Returns a warning if both sides of a split can fence each other at the same time.
-pub fn race(facts: &Facts) -> Option<String> {
+///
+/// Apart from `no-quorum-policy=ignore`, that needs `two_node`, with which both nodes keep quorum. The race is
+/// harmless if one node is sure to be off before it can act: because of `priority-fencing-delay`, because the devices'
+/// delays differ by more than the time to cut the power, or because of the embedded core's time slots. There is no
+/// warning either if a node has no fence device other than the watchdog, or if no device was queried.
+pub fn race_warning(facts: &Facts) -> Option<String> {
     if !facts.options().fencing_enabled() {
         return None;
     }

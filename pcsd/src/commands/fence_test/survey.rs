@@ -99,14 +99,14 @@ fn device_evidence(facts: &Facts, probe: &DeviceProbe) -> DeviceEvidence {
 /// Warns of a fence race, of timeouts that are too short, and of storage fencing that cannot decide a split.
 fn findings(facts: &Facts) -> Vec<Finding> {
     let mut warnings = Vec::new();
-    if let Some(text) = risks::race(facts) {
+    if let Some(text) = risks::race_warning(facts) {
         warnings.push(warning("fence-race", text, RUN_TEST));
     }
     for probe in &facts.probes {
         let Some(device) = facts.device(&probe.device).filter(|device| !sbd::is_watchdog(device)) else {
             continue;
         };
-        if let Some(text) = risks::timeout(facts, device, &probe.target) {
+        if let Some(text) = risks::timeout_warning(facts, device, &probe.target) {
             warnings.push(warning(format!("fence-timeout@{}", device.id), text, RUN_TEST));
         }
         let has_no_status = probe.result == ProbeResult::Reachable;

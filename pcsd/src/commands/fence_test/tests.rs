@@ -123,7 +123,7 @@ fn assert_fails(facts: &Facts, detail: &str) {
 /// Asserts that the only warning for `n2` contains `expected`, or with `None` that there is no warning.
 #[track_caller]
 fn assert_warning(facts: &Facts, expected: Option<&str>) {
-    let warnings = risks::all(facts, &quorum_needing(1), &[verdict::of_node(facts, "n2")]);
+    let warnings = risks::warnings(facts, &quorum_needing(1), &[verdict::of_node(facts, "n2")]);
     assert_eq!(warnings.len(), usize::from(expected.is_some()), "{warnings:?}");
     assert!(expected.is_none_or(|text| warnings[0].message.contains(text)), "{warnings:?}");
 }

@@ -100,7 +100,7 @@ pub fn problem(facts: &Facts, probe: &DeviceProbe) -> Option<String> {
 fn why_not_queried(facts: &Facts, node: &str) -> String {
     match facts.unreachable.iter().find(|member| *member != node) {
         Some(member) => {
-            format!("not checked, because rhapsody-pcsd on {member} did not answer; run the test there")
+            format!("not checked, because rhapsody-pcsd on {member} did not respond; run the test there")
         }
         None => "no other online node may use it".to_owned(),
     }

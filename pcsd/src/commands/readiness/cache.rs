@@ -31,6 +31,7 @@ pub(super) struct Cached {
     prediction: Option<Prediction>,
     /// The results of the last round of probes, from all nodes.
     pub evidence: Option<Evidence>,
+    /// The services and nodes for which the last comparison found no difference.
     alike: spares::Alike,
     pub validations: Validations,
     /// Counts the changes of `evidence`.
@@ -130,8 +131,10 @@ pub(super) async fn predict(
     Ok(Some(readiness))
 }
 
-/// Returns the readiness without a long wait. For a large cluster it is the last result, which the monitor renews when
-/// the cluster is quiet.
+/// Returns the readiness without a long wait, or `None` if it is not available.
+///
+/// For a small CIB it is computed on demand. For a large one this returns the last prediction, whatever its age and
+/// scope; the monitor renews that when the cluster is quiet.
 pub async fn latest(app: &App, scope: Scope) -> Option<Arc<Readiness>> {
     let last = app.readiness.cached().prediction.clone().filter(|prediction| !prediction.is_small);
     match last {

@@ -77,10 +77,10 @@ async fn require_whole_view(ctx: &Ctx) -> Done {
 }
 
 fn sees_whole_cib(ctx: &Ctx, whole: Cib) -> bool {
-    let elements = acl_filter::elements(&whole);
+    let elements = acl_filter::count_elements(&whole);
     !acl::concern(&whole, &ctx.user.name)
         || acl_filter::for_user(&ctx.app, &ctx.user, whole)
-            .is_some_and(|visible| acl_filter::elements(&visible) == elements)
+            .is_some_and(|visible| acl_filter::count_elements(&visible) == elements)
 }
 
 /// `cluster check`. New probes call the agents, so they run only for a user who may write.

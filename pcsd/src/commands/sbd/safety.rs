@@ -100,8 +100,13 @@ pub async fn with_tie_breaker(ctx: &Ctx, conf: Conf, may_change: bool) -> Done<C
     if may_change {
         ctx.warning(messages::corosync_quorum_atb_will_be_enabled_due_to_sbd());
         let quorum_options = Options::from([("auto_tie_breaker".to_owned(), "1".to_owned())]);
-        return conf::nodes::changed(ctx, QUORUM_UPDATE, &quorum::update::Request { quorum_options }, &conf)
-            .await;
+        return conf::nodes::run_on_copy(
+            ctx,
+            QUORUM_UPDATE,
+            &quorum::update::Request { quorum_options },
+            &conf,
+        )
+        .await;
     }
     let is_two_node = conf.settings().quorum.two_node;
     let message = messages::sbd_requires_tie_breaker(is_two_node);

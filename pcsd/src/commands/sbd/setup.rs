@@ -41,7 +41,7 @@ pub async fn enable(ctx: &Ctx, mut request: EnableSbd) -> Done {
         let is_stopped = nodes.running.is_empty();
         let after = safety::with_tie_breaker(ctx, before.clone(), is_stopped).await?;
         if after != before {
-            push::to_all(ctx, &before, after, skip_offline).await?;
+            push::distribute(ctx, &before, after, skip_offline).await?;
         }
     }
     // Remove `stonith-watchdog-timeout`, which may be too short for the new `SBD_WATCHDOG_TIMEOUT`. It can stay for the

@@ -124,7 +124,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
         tokio::try_join!(engine.snapshot(), engine.fence_history(), engine.quorum(), engine.members())?;
     let computing = tokio::task::spawn_blocking(move || {
         let whole = Cib::parse(&snapshot.cib).map_err(messages::cib_load_error)?;
-        let element_count = acl_filter::elements(&whole);
+        let element_count = acl_filter::count_elements(&whole);
         let only_for = acl::enabled(&whole).then(|| user.clone());
         let hidden_secrets = if with_secrets { BTreeSet::new() } else { secrets::hide(&mut whole.clone()) };
         let mut cib = acl_filter::for_user(&app, &user, whole)
@@ -135,7 +135,7 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
         }
         let mut status = Status { fencing, ..Status::new(&cib, rhapsody_host::unix_seconds() as i64) };
         status.warnings.extend(crate::commands::rolling::records::warnings(&cib));
-        let is_partial = acl_filter::elements(&cib) < element_count;
+        let is_partial = acl_filter::count_elements(&cib) < element_count;
         if is_partial {
             status.seen_in_part();
         }

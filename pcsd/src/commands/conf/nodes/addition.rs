@@ -1,6 +1,6 @@
 //! `cluster node add`.
 
-use super::{DESTROY_TIMEOUT, add_known_hosts, changed};
+use super::{DESTROY_TIMEOUT, add_known_hosts, run_on_copy};
 use crate::cluster_files::Target;
 use crate::commands::conf::reload::{self, ReloadError};
 use crate::commands::conf::{self, push, version};
@@ -31,7 +31,7 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     check_authenticated(ctx, &new, &known_hosts)?;
     let request =
         nodes::Add { nodes: params.nodes.iter().map(NewNode::member).collect(), force_flags: flags.clone() };
-    let after = changed(ctx, CLUSTER_NODE_ADD, &request, &before).await?;
+    let after = run_on_copy(ctx, CLUSTER_NODE_ADD, &request, &before).await?;
 
     let members = push::query_nodes(ctx, &push::names(&before), skip_offline).await?;
     check_hosts(ctx, &new, &after, ctx.app.engine().capabilities().engine, forced).await?;
@@ -90,7 +90,8 @@ fn lacks_quorum(conf: &Conf, running: &[String]) -> bool {
     if half_is_enough { 2 * present_votes < expected_votes } else { 2 * present_votes <= expected_votes }
 }
 
-/// Whether a loss of quorum would stop a resource other than a fence device.
+/// Whether a loss of quorum would stop a resource other than a fence device. Returns false if the quorum state or the
+/// CIB cannot be read, as when the cluster is stopped on this node.
 async fn has_services_to_lose(ctx: &Ctx) -> bool {
     let engine = ctx.app.engine();
     let Ok((quorum, snapshot)) = tokio::try_join!(engine.quorum(), engine.snapshot()) else { return false };

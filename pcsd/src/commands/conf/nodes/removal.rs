@@ -1,6 +1,6 @@
 //! `cluster node remove` and `cluster node clear`.
 
-use super::{DESTROY_TIMEOUT, changed};
+use super::{DESTROY_TIMEOUT, run_on_copy};
 use crate::cluster_files;
 use crate::commands::conf::{self, push, reload, version};
 use crate::commands::hosts::unreachable_report;
@@ -24,7 +24,7 @@ pub async fn remove(ctx: &Ctx, params: nodes::Remove) -> Done {
     let removed = &params.node_list;
     let (forced, skip_offline) = (params.force_flags.force(), params.force_flags.skip_offline());
     let before = conf::read(ctx)?;
-    let after = changed(ctx, CLUSTER_NODE_REMOVE, &params, &before).await?;
+    let after = run_on_copy(ctx, CLUSTER_NODE_REMOVE, &params, &before).await?;
     let (leaving, staying) =
         partition(push::query_nodes(ctx, &push::names(&before), skip_offline).await?, removed);
     check_removal(ctx, removed, &leaving, &staying, forced).await?;
@@ -51,7 +51,9 @@ fn partition(nodes: push::Nodes, removed: &[String]) -> (push::Nodes, push::Node
     )
 }
 
-/// Refuses a removal that would lose configuration changes or quorum, or could run a resource twice.
+/// Refuses a removal that would lose configuration changes or quorum, or could run a resource twice. Changes could be
+/// lost if the cluster runs only on the leaving nodes, because the stopped ones may have an older CIB. These checks
+/// can be forced, but at least one of the remaining nodes must always be reachable.
 async fn check_removal(
     ctx: &Ctx,
     removed: &[String],
@@ -125,7 +127,8 @@ async fn destroy_cluster(ctx: &Ctx, nodes: &[String], forced: bool) -> Done {
     }
 }
 
-/// Removes the nodes' entries from the CIB, through one of the running nodes.
+/// Removes the nodes' entries from the CIB, by trying the `running` nodes until one succeeds. If none is running, the
+/// entries stay, with a warning.
 async fn remove_from_cib(ctx: &Ctx, running: &[String], removed: &[String]) -> Done {
     let data = json!({ "node_list": removed }).to_string();
     let request = PeerRequest::post("remote/remove_nodes_from_cib", &ctx.user, &[("data_json", &data)]);
@@ -143,7 +146,7 @@ async fn remove_from_cib(ctx: &Ctx, running: &[String], removed: &[String]) -> D
             if response["code"] == "success" {
                 return Ok(());
             }
-            let reason = response["message"].as_str().unwrap_or("unexpected answer");
+            let reason = response["message"].as_str().unwrap_or("unexpected response");
             last_error = Some(Report::error(messages::node_remove_in_pacemaker_failed(reason)).on_node(node));
         }
     }
