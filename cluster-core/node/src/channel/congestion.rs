@@ -15,15 +15,23 @@ const QUEUEING_MAX_MS: u64 = 100;
 /// A window that was not filled for this long is out of date, and is reset.
 const VALID_MS: u64 = 1000;
 
-/// Limits the bytes in flight. In all methods, `latest` is the number of the sender's last transmission.
+/// Limits the bytes in flight.
+///
+/// The sender numbers its transmissions in ascending order. In all methods, `transmission` is the number of the one that
+/// is reported on, and `last_sent` is the highest number so far.
 pub(super) struct Window {
+    /// The size of the window.
     bytes: usize,
-    slow_start_until: usize,
-    /// Transmissions up to this one were made before the last reduction.
-    recovery: u64,
+    /// Below this size the window doubles in each round trip (slow start). From there on it grows by one datagram.
+    slow_start_limit_bytes: usize,
+    /// The last transmission before the window was last halved. Those up to it were sent with the larger window, so
+    /// they neither grow nor shrink the current one.
+    last_before_reduction: u64,
     /// The last transmission that filled the window.
     filled_by: u64,
+    /// When the window was last full, in monotonic milliseconds.
     filled_at: u64,
+    /// The round-trip time of the path without queueing.
     least_rtt_ms: u64,
 }
 
@@ -31,8 +39,8 @@ impl Default for Window {
     fn default() -> Window {
         Window {
             bytes: INITIAL_BYTES,
-            slow_start_until: usize::MAX,
-            recovery: 0,
+            slow_start_limit_bytes: usize::MAX,
+            last_before_reduction: 0,
             filled_by: 0,
             filled_at: 0,
             least_rtt_ms: u64::MAX,
@@ -41,15 +49,16 @@ impl Default for Window {
 }
 
 impl Window {
-    /// Whether a waiting segment may be sent. If not, the window counts as filled.
-    pub fn try_admit(&mut self, now: u64, in_flight_bytes: usize, latest: u64) -> bool {
+    /// Returns whether a waiting segment may be sent, and records that the window is full if not. A window that is out
+    /// of date first shrinks to its initial size.
+    pub fn try_admit(&mut self, now: u64, in_flight_bytes: usize, last_sent: u64) -> bool {
         if now > self.filled_at + VALID_MS {
             self.bytes = self.bytes.min(INITIAL_BYTES);
-            self.slow_start_until = usize::MAX;
+            self.slow_start_limit_bytes = usize::MAX;
         }
         let is_full = in_flight_bytes >= self.bytes;
         if is_full {
-            self.filled_by = latest;
+            self.filled_by = last_sent;
             self.filled_at = now;
         }
         !is_full
@@ -57,27 +66,29 @@ impl Window {
 
     /// Grows the window, but only for transmissions that helped to fill it since the last reduction.
     pub fn on_acknowledged(&mut self, transmission: u64, bytes: usize) {
-        if self.recovery < transmission && transmission <= self.filled_by {
-            let is_slow_start = self.bytes < self.slow_start_until;
+        if self.last_before_reduction < transmission && transmission <= self.filled_by {
+            let is_slow_start = self.bytes < self.slow_start_limit_bytes;
             self.bytes += if is_slow_start { bytes } else { DATAGRAM_BYTES * bytes / self.bytes };
         }
     }
 
-    pub fn on_rtt(&mut self, rtt_ms: u64, transmission: u64, latest: u64) {
-        // With the smallest window, the delay is that of the path and not of our own data.
-        let is_path_delay = self.bytes == MINIMUM_BYTES && transmission > self.recovery;
+    /// Handles a measured round trip, and reduces the window if it shows queueing.
+    pub fn on_rtt(&mut self, rtt_ms: u64, transmission: u64, last_sent: u64) {
+        // With the smallest window, our own data cannot be what fills the queue. The path itself has become slower, so
+        // the measurement replaces the shortest one.
+        let is_path_delay = self.bytes == MINIMUM_BYTES && transmission > self.last_before_reduction;
         self.least_rtt_ms = if is_path_delay { rtt_ms } else { self.least_rtt_ms.min(rtt_ms) };
         if rtt_ms > self.least_rtt_ms + QUEUEING_MAX_MS {
-            self.on_congestion(transmission, latest);
+            self.on_congestion(transmission, last_sent);
         }
     }
 
     /// Halves the window, at most once in a round trip.
-    pub fn on_congestion(&mut self, transmission: u64, latest: u64) {
-        if transmission > self.recovery {
+    pub fn on_congestion(&mut self, transmission: u64, last_sent: u64) {
+        if transmission > self.last_before_reduction {
             self.bytes = (self.bytes / 2).max(MINIMUM_BYTES);
-            self.slow_start_until = self.bytes;
-            self.recovery = latest;
+            self.slow_start_limit_bytes = self.bytes;
+            self.last_before_reduction = last_sent;
         }
     }
 }

@@ -1,4 +1,7 @@
 //! Forwards requests to the DC and returns its responses, across view changes.
+//!
+//! If the DC is lost before it responds, a request is sent to the next one, provided that it cannot take effect twice.
+//! Otherwise the client receives [`CoreError::Uncertain`].
 
 use super::{Clients, Context, Effect, Reads};
 use crate::coverage::cover;
@@ -25,9 +28,11 @@ const CHANGE_TIMEOUT_MS: u64 = STALL_MS + 5_000;
 /// A request that waits for a DC, or for its response.
 pub(super) struct Pending {
     request: Request,
+    /// In monotonic milliseconds.
     pub deadline: u64,
     /// The DC that the request was sent to.
     sent_to: Option<(NodeId, Incarnation)>,
+    /// The view in which it was last sent.
     sent_in: ViewId,
     /// Set while a change is retried. The first attempt may still take effect, so this error is returned if the retry
     /// fails.
@@ -52,9 +57,9 @@ impl Pending {
         }
     }
 
-    /// Notes a prepared change that supersedes the request's base. A DC prepares one change at a time, and this node
-    /// sees them in order.
-    fn note_prepared(&mut self, stamp: &Stamp) {
+    /// Records `stamp` in `overtaken_by`, if this request is a change that is based on an older version. A DC prepares
+    /// one change at a time and this node sees them in order, so the latest stamp replaces an earlier one.
+    fn record_if_overtaken(&mut self, stamp: &Stamp) {
         if let Request::Apply { base, .. } = &self.request
             && stamp.version() > (base.admin_epoch, base.epoch)
         {
@@ -62,8 +67,12 @@ impl Pending {
         }
     }
 
-    /// Whether this is a change that is sent again after `error`. A change names its base version, so it cannot apply
-    /// twice. If the next view may have adopted it, that view's DC confirms it.
+    /// Whether the request is sent again after `error`. That applies only to a change that is not forced. It names its
+    /// base version, so it cannot be applied twice.
+    ///
+    /// - After `Uncertain`, it is retried if its base is still the committed version, or if a DC had prepared it. In
+    ///   the second case the new view may have adopted it, and the new DC then confirms that.
+    /// - After `NotReady`, it is retried once, if its base is still the committed version.
     fn is_retried_after(&self, error: &CoreError, committed: &Stamp) -> bool {
         let Request::Apply { base, force: false, .. } = &self.request else { return false };
         let is_base_current = (base.admin_epoch, base.epoch) == committed.version();
@@ -93,13 +102,13 @@ impl Clients {
         self.send_to_dc(cx, id);
     }
 
-    /// Does nothing without a view.
+    /// Sends a pending request to the current DC. Without a view it stays pending, and [`Self::on_view`] sends it.
     fn send_to_dc(&mut self, cx: &mut Context, id: u64) {
         let (Some(view), Some(pending)) = (cx.view(), self.pending.get_mut(&id)) else { return };
         pending.sent_to = Some(dc_of(view));
         pending.sent_in = view.id;
         pending.overtaken_by = None;
-        pending.note_prepared(&cx.replica.newest().stamp);
+        pending.record_if_overtaken(&cx.replica.newest().stamp);
         let (request, prepared) = (pending.request.clone(), pending.prepared.clone());
         if view.dc == cx.me() {
             cx.emit(Effect::Request(Origin { node: view.dc, request: id }, request, prepared));
@@ -109,17 +118,18 @@ impl Clients {
         }
     }
 
-    /// Notes that the DC has prepared a configuration for the request `origin`, which may be of another node.
+    /// Records that the DC has prepared a configuration for the request `origin`, which may be of another node.
     pub fn on_prepared(&mut self, cx: &Reads, origin: Option<Origin>, stamp: &Stamp) {
         let local_origin = origin.filter(|origin| origin.node == cx.me());
         if let Some(pending) = local_origin.and_then(|origin| self.pending.get_mut(&origin.request)) {
             pending.prepared = Some(stamp.clone());
         }
         let in_view = self.pending.values_mut().filter(|pending| cx.view_id() == Some(pending.sent_in));
-        in_view.for_each(|pending| pending.note_prepared(stamp));
+        in_view.for_each(|pending| pending.record_if_overtaken(stamp));
     }
 
-    /// The request crossed a view change, and goes to the DC of the next view.
+    /// Handles a DC's report that the request arrived after it had left `view`, and was not handled. It is sent again
+    /// as soon as this node has another view.
     pub fn handle_not_taken(&mut self, cx: &mut Context, view: ViewId, id: u64) {
         let Some(pending) = self.pending.get_mut(&id).filter(|pending| pending.sent_in == view) else {
             return;
@@ -131,7 +141,11 @@ impl Clients {
         }
     }
 
-    /// Resends idempotent requests whose DC is gone. The outcome of the others is uncertain.
+    /// Decides about each request that the new view's DC has not received.
+    ///
+    /// - A request to fence the DC that was handling it waits for that fencing to be reported.
+    /// - One that was never sent, or is safe to repeat, goes to the new DC.
+    /// - The outcome of any other is uncertain.
     pub fn on_view(&mut self, cx: &mut Context) {
         let Some(view) = cx.view() else { return };
         let dc = dc_of(view);
@@ -149,7 +163,8 @@ impl Clients {
         }
     }
 
-    /// Answers the requests to fence `node` that it handled as the DC, and so could not answer itself.
+    /// Responds to the requests to fence `node` that were sent to `node` itself, while it was the DC. It cannot report
+    /// its own fencing.
     pub(super) fn on_fencing_ended(&mut self, cx: &mut Context, node: NodeId, result: Result<(), &str>) {
         let current_dc = cx.view().and_then(|view| Some((view.dc, *view.members.get(&view.dc)?)));
         let ids = self.pending_ids(|pending| {
@@ -192,6 +207,8 @@ impl Clients {
         cx.send(origin.node, Message::Answer { request: origin.request, response });
     }
 
+    /// Handles the DC's response, as JSON. One that this version cannot read is ignored, like any [unreadable
+    /// message](crate::format), and the request then times out.
     pub fn handle_response(&mut self, cx: &mut Context, request: u64, response: &str) {
         if let Ok(response) = Response::from_json(response) {
             self.reply_or_retry(cx, request, response);
@@ -216,6 +233,7 @@ impl Clients {
         }
     }
 
+    /// Ends the request. If the retry of a change has failed, the client gets the error that caused the retry instead.
     fn reply(&mut self, cx: &mut Context, id: u64, response: Response) {
         let Some(pending) = self.pending.remove(&id) else { return };
         let uncertain_error = pending.uncertain_error.filter(|_| matches!(response, Response::Error(_)));
@@ -231,8 +249,9 @@ fn dc_of(view: &View) -> (NodeId, Incarnation) {
 impl Reads<'_> {
     /// Whether the request can be sent to another DC without the risk that it takes effect twice.
     fn is_repeatable(&self, pending: &Pending) -> bool {
-        // A change that the DC has not prepared has reached no node. This node knows that if it was the DC, or if
-        // another change has come into force instead.
+        // A change is safe to repeat if the last DC never prepared it, because no node has it then. It is not enough
+        // that this node has not seen it prepared, since that entry may have been lost. It is certain only if this node
+        // was the DC itself, or if another change took its place and came into force.
         let lineage = &self.replica.committed().lineage;
         let is_overtaken = self.quorate()
             && pending.overtaken_by.as_ref().is_some_and(|stamp| lineage.has_gone_on_from(stamp));

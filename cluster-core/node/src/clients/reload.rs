@@ -41,7 +41,7 @@ impl Clients {
         }
     }
 
-    /// Answers or resubmits the waiting reloads, after a view change or a fencing.
+    /// Completes or resubmits the waiting reloads, after a view change or a fencing.
     pub fn retry_reloads(&mut self, cx: &mut Context) {
         let in_force = cx.config.corosync.version;
         for (id, reload) in std::mem::take(&mut self.reloads) {

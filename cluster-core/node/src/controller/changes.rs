@@ -1,4 +1,7 @@
 //! Queues, validates and prepares configuration changes, one at a time.
+//!
+//! To *prepare* a change is to give it a version and send it to all members, which write it to disk. From their reports,
+//! [`commit`](super::commit) decides whether it comes into force. Points in time are monotonic milliseconds.
 
 use super::{Context, Controller, Effect, Reads};
 use crate::bugs::planted;
@@ -43,9 +46,9 @@ pub(crate) struct ChangeRequest {
     pub force: bool,
     /// The author, for `update-user`.
     pub user: Option<String>,
-    /// The configuration that an earlier view prepared for this request. If the current configuration descends from it,
-    /// the DC commits an empty change. The disks then hold the request's change as of this view, so no copy from an
-    /// earlier view can outrank it.
+    /// For a retried request, the configuration that an earlier view prepared for it. If the current configuration
+    /// descends from that, the patch is not applied again. The DC commits an empty change instead, so that the disks
+    /// hold the configuration as one of the current view, which no copy from an earlier view can replace in a merge.
     pub prepared: Option<Stamp>,
 }
 
@@ -59,6 +62,7 @@ pub(super) struct Preparing {
     pub stored: BTreeSet<NodeId>,
     /// The members whose disks have failed to store it.
     pub refused: BTreeSet<NodeId>,
+    /// When the wait for the disks began in `view`.
     pub since: u64,
     /// The change needs no quorum of disks.
     pub force: bool,
@@ -84,6 +88,7 @@ impl Changes {
 }
 
 impl Controller {
+    /// When the current change needs attention next. `None` if there is none, or if it waits only for another input.
     pub(super) fn changes_deadline(&self, cx: &Reads) -> Option<u64> {
         if self.changes.is_idle() {
             return None;
@@ -94,8 +99,10 @@ impl Controller {
         }
         let race_until = cx.fence_race_until();
         match self.changes.preparing().filter(|_| cx.view_uses_current_conf()) {
+            // A prepared change waits for the end of a fence race, and then for the witness or the disks.
             Some(_) if race_until > now => Some(race_until),
             Some(change) => Some(change.recording_until.unwrap_or_else(|| cx.next_decision_at(change))),
+            // A queued change waits for the end of a fence race, and for the disks to have the view's number.
             None => Some(race_until.max(cx.durability_deadline())).filter(|at| *at > now),
         }
     }
@@ -124,7 +131,8 @@ impl Controller {
 
     /// Validates or prepares the first queued change, unless it has to wait.
     pub fn next_change(&mut self, cx: &mut Context) {
-        // The loser of a fence race would bring the change back on its disk.
+        // A client's change is not prepared during a fence race. If this node lost the race, the unacknowledged change
+        // would survive on its disk, and could come into force when it rejoins.
         let is_from_client = self.changes.queue.front().is_some_and(|request| request.origin.is_some());
         if self.worked_in_step
             || self.changes.preparing().is_some()
@@ -142,7 +150,8 @@ impl Controller {
         }
     }
 
-    /// Takes the request one stage further: validates it, or prepares it if it is validated already.
+    /// Takes the request one stage further: validates it, or prepares it if it is validated already. A client's request
+    /// that changes nothing is acknowledged at once, unless it [has to be written](Reads::needs_empty_change).
     fn advance_change(&mut self, cx: &mut Context, request: ChangeRequest) -> Result<(), CoreError> {
         let stage = std::mem::take(&mut self.changes.stage);
         // The change may have been queued in an earlier view, which had quorum.
@@ -251,7 +260,8 @@ impl Reads<'_> {
             .is_some_and(|stamp| self.replica.committed().lineage.has_gone_on_from(stamp))
     }
 
-    /// The configuration that results from the request, if it is valid. A client's change must also be safe.
+    /// The configuration that results from the request, if it is valid. A client's change is also refused if it is
+    /// unsafe; the DC's own changes are not.
     fn validated_cib(&self, request: &ChangeRequest) -> Result<Cib, CoreError> {
         let current = self.cib();
         let is_from_client = request.origin.is_some();
@@ -272,14 +282,15 @@ impl Reads<'_> {
             .or_else(|| self.node_removal_refusal(&cib))
             .or_else(|| unsupported::unsafe_since(&cib, current).map(|setting| setting.to_string()))
             .or_else(|| self.watchdog_refusal(&cib))
-            .or_else(|| self.adds_unread_sbd_device(&cib));
+            .or_else(|| self.new_sbd_device_refusal(&cib));
         match refusal {
             Some(text) if is_from_client => Err(CoreError::Refused { text }),
             _ => Ok(cib),
         }
     }
 
-    /// Until when changes wait for a quorum of disks to have the view's number.
+    /// Until when changes wait for a quorum of disks to have the view's number; 0 if they have it. The wait is short if
+    /// this node's last write has failed.
     fn durability_deadline(&self) -> u64 {
         let wait_ms = if self.replica.disk_refuses() { SLOW_MS } else { STALL_MS };
         if self.awaits_disks() { self.installed_at() + wait_ms } else { 0 }
@@ -290,8 +301,12 @@ impl Reads<'_> {
         self.view().is_some_and(|view| view.corosync == self.config.corosync.version)
     }
 
-    /// From when the change is committed with the fewest disks that are safe. The peer of a two-node cluster must have it
-    /// at least in memory, and reports a slow disk itself. If it is silent, it is lost or still receiving the change.
+    /// When the DC stops waiting for slow disks, and commits the change with the fewest that are safe.
+    ///
+    /// In a two-node cluster either node may continue alone, so the peer must have the change at least in memory. A
+    /// peer with a slow disk reports that itself. One that reports nothing is either lost or still receiving the
+    /// change, so the wait covers the detection of a loss. It also covers a long transfer, unless a view has adopted
+    /// the change.
     pub(super) fn slow_disks_at(&self, change: &Preparing) -> u64 {
         let lost_ms = SLOW_MS + self.token_ms() + self.net().consensus_ms;
         let wait_ms = if !self.has_both_nodes() {
@@ -310,18 +325,26 @@ impl Reads<'_> {
         if slow_at > self.now.mono_ms { slow_at } else { slow_at.max(change.since + STALL_MS) }
     }
 
-    /// Whether a request that changes nothing must still be written, once in a view.
+    /// Whether a request that changes nothing must be written nevertheless, which gives the configuration a new
+    /// version. Without quorum it never is.
     ///
-    /// An absent node may hold a prepared change that was never acknowledged, which would otherwise win when it
-    /// returns. Nodes that may have missed an acknowledged change do not do this, because their write would override
-    /// it.
+    /// An absent node may hold a change that was prepared but never acknowledged. That change would come into force
+    /// when the node returns, although the client has just been assured of the current configuration. One write in this
+    /// view prevents that.
+    ///
+    /// The write is omitted if absent nodes may have acknowledged changes of their own, because it would override those
+    /// too.
     fn needs_empty_change(&self) -> bool {
         let Some(view) = self.view().filter(|_| self.quorate()) else { return false };
+        // Where quorum depends on the witness, a write is needed until the witness has recorded the configuration. A
+        // witness without persistent state cannot record it.
         if view.needs_vote() {
             let witness_has_storage = self.witness().grant().is_some_and(|grant| grant.views.is_some());
             return witness_has_storage
                 && !self.witness().has_recorded(self.replica.committed().stamp.revision());
         }
+        // Absent nodes may have had a quorum of their own if an administrator has set the expected votes. So may the
+        // peer of a two-node cluster, if this node has not met it in this boot or fencing is disabled.
         let are_votes_overridden = self.quorum_memory().ordered != 0;
         let has_all_acknowledged_changes = !are_votes_overridden
             && self.two_node_peer().is_none_or(|other| {
@@ -349,11 +372,14 @@ impl Reads<'_> {
         crate::replica::config::digest(&cib) == stamp.digest
     }
 
-    /// How many epochs the next change skips.
+    /// How many epochs the next change skips, so that two different changes do not get the same version.
     ///
-    /// Absent nodes may hold an unacknowledged change that this partition has forgotten in a power cut. A node skips
-    /// its reserved view numbers after a power cut, and skipping as many epochs keeps the two changes from sharing a
-    /// version. None are skipped where the higher version wins a merge.
+    /// An absent node may hold a prepared change that all present members have lost in a power cut. Its version would
+    /// then be used again. A power cut shows as a gap in the view numbers, because a node skips the [`VIEWS_AHEAD`]
+    /// numbers that it has reserved. The change skips as many epochs as there are view numbers since the last change.
+    ///
+    /// None are skipped where both sides of a split may make changes, because the higher version wins the merge there:
+    /// with two nodes, without quorum, or with `no-quorum-policy=ignore`. Nor are any skipped with a witness.
     fn epochs_to_skip(&self) -> u64 {
         let nodes = self.config.corosync.nodes.len();
         let Some(view) = self.view() else { return 0 };
@@ -369,6 +395,9 @@ impl Reads<'_> {
         if applies && views_since_change >= VIEWS_AHEAD / 2 { views_since_change } else { 0 }
     }
 
+    /// Gives `cib` a version above the committed one, and sets the attributes that show when and by whom it was
+    /// changed. A higher version that the request has set is kept. If it raises `admin_epoch`, its `epoch` is kept
+    /// whatever it is.
     fn set_version_and_author(&self, cib: &mut Cib, user: Option<&str>, origin: Option<Origin>) {
         let before = &self.replica.committed().stamp;
         let requested = cib.version();

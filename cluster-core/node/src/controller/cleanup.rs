@@ -57,7 +57,8 @@ impl Scope {
         self.selection.as_ref().is_some_and(|selection| !selection.configured)
     }
 
-    /// To rename a running resource, the user refreshes its old name in maintenance mode, which releases it.
+    /// Whether the nodes are to forget that they started the resource, and leave it running. That is how a running
+    /// resource is renamed: in maintenance mode, the user replaces it in the configuration and refreshes its old name.
     fn releases(&self) -> bool {
         self.request.is_refresh && self.in_maintenance && self.names_deleted_resource()
     }
@@ -108,7 +109,7 @@ impl Context<'_> {
 
     fn erase(&mut self, scope: &Scope, erasure: &Erasure) {
         let Erasure { node, history_id, releases } = *erasure;
-        // The names of fail counts may lack the instance number.
+        // Unless the request names one instance of a clone, the fail counts are looked up without the instance number.
         let is_single_instance =
             scope.selection.as_ref().is_some_and(|selection| !selection.instances.is_empty());
         let counted_as = if is_single_instance { history_id } else { base(history_id) };
@@ -175,7 +176,9 @@ impl Reads<'_> {
         })
     }
 
-    /// A resource that is not configured must have a history, and is released only if it runs on no absent node.
+    /// Checks a request that names a resource which is not in the configuration. Some node must have its history. A
+    /// release on all nodes is refused while it is active on a node that is not online, which would miss the release
+    /// and stop it.
     fn check_deleted_resource(&self, scope: &Scope) -> Result<(), CoreError> {
         let Some(name) = scope.request.resource.as_ref().filter(|_| scope.names_deleted_resource()) else {
             return Ok(());
@@ -201,7 +204,10 @@ impl Reads<'_> {
         Ok(())
     }
 
-    /// Decides about one selected history. `None` if it is kept.
+    /// Decides whether one selected history is erased. `None` if it is kept.
+    ///
+    /// A cleanup erases only histories with failures. A refresh erases the others too, except that of an orphan which
+    /// was not renamed.
     fn erasure_of<'id>(
         &self,
         scope: &Scope,
@@ -211,7 +217,9 @@ impl Reads<'_> {
         history: &History,
     ) -> Option<Erasure<'id>> {
         let is_refresh = scope.request.is_refresh;
-        // A deleted, active resource keeps its history unless it was renamed, so that the user can still name it.
+        // An orphan was deleted from the configuration in maintenance mode, and is still active. A refresh of all
+        // resources keeps its history, without which the user could no longer refer to it. If it was renamed, it is
+        // released instead.
         let is_orphan = scope.in_maintenance
             && scope.selection.is_none()
             && history.shows_active()
@@ -221,7 +229,8 @@ impl Reads<'_> {
             scope.selects_failure(state, history_id, history) || is_renamed || (is_refresh && !is_orphan);
         // An absent node's history is erased only to release a shutdown lock.
         let is_safe = scope.online.contains(&node) || history.shutdown_lock.is_some();
-        // The target of a migration keeps its history for as long as the source keeps its own.
+        // The history on the target of a migration is kept if the source's is not erased too. Otherwise the scheduler
+        // would assume that the resource is still on the source.
         let is_migration_target =
             || self.is_migrating_to(node, history_id, |source| !scope.selects_node(source));
         cover!(RefreshSparesMigrationTarget, is_migration_target());
@@ -230,8 +239,9 @@ impl Reads<'_> {
     }
 }
 
-/// Whether the resource of `old` was found by a probe of a configured one with the same agent and parameters. Without
-/// parameters, an agent identifies a resource only by its name.
+/// Whether the resource of the history `old` was renamed: a monitor of a configured resource with the same agent and
+/// parameters has found it active on this node. That proves nothing for a resource without parameters, which its agent
+/// identifies only by name.
 fn is_found_by_another_name(cib: &Cib, state: &NodeState, old: &History) -> bool {
     let Some(last) = old.last_op().filter(|op| op.digest != digest_of(&BTreeMap::new(), 0)) else {
         return false;

@@ -45,6 +45,7 @@ impl Controller {
             return;
         }
         let is_marked_failing = current.cannot_persist.contains(&from);
+        // The report contradicts what the view has recorded about that disk.
         if is_marked_failing == ok {
             cx.sequence(Entry::Persisting { node: from, ok });
         }
@@ -117,7 +118,9 @@ impl Controller {
         cx.emit(Effect::ChangeDecided);
     }
 
-    /// Records the change at the witness, because nodes without it could form a quorum with the witness's vote.
+    /// Has the witness store that the change exists, and returns how far that has come. Otherwise the nodes that lack
+    /// the change could later form a quorum with the witness's vote, and it would be lost. A witness without persistent
+    /// state is not asked.
     fn record_change(&mut self, cx: &mut Context) -> Recording {
         let Stage::Preparing(change) = &mut self.changes.stage else { return Recording::Awaited };
         let cannot_record = cx.witness().grant().is_some_and(|grant| grant.views.is_none());
@@ -133,7 +136,8 @@ impl Controller {
         if now >= until { Recording::TimedOut } else { Recording::Awaited }
     }
 
-    /// Continues with a change that an earlier view prepared, if the new view has adopted it.
+    /// Continues with a change that an earlier view prepared, if the new view has adopted it. Otherwise the client
+    /// learns that the outcome is uncertain.
     pub(super) fn resume_change(&mut self, cx: &mut Context, installed: &ViewInstalled) {
         let Some(mut change) = self.changes.take_preparing() else { return };
         if cx.has_adopted_change(&change, installed) {
@@ -156,32 +160,45 @@ impl Controller {
 }
 
 impl Reads<'_> {
+    /// Decides about a prepared change from the reports that have arrived.
+    ///
+    /// It is committed when the DC's disk has it, and enough others: at once with the
+    /// [usual votes](Self::votes_to_commit_at_once), or with the minimum when no other disk is worth waiting for. It is
+    /// rolled back if the DC's disk has failed, if the minimum is out of reach, or if the disks have stalled.
     fn decision_on(&self, change: &Preparing, view: &View) -> Decision {
         let votes = crate::quorum::votes(&self.config);
         let votes_of =
             |nodes: &BTreeSet<NodeId>| -> u32 { nodes.iter().filter_map(|id| votes.get(id)).sum() };
         let (now, members) = (self.now.mono_ms, view.ids());
         let stored_votes = votes_of(&change.stored);
+
         let awaited = self.awaited_disks(change, view);
         let is_late = now >= self.slow_disks_at(change);
         let is_wait_over = awaited.is_empty() || is_late;
-        // When the wait is over, the fewest disks that are safe will do. The quorum device's votes count for them.
-        let minimum_votes = if change.force { 1 } else { view.quorum.quorum };
-        let reaches_minimum = |disk_votes: u32| disk_votes + self.device_votes() >= minimum_votes;
 
         let has_enough_disks = stored_votes >= self.votes_to_commit_at_once(view, votes_of(&members))
-            || (is_wait_over && reaches_minimum(stored_votes));
-        if (change.stored.contains(&view.dc) && has_enough_disks) || change.recording_until.is_some() {
+            || (is_wait_over && self.reaches_minimum(change, view, stored_votes));
+        // The witness may have stored such a change already, so it must not be rolled back.
+        let was_sent_to_witness = change.recording_until.is_some();
+        if (change.stored.contains(&view.dc) && has_enough_disks) || was_sent_to_witness {
             let needs_witness =
                 view.witness.is_some() && view.quorum.quorate && stored_votes < view.quorum.quorum;
             let slow_members = if is_late { awaited } else { BTreeSet::new() };
             return Decision::Commit { needs_witness, slow_members };
         }
+
         // A DC whose own disk fails rolls the change back before it hands over.
         let has_failed = change.refused.contains(&view.dc)
-            || (is_wait_over && !reaches_minimum(votes_of(&(&members - &change.refused))));
+            || (is_wait_over && !self.reaches_minimum(change, view, votes_of(&(&members - &change.refused))));
         let has_stalled = is_late && now >= change.since + STALL_MS;
         if has_failed || has_stalled { Decision::RollBack } else { Decision::Wait }
+    }
+
+    /// Whether disks with these votes are the fewest that are safe: a quorum together with the quorum device's votes.
+    /// A forced change needs only one vote.
+    fn reaches_minimum(&self, change: &Preparing, view: &View, disk_votes: u32) -> bool {
+        let minimum_votes = if change.force { 1 } else { view.quorum.quorum };
+        disk_votes + self.device_votes() >= minimum_votes
     }
 
     /// The members that have not reported yet. A disk that is known to fail is awaited only in a two-node cluster.
@@ -195,7 +212,8 @@ impl Reads<'_> {
             .collect()
     }
 
-    /// A change needs a quorum of votes. In a two-node cluster it needs both nodes, as long as both disks work.
+    /// The votes of the disks with which a change is committed without waiting for the others: a majority that is also
+    /// a quorum, or all members if they have fewer votes. In a two-node cluster it is always both nodes.
     fn votes_to_commit_at_once(&self, view: &View, member_votes: u32) -> u32 {
         if self.has_both_nodes() {
             return member_votes;
@@ -206,7 +224,7 @@ impl Reads<'_> {
 
     /// The client's error for a change that too few disks have stored.
     fn not_stored_error(&self, change: &Preparing, view: &View) -> CoreError {
-        // If some disks failed, the others may just not have answered yet.
+        // If some disks failed, the others may just not have reported yet.
         let is_at_fault = |id: &NodeId| {
             if change.refused.is_empty() { !change.stored.contains(id) } else { change.refused.contains(id) }
         };
@@ -222,11 +240,14 @@ impl Reads<'_> {
         }
     }
 
-    /// Whether the new view has put the change in force, and no other change can have been prepared since.
+    /// Whether the new view has put the change in force, and no other change can have been prepared since. Unless the
+    /// change is forced, the view must have quorum.
     fn has_adopted_change(&self, change: &Preparing, installed: &ViewInstalled) -> bool {
-        // In a quorate view between the two another change may have been prepared, and would win.
+        // No member knows of a quorate view after the one that prepared the change. Such a view may have prepared
+        // another change, which would replace this one in a merge.
         let is_next_view = installed.follows <= change.view;
-        // Between two votes of the witness, a quorate view may have existed that no member knows.
+        // Where quorum depends on the witness, the change must be from the time of its current vote. Before that, it
+        // may have voted for another partition, of whose views no member knows.
         let first_view_of_vote =
             self.witness().grant().and_then(|grant| grant.views).map_or(0, |(first, _)| first);
         let needs_vote = self.view().is_some_and(|view| view.needs_vote());

@@ -62,7 +62,9 @@ impl Controller {
         })
     }
 
-    /// A node with an incompatible protocol version counts as shut down or detached, not as lost.
+    /// Records the state of the nodes that have no protocol version in common with this one. They cannot join, but they
+    /// are alive, and must not be fenced as lost. Such a node counts as shut down if its heartbeats show that it runs
+    /// nothing, and otherwise as detached.
     pub(super) fn tick_incompatible_peers(&mut self, cx: &mut Context) {
         for node in cx.membership.incompatible_peers(cx) {
             let beacon = &cx.net().rows[&node].beacon;
@@ -83,7 +85,8 @@ impl Controller {
         }
     }
 
-    /// Lets this node shut down during a fence race if it has nothing to stop, and leaves the lost peer unfenced.
+    /// Lets this node shut down during a fence race, and leaves the lost peer unfenced. The transition must contain its
+    /// shutdown and no more resource actions, and no fence device may have acted yet.
     pub fn leave_without_fencing(&mut self, cx: &mut Context) {
         let Some(peer) = cx.yields_to_peer().filter(|_| cx.lost_peer().is_some()) else { return };
         let me = cx.me();

@@ -82,6 +82,8 @@ impl Controller {
         true
     }
 
+    /// Passes the action to the fencer. It waits while the retry delay of a failed fencing lasts, and never runs
+    /// without a target.
     fn try_fence(&mut self, cx: &mut Context, action: &Action) -> bool {
         if action.node.as_ref().is_none_or(|target| cx.fencer.must_wait(cx, target, FenceAction::of(action)))
         {
@@ -97,7 +99,7 @@ impl Controller {
 
     fn try_shutdown(&mut self, cx: &mut Context, action: &Action) -> bool {
         let node = cx.action_node(action);
-        if node.is_some_and(|node| self.is_busy(cx, node)) || self.delay_shutdown(cx) {
+        if node.is_some_and(|node| self.is_busy(cx, node)) || self.keep_shutdown_waiting(cx) {
             return false;
         }
         self.confirm_action(action);
@@ -109,9 +111,12 @@ impl Controller {
         true
     }
 
-    /// Starts or continues a shutdown's brief wait for the other members' operations, whose notifications would
-    /// otherwise be repeated or lost. Returns false when the wait is over.
-    fn delay_shutdown(&mut self, cx: &Reads) -> bool {
+    /// Starts or continues a shutdown's wait for the other members' operations. Returns false when the wait is over.
+    ///
+    /// It normally lasts at most [`SHUTDOWN_WAIT_MS`], and keeps notifications from being repeated or lost. It has no
+    /// limit if the shutdown would take quorum from the remaining members, whose watchdogs would fire during their
+    /// operations.
+    fn keep_shutdown_waiting(&mut self, cx: &Reads) -> bool {
         let now = cx.now.mono_ms;
         let is_transition_busy = self.phase.runner().is_some_and(|runner| runner.in_flight() > 0);
         if (is_transition_busy || !self.term.in_flight.is_empty()) && cx.shutdown_starves_watchdogs() {
@@ -189,7 +194,8 @@ impl Controller {
             cover!(FrozenStartRefused);
             return self.fail_action(action);
         }
-        // The scheduler sets no `name` for an operation that is not configured, as for a deleted resource.
+        // The scheduler sets no `name` for an operation that is not configured. The resource may have been deleted, so
+        // its stop gets at least the timeout that it had before.
         if intent.task == Task::Stop && action.meta("name").is_none() {
             intent.timeout_ms =
                 intent.timeout_ms.max(cx.replica.deleted().stop_timeout_ms(&intent.resource.id));
@@ -198,7 +204,8 @@ impl Controller {
         self.sequence_intent(cx, intent);
     }
 
-    /// If an aborted transition or an earlier DC has started the same operation, its result is awaited instead.
+    /// Sends the operation to its node, and records it as in flight. If an aborted transition or an earlier DC has
+    /// started the same operation, its result is awaited instead.
     fn sequence_intent(&mut self, cx: &mut Context, intent: Intent) {
         let key = (intent.node, op_key(&intent.task, &intent.key));
         if self.term.in_flight.contains_key(&key) {
@@ -222,6 +229,7 @@ impl Controller {
     /// Whether an operation whose inputs are confirmed must still wait, for something outside its transition.
     fn is_held_back(&self, cx: &Reads, action: &Action, node: NodeId, resource: &str) -> bool {
         let task = Task::of(action);
+        // A stop on the target of a migration waits for the source, because the resource could arrive after the stop.
         let awaits_migration = task == Task::Stop
             && cx.state_of(node).is_some_and(|state| cx.may_yet_arrive(state, resource) && cx.may_decide());
         awaits_migration
@@ -229,7 +237,7 @@ impl Controller {
             || self.moves_to_fencing_target(cx, resource)
             || self.awaits_related(action, node, resource)
             || self.awaits_unplanned(cx, action, resource)
-            || self.is_changing(cx, node, resource, &task, &action.key)
+            || self.awaits_state_change(cx, node, resource, &task, &action.key)
     }
 
     /// Whether the resource is to start on a node that is being fenced. It is not moved until that fencing has ended.
@@ -244,8 +252,8 @@ impl Controller {
         })
     }
 
-    /// Whether any transition's operation may leave a resource active on the node: a stop, a probe or an incoming
-    /// migration.
+    /// Whether an unfinished operation, of any transition, may still change what is active on the node. That is any
+    /// operation there except a notification or cancellation, and any operation on a resource that is migrating to it.
     pub(super) fn is_busy(&self, cx: &Reads, node: NodeId) -> bool {
         let state = cx.state_of(node);
         let arrives = |op: &InFlightOp| state.is_some_and(|state| state.arrives_from(&op.resource).is_some());
@@ -254,9 +262,10 @@ impl Controller {
             || state.is_some_and(|state| state.pending().next().is_some())
     }
 
-    /// Whether an earlier transition's operation is changing the resource. A monitor during a stop, for example, would
-    /// report a failure. The operation's result triggers the scheduler.
-    fn is_changing(&self, cx: &Reads, node: NodeId, resource: &str, task: &Task, key: &str) -> bool {
+    /// Whether this operation must wait because another one is changing the state of the resource on the node. A
+    /// monitor during a stop, for example, would report a failure. The other operation's result triggers the scheduler.
+    /// Notifications, cancellations, and an operation that is itself in flight do not wait.
+    fn awaits_state_change(&self, cx: &Reads, node: NodeId, resource: &str, task: &Task, key: &str) -> bool {
         if planted!(cx.config, IgnoresInFlight) || !task.is_recorded() {
             return false;
         }
@@ -316,8 +325,12 @@ impl Reads<'_> {
         self.id_of(name).or_else(|| action.node_id.as_ref().and_then(|id| id.parse().ok()))
     }
 
-    /// The earliest time for an action that the power check would otherwise bring forward. Only a fencing shows that
-    /// the check was right, so a resource that does not require fencing is activated no sooner than without it.
+    /// The earliest time for the start or promotion of a resource that does not require fencing; `None` if no limit
+    /// applies.
+    ///
+    /// The power check lets a silent node count as lost before the usual timeout, but a device may be wrong. Resources
+    /// that require fencing are safe, because they wait for it. The others could run twice, so they wait until the node
+    /// is fenced or the usual timeout has passed. Fence devices are exempt.
     fn earliest_activation(&self, action: &Action) -> Option<u64> {
         let is_unclean = |node: &&NodeId| {
             self.state_of(**node).is_some_and(|state| state.expected && !state.member && !state.fenced)

@@ -65,7 +65,8 @@ pub(crate) struct Controller {
     absent: BTreeMap<NodeId, u64>,
     tickets: Vec<PendingTicket>,
     waiters: Vec<Waiter>,
-    /// The whole configuration was traversed for the current input; more such work waits for the next one.
+    /// Work that traverses the whole configuration was already done for the current input. More of it waits for the
+    /// next input, so that a large CIB does not keep the node from its other duties.
     worked_in_step: bool,
 }
 
@@ -218,7 +219,7 @@ impl Controller {
         self.start_failure_is_fatal
     }
 
-    /// Notes that the running transition causes the entry with this number.
+    /// Records that the running transition causes the entry with this number.
     pub fn expect_entry(&mut self, number: u64) {
         self.term.expected_entries.insert(number);
     }

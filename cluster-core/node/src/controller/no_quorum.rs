@@ -14,8 +14,10 @@ impl Reads<'_> {
         self.options().no_quorum_policy() == NoQuorumPolicy::Freeze && !self.quorate()
     }
 
-    /// Shows members that never had quorum in this incarnation as in standby. The other partition considers them down,
-    /// and would take over without fencing them.
+    /// In a frozen partition that runs a service, shows newcomers as in standby in the scheduler's copy of the status.
+    ///
+    /// A newcomer is a member that runs no service and has never had quorum in this incarnation. The other partition
+    /// considers it down. If a service moved to it, that partition would start a second copy without fencing it.
     pub(super) fn standby_newcomers(&self, status: &mut Status) {
         let is_active = NodeState::has_active_service;
         if !self.is_frozen() || !status.nodes.values().any(|state| state.member && is_active(state)) {
@@ -50,14 +52,16 @@ impl Reads<'_> {
         histories.iter().map(|(id, _)| *id).filter(|id| !active_here.contains(id)).cloned().collect()
     }
 
-    /// Sets `no-quorum-panic`, without which the scheduler treats `no-quorum-policy=fence` as `stop`. As with
-    /// Pacemaker, quorum must have existed first. The attribute is not set if the other nodes shut down cleanly, or
-    /// once fencing has failed, because the resources would then never stop.
+    /// Sets `no-quorum-panic` in the scheduler's copy of the CIB if this node has had quorum and lost it, as in
+    /// Pacemaker. Without that attribute, the scheduler treats `no-quorum-policy=fence` as `stop`.
+    ///
+    /// It is not set if the other nodes have shut down cleanly. Nor is it set once fencing has failed in this view,
+    /// because the resources would then be neither fenced nor stopped.
     pub(super) fn allow_self_fencing(&self, cib: &mut Cib) {
         let has_lost_quorum = self.had_quorum() && !self.quorate();
         let has_lost_nodes =
             self.status().nodes.values().any(|state| !state.member && state.expected && !state.detached);
-        let has_fencing_failed = self.fencer.has_failed_since(self.installed_at());
+        let has_fencing_failed = self.fencer.has_retry_delay_after(self.installed_at());
         if has_lost_quorum && has_lost_nodes && !has_fencing_failed {
             let root = cib.root();
             cib.set_attr(root, "no-quorum-panic", "1");

@@ -113,7 +113,7 @@ impl Controller {
         let record = &outcome.record;
         let failed =
             outcome.blocks_dependents() || (outcome.failed && planted!(cx.config, RetriesNotifications));
-        let action_id = self.take_answered_action(cx, outcome);
+        let action_id = self.take_completed_action(cx, outcome);
         // A migrated resource keeps its old parameters, and the following monitor would use the new ones.
         let has_old_params = matches!(record.task, Task::Start | Task::MigrateFrom)
             && action_id
@@ -142,8 +142,8 @@ impl Controller {
         }
     }
 
-    /// Ends the request that `outcome` answers, if any, and returns its action if the running transition awaits it.
-    fn take_answered_action(&mut self, cx: &Reads, outcome: &Outcome) -> Option<ActionId> {
+    /// Ends the request whose result `outcome` is, if any, and returns its action if the running transition awaits it.
+    fn take_completed_action(&mut self, cx: &Reads, outcome: &Outcome) -> Option<ActionId> {
         if !outcome.answers {
             return None;
         }

@@ -25,7 +25,7 @@ impl Controller {
         }
     }
 
-    /// Notes that a member has all entries of `view` up to this number.
+    /// Records that a member has all entries of `view` up to this number.
     pub fn handle_receipt(&mut self, cx: &Reads, from: NodeId, view: ViewId, number: u64) {
         if cx.view_id() == Some(view) {
             self.term.receipts.insert(from, number);

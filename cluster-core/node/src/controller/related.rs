@@ -1,8 +1,11 @@
 //! Orders a transition after the operations that an earlier one has left in flight.
 //!
-//! The scheduler keeps only some orderings with pending operations: not `Serialize`, not that of an ordered clone, and
-//! none with a reload or migration. So a resource waits for operations on any resource that it is ordered with, however
-//! indirectly. After a change of membership it waits only in those cases, so that a slow start does not delay recovery.
+//! The scheduler orders new actions after a pending operation only in some cases. It does not for `Serialize`
+//! constraints, for ordered clones, or after a reload or migration. So the DC holds an action back while an earlier
+//! operation runs on any resource that is ordered with the action's resource, however indirectly.
+//!
+//! For an operation that was adopted from an earlier view, this applies only to the cases that the scheduler misses.
+//! Otherwise a slow start would delay the recovery from the loss of a node.
 
 use super::{Controller, InFlightOp, OpKey, Phase, Reads};
 use crate::NodeId;
@@ -20,8 +23,8 @@ pub(super) struct Related {
     families: BTreeMap<String, usize>,
     /// The operations that were in flight when the transition began, by family.
     earlier: BTreeMap<usize, Vec<EarlierOp>>,
-    /// The same for deleted resources. One may have been renamed, and a probe of the new name would miss it while it
-    /// starts.
+    /// The operations on resources that are no longer configured. All probes wait for them: such a resource may have
+    /// been renamed, and a probe of the new name would miss it while it starts.
     removed: Vec<EarlierOp>,
 }
 
@@ -47,6 +50,7 @@ impl Controller {
             let family = related.families.get(base(&op.resource)).copied();
             let holds_up_family =
                 |family: usize| serialized.contains(&family) || cx.is_reload_or_viable_migration(key.0, op);
+            // Without quorum, no adopted operation is awaited. With it, one on a deleted resource always is.
             let is_awaited = !op.adopted || (cx.may_decide() && family.is_none_or(holds_up_family));
             if is_awaited {
                 let operations = match family {
@@ -82,7 +86,8 @@ impl Controller {
 }
 
 impl Reads<'_> {
-    /// A migration is viable while both of its nodes are members. Otherwise it may hang until its timeout.
+    /// Whether the operation is a reload, or a migration of which both nodes are members. Any other migration may hang
+    /// until its timeout, and is not worth waiting for.
     fn is_reload_or_viable_migration(&self, node: NodeId, op: &InFlightOp) -> bool {
         let has_both_ends = || {
             let history = self.state_of(node)?.resources.get(&op.resource)?;

@@ -25,7 +25,8 @@ impl Driver {
         }
     }
 
-    /// Answers [`Effect::ReadFeeder`], before the next effect is taken. `is_fenced`: the feeder has read a poison pill.
+    /// Handles the result of [`Effect::ReadFeeder`], and must be called before the next effect is taken. `is_fenced` is
+    /// true if the feeder has read a poison pill.
     pub fn on_feeder_state(&mut self, now: Now, is_fenced: bool) {
         self.now = now;
         let Some(request) = self.fencing.request.take() else { return };

@@ -68,12 +68,12 @@ impl Runs {
 }
 
 impl Driver {
-    /// Notes that the executor was given a run, which it kills after `limit_ms` at the latest.
+    /// Records that the executor was given a run, which it kills after `limit_ms` at the latest.
     pub fn on_run_sent(&mut self, now_ms: u64, id: u64, limit_ms: u64) {
         self.runs.add(now_ms, id, limit_ms);
     }
 
-    /// Notes that the executor has reported the end of a run.
+    /// Records that the executor has reported the end of a run.
     pub fn on_run_reported(&mut self, id: u64) {
         self.runs.0.remove(&id);
     }

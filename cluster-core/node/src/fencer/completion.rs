@@ -1,7 +1,7 @@
 //! The owner's handling of call results, and the end of an operation.
 
 use super::operation::{FenceOperation, State};
-use super::{Context, Effect, Fencer, Reads, failures_key};
+use super::{Context, Effect, FailuresKey, Fencer, Reads};
 use crate::coverage::cover;
 use crate::fencing::wire::{Call, End, FenceAction};
 use crate::fencing::{UNFENCED, UNFENCED_IN};
@@ -47,7 +47,7 @@ impl Fencer {
             cx.event(text, data);
         }
         if self.operations[i].target_was_lost {
-            self.note_possible_fabric_fencing(cx, &delegation.call, &end);
+            self.record_possible_fabric_fencing(cx, &delegation.call, &end);
         }
         self.apply_call_result(cx, i, from, &delegation.call, end);
     }
@@ -61,7 +61,7 @@ impl Fencer {
                     self.record_success(cx, self.operations[i].number, from);
                     self.operation_succeeded(cx, i, &call.device);
                 } else if op.target_was_lost {
-                    self.note_partial_level(call);
+                    self.record_partial_level(call);
                 }
             }
             End::Failed(why) => op.escalation.on_step_failed(from, why),
@@ -92,7 +92,7 @@ impl Fencer {
         }
         let node = cx.id_of(&target);
         if let (Some(node), FenceAction::Reboot) = (node, action) {
-            self.note_reboot(cx, node, incarnation, took_ms);
+            self.record_reboot(cx, node, incarnation, took_ms);
         }
         cover!(
             LateReportSparesNewIncarnation,
@@ -157,7 +157,7 @@ impl Fencer {
     /// Counts the failure, and makes the next transition wait before it tries again. Returns the number of failures.
     fn delay_next_attempt(&mut self, cx: &Reads, op: &FenceOperation) -> u32 {
         let max_attempts = cx.options().score("fencing-max-attempts");
-        let failures = self.failures.entry(failures_key(&op.target, op.action)).or_default();
+        let failures = self.failures.entry(FailuresKey::new(&op.target, op.action)).or_default();
         failures.count += 1;
         let wait_ms = if i64::from(failures.count) >= i64::from(max_attempts.0) {
             SLOW_RETRY_MS

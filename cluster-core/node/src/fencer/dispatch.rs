@@ -54,7 +54,7 @@ impl Fencer {
         self.operations.iter().filter(is_being_fenced).filter(has_rejoined).map(|op| op.target.as_str())
     }
 
-    /// Sends the current step of operation `i` to this member.
+    /// Sends the current step of operation `i` to this member. Does nothing if it is not in the current view.
     pub(super) fn delegate_to(&mut self, cx: &mut Context, i: usize, member: NodeId, step: Step) {
         let Some((view, incarnation)) =
             cx.view().and_then(|view| Some((view.id, *view.members.get(&member)?)))
@@ -67,6 +67,14 @@ impl Fencer {
         let timeout_ms =
             device.map_or(default_ms, |device| device.timeout_ms(step.action.as_str(), default_ms));
         let op = &mut self.operations[i];
+        // A target that rejoins is spared only if it was fenced for being lost, no client waits, and no device of the
+        // level has acted yet.
+        let is_skipped_on_rejoin = op.is_only_for_transition()
+            && op.target_was_lost
+            && !step.is_power_on
+            && !op.escalation.is_partial();
+        let completes_fencing =
+            step.action.is_off_or_reboot() && !op.escalation.has_succeeded() && op.escalation.is_last();
         let call = Call {
             id,
             view,
@@ -74,13 +82,8 @@ impl Fencer {
             action: step.action,
             target: op.target.clone(),
             incarnation: op.incarnation,
-            unless_back: op.is_only_for_transition()
-                && op.target_was_lost
-                && !step.is_power_on
-                && !op.escalation.is_partial(),
-            decides: step.action.is_off_or_reboot()
-                && !op.escalation.has_succeeded()
-                && op.escalation.is_last(),
+            unless_back: is_skipped_on_rejoin,
+            decides: completes_fencing,
             then_on: op.escalation.power_ons(),
         };
         let deadline = cx.now.mono_ms + TIMEOUTS_PER_CALL * timeout_ms + CALL_GRACE_MS;
@@ -122,8 +125,10 @@ impl Fencer {
 }
 
 impl Reads<'_> {
-    /// The devices to choose from for `target`. Rules can give a device another host list on each node, so one
-    /// that excludes the target here is taken as it is on a member where it does not.
+    /// The devices to choose from for `target`, with the parameters that they have on this node.
+    ///
+    /// Rules can give a device a different host list on each node. If the local list excludes the target, and that of
+    /// another member does not, the device is returned with that member's parameters.
     pub(super) fn devices_for(&self, target: &str) -> Vec<Device> {
         let choose_variant = |local: Device| {
             if local.excludes(target) && may_differ_by_node(self.cib(), &local.id) {
@@ -146,15 +151,18 @@ impl Reads<'_> {
         devices::device(self.cib(), id, &self.name(node), self.wall_s())
     }
 
-    /// Prefers a member on which the device is running. The target is the last choice for fencing, and the first for
-    /// unfencing.
+    /// The member that is to run this step; `None` if no member may.
+    ///
+    /// Members that have failed with the device, or from which it is banned, are ruled out. The others are ranked by
+    /// their [`Drawbacks`]. The target itself is the last choice for fencing, and the first for unfencing.
     pub(super) fn choose_delegate(&self, op: &FenceOperation, step: &Step) -> Option<NodeId> {
         let view = self.view()?;
         let cib = self.cib();
         let target = self.id_of(&op.target);
         let device = self.own_device(&step.device)?;
         let prefers_target = step.action == FenceAction::On && device.unfences;
-        // A stalled target could power itself on between the two `off` calls of a later fencing.
+        // The target must not switch its own power on. If it stalled, its `on` could take effect between the two `off`
+        // calls of a later fencing, and it would count as fenced without having lost power.
         let rules_out_target = step.is_power_on
             || (step.action == FenceAction::On && !device.unfences && op.escalation.has_several_devices());
         view.members

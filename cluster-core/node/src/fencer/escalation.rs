@@ -40,7 +40,8 @@ pub(crate) struct Escalation {
     progress: Progress,
     /// The reason that is reported if the operation fails.
     pub error: String,
-    /// All but the last `off` of a level are repeated, because an earlier operation's `on` may arrive between two.
+    /// An `on` of an earlier operation may still take effect, and undo one `off` before the next is done. So after the
+    /// last `off` of a level, the others are run a second time.
     pub repeats: bool,
 }
 

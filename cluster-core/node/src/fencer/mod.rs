@@ -58,8 +58,8 @@ pub(crate) struct Fencer {
     ended: Vec<(u64, End)>,
     /// Fenced incarnations that the status does not show yet.
     confirmed: BTreeMap<NodeId, Incarnation>,
-    /// Recent failures, by [`failures_key`].
-    failures: BTreeMap<(String, bool), Failures>,
+    /// The failed operations of transitions. They are dropped when the target is fenced or unfenced.
+    failures: BTreeMap<FailuresKey, Failures>,
     /// For each target, the devices that have switched it off for a level that was not completed.
     partly_off: BTreeMap<String, BTreeSet<String>>,
     reboot_loops: BTreeMap<NodeId, backoff::RebootLoop>,
@@ -85,22 +85,14 @@ pub(crate) enum Effect {
     /// Submits an entry that the running transition expects, so that it is not aborted for it.
     SubmitForTransition(Entry),
     /// An operation has ended without an [`Entry::Fenced`].
-    Finished {
-        target: String,
-        action: FenceAction,
-        ok: bool,
-    },
+    Finished { target: String, action: FenceAction, ok: bool },
+    /// Aborts the running transition, for this reason.
     AbortTransition(String),
     /// A call of this device has ended.
     DeviceFree(String),
     /// Requests a permit from the node that has the resource's queue, which may be this one.
-    RequestPermit {
-        grantor: NodeId,
-        id: u64,
-        resource: String,
-        kind: PermitKind,
-        timeout_ms: u64,
-    },
+    RequestPermit { grantor: NodeId, id: u64, resource: String, kind: PermitKind, timeout_ms: u64 },
+    /// Sends this message about a permit to a node, which may be this one.
     Permit(NodeId, PermitMessage),
     /// This node is the target of a call that waits for a reset.
     ResetThisNode,
@@ -114,17 +106,26 @@ pub(crate) type Context<'a> = ComponentContext<Reads<'a>, Effect>;
 #[derive(Default)]
 struct Failures {
     count: u32,
-    /// The earliest time of the next attempt.
+    /// The earliest time of the next attempt, in monotonic milliseconds.
     not_before: u64,
 }
 
 /// `off` and `reboot` share their failures. Those of `on` are separate, so that failed unfencing does not delay fencing.
-fn failures_key(target: &str, action: FenceAction) -> (String, bool) {
-    (target.to_owned(), action.is_off_or_reboot())
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct FailuresKey {
+    target: String,
+    is_off_or_reboot: bool,
+}
+
+impl FailuresKey {
+    fn new(target: &str, action: FenceAction) -> FailuresKey {
+        FailuresKey { target: target.to_owned(), is_off_or_reboot: action.is_off_or_reboot() }
+    }
 }
 
 impl Fencer {
-    /// Advances the permits and the power check. Returns true if one more round may achieve something.
+    /// Advances the permits and the power check. Returns true if the power check has requested a permit. The caller
+    /// then calls again, because this node may have granted it at once.
     pub fn tick_queries(&mut self, cx: &mut Context) -> bool {
         let due = self.power.tick(cx);
         if due.is_empty() && self.permits.is_idle() {
@@ -132,9 +133,9 @@ impl Fencer {
         }
         // Another member may be the delegate, and devices with different names may share an API.
         let is_fencing = self.calls.has_calls() || cx.status().fencings.has_pending();
-        let has_changed = self.run_power_check(cx, due, is_fencing);
+        let has_requested_permit = self.run_power_check(cx, due, is_fencing);
         self.permits.advance(cx, is_fencing);
-        has_changed
+        has_requested_permit
     }
 
     /// Whether no operation is left that a transition or a client waits for.
@@ -144,11 +145,11 @@ impl Fencer {
 
     /// Whether an `off` or `reboot` of the target has failed recently.
     pub fn has_failed(&self, target: &str) -> bool {
-        self.failures.contains_key(&failures_key(target, FenceAction::Off))
+        self.failures.contains_key(&FailuresKey::new(target, FenceAction::Off))
     }
 
     fn is_backing_off(&self, target: &str, action: FenceAction, now: u64) -> bool {
-        self.failures.get(&failures_key(target, action)).is_some_and(|failures| now < failures.not_before)
+        self.failures.get(&FailuresKey::new(target, action)).is_some_and(|failures| now < failures.not_before)
     }
 
     /// Returns a new id. It is unique across incarnations, so that a late result cannot match a newer call.
@@ -180,7 +181,7 @@ impl Fencer {
             let priority_delay_ms =
                 transition_action.meta("priority_fencing_delay").and_then(duration::parse_ms).unwrap_or(0);
             order.wait_ms = self.race_wait_ms(cx, &target, priority_delay_ms) + cx.boot_wait_ms(&target);
-            order.wait_ms += self.backoff_ms(cx, &target);
+            order.wait_ms += self.update_backoff(cx, &target);
         }
         self.begin_fencing(cx, order);
     }
@@ -199,7 +200,8 @@ impl Fencer {
             self.confirmed.remove(&node);
         }
         let target = cx.name(node);
-        self.failures.retain(|(failed, _), _| *failed != target);
+        self.failures.retain(|key, _| key.target != target);
+        // If a later incarnation is a member already, the devices that are still off must be switched on for it.
         if !cx.has_rejoined(&target, incarnation + 1) {
             self.partly_off.remove(&target);
         }
@@ -294,9 +296,9 @@ impl Fencer {
         self.confirmed.get(&node).is_some_and(|fenced| *fenced >= incarnation)
     }
 
-    /// Whether the retry delay of a failed operation lasts beyond this time.
-    pub fn has_failed_since(&self, since: u64) -> bool {
-        self.failures.values().any(|failures| failures.not_before > since)
+    /// Whether a failed operation has a retry delay that ends after `at_ms`, on the monotonic clock.
+    pub fn has_retry_delay_after(&self, at_ms: u64) -> bool {
+        self.failures.values().any(|failures| failures.not_before > at_ms)
     }
 
     /// The number of operations that this process has begun.

@@ -138,8 +138,9 @@ impl FenceOperation {
         self.attributes.extend(order.attributes);
     }
 
-    /// Whether this operation must wait for an earlier one on the same target. An `on` between the two `off` calls of a
-    /// level would leave a node running that counts as fenced. That includes the `on` that ends an earlier reboot.
+    /// Whether this operation must wait for an earlier one on the same target. It does if the earlier one is powering
+    /// the target on again, or if either fences with several devices. An `on` between the two `off` calls of a level
+    /// would leave a node running that counts as fenced. An operation that has already succeeded never waits.
     pub fn must_await(&self, earlier: &FenceOperation) -> bool {
         let has_several_devices =
             |op: &FenceOperation| op.action.is_off_or_reboot() && op.escalation.has_several_devices();

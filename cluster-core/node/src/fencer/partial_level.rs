@@ -1,4 +1,7 @@
-//! Undoes a partly executed level when its target rejoins with one power supply, or without its storage.
+//! Undoes a fencing level that was only partly executed.
+//!
+//! If one device of a level acts and the next fails, the target may survive and rejoin with one power supply off, or cut
+//! off from its storage. Such devices are recorded, and their action is reversed once the target is a member again.
 
 use super::operation::NO_INCARNATION;
 use super::{Context, Effect, Fencer, Reads};
@@ -13,28 +16,30 @@ const SWITCHED_ON_ATTRIBUTE: &str = "#switched-on";
 const PENDING_ON_TIMEOUTS: u64 = 2;
 
 impl Fencer {
-    /// Notes that a device has acted on a lost node, and that the level is not complete.
-    pub(super) fn note_partial_level(&mut self, call: &Call) {
+    /// Records that a device has acted on a lost node, and that the level is not complete.
+    pub(super) fn record_partial_level(&mut self, call: &Call) {
         if call.action.is_off_or_reboot() {
             self.partly_off.entry(call.target.clone()).or_default().insert(call.device.clone());
         }
     }
 
-    /// Notes a fabric device that may have cut the target off from its storage. A call that has failed may have acted
+    /// Records a fabric device that may have cut the target off from its storage. A call that has failed may have acted
     /// anyway, and a slow call may have hit the target's next incarnation.
-    pub(super) fn note_possible_fabric_fencing(&mut self, cx: &Reads, call: &Call, end: &End) {
+    pub(super) fn record_possible_fabric_fencing(&mut self, cx: &Reads, call: &Call, end: &End) {
         let may_have_acted = match end {
             End::Failed(_) => true,
+            // A later incarnation than the one to be fenced is a member already.
             End::Done => cx.has_rejoined(&call.target, call.incarnation + 1),
             End::Cannot(_) | End::Foreign | End::NotNow => false,
         };
         let device = cx.own_device(&call.device);
         if may_have_acted && device.is_some_and(|device| device.unfences) {
-            self.note_partial_level(call);
+            self.record_partial_level(call);
         }
     }
 
-    /// Restores the power or the storage of one target that has rejoined.
+    /// Restores the power or the storage of the first target that has rejoined. A partition that may not decide for the
+    /// cluster only forgets the target's devices.
     pub(super) fn undo_partial_levels(&mut self, cx: &mut Context) {
         let Some(target) = self.partly_off.keys().find(|target| self.is_back_for_good(cx, target)).cloned()
         else {
@@ -74,7 +79,8 @@ impl Fencer {
 }
 
 impl Reads<'_> {
-    /// Whether a recent `on` may still be pending, possibly on a delegate that is lost.
+    /// Whether a recent `on` may still take effect, possibly from a delegate that is lost. That is assumed if a partial
+    /// level was undone lately, or if any operation on the target has ended lately, since a reboot ends with an `on`.
     pub(super) fn may_yet_be_switched_on(&self, target: &str) -> bool {
         let since = self.wall_s() - (PENDING_ON_TIMEOUTS * self.fencing_timeout_ms() / 1000) as i64;
         let status = self.status();

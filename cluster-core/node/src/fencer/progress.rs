@@ -118,7 +118,8 @@ impl Fencer {
     }
 }
 
-/// Why a transition's operation is no longer needed, or this node may not continue it.
+/// Why a transition's operation is no longer needed, or this node may not continue it. `None` if it continues. Nothing
+/// is cancelled between two views, or while a client waits for the result.
 fn cancellation_reason(cx: &Reads, op: &FenceOperation) -> Option<&'static str> {
     let view = cx.view().filter(|_| op.is_only_for_transition())?;
     let member_incarnation = cx.id_of(&op.target).and_then(|id| view.members.get(&id).copied());
@@ -130,6 +131,8 @@ fn cancellation_reason(cx: &Reads, op: &FenceOperation) -> Option<&'static str> 
     } else if op.action == FenceAction::On {
         (!is_same_member).then_some("it is gone")
     } else {
+        // A lost target is spared if it has rejoined. A target that was a member from the start, as after a failed
+        // stop, is spared only if it has a new incarnation. Neither is spared once a device of the level has acted.
         let is_back = !op.escalation.is_partial()
             && cx.has_rejoined(&op.target, op.incarnation)
             && (op.target_was_lost || !is_same_member);
@@ -150,8 +153,12 @@ fn report_cancellation(cx: &mut Context, op: &FenceOperation, reason: &str) {
     cx.emit(Effect::Finished { target, action, ok: false });
 }
 
-/// When a partition heals, the first quorate view may form before all nodes are connected. Lost nodes get one `token` to
-/// join, and more if their heartbeats already arrive or they are catching up.
+/// Whether a transition's fencing of a lost node should wait, because the node may be about to join. That is so:
+///
+/// - for one `token` after a partition has healed, because the first quorate view may form before all nodes are
+///   connected, unless the power check has found the node off;
+/// - while its heartbeats arrive and it is not declared fenced, for [`JOIN_TOKENS`] periods or for as long as it is
+///   catching up.
 fn target_may_be_joining(cx: &Reads, op: &FenceOperation) -> bool {
     let Some(id) = cx.id_of(&op.target).filter(|_| op.target_was_lost && op.is_only_for_transition()) else {
         return false;

@@ -1,8 +1,13 @@
 //! The delegate's wait for a target that resets itself.
 //!
-//! Fencing with the watchdog device consists only of this wait. The wait also follows a poison pill, because a target
-//! that has lost its disks keeps running while it has quorum. If the configuration gives both sides of a split quorum,
-//! such a target keeps running only while all nodes confirm its lease.
+//! A node with an armed watchdog resets itself when its lease is no longer renewed, which happens when it has lost
+//! quorum. Fencing with the watchdog device consists only of waiting until that must have happened.
+//!
+//! The same wait follows a poison pill. A target that has lost its disks cannot read the pill, and keeps running for as
+//! long as it has quorum.
+//!
+//! Some configurations give quorum to both sides of a split. A lease is then renewed only if all nodes confirm it, so
+//! it also ends for a target that still has quorum.
 
 use super::{Context, Effect, Reads};
 use crate::NodeId;
@@ -39,7 +44,8 @@ impl ResetWait {
         Ok(ResetWait { target, since: cx.now.mono_ms, pill_read_at: None, ordered_in: None })
     }
 
-    /// The wait after an agent has reported success within `took_ms`; `None` if no wait is needed.
+    /// The wait after an agent has reported success within `took_ms`. Only an `off` or `reboot` by sbd needs one, and
+    /// only if the target has announced a watchdog; otherwise the result is `None`.
     pub fn after_agent(cx: &Reads, call: &Call, agent: &str, took_ms: u64) -> Option<ResetWait> {
         let target =
             cx.id_of(&call.target).filter(|_| sbd::is_sbd(agent) && call.action.is_off_or_reboot())?;
@@ -51,7 +57,11 @@ impl ResetWait {
         Some(ResetWait { target, since: now, pill_read_at, ordered_in: None })
     }
 
-    /// Returns the result, or `None` while the wait continues. It needs no timer, because the lease renewals call it.
+    /// Returns the result of the call, or `None` while the wait continues. It needs no timer, because the lease
+    /// renewals call it.
+    ///
+    /// The call succeeds if the target has rebooted, was fenced by other means, or has been outside the view for the
+    /// whole [wait](Self::wait_ms). A target that is still a member is ordered to reset itself.
     pub fn advance(&mut self, cx: &mut Context, call: &Call) -> Option<End> {
         let (now, name) = (cx.now.mono_ms, &call.target);
         if self.pill_read_at.is_none() && call.unless_back && cx.has_rejoined(name, call.incarnation) {
@@ -117,10 +127,12 @@ impl ResetWait {
 
     /// The wait that follows from the watchdog timeout that the target has announced.
     fn wait_for_timeout_ms(&self, cx: &Reads, announced_s: u32) -> u64 {
-        // The timeout may have been raised on all nodes since an unseen target announced its own.
+        // A target that is not in the status made its announcement in an earlier run of the cluster. The timeout may
+        // have been raised on all nodes since, so this node's own counts if it is longer.
         let local_watchdog = cx.watchdog_of(cx.me()).filter(|_| cx.state_of(self.target).is_none());
         let timeout_s = announced_s.max(local_watchdog.map_or(0, |local| local.timeout_s));
-        // If the power check was wrong, the target counts the witness's vote until it notices the loss itself.
+        // The power check has cut short the wait for the target's heartbeats. If it was wrong and the target runs, the
+        // target keeps quorum with the witness's vote until it notices the split itself. That time is added.
         let may_count_witness =
             cx.config.corosync.quorum.device.is_some() && cx.net().powered_off.contains_key(&self.target);
         cx.computed_wait_ms(timeout_s) + if may_count_witness { cx.lost_after_ms() } else { 0 }
@@ -138,7 +150,8 @@ impl ResetWait {
     }
 }
 
-/// For how long no node outside of the view can have renewed its lease.
+/// For how long it has been impossible for a node outside this view to renew its watchdog's lease. Normally that is the
+/// time for which this partition has had quorum.
 fn unconfirmed_for_ms(cx: &Reads) -> u64 {
     match cx.shared_quorum(cx.cib()) {
         // Both sides may have quorum, so a renewal needs the confirmation of every node, including this one.

@@ -20,7 +20,7 @@ impl Start {
 impl Cluster<'_> {
     /// Why the configuration `next` must be refused: it has a new or changed sbd device whose disks a member does not
     /// read.
-    pub fn adds_unread_sbd_device(&self, next: &Cib) -> Option<String> {
+    pub fn new_sbd_device_refusal(&self, next: &Cib) -> Option<String> {
         let mut devices = sbd::devices(next);
         if !devices.is_empty() {
             let existing = sbd::devices(self.cib());
@@ -42,12 +42,15 @@ impl Cluster<'_> {
     }
 
     /// Why this call of a fence agent must fail without being run: its success would not mean that the target is down.
+    /// Only an `off` or `reboot` of an sbd device is checked. It is refused if the target lacks an armed watchdog that
+    /// it is expected to have, has shut down, or does not read the slot and the disks to which the pill is written.
     pub fn sbd_refusal(&self, request: &FenceRequest) -> Option<String> {
         let target =
             request.target.as_deref().filter(|_| matches!(request.action.as_str(), "off" | "reboot"))?;
         let parameters = request.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let device = sbd::Device::new(&request.device, &request.agent, parameters)?;
-        // A node that has left or was never seen has no attributes, so it is assumed to be set up like this one.
+        // The reference node is the one whose disks are compared with those of the device. That is the target, unless
+        // it has no attributes because it has left or was never seen. Then it is assumed to be set up like this node.
         let has_attributes =
             |id: &NodeId| self.state_of(*id).is_some_and(|state| !state.attributes.is_empty());
         let reference_node = self.id_of(target).filter(has_attributes).unwrap_or(self.me());
@@ -72,10 +75,13 @@ impl Cluster<'_> {
         }
     }
 
-    /// Whether the target reads the pills that the device writes, if it has the disks of `reference_node`.
+    /// Whether the target is certain to read a pill that the device writes. The target is assumed to read the disks
+    /// that `reference_node` has announced.
     fn receives_pills(&self, device: &sbd::Device, target: NodeId, reference_node: NodeId) -> bool {
         let paths = self.sbd_disks(reference_node);
+        // Without an announcement of the target's watchdog, only the paths can be compared.
         let Some(armed) = self.watchdog_of(target) else { return device.is_read_by(paths) };
+        // If the device names no disks, there is nothing to compare, and it is enough that the target reads any.
         if device.disks.is_empty() {
             return !armed.is_diskless();
         }
@@ -130,7 +136,7 @@ mod tests {
             ("<resources/>", Some("/dev/a"), false),
             (DEVICE, None, false),
         ] {
-            let refusal = node_reading(stored, disks).cluster().adds_unread_sbd_device(&next);
+            let refusal = node_reading(stored, disks).cluster().new_sbd_device_refusal(&next);
             assert_eq!(refusal.is_some(), is_refused, "{stored} {disks:?}");
         }
     }

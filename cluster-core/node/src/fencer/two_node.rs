@@ -5,15 +5,17 @@
 //! the other of an odd one. A slot covers that uncertainty, the start of the agent and the device's latency, so the
 //! victim is off before its own slot begins. Late attempts and retries wait for the node's next slot.
 //!
-//! The higher id always waits one slot. The lower waits none if it runs at least as many resources, and two otherwise.
-//! So the two never coincide, even if they disagree about the status. Differing or random device delays replace the
-//! slots, and `priority-fencing-delay` replaces the resource count.
+//! The node with the higher id always waits one slot. The other waits none if it runs at least as many resources, and
+//! two otherwise. So they never choose the same slot, even if they disagree about the status. If the devices have
+//! differing or random delays, those decide the race and no slots are used. If `priority-fencing-delay` is set, it
+//! decides instead of the number of resources.
 //!
-//! A device may report to both nodes that the other is off. So the power check does not end the race, but adds earlier
-//! slots, which alternate in the same way and end before the first regular one.
+//! The power check cannot decide the race, because a faulty device may report to each node that the other is off. A node
+//! that has found its peer off may only use *early slots*. They alternate between the nodes in the same way, and end
+//! before the first regular slot.
 //!
-//! A node that is shutting down yields, because nothing would run if it won. It leaves without fencing when it has
-//! nothing to stop. If its stops depend on the fencing, the peer gets all its slots first.
+//! A node that is shutting down lets its peer win, because nothing would run if it won itself. It leaves without fencing
+//! when it has nothing to stop. If its stops depend on the fencing, it first waits until the peer has had its chance.
 
 use super::{Context, Fencer, Reads};
 use crate::coverage::cover;
@@ -29,7 +31,8 @@ use crate::{NodeId, Start, kept};
 const POWER_OFF_MS: u64 = 1_000;
 /// The time for the target to read a poison pill.
 const PILL_MS: u64 = 1_500;
-/// How late in its slot fencing may start, plus one heartbeat. A view change and the scheduler come first.
+/// Fencing may start this long, plus one heartbeat interval, after the beginning of its slot. The margin is needed for
+/// the view change and the scheduler, which come first.
 const LATE_MS: u64 = 200;
 /// The slots that a node which is shutting down leaves to its peer. The peer waits at most two, and fences within
 /// the third.
@@ -41,8 +44,9 @@ const RESTART_SLOTS_HIGHER_ID: u64 = 8;
 /// The key under which the latency is saved for the next node process.
 const LATENCY_KEY: &str = "device_latency";
 
-/// The latency of the devices that both nodes knew last. A process that starts during a split has none of its peer's
-/// status, and would otherwise use shorter slots than the peer.
+/// The latency of the fence devices, as of the last time that both nodes were members. The length of a slot depends on
+/// it, and must be the same on both. It is saved because a process that starts during a split lacks its peer's status,
+/// and would compute shorter slots than the peer.
 #[derive(Default)]
 pub(super) struct Latency {
     remembered_ms: u64,
@@ -96,7 +100,8 @@ impl Fencer {
         (self.race_began(cx, peer) + slot_ms * slots).saturating_sub(cx.now.mono_ms)
     }
 
-    /// The earliest start for fencing that is ready at the time `at`.
+    /// The earliest time, at or after `at`, at which this node may start to fence the target: within one of its early
+    /// or regular slots. Without a race that is `at` itself.
     pub(super) fn race_slot(&self, cx: &Reads, target: &str, at: u64) -> u64 {
         let Some(peer) = cx.slotted_peer(target) else {
             return at;
@@ -117,8 +122,8 @@ impl Fencer {
     pub(super) fn next_race_slot(&self, cx: &Reads, target: &str) -> u64 {
         let now = cx.now.mono_ms;
         match self.race_slot(cx, target, now) {
-            // The slot has already begun, and its margin is needed for the difference between the two nodes'
-            // measurements.
+            // This node's slot has already begun. The rest of its margin cannot be used, because the two nodes may have
+            // measured the beginning of the race differently. So the next slot is taken.
             at if at == now && cx.slotted_peer(target).is_some() => {
                 self.race_slot(cx, target, now + cx.race_late_ms() + 1)
             }
@@ -126,7 +131,8 @@ impl Fencer {
         }
     }
 
-    /// When the first of the two nodes lost the other.
+    /// The beginning of the first regular slot. Normally that is the time at which the first of the two nodes lost the
+    /// other, which both can derive from their last heartbeats.
     fn race_began(&self, cx: &Reads, peer: NodeId) -> u64 {
         match cx.net().last_heard.get(&peer).zip(cx.net().in_touch.get(&peer)) {
             Some((last_heard, in_touch)) => last_heard.min(in_touch) + cx.lost_after_ms(),
@@ -135,14 +141,16 @@ impl Fencer {
                 let slots = if cx.me() < peer { RESTART_SLOTS_LOWER_ID } else { RESTART_SLOTS_HIGHER_ID };
                 cx.installed_at() + cx.net().consensus_ms + self.slot_ms(cx) * slots
             }
+            // The peer was never seen in this boot, so there is no common time to count from.
             None => cx.installed_at(),
         }
     }
 
-    /// Fixes the slots' length for the duration of a split, because only one node knows of later device starts.
+    /// Freezes the length of a slot while the cluster is split, and releases it afterwards. A device that starts during
+    /// the split changes the latency on one node only, and the two would then compute different slots.
     pub(super) fn update_slot_length(&mut self, cx: &Reads) {
-        let is_apart = cx.two_node_peer().is_some_and(|id| !cx.is_member(id));
-        self.slot_ms = is_apart.then(|| self.slot_ms(cx));
+        let is_split = cx.two_node_peer().is_some_and(|id| !cx.is_member(id));
+        self.slot_ms = is_split.then(|| self.slot_ms(cx));
     }
 
     /// Fixes the slots' length before a shutdown stops the devices, which the peer may not learn of.
@@ -150,6 +158,7 @@ impl Fencer {
         self.slot_ms = Some(self.slot_ms(cx));
     }
 
+    /// The length of a slot: the frozen value, or else the time that a fencing needs to take effect at worst.
     fn slot_ms(&self, cx: &Reads) -> u64 {
         if let Some(slot_ms) = self.slot_ms {
             return slot_ms;
@@ -163,7 +172,9 @@ impl Fencer {
         cx.race_late_ms() + POWER_OFF_MS + pill_ms + 2 * latency_ms
     }
 
-    /// The earliest fencing by a node that is shutting down. If both are, they wait equally and keep their order.
+    /// The earliest time at which a node that is shutting down may fence its racing peer; 0 in all other cases. It
+    /// leaves the peer [`YIELD_SLOTS`] slots, plus the longest delays that may apply. If both nodes are shutting down,
+    /// both wait equally long, and so keep their order.
     pub(super) fn yields_until(&self, cx: &Reads, target: &str) -> u64 {
         let Some(peer) = cx.yields_to_peer().filter(|id| cx.id_of(target) == Some(*id)) else {
             return 0;
@@ -197,7 +208,7 @@ impl Reads<'_> {
 
     /// The peer of a two-node cluster, if it may be fencing this node now.
     fn racing_peer(&self) -> Option<NodeId> {
-        // Otherwise at most one of them has quorum.
+        // Without `two_node` or `no-quorum-policy=ignore`, at most one of the two nodes may fence.
         let acts_alone = || self.config.corosync.quorum.is_two_node() || self.ignores_quorum();
         self.two_node_peer().filter(|id| !self.is_member(*id) && acts_alone() && !self.cannot_fence(*id))
     }
@@ -248,10 +259,10 @@ impl Reads<'_> {
     /// The early slots begin when the device is expected to respond to the power check.
     fn early_slots_begin(&self, race_began: u64, slot_ms: u64) -> u64 {
         let last_contact = race_began.saturating_sub(self.lost_after_ms());
-        let peers = 1;
+        let peer_count = 1;
         // Derived from the slot's length, on which both nodes agree.
         let latency_ms = slot_ms.saturating_sub(self.race_late_ms() + POWER_OFF_MS) / 2;
-        last_contact + silent_after_ms(self.token_ms(), peers) + latency_ms
+        last_contact + silent_after_ms(self.token_ms(), peer_count) + latency_ms
     }
 
     /// The duration of a device's start, which also queries it, is the estimate of its latency.

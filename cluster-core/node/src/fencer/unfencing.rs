@@ -8,7 +8,7 @@
 //! causing a stop that cannot work. The resource is probed again after unfencing.
 
 use super::operation::{FenceOperation, FenceOrder};
-use super::{Context, Fencer, Reads, failures_key};
+use super::{Context, FailuresKey, Fencer, Reads};
 use crate::NodeId;
 use crate::coverage::cover;
 use crate::fencing::wire::FenceAction;
@@ -67,7 +67,7 @@ impl Fencer {
 
     /// Clears the marker and the unreliable probe results of a node that is unfenced, or does not need to be.
     pub(super) fn clear_failed_unfencing(&mut self, cx: &mut Context, id: NodeId) {
-        self.failures.remove(&failures_key(&cx.name(id), FenceAction::On));
+        self.failures.remove(&FailuresKey::new(&cx.name(id), FenceAction::On));
         let marked_state = cx.state_of(id).filter(|state| pending_digests(state).is_some());
         let unreliable: Vec<String> = marked_state
             .iter()

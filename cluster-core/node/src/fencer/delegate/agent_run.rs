@@ -46,7 +46,7 @@ pub(super) struct Attempts {
 }
 
 impl Attempts {
-    /// Notes that an attempt begins, and returns the rest of the timeout.
+    /// Records that an attempt begins, and returns the rest of the timeout.
     fn begin(&mut self, now: u64, timeout_ms: u64) -> u64 {
         if self.count == 0 {
             self.first_began = now;
