@@ -37,6 +37,13 @@ fn a_running_resource_is_stopped_before_it_is_deleted() {
     assert_eq!(cluster.stopped, ["web"]);
 }
 
+#[test]
+fn an_operation_parameter_without_a_name_is_rejected() {
+    let mut cluster = Cluster::new();
+    assert!(!cluster.crm_forced("configure primitive p Dummy op monitor =x"));
+    assert!(!cluster.has("p"));
+}
+
 /// A cluster whose only resource is `vip`.
 fn cluster_without_web() -> Cluster {
     let mut cluster = Cluster::new();

@@ -98,7 +98,9 @@ fn read_operation(words: &mut Words, doc: &mut Document, operations: Element) ->
             words.next();
         } else {
             let list = *parameters.get_or_insert_with(|| doc.append(op, "instance_attributes"));
-            attributes::read_pair(words, doc, list, ValueIs::Required);
+            if !attributes::read_pair(words, doc, list, ValueIs::Required) {
+                return Err(words.fail("Expected <name>=<value>"));
+            }
         }
     }
     loop {
