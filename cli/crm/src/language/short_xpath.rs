@@ -1,44 +1,44 @@
 //! The short names that an ACL role may use for common XPaths, such as `meta:vip:target-role`.
 
 /// Each short name, with its XPath for no, one and two colon-separated arguments. `None` means that the name does not
-/// take that many. A `1` or `2` before a closing quote is the placeholder for that argument.
+/// take that many. `{1}` and `{2}` are the placeholders for the first and the second argument.
 const SHORT_NAMES: [(&str, [Option<&str>; 3]); 10] = [
     (
         "meta",
         [
             None,
-            Some("//primitive[@id='1']/meta_attributes"),
-            Some("//primitive[@id='1']/meta_attributes/nvpair[@name='2']"),
+            Some("//primitive[@id='{1}']/meta_attributes"),
+            Some("//primitive[@id='{1}']/meta_attributes/nvpair[@name='{2}']"),
         ],
     ),
     (
         "params",
         [
             None,
-            Some("//primitive[@id='1']/instance_attributes"),
-            Some("//primitive[@id='1']/instance_attributes/nvpair[@name='2']"),
+            Some("//primitive[@id='{1}']/instance_attributes"),
+            Some("//primitive[@id='{1}']/instance_attributes/nvpair[@name='{2}']"),
         ],
     ),
-    ("utilization", [None, Some("//primitive[@id='1']/utilization"), None]),
-    ("location", [None, Some("//rsc_location[@id='cli-prefer-1' and @rsc='1']"), None]),
+    ("utilization", [None, Some("//primitive[@id='{1}']/utilization"), None]),
+    ("location", [None, Some("//rsc_location[@id='cli-prefer-{1}' and @rsc='{1}']"), None]),
     (
         "property",
         [
             Some("//crm_config/cluster_property_set"),
-            Some("//crm_config/cluster_property_set/nvpair[@name='1']"),
+            Some("//crm_config/cluster_property_set/nvpair[@name='{1}']"),
             None,
         ],
     ),
-    ("nodeutil", [Some("//nodes/node/utilization"), Some("//nodes/node/utilization[@uname='1']"), None]),
+    ("nodeutil", [Some("//nodes/node/utilization"), Some("//nodes/node/utilization[@uname='{1}']"), None]),
     (
         "nodeattr",
         [
             Some("//nodes/node/instance_attributes"),
-            Some("//nodes/node/instance_attributes/nvpair[@name='1']"),
+            Some("//nodes/node/instance_attributes/nvpair[@name='{1}']"),
             None,
         ],
     ),
-    ("node", [Some("//nodes/node"), Some("//nodes/node[@uname='1']"), None]),
+    ("node", [Some("//nodes/node"), Some("//nodes/node[@uname='{1}']"), None]),
     ("status", [Some("/cib/status"), None, None]),
     ("cib", [Some("/cib"), None, None]),
 ];
@@ -51,14 +51,15 @@ pub fn names() -> Vec<&'static str> {
     SHORT_NAMES.iter().map(|(name, _)| *name).collect()
 }
 
-/// Returns the XPath for a short name with its arguments.
+/// Returns the XPath for a short name with its arguments. Returns `None` if the name is unknown, or does not take
+/// that many arguments.
 pub fn expand(word: &str) -> Option<String> {
     let parts: Vec<&str> = word.split(':').collect();
     let (name, arguments) = parts.split_first()?;
     let (_, templates) = SHORT_NAMES.into_iter().find(|(short_name, _)| short_name == name)?;
     let mut xpath = templates.get(arguments.len()).copied().flatten()?.to_owned();
     for (index, argument) in arguments.iter().enumerate() {
-        xpath = xpath.replace(&format!("{}'", index + 1), &format!("{argument}'"));
+        xpath = xpath.replace(&format!("{{{}}}", index + 1), argument);
     }
     Some(xpath)
 }
@@ -107,6 +108,14 @@ mod tests {
     #[test]
     fn an_argument_fills_each_of_its_placeholders() {
         assert_eq!(expand("location:d0").unwrap(), "//rsc_location[@id='cli-prefer-d0' and @rsc='d0']");
+    }
+
+    #[test]
+    fn a_digit_in_an_argument_is_not_a_placeholder() {
+        assert_eq!(
+            expand("meta:vip2:target-role").unwrap(),
+            "//primitive[@id='vip2']/meta_attributes/nvpair[@name='target-role']"
+        );
     }
 
     #[test]
