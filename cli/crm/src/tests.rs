@@ -44,6 +44,17 @@ fn an_operation_parameter_without_a_name_is_rejected() {
     assert!(!cluster.has("p"));
 }
 
+#[test]
+fn a_rejected_schema_is_not_kept_in_a_cib_that_had_none() {
+    let mut cluster = Cluster::new();
+    let root = cluster.cib.root();
+    cluster.cib.remove_attr(root, "validate-with");
+    let mut shell = Shell::new(&mut cluster, Settings::default());
+    shell.run(&["configure".to_owned()]).unwrap();
+    assert!(shell.run(&["schema".to_owned(), "nonsense".to_owned()]).is_err());
+    assert_eq!(shell.work().unwrap().cib.schema(), None);
+}
+
 /// A cluster whose only resource is `vip`.
 fn cluster_without_web() -> Cluster {
     let mut cluster = Cluster::new();

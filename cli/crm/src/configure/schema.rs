@@ -17,8 +17,9 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
     if violations.is_empty() {
         return Ok(());
     }
-    if let Some(previous) = previous {
-        cib.set_attr(root, "validate-with", &previous);
+    match previous {
+        Some(previous) => cib.set_attr(root, "validate-with", &previous),
+        None => _ = cib.remove_attr(root, "validate-with"),
     }
     Err(violations.join("\n").into())
 }
