@@ -134,13 +134,31 @@ fn steps_to_configure(mut sbd: Sbd, options: &[String]) -> Result<Steps, String>
     Ok(vec![setup_arguments(&sbd, &sbd.disks), enable])
 }
 
+/// The first argument of `sbd device`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum DiskChange {
+    Add,
+    Remove,
+}
+
+impl DiskChange {
+    fn parse(word: &str) -> Result<DiskChange, String> {
+        match word {
+            "add" => Ok(DiskChange::Add),
+            "remove" => Ok(DiskChange::Remove),
+            _ => Err(format!("sbd.device: Expected add or remove, not {word}")),
+        }
+    }
+}
+
 /// `device {add|remove} <disk> ...`. One argument may list several disks, separated by semicolons.
 fn device(shell: &mut Shell, words: &[String]) -> CommandResult {
-    let verb = &words[1];
+    let sbd = shell.host.sbd()?;
+    let change = DiskChange::parse(&words[1])?;
     let disks = words[2..].iter().flat_map(|word| word.split(';')).filter(|disk| !disk.is_empty());
     let disks: Vec<String> = disks.map(str::to_owned).collect();
-    let steps = steps_for_disks(shell.host.sbd()?, verb, &disks)?;
-    if verb == "add" {
+    let steps = steps_for_disks(sbd, change, &disks)?;
+    if change == DiskChange::Add {
         confirm_overwrite(shell, &disks)?;
     }
     run_steps(shell, &steps)?;
@@ -161,28 +179,33 @@ fn confirm_overwrite(shell: &Shell, disks: &[String]) -> CommandResult {
 }
 
 /// Translates `sbd device add|remove`. New disks are initialized with the timeouts of the existing ones.
-fn steps_for_disks(mut sbd: Sbd, verb: &str, disks: &[String]) -> Result<Steps, String> {
+fn steps_for_disks(mut sbd: Sbd, change: DiskChange, disks: &[String]) -> Result<Steps, String> {
     if sbd.disks.is_empty() {
         return Err("sbd runs without disks; 'rhapsody stonith sbd enable' changes that".to_owned());
     }
-    // A disk may have several paths, such as the links in /dev/disk.
+    if disks.is_empty() {
+        return Err("sbd.device: Expected at least one disk".to_owned());
+    }
+    // A disk may have several paths, such as the links in /dev/disk. A path that does not exist on this machine is
+    // compared as it is written.
     let canonical = |path: &String| std::fs::canonicalize(path).unwrap_or_else(|_| path.into());
     for disk in disks {
         let index = sbd.disks.iter().position(|configured| canonical(configured) == canonical(disk));
-        match (verb, index) {
-            ("add", None) if !disk.starts_with('/') => return Err(format!("{disk} is not an absolute path")),
-            ("add", None) => sbd.disks.push(disk.clone()),
-            ("add", Some(_)) => return Err(format!("{disk} is already a disk of sbd")),
-            ("remove", Some(index)) => _ = sbd.disks.remove(index),
-            ("remove", None) => return Err(format!("{disk} is not a disk of sbd")),
-            _ => return Err(format!("sbd.device: Expected add or remove, not {verb}")),
+        match (change, index) {
+            (DiskChange::Add, None) if !disk.starts_with('/') => {
+                return Err(format!("{disk} is not an absolute path"));
+            }
+            (DiskChange::Add, None) => sbd.disks.push(disk.clone()),
+            (DiskChange::Add, Some(_)) => return Err(format!("{disk} is already a disk of sbd")),
+            (DiskChange::Remove, Some(index)) => _ = sbd.disks.remove(index),
+            (DiskChange::Remove, None) => return Err(format!("{disk} is not a disk of sbd")),
         }
     }
     if !(1..=3).contains(&sbd.disks.len()) {
         return Err(format!("sbd needs one to three disks, and would have {}", sbd.disks.len()));
     }
     let enable = enable_arguments(&sbd);
-    Ok(if verb == "add" { vec![setup_arguments(&sbd, disks), enable] } else { vec![enable] })
+    Ok(if change == DiskChange::Add { vec![setup_arguments(&sbd, disks), enable] } else { vec![enable] })
 }
 
 /// The arguments of `stonith sbd` that enable sbd with these watchdogs and disks.
@@ -264,7 +287,7 @@ mod tests {
     #[test]
     fn a_disk_in_use_is_never_initialized() {
         assert!(steps_to_configure(running(), &["watchdog-timeout=9".into()]).is_err());
-        assert!(steps_for_disks(running(), "add", &["/a".into()]).is_err());
+        assert!(steps_for_disks(running(), DiskChange::Add, &["/a".into()]).is_err());
     }
 
     #[test]
@@ -275,7 +298,7 @@ mod tests {
     #[test]
     fn an_added_disk_gets_the_timeouts_of_the_others() {
         assert_eq!(
-            lines(steps_for_disks(running(), "add", &["/b".into()])),
+            lines(steps_for_disks(running(), DiskChange::Add, &["/b".into()])),
             [
                 "device setup --force device=/b loop-timeout=3",
                 "enable --no-watchdog-validation watchdog=/w@n1 device=/a device=/b"
@@ -284,8 +307,15 @@ mod tests {
     }
 
     #[test]
+    fn a_change_of_disks_needs_a_valid_verb_and_a_disk() {
+        assert!(DiskChange::parse("nonsense").is_err());
+        assert!(steps_for_disks(running(), DiskChange::Add, &[]).is_err());
+        assert!(steps_for_disks(running(), DiskChange::Remove, &[]).is_err());
+    }
+
+    #[test]
     fn neither_the_last_disk_nor_an_unknown_one_can_be_removed() {
-        assert!(steps_for_disks(running(), "remove", &["/a".into()]).is_err());
-        assert!(steps_for_disks(running(), "remove", &["/b".into()]).is_err());
+        assert!(steps_for_disks(running(), DiskChange::Remove, &["/a".into()]).is_err());
+        assert!(steps_for_disks(running(), DiskChange::Remove, &["/b".into()]).is_err());
     }
 }
