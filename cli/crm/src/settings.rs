@@ -1,6 +1,10 @@
 //! Preferences, from the command line and from `~/.config/crm/crm.conf`, which has crmsh's format.
 
+use rhapsody_host::text_file::read_settings;
 use std::path::PathBuf;
+
+/// The header of the section of crm.conf that holds the preferences.
+const CORE_HEADER: &str = "[core]";
 
 /// The options of this run, and the saved preferences.
 #[derive(Debug, Clone, Default)]
@@ -69,17 +73,10 @@ fn config_file() -> Option<PathBuf> {
 }
 
 impl Settings {
-    /// Reads the saved preferences. Sections and unknown names are ignored, and an unreadable file counts as empty.
+    /// Reads the saved preferences. An unreadable file counts as empty, so that it does not block every command.
     pub fn load() -> Settings {
-        let text = config_file()
-            .and_then(|file| rhapsody_host::text_file::read_settings(file).ok())
-            .unwrap_or_default();
-        let saved = text
-            .lines()
-            .filter_map(|line| line.split_once('='))
-            .map(|(name, value)| (name.trim().replace('_', "-"), value.trim().to_owned()))
-            .filter(|(name, _)| Preference::find(name).is_some())
-            .collect();
+        let text = config_file().and_then(|file| read_settings(file).ok()).unwrap_or_default();
+        let saved = lines_with_preferences(&text).filter_map(|(_, preference)| preference).collect();
         Settings { saved, ..Settings::default() }
     }
 
@@ -107,7 +104,7 @@ impl Settings {
         self.saved.push((name.to_owned(), value.to_owned()));
     }
 
-    /// Replaces crm.conf with the saved preferences, all in the section `core`.
+    /// Writes the preferences to crm.conf. Everything else in the file is preserved, because crmsh may use it too.
     pub fn save(&self) -> Result<(), String> {
         let Some(file) = config_file() else {
             return Err("there is no home directory to keep preferences in".to_owned());
@@ -116,7 +113,74 @@ impl Settings {
         if let Some(directory) = file.parent() {
             std::fs::create_dir_all(directory).map_err(write_error)?;
         }
-        let lines = self.saved.iter().map(|(name, value)| format!("{} = {value}\n", name.replace('-', "_")));
-        std::fs::write(&file, format!("[core]\n{}", lines.collect::<String>())).map_err(write_error)
+        let old_text = if file.exists() {
+            read_settings(&file).map_err(|error| format!("cannot read {}: {error}", file.display()))?
+        } else {
+            String::new()
+        };
+        std::fs::write(&file, with_preferences(&old_text, &self.saved)).map_err(write_error)
+    }
+}
+
+/// Returns each line of crm.conf, with the name and value of the preference that it sets, if any. Only the section
+/// `core` and the lines before the first section can set one.
+fn lines_with_preferences(text: &str) -> impl Iterator<Item = (&str, Option<(String, String)>)> {
+    let mut is_in_core = true;
+    text.lines().map(move |line| {
+        if line.trim_start().starts_with('[') {
+            is_in_core = is_core_header(line);
+        }
+        (line, if is_in_core { parse_preference(line) } else { None })
+    })
+}
+
+fn is_core_header(line: &str) -> bool {
+    line.trim_start().starts_with(CORE_HEADER)
+}
+
+/// Parses `NAME = VALUE`, if the name is that of a preference. The file spells names with `_` for `-`.
+fn parse_preference(line: &str) -> Option<(String, String)> {
+    let (name, value) = line.split_once('=')?;
+    let preference = Preference::find(&name.trim().replace('_', "-"))?;
+    Some((preference.name.to_owned(), value.trim().to_owned()))
+}
+
+/// Returns the text of crm.conf with its preferences replaced by `saved`, which go to the top of the section `core`.
+/// That section is appended if it is missing.
+fn with_preferences(old_text: &str, saved: &[(String, String)]) -> String {
+    let mut lines: Vec<String> = lines_with_preferences(old_text)
+        .filter(|(_, preference)| preference.is_none())
+        .map(|(line, _)| line.to_owned())
+        .collect();
+    let after_header = match lines.iter().position(|line| is_core_header(line)) {
+        Some(header) => lines.split_off(header + 1),
+        None => {
+            lines.push(CORE_HEADER.to_owned());
+            Vec::new()
+        }
+    };
+    lines.extend(saved.iter().map(|(name, value)| format!("{} = {value}", name.replace('-', "_"))));
+    lines.extend(after_header);
+    lines.join("\n") + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn unsorted() -> [(String, String); 1] {
+        [("sort-elements".to_owned(), "no".to_owned())]
+    }
+
+    #[test]
+    fn saving_preserves_comments_unknown_keys_and_other_sections() {
+        let old = "# mine\n[core]\ndebug = yes\nsort_elements = yes\n[report]\nuser = joe\n";
+        let new = "# mine\n[core]\nsort_elements = no\ndebug = yes\n[report]\nuser = joe\n";
+        assert_eq!(with_preferences(old, &unsorted()), new);
+    }
+
+    #[test]
+    fn saving_adds_a_missing_core_section() {
+        assert_eq!(with_preferences("", &unsorted()), "[core]\nsort_elements = no\n");
     }
 }
