@@ -5,7 +5,8 @@ mod mock;
 use crate::host::Input;
 use crate::settings::Settings;
 use crate::shell::Shell;
-use mock::{Cluster, RUNNING};
+use mock::Cluster;
+pub(crate) use mock::RUNNING;
 use tempfile::TempDir;
 
 // Passages of `RUNNING`, which concurrent changes replace.

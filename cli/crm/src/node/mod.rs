@@ -41,8 +41,10 @@ static COMMANDS: [Command; 12] = [
     command("server", (0, MANY), "[<node> ...]", "addresses of nodes", server),
 ];
 
-/// The time for which the status is evaluated, in seconds since 1970. Whether a node is online does not depend on it.
-const STATUS_TIME: i64 = 0;
+/// Evaluates the status at the present time, on which `standby` depends if it is set in a list with a date rule.
+fn current_status(cib: &Cib) -> Status {
+    Status::new(cib, rhapsody_host::unix_seconds() as i64)
+}
 
 fn configured_nodes(cib: &Cib) -> Vec<Object> {
     objects(cib).into_iter().filter(|object| object.kind == Kind::Node).collect()
@@ -56,7 +58,7 @@ fn show(shell: &mut Shell, words: &[String]) -> CommandResult {
     if nodes.is_empty() {
         return Err(format!("node {} not found!", selected.unwrap_or_default()).into());
     }
-    let status = Status::new(&cib, STATUS_TIME);
+    let status = current_status(&cib);
     for node in nodes {
         say::line(printable::line(&headline(&cib, &status, node)));
         print_attributes(&cib, node);
@@ -137,7 +139,8 @@ pub fn must_be_down(shell: &mut Shell, nodes: &[String]) -> CommandResult {
     if shell.host.file().is_some() || nodes.is_empty() {
         return Ok(());
     }
-    let status = Status::new(&shell.host.read()?, STATUS_TIME);
+    // Time 0 is before any timeout, so no node counts as lost merely because one has expired.
+    let status = Status::new(&shell.host.read()?, 0);
     let mut refusals = Vec::new();
     for name in nodes {
         if status.nodes.iter().any(|node| node.name == *name && node.online) {
@@ -160,4 +163,28 @@ fn server(shell: &mut Shell, words: &[String]) -> CommandResult {
     let selected = nodes.iter().filter(|node| names.is_empty() || names.contains(&node.name));
     selected.filter_map(|node| node.addresses.first()).for_each(say::line);
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::RUNNING;
+
+    #[test]
+    fn a_standby_with_a_date_rule_is_shown_as_it_applies_now() {
+        let in_standby_since_2000 = r#"<node id="1" uname="n1">
+            <instance_attributes id="list">
+              <rule id="rule" score="INFINITY">
+                <date_expression id="date" operation="gt" start="2000-01-01"/>
+              </rule>
+              <nvpair id="pair" name="standby" value="on"/>
+            </instance_attributes>
+          </node>"#;
+        let cib =
+            Cib::parse(&RUNNING.replace(r#"<node id="1" uname="n1"/>"#, in_standby_since_2000)).unwrap();
+        assert_eq!(
+            headline(&cib, &current_status(&cib), configured_nodes(&cib)[0]),
+            "n1(1): member(standby)"
+        );
+    }
 }
