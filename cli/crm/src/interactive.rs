@@ -41,6 +41,7 @@ pub fn run(mut shell: Shell) -> u8 {
     editor.set_helper(Some(ShellCompleter(&shell)));
     load_history(&mut editor);
     read_and_run_commands(&mut editor, &shell);
+    // The history is a convenience, so a read-only home directory is not an error.
     let _ = save_history(editor.history());
     0
 }
@@ -127,7 +128,7 @@ impl Completer for ShellCompleter<'_, '_> {
         _: &Context<'_>,
     ) -> rustyline::Result<(usize, Vec<String>)> {
         let typed = &line[..cursor];
-        let word_start = typed.rfind(char::is_whitespace).map_or(0, |blank| blank + 1);
+        let word_start = last_word_start(typed);
         let before: Vec<&str> = typed[..word_start].split_whitespace().collect();
         let mut completions = match self.0.try_borrow_mut() {
             Ok(mut shell) => candidates(&mut shell, &before, &typed[word_start..]),
@@ -141,6 +142,11 @@ impl Completer for ShellCompleter<'_, '_> {
         }
         Ok((word_start, completions))
     }
+}
+
+/// Returns the byte offset just after the last whitespace character, or 0 if there is none.
+fn last_word_start(typed: &str) -> usize {
+    typed.trim_end_matches(|c: char| !c.is_whitespace()).len()
 }
 
 impl Hinter for ShellCompleter<'_, '_> {
@@ -176,4 +182,15 @@ fn save_history(history: &DefaultHistory) -> std::io::Result<()> {
     // The history may contain passwords of fence devices.
     file.set_permissions(std::fs::Permissions::from_mode(0o600))?;
     file.write_all(text.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_word_may_follow_a_multibyte_space() {
+        let typed = "configure\u{a0}sh";
+        assert_eq!(&typed[last_word_start(typed)..], "sh");
+    }
 }
