@@ -42,6 +42,8 @@ pub struct Arguments<'a> {
 }
 
 /// Parses a command line without the program's name, and applies `-F`, `-w` and `-D` to `settings`.
+///
+/// If `-c`, `-f` or `-H` is the last word, it has no value and counts as not given.
 pub fn parse<'a>(words: &'a [String], settings: &mut Settings) -> Result<Invocation<'a>, String> {
     let mut arguments = Arguments::default();
     let mut words = words.iter();

@@ -51,6 +51,7 @@ fn link(shell: &mut Shell, words: &[String]) -> CommandResult {
     }
 }
 
+/// `status [ring|quorum|qdevice|qnetd]`. The links are the default, and are also shown for any other argument.
 fn status(shell: &mut Shell, words: &[String]) -> CommandResult {
     match words.get(1).map(String::as_str) {
         Some("quorum") => run(shell, &["quorum", "status"], &[]),
@@ -65,7 +66,11 @@ fn diff(shell: &mut Shell, words: &[String]) -> CommandResult {
     let checksum = difference::remove_checksum_option(&mut nodes);
     match nodes.len() {
         0 => nodes = shell.host.nodes()?.into_iter().map(|node| node.name).collect(),
-        1 if !checksum => nodes = local_node_name(shell)?.into_iter().chain(nodes).collect(),
+        1 if !checksum => {
+            if let Some(local) = local_node_name(shell)? {
+                nodes.insert(0, local);
+            }
+        }
         _ => {}
     }
     let mut files = Vec::new();

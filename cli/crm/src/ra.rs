@@ -90,6 +90,8 @@ fn resolve_agent(agents: &dyn Agents, text: &str) -> Result<AgentName, String> {
     Ok(AgentName::new(&class, provider.as_deref(), &kind))
 }
 
+/// `info AGENT`: describes an agent, or the options of a daemon. As in crmsh, an agent without metadata prints an error
+/// but does not fail the command.
 fn info(shell: &mut Shell, words: &[String]) -> CommandResult {
     let agents = shell.host.agents();
     // `info TYPE CLASS PROVIDER` is crmsh's older syntax.
@@ -206,6 +208,7 @@ fn describe_action(action: &Action) -> String {
     format!("    {:<13}{pairs}\n", action.name)
 }
 
+/// `validate AGENT [NAME=VALUE ...]`: lets the agent check these parameters. Words without `=` are not passed to it.
 fn validate(shell: &mut Shell, words: &[String]) -> CommandResult {
     let agents = shell.host.agents();
     let name = resolve_agent(agents, &words[1])?;

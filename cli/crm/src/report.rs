@@ -3,7 +3,6 @@
 use crate::delegated;
 use crate::shell::{CommandResult, Shell};
 use rhapsody_cib::time::{format_local, parse_local};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 /// `report [-f <time>] [-t <time>] [<name>]`.
 pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
@@ -16,7 +15,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
 
 /// The local date, such as `2026-11-20`.
 fn today() -> String {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_secs() as i64);
+    let now = rhapsody_host::unix_seconds() as i64;
     format_local(now).split(' ').next().unwrap_or_default().to_owned()
 }
 

@@ -26,7 +26,7 @@ static COMMANDS: [Command; 4] = [
     command("purge", (0, 0), "", "delete the fence devices of sbd, and disable it", purge),
 ];
 
-/// The timeouts in the header of a disk. Only the first also applies without disks.
+/// The timeouts in the header of a disk. Only `watchdog-timeout` also applies without disks.
 const TIMEOUTS: [&str; 4] = ["watchdog-timeout", "allocate-timeout", "loop-timeout", "msgwait-timeout"];
 /// The fence agents that rely on sbd.
 const FENCE_AGENTS: [&str; 3] = ["fence_sbd", "external/sbd", WATCHDOG_AGENT];
@@ -110,6 +110,8 @@ fn parse_changes(sbd: &Sbd, options: &[String]) -> Result<Changes, String> {
 }
 
 /// Translates the options of `sbd configure`. `msgwait-timeout` defaults to twice a new `watchdog-timeout`.
+///
+/// If sbd has disks, changing a timeout initializes them again. That is refused while sbd may be running on any node.
 fn steps_to_configure(mut sbd: Sbd, options: &[String]) -> Result<Steps, String> {
     let Changes { watchdogs, mut timeouts } = parse_changes(&sbd, options)?;
     if !watchdogs.is_empty() {

@@ -60,6 +60,7 @@ pub fn join(shell: &mut Shell, words: &[String]) -> CommandResult {
 
 /// Fails if this host already belongs to a cluster, unless `-F` is given.
 fn ensure_not_in_cluster(shell: &mut Shell) -> CommandResult {
+    // A host that is in no cluster has no corosync.conf to read, so an error here counts as having no nodes.
     let nodes = shell.host.nodes().unwrap_or_default();
     if nodes.is_empty() || shell.settings.force {
         return Ok(());

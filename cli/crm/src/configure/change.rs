@@ -102,7 +102,8 @@ fn find_pair(cib: &Cib, object: Object, name: &str) -> Option<Element> {
     option_set.into_iter().chain(lists).find_map(|list| nvpairs::find(cib, list, name))
 }
 
-/// `default-timeouts ID ...`: gives each primitive the timeouts that its agent advises.
+/// `default-timeouts ID ...`: gives each primitive the timeouts that its agent advises. A primitive that names
+/// no agent, for example because its template is missing, is skipped.
 pub fn default_timeouts(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (work, host) = work_and_host(shell)?;
     for id in &words[1..] {

@@ -13,7 +13,7 @@ use rustc_hash::FxHashSet;
 /// The number of validation errors that a commit prints.
 const ERRORS_SHOWN_MAX: usize = 10;
 
-/// `commit [force]`.
+/// `commit [force] [replace]`. crmsh's `replace` is accepted and ignored: changes are always merged into the current CIB.
 pub fn commit(shell: &mut Shell, words: &[String]) -> CommandResult {
     let force = shell.settings.force || words.iter().any(|word| word == "force");
     if !shell.work()?.is_changed() {

@@ -70,6 +70,7 @@ fn pipe_through(program: &str, input: String) -> io::Result<Output> {
     // Write from another thread: a filter that streams would otherwise deadlock on a full pipe.
     let writer = std::thread::spawn(move || stdin.map(|mut stdin| stdin.write_all(input.as_bytes())));
     let output = child.wait_with_output()?;
+    // A filter may exit without reading all its input, so only its exit status decides whether it failed.
     let _ = writer.join();
     Ok(output)
 }

@@ -101,7 +101,7 @@ fn cannot_rename(id: &str) -> String {
 
 /// Returns those of the resources `ids` that are active in the cluster.
 pub fn active_resources<'a>(shell: &mut Shell, ids: &[&'a str]) -> Result<Vec<&'a str>, Failure> {
-    // The status is evaluated at time 0, when no recorded failure has expired.
+    // The status is evaluated at time 0, before any `failure-timeout` has expired, so every recorded failure counts.
     let status = Status::new(&shell.host.read()?, 0);
     Ok(ids.iter().copied().filter(|id| status.find(id).iter().any(|resource| resource.active)).collect())
 }

@@ -38,7 +38,8 @@ pub fn show_all(shell: &mut Shell) -> CommandResult {
     run(shell, &["show".to_owned()])
 }
 
-/// `save [xml] [SELECTOR ...] FILE`.
+/// `save [xml] [SELECTOR ...] FILE`. If a name matches no object, that is printed as an error, and the file is written
+/// without any objects. As in crmsh, the command still succeeds.
 pub fn save(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (file, arguments) = words[1..].split_last().ok_or("Expected a file")?;
     let rendered = render_selection(shell, arguments, Secrets::Included)?;

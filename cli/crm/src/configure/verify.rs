@@ -30,7 +30,8 @@ pub fn verify_live(shell: &mut Shell, words: &[String]) -> CommandResult {
     result
 }
 
-/// `validate-all ID`: lets the agent check the parameters of a primitive.
+/// `validate-all ID`: lets the agent check the parameters of a primitive. A primitive that names no agent, for
+/// example because its template is missing, passes unchecked; `verify` reports that.
 pub fn validate_all(shell: &mut Shell, words: &[String]) -> CommandResult {
     let id = &words[1];
     let (work, host) = work_and_host(shell)?;

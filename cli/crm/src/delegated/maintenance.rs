@@ -34,7 +34,8 @@ fn set_maintenance_mode(shell: &mut Shell, enabled: bool) -> CommandResult {
     })
 }
 
-/// `action RSC ACTION`: runs the agent on this node, outside the cluster's control.
+/// `action RSC ACTION`: runs the agent on this node, outside the cluster's control. crmsh's third argument,
+/// `ssh`, is accepted and ignored: the action never runs on other nodes.
 fn action(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (id, action) = (&words[1], &words[2]);
     run(shell, &["resource", &format!("debug-{action}"), id], &[])

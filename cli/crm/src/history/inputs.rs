@@ -45,7 +45,8 @@ pub fn stored_inputs(shell: &mut Shell) -> Result<Vec<Input>, Failure> {
     Ok(inputs)
 }
 
-/// Lists a report's `NODE/transitions/*.bz2`.
+/// Lists a report's `NODE/transitions/*.bz2`. An input that is unreadable or has no `execution-date` is listed with the
+/// time 0, so that one damaged file does not hide the others.
 fn report_inputs(host: &dyn Host, report: &Path) -> Vec<Input> {
     let mut inputs = Vec::new();
     for node in file_names(report) {
@@ -84,7 +85,7 @@ pub fn resolve(shell: &mut Shell, argument: Option<&str>) -> Result<InputRef, Fa
     let index = match steps_back {
         Some(steps) => inputs
             .len()
-            .checked_sub(steps + 1)
+            .checked_sub(steps.saturating_add(1))
             .ok_or_else(|| format!("{} inputs of transitions are kept, no more", inputs.len()))?,
         None => index_of_only_match(&inputs, argument)?,
     };

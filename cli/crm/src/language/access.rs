@@ -25,6 +25,9 @@ pub fn read_role(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
 }
 
 /// Reads the scopes after `read`, `write` or `deny`, and appends an `acl_permission` for each.
+///
+/// A `description=TEXT` belongs to the next scope. An `attribute:NAME` belongs to the scope before it if that is a
+/// `type:ELEMENT`; otherwise a `type:ELEMENT` must follow it directly.
 fn read_permissions(words: &mut Words, doc: &mut Document, kind: &str) -> Result<(), Syntax> {
     // A description or attribute that precedes the scope it belongs to.
     let (mut next_description, mut next_attribute) = (None, None);

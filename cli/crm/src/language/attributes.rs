@@ -17,7 +17,8 @@ const LISTS: [(&str, &str); 5] = [
     ("operations", "operations"),
 ];
 
-/// Words that end a list, though they could be names of attributes.
+/// A word without `=` is normally read as an attribute that has no value. These words end the list instead, because
+/// they begin the next part of the command.
 const KEYWORDS: &[&str] = &[
     "params",
     "attributes",

@@ -1,7 +1,7 @@
 //! Parses and renders `location`, `colocation`, `order` and `rsc_ticket`.
 
 use super::line::Line;
-use super::sets::{self, Sets};
+use super::sets::{self, QualifierKind, Sets};
 use super::words::{Syntax, Words};
 use super::{RenderContext, attributes, rule};
 use rhapsody_xml::{Document, Element};
@@ -20,8 +20,7 @@ struct Slot {
 
 /// How a kind of constraint expresses its resources and options in XML.
 struct Layout {
-    /// The meaning of the suffix in `RSC:SUFFIX`: `role` or `action`.
-    qualifier: &'static str,
+    qualifier_kind: QualifierKind,
     /// One slot for each resource of the form without sets.
     slots: &'static [Slot],
     /// The attributes that may follow the resources as `NAME=VALUE`.
@@ -29,17 +28,17 @@ struct Layout {
 }
 
 const COLOCATION: Layout = Layout {
-    qualifier: "role",
+    qualifier_kind: QualifierKind::Role,
     slots: &[Slot { id: "rsc", qualifier: "rsc-role" }, Slot { id: "with-rsc", qualifier: "with-rsc-role" }],
     options: &["node-attribute", "influence"],
 };
 const ORDER: Layout = Layout {
-    qualifier: "action",
+    qualifier_kind: QualifierKind::Action,
     slots: &[Slot { id: "first", qualifier: "first-action" }, Slot { id: "then", qualifier: "then-action" }],
     options: &["symmetrical"],
 };
 const TICKET: Layout = Layout {
-    qualifier: "role",
+    qualifier_kind: QualifierKind::Role,
     slots: &[Slot { id: "rsc", qualifier: "rsc-role" }],
     options: &["loss-policy"],
 };
@@ -74,7 +73,7 @@ pub fn read_location(words: &mut Words, doc: &mut Document) -> Result<(), Syntax
 fn read_location_resources(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> {
     let root = doc.root();
     if words.take("{") {
-        let resources = sets::read(words, "role", &[], Some("}"))?;
+        let resources = sets::read(words, QualifierKind::Role, &[], Some("}"))?;
         if !words.take("}") {
             return Err(words.fail_before("Unmatched opening bracket"));
         }
@@ -159,7 +158,7 @@ pub fn read_ticket(words: &mut Words, doc: &mut Document) -> Result<(), Syntax> 
 
 /// Reads the resources and options up to the end of the line.
 fn read_resources(words: &mut Words, layout: &Layout) -> Result<Sets, Syntax> {
-    sets::read(words, layout.qualifier, layout.options, None)
+    sets::read(words, layout.qualifier_kind, layout.options, None)
 }
 
 /// Adds the options and resources to the constraint. Resources that do not fit the slots become sets.
@@ -168,7 +167,7 @@ fn store_resources(doc: &mut Document, resources: &Sets, layout: &Layout) {
     for (name, text) in &resources.attributes {
         doc.set_attr(root, name, text);
     }
-    let Some(members) = resources.plain(layout.slots.len()) else {
+    let Some(members) = resources.plain_members(layout.slots.len()) else {
         resources.append_to(doc, root);
         return;
     };
@@ -191,7 +190,7 @@ pub fn write_location(context: &RenderContext, location: Element, lines: &mut Ve
         line.word(id);
     } else {
         line.word("{");
-        sets::write(context, location, "role", line);
+        sets::write(context, location, QualifierKind::Role, line);
         line.word("}");
     }
     write_options(doc, location, &["role", "resource-discovery"], line);
@@ -234,7 +233,7 @@ fn write_resources(context: &RenderContext, constraint: Element, layout: &Layout
             sets::write_member(line, doc.attr(constraint, slot.id), doc.attr(constraint, slot.qualifier));
         }
     } else {
-        sets::write(context, constraint, layout.qualifier, line);
+        sets::write(context, constraint, layout.qualifier_kind, line);
     }
     write_options(doc, constraint, layout.options, line);
 }

@@ -13,7 +13,8 @@ pub struct Shown {
     pub problem: Option<Syntax>,
 }
 
-/// Renders the command that defines this object. Falls back to `xml` if the language cannot express it.
+/// Renders the command that defines this object. Falls back to the `xml` command if a word cannot be written in the
+/// language, if a rule has no syntax, or if parsing the rendered command would not restore the object.
 pub fn show(context: &RenderContext, kind: Kind, object: Element) -> Shown {
     let doc = context.doc;
     let lines = command_lines(context, kind, object);
@@ -27,7 +28,7 @@ pub fn show(context: &RenderContext, kind: Kind, object: Element) -> Shown {
         };
         return Shown { text, problem: None };
     }
-    match round_trip::check(context, kind, object, &lines) {
+    match round_trip::is_lossless(context, kind, object, &lines) {
         Ok(true) => Shown { text: comments(doc, object) + &line::join(&lines), problem: None },
         // The command would lose information, or does not parse.
         result => Shown { text: format!("xml {}", continued_xml(doc, object)), problem: result.err() },

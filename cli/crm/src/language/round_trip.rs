@@ -4,18 +4,23 @@ use super::line::{Line, unquoted_words};
 use super::{AgentParts, CHILD, Kind, ParseContext, RenderContext, Syntax, is_child, read};
 use rhapsody_xml::{Document, Element};
 
-/// Returns false if `lines` lose any information of `e`. Fails if they do not parse.
-pub fn check(context: &RenderContext, kind: Kind, e: Element, lines: &[Line]) -> Result<bool, Syntax> {
+/// Returns whether parsing `lines` restores `object`, apart from generated ids. Fails if they do not parse.
+pub fn is_lossless(
+    context: &RenderContext,
+    kind: Kind,
+    object: Element,
+    lines: &[Line],
+) -> Result<bool, Syntax> {
     let doc = context.doc;
     // crmsh only parses a bundle that begins with its container engine.
-    let begins_with_list = doc.children(e).next().is_some_and(|child| is_list(doc.name(child)));
-    if is_inexpressible(doc, e) || (kind == Kind::Bundle && begins_with_list) {
+    let begins_with_list = doc.children(object).next().is_some_and(|child| is_list(doc.name(child)));
+    if is_inexpressible(doc, object) || (kind == Kind::Bundle && begins_with_list) {
         return Ok(false);
     }
     let parse_context = ParseContext { nodes: context.nodes, agent: &parse_rendered_agent };
     let reparsed = read(&unquoted_words(lines), &parse_context)?;
     debug_assert_eq!(reparsed.kind, kind);
-    Ok(is_equivalent(Subtree { doc, top: e }, Subtree { doc: &reparsed.doc, top: reparsed.doc.root() }))
+    Ok(is_equivalent(Subtree { doc, top: object }, Subtree { doc: &reparsed.doc, top: reparsed.doc.root() }))
 }
 
 /// Splits an agent's name. Rendering abbreviates only the agents of `ocf:heartbeat`, so no lookup is needed.

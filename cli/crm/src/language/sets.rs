@@ -11,6 +11,30 @@ use rhapsody_xml::{Document, Element};
 const ROLES: [&str; 6] = ["Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"];
 const ACTIONS: [&str; 4] = ["start", "stop", "promote", "demote"];
 
+/// What the suffix in `RSC:SUFFIX` means. That depends on the kind of constraint.
+#[derive(Clone, Copy)]
+pub enum QualifierKind {
+    Role,
+    Action,
+}
+
+impl QualifierKind {
+    /// The attribute of a `resource_set` that holds the suffix.
+    fn attribute(self) -> &'static str {
+        match self {
+            QualifierKind::Role => "role",
+            QualifierKind::Action => "action",
+        }
+    }
+
+    fn valid_values(self) -> &'static [&'static str] {
+        match self {
+            QualifierKind::Role => &ROLES,
+            QualifierKind::Action => &ACTIONS,
+        }
+    }
+}
+
 /// A resource in a constraint.
 pub struct Member {
     pub id: String,
@@ -38,22 +62,21 @@ struct Set {
 /// The parsed resources and attributes of a constraint.
 pub struct Sets {
     sets: Vec<Set>,
-    /// The attribute that holds a member's qualifier: `role` or `action`.
-    qualifier_name: &'static str,
+    qualifier_kind: QualifierKind,
     /// Attributes of the constraint itself.
     pub attributes: Vec<(String, String)>,
 }
 
-/// Reads members up to the end of the line, or to `until`. `qualifier_name` is `role` or `action`, and names the suffix
-/// after a colon. `constraint_attributes` belong to the constraint rather than to a set.
+/// Reads members up to the end of the line, or to the word `until`. `constraint_attributes` are the names of the
+/// `NAME=VALUE` words that belong to the constraint rather than to a set.
 pub fn read(
     words: &mut Words,
-    qualifier_name: &'static str,
+    qualifier_kind: QualifierKind,
     constraint_attributes: &[&str],
     until: Option<&str>,
 ) -> Result<Sets, Syntax> {
     let mut parser = Parser {
-        output: Sets { sets: Vec::new(), qualifier_name, attributes: Vec::new() },
+        output: Sets { sets: Vec::new(), qualifier_kind, attributes: Vec::new() },
         current: Set::default(),
         constraint_attributes,
     };
@@ -92,7 +115,7 @@ impl Parser<'_> {
             _ => match word.split_once('=') {
                 Some((name, text)) => self.add_attribute(name, text),
                 None => {
-                    self.current.members.push(parse_member(word, self.output.qualifier_name)?);
+                    self.current.members.push(parse_member(word, self.output.qualifier_kind)?);
                     Ok(())
                 }
             },
@@ -124,7 +147,9 @@ impl Parser<'_> {
         }
     }
 
-    /// Assigns `name=text` to the constraint, or else to the set that is open or got a member last.
+    /// Handles the word `name=text`. Outside brackets, it may be an attribute of the constraint. Otherwise it must be
+    /// `sequential` or `require-all`, which applies to the set being read or, after a closing bracket, to the last set
+    /// that has members.
     fn add_attribute(&mut self, name: &str, text: &str) -> Result<(), String> {
         let is_set_flag = matches!(name, "sequential" | "require-all");
         let is_true = matches!(text, "true" | "yes" | "1");
@@ -150,16 +175,16 @@ impl Parser<'_> {
 }
 
 /// Parses `ID[:QUALIFIER]`. The qualifier may be in any case.
-fn parse_member(word: &str, qualifier_name: &str) -> Result<Member, String> {
+fn parse_member(word: &str, qualifier_kind: QualifierKind) -> Result<Member, String> {
     let Some((id, qualifier)) = word.rsplit_once(':') else {
         return Ok(Member { id: word.to_owned(), qualifier: None });
     };
-    let allowed: &[&str] = if qualifier_name == "role" { &ROLES } else { &ACTIONS };
+    let allowed = qualifier_kind.valid_values();
     match allowed.iter().find(|name| name.eq_ignore_ascii_case(qualifier)) {
         Some(name) if !id.is_empty() => Ok(Member { id: id.to_owned(), qualifier: Some((*name).to_owned()) }),
         _ => {
-            let allowed = allowed.join(", ");
-            Err(format!("Invalid {qualifier_name} '{qualifier}' for '{id}', it is one of {allowed}"))
+            let (attribute, allowed) = (qualifier_kind.attribute(), allowed.join(", "));
+            Err(format!("Invalid {attribute} '{qualifier}' for '{id}', it is one of {allowed}"))
         }
     }
 }
@@ -170,7 +195,7 @@ impl Sets {
     }
 
     /// Returns the members if there are exactly `count` of them, without brackets or set attributes.
-    pub fn plain(&self, count: usize) -> Option<&[Member]> {
+    pub fn plain_members(&self, count: usize) -> Option<&[Member]> {
         match self.sets.as_slice() {
             [set] if set.brackets.is_none() && set.flags.is_empty() => {
                 Some(set.members.as_slice()).filter(|members| members.len() == count)
@@ -186,7 +211,7 @@ impl Sets {
                 let e = doc.append(constraint, "resource_set");
                 set.write_flags(doc, e);
                 if let Some(qualifier) = &members[0].qualifier {
-                    doc.set_attr(e, self.qualifier_name, qualifier);
+                    doc.set_attr(e, self.qualifier_kind.attribute(), qualifier);
                 }
                 for member in members {
                     let reference = doc.append(e, "resource_ref");
@@ -218,8 +243,8 @@ impl Set {
 
 // ---- rendering
 
-/// Renders the sets of a constraint. `qualifier_name` is `role` or `action`.
-pub fn write(context: &RenderContext, constraint: Element, qualifier_name: &str, line: &mut Line) {
+/// Renders the sets of a constraint.
+pub fn write(context: &RenderContext, constraint: Element, qualifier_kind: QualifierKind, line: &mut Line) {
     let doc = context.doc;
     for set in doc.children_named(constraint, "resource_set") {
         let flag = |name: &str| !matches!(doc.attr(set, name), Some("false" | "0"));
@@ -230,7 +255,7 @@ pub fn write(context: &RenderContext, constraint: Element, qualifier_name: &str,
             line.word("(");
         }
         for member in doc.children_named(set, "resource_ref") {
-            write_member(line, doc.attr(member, "id"), doc.attr(set, qualifier_name));
+            write_member(line, doc.attr(member, "id"), doc.attr(set, qualifier_kind.attribute()));
         }
         if !require_all {
             // Square brackets alone would mean `sequential=false`.

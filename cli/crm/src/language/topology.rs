@@ -116,6 +116,7 @@ fn levels_by_target(doc: &Document, topology: Element) -> Vec<TargetLevels<'_>> 
     let mut groups: Vec<TargetLevels> = Vec::new();
     for e in doc.children_named(topology, "fencing-level") {
         let target = target_word(doc, e);
+        // A level without a valid index sorts first. The round trip then fails, so the topology is shown as XML.
         let level = Level {
             index: doc.attr(e, "index").and_then(|index| index.parse().ok()).unwrap_or(0),
             devices: doc.attr(e, "devices").unwrap_or_default(),

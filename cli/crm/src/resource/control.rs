@@ -93,8 +93,11 @@ fn set_on_resources(
     })
 }
 
-/// Removes a meta attribute from the resources within `resource`, where it would override `new_value`. A group member's
-/// value is a deliberate setting, so it is removed only with `force`, and only if it differs.
+/// Removes a meta attribute from the resources within `resource`, where it would override `new_value`.
+///
+/// The members of a group are an exception, because users set their values on purpose, for example to stop one member.
+/// Such a value is removed only if it differs from `new_value` and `force` is set. Without `force`, a message says that
+/// it stays.
 fn unset_in_descendants(cib: &mut Cib, resource: Object, name: &str, new_value: &str, force: bool) {
     let descendants: Vec<Element> =
         cib.descendants(resource.element).skip(1).filter(|e| is_child(cib.name(*e))).collect();

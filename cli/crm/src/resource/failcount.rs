@@ -51,7 +51,11 @@ impl<'a> Operation<'a> {
     }
 }
 
-/// Sets a fail count. A count above 0 must identify exactly one operation; 0 resets all that match.
+/// Sets a fail count. `operation_words` are the optional operation and interval, which narrow down the resource's
+/// existing counts on `node`.
+///
+/// The value 0 resets all counts that match. A higher value is written to one count only: the single one that matches,
+/// or a new one if an operation is named and none matches. Anything else is ambiguous, and fails.
 fn set(shell: &mut Shell, id: &str, node: &str, value: &str, operation_words: &[String]) -> CommandResult {
     let count = Score::parse(value).filter(|count| *count >= Score(0));
     let count = count.ok_or_else(|| format!("resource.failcount: {value} is not a number of failures"))?;

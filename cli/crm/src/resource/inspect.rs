@@ -11,9 +11,9 @@ pub fn status(shell: &mut Shell, words: &[String]) -> CommandResult {
     code(exit_code)
 }
 
+/// Prints where each resource runs. As in crmsh, the command succeeds even if a resource does not exist.
 pub fn locate(shell: &mut Shell, words: &[String]) -> CommandResult {
     for id in &words[1..] {
-        // A stopped resource is not an error here, so the exit code is ignored.
         print_location(shell, id);
     }
     Ok(())
@@ -34,7 +34,10 @@ pub fn operations(shell: &mut Shell, words: &[String]) -> CommandResult {
     Ok(())
 }
 
-/// Runs a query of `crm_resource`, whose errors do not fail the command. `filters` are `[<rsc> [<node>]]`.
+/// Runs a query of `crm_resource`. `filters` are `[<rsc> [<node>]]`.
+///
+/// The tool prints its own errors. Its exit code is ignored for compatibility: crmsh exits with 0 from
+/// `resource constraints` even if the resource does not exist.
 fn print_list(shell: &mut Shell, query: &str, filters: &[String]) {
     let mut options = vec![query];
     for (option, value) in ["--resource", "--node"].into_iter().zip(filters) {

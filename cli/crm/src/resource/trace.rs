@@ -20,6 +20,7 @@ pub fn trace(shell: &mut Shell, words: &[String]) -> CommandResult {
     let (id, arguments) = (&words[1], &words[2..]);
     let selector = Selector::parse(arguments);
     let directory = arguments.iter().find(|word| is_directory(word)).map_or(AGENT_TRACES, String::as_str);
+    // The position does not affect the cluster, only the order in which `configure show` lists the operations.
     let placement = if arguments.is_empty() { Placement::First } else { Placement::Last };
     let mut agent_type = String::new();
     change_live_cib(shell, |work| {

@@ -25,7 +25,8 @@ impl Shell<'_> {
         };
         let mut failed = false;
         for command in commands {
-            // Only definitions have syntax errors, so `configure` is the only level name that can shift a position.
+            // A syntax error counts words from the command's name, so a leading level name must be added to find its
+            // column. Only the commands of `configure` produce such errors.
             let level_words = usize::from(command.words[0] == configure::LEVEL.name);
             let result = self.run(&command.words);
             failed |= report_failure(result.map_err(|failure| failure.with_position(&command, level_words)));

@@ -78,7 +78,8 @@ fn insert(cib: &mut Cib, fragment: &Fragment, name: &str) -> Result<(), String> 
     Ok(())
 }
 
-/// Defaults a clone of a primitive to `interleave=true`. Most users want instances to wait only for their own node.
+/// Defaults a clone of a primitive to `interleave=true`. An instance then waits only for the instance of
+/// another clone on its own node, and not for those on all nodes, which is what most users want.
 fn default_to_interleave(cib: &mut Cib, clone: Element, name: &str) {
     let is_set = !nvpairs::find_all(cib, clone, "meta_attributes", "interleave").is_empty();
     if is_set || cib.child(clone, "primitive").is_none() {

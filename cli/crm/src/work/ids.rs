@@ -56,10 +56,7 @@ fn lacks_id(doc: &Document, e: Element) -> bool {
 
 /// Returns the preferred id of `e`, to which a number is appended if it is taken.
 fn id_stem(doc: &Document, e: Element, tag: &str, prefix: &str) -> String {
-    // The temporary `x` keeps a leading digit, which is invalid only at the start of an id.
-    let sanitized = |name: &str| {
-        ids::sanitized(&format!("x{}", doc.attr(e, name).unwrap_or_default()), "_")[1..].to_owned()
-    };
+    let sanitized = |attribute: &str| sanitized_id_suffix(doc.attr(e, attribute).unwrap_or_default());
     match tag {
         "nvpair" => format!("{prefix}-{}", sanitized("name")),
         "op" => format!("{prefix}-{}-{}", sanitized("name"), sanitized("interval")),
@@ -75,7 +72,14 @@ fn id_stem(doc: &Document, e: Element, tag: &str, prefix: &str) -> String {
     }
 }
 
-/// Finds ids for the elements of one object, in a time that is linear in their number.
+/// Replaces the characters that are invalid in the later part of an id with `_`.
+fn sanitized_id_suffix(text: &str) -> String {
+    // A digit is invalid only at the start of an id. The temporary `x` protects one at the start of `text`.
+    ids::sanitized(&format!("x{text}"), "_")[1..].to_owned()
+}
+
+/// Chooses unused ids for the elements of one object. It remembers which numbers it has tried, so that an object with
+/// many similar elements does not take quadratic time.
 #[derive(Default)]
 struct FreeIds {
     /// For each stem, the first number that has not been tried.

@@ -185,10 +185,14 @@ fn remove_from_tags(cib: &mut Cib, id: &str) {
 }
 
 /// Rewrites a colocation or order whose sets have only two resources left as a constraint without sets.
+///
+/// The constraint is left unchanged if both resources are in one set with `sequential=false`. Such a set does not
+/// relate its members to each other, whereas the form without sets would.
 fn rewrite_as_pair(cib: &mut Cib, constraint: Element) {
     let sets: Vec<Element> = cib.children_named(constraint, "resource_set").collect();
     let (sides, set_qualifier, is_reversed) = match cib.name(constraint) {
-        // Within one set, a later resource is colocated with the earlier one, which is the reverse of the pair's order.
+        // The single set `a b` places b with a, so it becomes `rsc=b with-rsc=a`. The two sets `a` and `b` place a with
+        // b, so their order stays.
         "rsc_colocation" => ([RSC, WITH_RSC], "role", sets.len() == 1),
         "rsc_order" => ([FIRST, THEN], "action", false),
         _ => return,

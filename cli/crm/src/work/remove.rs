@@ -5,7 +5,6 @@ use super::object::members;
 use super::{Object, WorkingCopy, find, name_of, references};
 use crate::language::Kind;
 use rhapsody_cib::Cib;
-use std::cmp::Reverse;
 
 impl WorkingCopy {
     /// Deletes objects, and returns the names that were not found. The members of a group, clone or bundle remain
@@ -19,9 +18,7 @@ impl WorkingCopy {
                 None => missing.push((*name).to_owned()),
             }
         }
-        // Delete clones, then groups, then primitives, so that each has already left a deleted container. Objects that
-        // are not resources come last.
-        existing.sort_by_key(|(kind, _)| Reverse(kind.is_resource().then_some(*kind)));
+        existing.sort_by_key(|(kind, _)| deletion_rank(*kind));
         for (_, name) in existing {
             // An earlier deletion may have removed this object too.
             if let Some(object) = find(&self.cib, name) {
@@ -45,6 +42,7 @@ impl WorkingCopy {
         self.touched.retain(|(kind, _)| *kind == Kind::Node);
     }
 
+    /// Deletes one object, and also its container if that cannot exist without it.
     fn remove(&mut self, object: Object) {
         let name = name_of(&self.cib, object).to_owned();
         if let Some(container) = parent_container(&self.cib, object.element)
@@ -63,6 +61,19 @@ impl WorkingCopy {
         }
         self.cib.remove(object.element);
         self.touched.remove(&(object.kind, name));
+    }
+}
+
+/// Orders deletions from the outside in, lowest rank first, so that a resource has already been released from any
+/// container that is deleted with it. Objects that are not resources come last.
+fn deletion_rank(kind: Kind) -> u8 {
+    match kind {
+        Kind::Clone => 0,
+        Kind::Ms => 1,
+        Kind::Group => 2,
+        Kind::Bundle => 3,
+        Kind::Primitive => 4,
+        _ => 5,
     }
 }
 
