@@ -25,15 +25,15 @@ const WRONG_KEY_PACKETS_MIN: u64 = 3;
 /// For each peer, whether each of its links is up. `None` stands for a link that is not configured.
 type PeerLinkStates = BTreeMap<NodeId, Vec<Option<bool>>>;
 
-/// What has been reported about the links so far.
+/// What has been reported about the links so far. All times are on the monotonic clock.
 #[derive(Default)]
 pub struct LinkWatch {
     /// The time of the next check.
-    check_at: u64,
+    check_at_ms: u64,
     /// The number of packets with another authkey at the last check.
     wrong_key_packets: u64,
     /// Packets with another authkey are not reported again before this time.
-    next_warning_at: u64,
+    next_warning_at_ms: u64,
     /// The links that are down while their peer is reachable.
     silent: BTreeMap<Link, Silent>,
     /// Links that are known to lose long datagrams.
@@ -42,8 +42,9 @@ pub struct LinkWatch {
     interfaces: BTreeMap<IpAddr, Option<String>>,
 }
 
+/// A link that is down. It is reported once that has lasted for [`SILENCE_MIN_MS`].
 struct Silent {
-    since: u64,
+    since_ms: u64,
     is_reported: bool,
 }
 
@@ -64,12 +65,13 @@ struct LocalLink {
 
 impl LinkWatch {
     pub fn deadline(&self) -> u64 {
-        self.check_at
+        self.check_at_ms
     }
 
-    /// Returns the links whose reported state changes.
-    fn check(&mut self, now: u64, peers: &PeerLinkStates) -> Vec<Change> {
-        self.check_at = now + CHECK_INTERVAL_MS;
+    /// Records the present state of the links, and schedules the next check. Returns the changes to report: links that
+    /// have now been down for [`SILENCE_MIN_MS`], and links that were reported as down and are up again.
+    fn update(&mut self, now_ms: u64, peers: &PeerLinkStates) -> Vec<Change> {
+        self.check_at_ms = now_ms + CHECK_INTERVAL_MS;
         let mut changes = Vec::new();
         // A peer with no working link is lost, and membership reports that.
         let is_reachable = |peer: &NodeId| peers.get(peer).is_some_and(|links| links.contains(&Some(true)));
@@ -78,8 +80,9 @@ impl LinkWatch {
             for (link, up) in links.iter().enumerate() {
                 let key = (*peer, link);
                 if *up == Some(false) {
-                    let silent = self.silent.entry(key).or_insert(Silent { since: now, is_reported: false });
-                    if !silent.is_reported && now >= silent.since + SILENCE_MIN_MS {
+                    let silent =
+                        self.silent.entry(key).or_insert(Silent { since_ms: now_ms, is_reported: false });
+                    if !silent.is_reported && now_ms >= silent.since_ms + SILENCE_MIN_MS {
                         silent.is_reported = true;
                         changes.push(Change { peer: *peer, link, up: false });
                     }
@@ -91,20 +94,23 @@ impl LinkWatch {
         changes
     }
 
-    /// Whether to warn of packets with another authkey. `count` is their total so far. A few are normal during a
-    /// change of the key.
-    fn should_warn_of_wrong_key(&mut self, now: u64, count: u64) -> bool {
+    /// Records `count`, the total of packets with another authkey so far. Returns true if the caller should warn of
+    /// them, and then stays false for [`WARNING_INTERVAL_MS`]. A few such packets are normal during a change of the key.
+    fn track_wrong_key_packets(&mut self, now_ms: u64, count: u64) -> bool {
         let last_count = std::mem::replace(&mut self.wrong_key_packets, count);
-        let is_due = count >= last_count + WRONG_KEY_PACKETS_MIN && now >= self.next_warning_at;
+        let is_due = count >= last_count + WRONG_KEY_PACKETS_MIN && now_ms >= self.next_warning_at_ms;
         if is_due {
-            self.next_warning_at = now + WARNING_INTERVAL_MS;
+            self.next_warning_at_ms = now_ms + WARNING_INTERVAL_MS;
         }
         is_due
     }
 
-    /// The value of [`LINKS_ATTRIBUTE`], from the ids and names of the `peers`. There is none for a single
-    /// link, which is up whenever its peer is online. The loss of a node must not change the value, or its transition
-    /// would be computed twice.
+    /// The value of [`LINKS_ATTRIBUTE`], from the ids and names of the `peers`. `None` if there is no peer, or only one
+    /// link, which is up whenever its peer is online. A link is named by its interface, or by its number if the
+    /// interface is unknown or has several links.
+    ///
+    /// The links of a lost peer are listed as `up`. Otherwise the loss of a node would also change this attribute, and
+    /// that change would make the DC compute the failover a second time.
     fn links_attribute(&self, peers: &[(NodeId, &str)], links: &[LocalLink]) -> Option<String> {
         let mut words = Vec::new();
         for link in links {
@@ -139,14 +145,14 @@ impl Shell {
         self.report_wrong_key(now_ms, wrong_key_packets);
         self.report_links_dropping_long(&state.dropping_long);
         let peers = self.configured_link_states(state.up);
-        for change in self.link_watch.check(now_ms, &peers) {
+        for change in self.link_watch.update(now_ms, &peers) {
             self.report_link_change(&change);
         }
         self.publish_link_attributes(&state.bound);
     }
 
     fn report_wrong_key(&mut self, now_ms: u64, wrong_key_packets: u64) {
-        if self.link_watch.should_warn_of_wrong_key(now_ms, wrong_key_packets) {
+        if self.link_watch.track_wrong_key_packets(now_ms, wrong_key_packets) {
             let text = "another node does not have the authkey of this one, and they cannot connect: copy \
                         /etc/corosync/authkey from a node that works, and start the cluster there again";
             self.publish_event(text.to_owned(), EventData::WrongAuthkey {});
@@ -248,11 +254,11 @@ mod tests {
     fn a_silent_link_is_reported_once_while_another_one_works() {
         let mut watch = LinkWatch::default();
         let degraded = links_to_n2([UP, DOWN]);
-        assert_eq!(watch.check(0, &degraded), []);
-        assert_eq!(watch.check(SILENCE_MIN_MS, &degraded), [Change { peer: 2, link: 1, up: false }]);
-        assert_eq!(watch.check(9000, &degraded), []);
+        assert_eq!(watch.update(0, &degraded), []);
+        assert_eq!(watch.update(SILENCE_MIN_MS, &degraded), [Change { peer: 2, link: 1, up: false }]);
+        assert_eq!(watch.update(9000, &degraded), []);
         assert_eq!(watch.links_down(), [1]);
-        assert_eq!(watch.check(10_000, &links_to_n2([UP, UP])), [Change { peer: 2, link: 1, up: true }]);
+        assert_eq!(watch.update(10_000, &links_to_n2([UP, UP])), [Change { peer: 2, link: 1, up: true }]);
         assert!(watch.links_down().is_empty());
     }
 
@@ -260,24 +266,24 @@ mod tests {
     fn a_lost_peer_and_an_unconfigured_link_are_not_reported() {
         let mut watch = LinkWatch::default();
         for peers in [links_to_n2([DOWN, DOWN]), links_to_n2([UP, NOT_CONFIGURED])] {
-            assert_eq!(watch.check(20_000, &peers), []);
-            assert_eq!(watch.check(30_000, &peers), []);
+            assert_eq!(watch.update(20_000, &peers), []);
+            assert_eq!(watch.update(30_000, &peers), []);
         }
     }
 
     #[test]
     fn warnings_of_another_authkey_need_several_packets_and_are_rare() {
         let mut watch = LinkWatch::default();
-        assert!(!watch.should_warn_of_wrong_key(0, 2), "too few packets");
-        assert!(watch.should_warn_of_wrong_key(1000, 9));
-        assert!(!watch.should_warn_of_wrong_key(2000, 19), "too soon after the last warning");
-        assert!(watch.should_warn_of_wrong_key(700_000, 29));
+        assert!(!watch.track_wrong_key_packets(0, 2), "too few packets");
+        assert!(watch.track_wrong_key_packets(1000, 9));
+        assert!(!watch.track_wrong_key_packets(2000, 19), "too soon after the last warning");
+        assert!(watch.track_wrong_key_packets(700_000, 29));
     }
 
     #[test]
     fn several_links_are_named_by_their_interfaces() {
         let mut watch = LinkWatch::default();
-        watch.silent.insert((2, 1), Silent { since: 0, is_reported: true });
+        watch.silent.insert((2, 1), Silent { since_ms: 0, is_reported: true });
         let links_attribute = |names: &[&str]| {
             let links: Vec<_> = names
                 .iter()

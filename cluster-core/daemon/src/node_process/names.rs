@@ -1,8 +1,8 @@
 //! Resolves the host names in corosync.conf. This runs on a thread, because a name server may be slow, and is
 //! repeated, because a node may return with another address. A working link keeps its address, whatever the name
-//! server answers.
+//! server returns.
 
-use super::setup::{self, Setup, WrittenAddresses};
+use super::setup::{self, HostNames, Setup, WrittenAddresses};
 use super::{LoopEvent, Shell};
 use crate::links::{Addresses, LINKS_MAX};
 use crate::{log, threads};
@@ -44,7 +44,8 @@ pub fn addresses_key() -> String {
 }
 
 /// Fills in unresolved addresses from the last process. A new process must reach its peers within `token`, and the
-/// name server may be down just then.
+/// name server may be down just then. `remembered` is the JSON that the executor has stored. If it is missing or
+/// unreadable, the names stay unresolved until the first lookup.
 pub fn with_remembered(mut addresses: Addresses, remembered: Option<&str>) -> Addresses {
     let remembered: Addresses =
         remembered.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
@@ -137,7 +138,8 @@ impl Lookups {
     fn repeat(&self) {
         let mut last_result = None;
         while self.current_generation.load(Ordering::SeqCst) == self.generation {
-            let addresses = setup::resolve(&self.written, &self.ports, Some(&self.ip_version));
+            let host_names = HostNames::LookUp { ip_version: &self.ip_version };
+            let addresses = setup::resolve(&self.written, &self.ports, host_names);
             let unresolved = unresolved_names(&self.written, &addresses);
             if last_result.as_ref() != Some(&addresses) {
                 last_result = Some(addresses.clone());

@@ -95,6 +95,7 @@ impl Shell {
             }
             Request::Reload => self.reload(requester),
             request => {
+                // A change that needs an ACL check leaves here, and returns to the loop once it has passed.
                 let request = self.snapshots.divert_to_acl_check(self.driver.node(), requester, request)?;
                 if request == Request::Detach
                     && let Some(obstacle) = self.detach_obstacle()
@@ -107,7 +108,8 @@ impl Shell {
         }
     }
 
-    /// Returns the reason why the next core could not take over, if there is one.
+    /// Returns the reason why the next core could not take over, if there is one. If the free space in /run cannot be
+    /// read, it is assumed to be enough.
     fn detach_obstacle(&self) -> Option<String> {
         if self.has_other_key_on_disk() {
             let text = "the authkey was changed, and the others might reject this node after its restart; \

@@ -245,7 +245,8 @@ fn write_pid_file(paths: &Paths) -> anyhow::Result<()> {
         .with_context(|| format!("cannot write {}", path.display()))
 }
 
-/// Completes the stored configuration with the other files that the driver starts from.
+/// Completes the stored configuration with the other files that the driver starts from. corosync.conf counts as
+/// manually edited unless it equals the copy that the last command has left, and so also if that copy is unreadable.
 fn read_stored_state(paths: &Paths, setup: &Setup, document: Option<Document>) -> anyhow::Result<Start> {
     let fence_history = fence_history::load(paths, &setup.name, document.as_ref())?;
     let added = paths.added().exists();
@@ -278,6 +279,7 @@ fn node_config(setup: &Setup, incarnation: u64) -> Config {
         incarnation,
         corosync: setup.corosync(),
         version: format!("{}-rhapsody", env!("CARGO_PKG_VERSION")),
+        // The driver learns of a watchdog from `Start::watchdog`.
         have_watchdog: false,
         speaks: rhapsody_node::format::SPEAKS,
         cores: std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32),
@@ -285,7 +287,7 @@ fn node_config(setup: &Setup, incarnation: u64) -> Config {
     }
 }
 
-/// Locates the agents, and reads the cache of their metadata.
+/// Locates the agents, and reads the cache of their metadata. An unreadable cache counts as empty.
 fn load_agents(paths: &Paths, incarnation: u64) -> Agents {
     let mut agents = Agents::new(AgentLocations::find(paths), incarnation);
     let cache = std::fs::read(paths.descriptions()).unwrap_or_default();

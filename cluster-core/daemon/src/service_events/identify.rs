@@ -29,15 +29,16 @@ pub struct Service {
     agent: String,
     /// Parameters that name a pid file, or a directory in /run.
     paths: Vec<PathBuf>,
-    /// Processes that start after this clock tick may belong to the monitor.
-    monitored_at: u64,
+    /// When the monitor began, in ticks since the boot. Younger processes are not watched, because they may be
+    /// short-lived children of the monitor.
+    monitor_began_tick: u64,
 }
 
 impl Service {
     pub fn new<'a>(agent: &str, params: impl Iterator<Item = (&'a str, &'a str)>) -> Service {
         Service {
             agent: agent.to_lowercase(),
-            monitored_at: crate::clock::mono_ms() / MS_PER_TICK,
+            monitor_began_tick: crate::clock::mono_ms() / MS_PER_TICK,
             paths: params.filter_map(|(name, value)| runtime_path(name, value)).collect(),
         }
     }
@@ -56,7 +57,8 @@ pub struct Candidate {
     pub process: Process,
     pub name: String,
     parent: u32,
-    /// The resource whose agent has started it. A program that sets its process title erases this.
+    /// The resource whose agent has started it, from `OCF_RESOURCE_INSTANCE` in its environment. It is also `None` for
+    /// a program that has overwritten its environment to set its process title.
     resource: Option<String>,
     /// The pid file by which it was found.
     pid_file: Option<PathBuf>,
@@ -93,6 +95,7 @@ impl Candidate {
 
 /// The daemons and pid files of the machine.
 pub struct Inventory {
+    /// The processes whose parent is one of the [`adopter_pids`].
     daemons: Vec<Candidate>,
     pid_files: Vec<PathBuf>,
 }
@@ -108,13 +111,17 @@ impl Inventory {
         Inventory { daemons: daemons.collect(), pid_files: pid_files(Path::new("/run"), RUN_DEPTH_MAX) }
     }
 
-    /// Pid files in the parameters and the agent's environment identify a process. Without them, names are compared.
+    /// The processes of a resource that were running before its monitor began.
+    ///
+    /// These are the processes in the pid files that its parameters name, and the daemons that have inherited the
+    /// resource's id from its agent. Only if that finds none are they guessed from the names of programs and pid files.
     pub fn main_processes(&self, resource: &str, service: &Service) -> Vec<Candidate> {
         let mut candidates = self.by_configured_paths(&service.paths);
         candidates.extend(
             self.daemons.iter().filter(|daemon| daemon.resource.as_deref() == Some(resource)).cloned(),
         );
-        let predates_monitor = |candidate: &Candidate| candidate.process.started <= service.monitored_at;
+        let predates_monitor =
+            |candidate: &Candidate| candidate.process.started <= service.monitor_began_tick;
         if !candidates.iter().any(predates_monitor) {
             candidates = self.by_name(resource, &service.agent);
         }
@@ -122,7 +129,8 @@ impl Inventory {
         candidates
     }
 
-    /// The processes in these pid files, and in those in /run that have such a name or are in such a directory.
+    /// The processes in the pid files that `paths` lead to. A path may be that of a pid file, the name of a pid file
+    /// in /run, or a directory in /run that contains pid files.
     fn by_configured_paths(&self, paths: &[PathBuf]) -> Vec<Candidate> {
         let in_run = self.pid_files.iter().filter(|file| {
             paths.iter().any(|path| file.ends_with(path) || file.parent() == Some(path.as_path()))

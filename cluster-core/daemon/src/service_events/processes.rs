@@ -14,8 +14,9 @@ const PER_RESOURCE_MAX: usize = 8;
 const DESCRIPTORS_MAX: usize = 256;
 /// The pause between two searches of /proc, so that resources that start together share one.
 const SEARCH_PAUSE: Duration = Duration::from_millis(100);
-/// `kill -0` succeeds on a zombie, so the report waits this long for the process to be reaped. If that comes later,
-/// there is a second report.
+/// How long the report of an exit waits for the zombie to be reaped. Agents test with `kill -0`, which succeeds on a
+/// zombie, so a monitor before that would find nothing wrong. A zombie that stays longer is reported twice: after this
+/// time, and again when it is reaped.
 const REAP_WAIT: Duration = Duration::from_millis(20);
 /// A zombie that is not reaped within this time is forgotten.
 const REAP_WAIT_MAX: Duration = Duration::from_secs(60);
@@ -61,7 +62,8 @@ impl Source for Processes {
     fn watch(&mut self, resource: String, service: Service) {
         let watch = self.watches.entry(resource.clone()).or_default();
         watch.monitors += 1;
-        // Searches become rarer: a daemon may appear late, but many resources never have one.
+        // /proc is searched at the 1st, 2nd, 4th, 8th... monitor. A daemon may appear late, so one search is not
+        // enough, but many resources never have a daemon, so a search at every monitor would be wasted.
         if watch.monitors.is_power_of_two() {
             self.searches.insert(resource, service);
         }
@@ -134,7 +136,7 @@ impl Exit {
         let zombie = Candidate::read(process.pid).filter(|current| current.process == *process);
         let is_zombie = zombie.is_some();
         let status = zombie.and_then(|zombie| zombie.status).or_else(|| crate::sys::exit_status(pidfd));
-        // Older kernels keep no status of a reaped process.
+        // Older kernels keep no status of a reaped process. The exit then counts as clean if the pid file is gone.
         if status.map_or_else(|| candidate.has_removed_pid_file(), is_clean) {
             return false;
         }

@@ -25,7 +25,8 @@ use std::time::{Duration, Instant};
 
 /// The other nodes wait at most this long for a detached node.
 const LIFETIME: Duration = Duration::from_secs(600);
-/// A new core that has not requested the sockets within this time is of a version that needs the port to be free.
+/// How long a new core may take to request the sockets. One that does not is of a version that cannot inherit them,
+/// so the stand-in exits to let it bind the port.
 const CLAIM_TIMEOUT: Duration = Duration::from_millis(500);
 /// The timeout for the handshakes with the members.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -102,7 +103,8 @@ enum End {
     Terminated,
 }
 
-/// Offers the sockets to the next node process, and returns when the stand-in has to end.
+/// Offers the sockets to the next node process, until that takes over or a signal arrives. The stand-in also ends, and
+/// releases the port, after [`LIFETIME`], after [`CLAIM_TIMEOUT`], or when corosync.conf is deleted.
 fn serve(paths: &Paths, listener: &UnixListener, signals: &OwnedFd, sockets: &Sockets) -> End {
     let begun = Instant::now();
     let old_core = lock::owner(&paths.core_lock());
@@ -161,7 +163,8 @@ impl Settings {
         }
     }
 
-    /// Starts the links on the inherited sockets. Returns once the members have had time to get a heartbeat.
+    /// Starts the links on the inherited sockets. Returns once the members have had time to get a heartbeat. A member
+    /// that is not connected within [`HANDSHAKE_TIMEOUT`] causes no error.
     fn start_links(self, inherited: Sockets) -> std::io::Result<Links> {
         let setup = links::Setup {
             id: self.id,

@@ -48,13 +48,17 @@ pub struct Recovered {
 }
 
 impl Store {
-    /// Opens the directory and finds the current configuration.
+    /// Opens the directory and finds the current configuration. Damaged files that are newer than it are set aside.
+    ///
+    /// A version counts as lost if a damaged file or the file `newest` has a higher number than the current file, or if
+    /// `newest` records a higher version for the current file than it contains.
     pub fn open(directory: &Path) -> anyhow::Result<(Store, Recovered)> {
         files::private_folder(directory).with_context(|| format!("cannot make {}", directory.display()))?;
         let version_numbers = numbers(directory, Series::Version)?;
         let damaged_numbers = numbers(directory, Series::Damaged)?;
         let (current, set_aside) = find_current(directory, &version_numbers)?;
         let record = NewestRecord::read(directory);
+        // Without an intact version, only the numbered files count, so a directory with none of them is a new start.
         let recorded_number = record.number.filter(|_| current.is_some());
         // This also counts the files that were just set aside, because they were listed before.
         let all_numbers = version_numbers.into_iter().chain(damaged_numbers).chain(recorded_number);
@@ -72,7 +76,12 @@ impl Store {
         Ok((Store { directory: directory.to_owned(), next_number: highest_number + 1, current }, recovered))
     }
 
-    /// Writes a version atomically. It is durable when this returns without an error.
+    /// Writes a version atomically. It is durable when this returns without an error. On a full disk, older versions
+    /// are deleted to make room.
+    ///
+    /// The previous file is removed in two cases. If it has a higher version than `document`, it was rolled back, and a
+    /// later start must not find it; so it is removed even if the write fails. If it has the same XML, only the
+    /// metadata has changed, and the new file replaces it instead of adding a version.
     pub fn write(&mut self, document: &Document) -> anyhow::Result<()> {
         let number = self.next_number;
         let path = self.directory.join(Series::Version.file_name(number));
@@ -83,13 +92,12 @@ impl Store {
         {
             written = files::write_whole(&path, text.as_bytes(), 0o600);
         }
-        // A version that was rolled back must not be found by a later start. Removing it works even on a full disk.
         let is_rolled_back = |old: &Document| version_of(old) > version_of(document);
-        // A file that differs only in its metadata replaces the previous one, instead of adding a version.
         let is_replaced = |old: &Document| old.xml == document.xml && written.is_ok();
         if let Some(old) =
             self.current.take_if(|old| is_rolled_back(&old.document) || is_replaced(&old.document))
         {
+            // The record goes first, or a start after a crash here would take the removed file for a lost one.
             let _ = fs::remove_file(self.directory.join(NEWEST_RECORD));
             let _ = fs::remove_file(self.directory.join(Series::Version.file_name(old.number)));
         }
@@ -148,19 +156,20 @@ struct NewestRecord {
 }
 
 impl NewestRecord {
+    /// A missing or damaged record has no values, and so reveals no loss.
     fn read(directory: &Path) -> NewestRecord {
         let text = fs::read_to_string(directory.join(NEWEST_RECORD)).unwrap_or_default();
         let mut words = text.split_whitespace().map_while(|word| word.parse::<u64>().ok());
         NewestRecord { number: words.next(), version: words.next().zip(words.next()) }
     }
 
-    /// This is not synced, because an older number does no harm.
+    /// This is not synced, and errors are ignored: an outdated record can miss a loss, but never reports a false one.
     fn write(directory: &Path, number: u64, document: &Document) {
         let text = format!("{number} {} {}\n", document.admin_epoch, document.epoch);
         let _ = fs::write(directory.join(NEWEST_RECORD), text);
     }
 
-    /// Whether this file was written with a higher version than it has now.
+    /// Whether the record is about `file`, and has a higher version than the file contains.
     fn shows_older_content_in(&self, file: &Current) -> bool {
         self.number == Some(file.number) && self.version > Some(version_of(&file.document))
     }

@@ -32,7 +32,7 @@ pub struct EventLog {
 impl EventLog {
     pub fn open(paths: &Paths, node: &str) -> EventLog {
         let (paths, node) = (paths.clone(), node.to_owned());
-        // The defaults apply if corosync.conf cannot be parsed.
+        // Nothing is logged until `read_settings` has opened the destinations.
         let logging = Conf::new().settings().logging;
         let mut event_log =
             EventLog { paths, node, formatter: Story::default(), logging, syslog: None, file: None };
@@ -40,7 +40,8 @@ impl EventLog {
         event_log
     }
 
-    /// An unreadable file is ignored here, because the start and the reload report it.
+    /// Applies the `logging` section of corosync.conf. An unreadable file counts as empty, and one that cannot be parsed
+    /// changes nothing. Neither is reported here, because the start and the reload do that.
     fn read_settings(&mut self) {
         let text = rhapsody_host::text_file::read_settings(self.paths.corosync_conf()).unwrap_or_default();
         let Ok(conf) = Conf::parse(&text) else { return };

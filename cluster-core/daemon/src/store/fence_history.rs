@@ -1,5 +1,5 @@
-//! Imports the fencing history of the versions with [storage format](rhapsody_host::format) 0. They read it from the
-//! journal, so it survived restarts.
+//! Imports the fencing history of the versions with [storage format](rhapsody_host::format) 0. Those versions rebuilt
+//! the history from the journal at each start. Later ones do not, so an upgrade would lose it.
 //!
 //! At the first start after the upgrade it is copied to `cib/fence-history.json`. Every start adds that file to the
 //! history in memory, until `stonith history cleanup` removes the entries.
@@ -51,7 +51,7 @@ fn has_format_0(document: &Document) -> bool {
     !document.meta.is_empty() && serde_json::from_slice::<serde::de::IgnoredAny>(&document.meta).is_err()
 }
 
-/// Removes the entries of `target` (`None`: all entries).
+/// Removes the entries of `target` (`None`: all entries). A file that cannot be read is left as it is.
 pub fn clean(paths: &Paths, target: Option<&str>) {
     if let Ok(Some(mut history)) = read(paths) {
         history.retain(|_, event| target.is_some_and(|target| target != event.target));
@@ -97,7 +97,11 @@ fn from_journal(paths: &Paths, node: &str) -> History {
     history
 }
 
-/// The DC logged both its own result and the notice that all members get, which has no delegate.
+/// Whether `entry` repeats a successful fencing that `history` already has.
+///
+/// The journal of the DC has two events for one fencing: its own result, and then the notice that every member gets.
+/// The notice is the entry without a delegate. It is a repetition if the same target was fenced at most
+/// [`SAME_FENCING_S`] before.
 fn is_duplicate(entry: &FenceEvent, history: &History) -> bool {
     entry.delegate.is_none()
         && history.values().any(|earlier| {

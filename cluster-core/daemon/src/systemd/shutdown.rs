@@ -70,8 +70,10 @@ fn raise_inhibit_delay() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The text of our drop-in. It repeats the value of an administrator's drop-in that sorts after [`OLD_NAME`], which
-/// is the documented way to choose another delay.
+/// The text of our drop-in.
+///
+/// The documented way to choose another delay is a drop-in in /etc whose name sorts after [`OLD_NAME`]. Our present
+/// name sorts later still and would override it, so the administrator's value is copied into ours.
 fn drop_in(admin_drop_ins: &Path) -> String {
     let entries = fs::read_dir(admin_drop_ins).into_iter().flatten().flatten();
     let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();

@@ -1,4 +1,10 @@
-//! Follows the `ActiveState` of units. No call waits for its reply, because that would drop the signals before it.
+//! Follows the `ActiveState` of units, and reports those that fail or start.
+//!
+//! `LoadUnit` first resolves a unit's name to the path of its object. Then, and after each `PropertiesChanged` signal,
+//! the unit's `Job` and `ActiveState` are requested. A job shows that a stop was requested, and so is no failure.
+//!
+//! These requests use [`Bus::send`], and their replies are recognized by serial. [`Bus::call`] would discard the
+//! signals that arrive before the reply.
 
 use super::bus::{Bus, MANAGER, UNIT_INTERFACE, unit_properties};
 use super::message::Message;
@@ -19,20 +25,21 @@ struct Unit {
     /// The path of its object. `None` until systemd has resolved the name, which may be an alias.
     path: Option<String>,
     /// The serial of the latest request for its path or, once that is known, for its state.
-    call: u32,
+    request_serial: u32,
     /// The serial of the latest request for its job, which precedes the request for its state.
-    job_call: Option<u32>,
+    job_serial: Option<u32>,
     /// It has a job, or one has ended since its state was last read.
     has_job: bool,
     phase: Phase,
 }
 
 impl Unit {
-    /// Notes a job that this message reveals. `job_removed_for` is the path of the unit whose job has just ended.
-    fn note_job(&mut self, message: &Message, job_removed_for: Option<&str>) {
+    /// Sets `has_job` if the message shows that this unit has a job, or has just had one. `job_removed_for` is the path
+    /// of the unit that the message is about, if it is a `JobRemoved` signal.
+    fn record_job(&mut self, message: &Message, job_removed_for: Option<&str>) {
         // A quick stop is over before systemd reads the request for its job, so only `JobRemoved` shows it.
         let has_finished_job = job_removed_for.is_some() && job_removed_for == self.path.as_deref();
-        let has_pending_job = self.job_call.is_some_and(|call| message.is_success_of(call))
+        let has_pending_job = self.job_serial.is_some_and(|serial| message.is_success_of(serial))
             && message.number().is_some_and(|job_id| job_id != 0);
         self.has_job |= has_finished_job || has_pending_job;
     }
@@ -40,9 +47,9 @@ impl Unit {
     /// Requests the unit's `Job`, and then its `ActiveState`.
     fn request_state(&mut self, bus: &mut Bus) -> anyhow::Result<()> {
         let Some(path) = &self.path else { return Ok(()) };
-        let job_call = bus.send(unit_properties(path), "Get", &[UNIT_INTERFACE, "Job"])?;
-        self.call = bus.send(unit_properties(path), "Get", &[UNIT_INTERFACE, "ActiveState"])?;
-        self.job_call = Some(job_call);
+        let job_serial = bus.send(unit_properties(path), "Get", &[UNIT_INTERFACE, "Job"])?;
+        self.request_serial = bus.send(unit_properties(path), "Get", &[UNIT_INTERFACE, "ActiveState"])?;
+        self.job_serial = Some(job_serial);
         Ok(())
     }
 
@@ -75,7 +82,8 @@ impl Phase {
     fn advance(&mut self, state: &str, has_job: bool) -> Option<Change> {
         let (next, change) = match state {
             _ if is_active(state) => (Phase::Active, (*self != Phase::Active).then_some(Change::Started)),
-            // Many services end a stop with an exit code that systemd calls a failure.
+            // With a job, the change was requested. That is no failure even if the state is `failed`, because many
+            // services exit with an error code when they are stopped. A unit that is already down cannot fail again.
             _ if has_job || *self == Phase::Down => (Phase::Down, None),
             "deactivating" => (Phase::Ending, None),
             "inactive" => (Phase::Down, None),
@@ -99,10 +107,10 @@ impl Subscription {
     /// Follows a unit, which counts as active until its state is known.
     pub fn add(&mut self, unit: &str) -> anyhow::Result<()> {
         if !self.units.contains_key(unit) {
-            let call = self.bus.send(MANAGER, "LoadUnit", &[unit])?;
+            let request_serial = self.bus.send(MANAGER, "LoadUnit", &[unit])?;
             self.units.insert(
                 unit.to_owned(),
-                Unit { path: None, call, job_call: None, has_job: false, phase: Phase::Active },
+                Unit { path: None, request_serial, job_serial: None, has_job: false, phase: Phase::Active },
             );
         }
         Ok(())
@@ -112,15 +120,16 @@ impl Subscription {
         self.units.remove(unit);
     }
 
-    /// Reads one message. Returns the name of a unit that has changed, and how.
+    /// Reads one message. Returns the name of a unit that has changed, and how. An error reply is ignored, which
+    /// leaves a failure of that unit to its recurring monitor.
     pub fn receive(&mut self) -> anyhow::Result<Option<(String, Change)>> {
         let message = self.bus.read_message()?;
         let changed_path = (message.member == "PropertiesChanged").then_some(&message.path);
         let job_removed_for =
             message.text_at(JOB_REMOVED_UNIT).filter(|_| message.member == "JobRemoved").map(object_path);
         for (name, unit) in &mut self.units {
-            unit.note_job(&message, job_removed_for.as_deref());
-            if message.is_success_of(unit.call) {
+            unit.record_job(&message, job_removed_for.as_deref());
+            if message.is_success_of(unit.request_serial) {
                 if unit.path.is_some() {
                     return Ok(unit.on_state(&message).map(|change| (name.clone(), change)));
                 }

@@ -11,7 +11,10 @@ const DATABASE_FILES: [&str; 2] = ["cert9.db", "cert8.db"];
 const CA_NICKNAME: &str = "QNet CA";
 const NODE_NICKNAME: &str = "Cluster Cert";
 
-/// Makes sure that the PEM files exist, and are not older than the database.
+/// Makes sure that the PEM files exist, and exports them again if the database is newer.
+///
+/// A failed export is an error only if there is no earlier one. The NSS tools may have been removed together with
+/// corosync-qdevice, and the earlier files may still be valid. If they are not, the TLS handshake reports it.
 pub fn prepare(paths: &Paths) -> Result<()> {
     let modified = |path: &Path| path.metadata().and_then(|metadata| metadata.modified()).ok();
     let database = paths.qdevice_nssdb();
@@ -20,7 +23,6 @@ pub fn prepare(paths: &Paths) -> Result<()> {
     if DATABASE_FILES.iter().any(|name| modified(&database.join(name)) > exported_at) {
         let result = export(paths)
             .with_context(|| format!("cannot export the certificates of {}", database.display()));
-        // If the tools have been removed, an earlier export may still work.
         return if exported_at.is_some() { Ok(()) } else { result };
     }
     ensure!(

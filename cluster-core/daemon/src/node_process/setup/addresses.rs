@@ -9,15 +9,24 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket}
 /// IP addresses or host names, by node and link number. `None` stands for a link that the node does not have.
 pub type WrittenAddresses = BTreeMap<NodeId, Vec<Option<String>>>;
 
+/// What [`resolve`] does with a host name.
+#[derive(Clone, Copy)]
+pub enum HostNames<'a> {
+    /// Leaves it without an address, and so never blocks.
+    Skip,
+    /// Asks the name server, which may take long. `ip_version` is the value of `totem.ip_version`.
+    LookUp { ip_version: &'a str },
+}
+
 impl Setup {
     /// The addresses of all nodes, with `None` for each host name.
     pub fn literal_addresses(&self) -> Addresses {
-        resolve(&self.written, &self.ports, None)
+        resolve(&self.written, &self.ports, HostNames::Skip)
     }
 
     /// The addresses of all nodes. This waits for the name server.
     pub(super) fn look_up_addresses(&self) -> Addresses {
-        resolve(&self.written, &self.ports, Some(&self.ip_version))
+        resolve(&self.written, &self.ports, HostNames::LookUp { ip_version: &self.ip_version })
     }
 
     /// This node's addresses, for the check that they are free. Names are resolved only if one of the ports is taken
@@ -28,8 +37,9 @@ impl Setup {
             .iter()
             .zip(self.ports)
             .any(|(text, port)| text.as_deref().is_some_and(is_host_name) && is_port_taken(port));
-        let ip_version = needs_lookup.then_some(self.ip_version.as_str());
-        resolve(&BTreeMap::from([(self.id, links)]), &self.ports, ip_version)
+        let host_names =
+            if needs_lookup { HostNames::LookUp { ip_version: &self.ip_version } } else { HostNames::Skip };
+        resolve(&BTreeMap::from([(self.id, links)]), &self.ports, host_names)
     }
 
     /// Whether host names are among the addresses.
@@ -38,22 +48,22 @@ impl Setup {
     }
 }
 
-/// Parses the written addresses. With an `ip_version` it also resolves host names, which may take long.
-pub fn resolve(written: &WrittenAddresses, ports: &[u16; LINKS_MAX], ip_version: Option<&str>) -> Addresses {
+/// Converts the written addresses. A host name that is skipped, or whose lookup fails, becomes `None`.
+pub fn resolve(written: &WrittenAddresses, ports: &[u16; LINKS_MAX], host_names: HostNames) -> Addresses {
     let mut addresses = Addresses::new();
     for (id, links) in written {
         let links = links.iter().enumerate();
-        let resolved = links.map(|(link, text)| resolve_one(text.as_deref()?, ports[link], ip_version));
+        let resolved = links.map(|(link, text)| resolve_one(text.as_deref()?, ports[link], host_names));
         addresses.insert(*id, resolved.collect());
     }
     addresses
 }
 
-fn resolve_one(text: &str, port: u16, ip_version: Option<&str>) -> Option<SocketAddr> {
+fn resolve_one(text: &str, port: u16, host_names: HostNames) -> Option<SocketAddr> {
     if let Ok(address) = text.parse::<IpAddr>() {
         return Some(SocketAddr::new(address, port));
     }
-    let ip_version = ip_version?;
+    let HostNames::LookUp { ip_version } = host_names else { return None };
     preferred((text, port).to_socket_addrs().ok()?, ip_version)
 }
 

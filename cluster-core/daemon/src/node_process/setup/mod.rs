@@ -7,7 +7,7 @@ mod reading;
 #[cfg(test)]
 mod tests;
 
-pub use addresses::{WrittenAddresses, resolve};
+pub use addresses::{HostNames, WrittenAddresses, resolve};
 pub use identity::host_name;
 pub use parsing::{parse, refuse_errors};
 
@@ -53,7 +53,8 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// Completes the setup of a newer file with the identity, key and discovery networks of the previous setup.
+    /// Completes the setup of a newer file with the identity, key and discovery networks of the previous setup. The key
+    /// and the networks are moved out of `before`, so the caller must replace it with the result.
     pub fn with_identity_of(self, before: &mut Setup) -> Setup {
         Setup {
             id: before.id,

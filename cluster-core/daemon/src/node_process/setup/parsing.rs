@@ -8,7 +8,8 @@ use rhapsody_node::config::TieBreaker;
 use rhapsody_node::links::{LinkMode, Routing};
 use rhapsody_node::{Peer, QuorumConfig};
 
-/// With a shorter token, heartbeats would be a load, and a scheduling delay would look like a node failure.
+/// A shorter `token` is raised to this. Heartbeats would otherwise load the machine, and a scheduling delay would look
+/// like a node failure.
 const TOKEN_MIN_MS: u64 = 50;
 /// The limit of ignored options that are published in a node attribute.
 const IGNORED_OPTIONS_MAX: usize = 32;
@@ -81,6 +82,7 @@ fn routing(settings: &Settings) -> Routing {
     let mode = match settings.link_mode.as_str() {
         "active" => LinkMode::Active,
         "rr" => LinkMode::RoundRobin,
+        // The check of the file accepts only one other value, `passive`.
         _ => LinkMode::Passive,
     };
     Routing::new(mode, |link| settings.link(link as u8).map_or(0, |link| link.priority))
@@ -91,7 +93,7 @@ fn quorum(quorum: &rhapsody_conf::Quorum, device: Option<rhapsody_witness::Setti
     QuorumConfig {
         // Without a `provider`, quorum is not required.
         unasked: quorum.provider.is_none(),
-        // One expected vote has the same effect on members of a version without `unasked`.
+        // Members that run an older version ignore `unasked`. One expected vote makes them always quorate too.
         expected_votes: if quorum.provider.is_some() { quorum.expected_votes } else { 1 },
         device,
         two_node: quorum.two_node,

@@ -38,9 +38,14 @@ impl Setup {
         Ok(setup)
     }
 
-    /// Like [`read`](Self::read), except after a crash or a detach. The new process must then reach its peers at
-    /// once, or the node is fenced. So it keeps the node's name, and falls back to the file in force if the one on
-    /// disk has become unusable.
+    /// Reads the setup for a new node process. At an ordinary start, this is the same as [`read`](Self::read).
+    ///
+    /// After a crash or a detach, /run still has the name and the corosync.conf of the last process. The new process
+    /// must then reach its peers at once, or the node is fenced. So it tries these, in order:
+    ///
+    /// 1. the file on disk, with `node_name` or else the node's last name;
+    /// 2. if that file is valid but lacks the name, the same file, in which the node is identified as at any start;
+    /// 3. if that file is unusable, the one that was in force. The error is only logged.
     pub fn read_at_start(paths: &Paths, node_name: Option<&str>) -> anyhow::Result<Setup> {
         let Some(last) = LastProcess::read(paths).filter(|_| paths.corosync_conf().exists()) else {
             return Setup::read(paths, node_name, "");
@@ -62,8 +67,9 @@ impl Setup {
         Ok(setup)
     }
 
-    /// Records the node's name, key and file in /run for the next node process. Without them, it reads the files as
-    /// at any start.
+    /// Records in /run, for the next node process: the node's name, whether it uses the configured key, and the file in
+    /// force, unless the nodes are discovered. Errors are ignored, because a process that finds no record reads the
+    /// files as at any start.
     pub fn record_in_force(&self, paths: &Paths) {
         let _ = files::write_volatile(&paths.node_name(), self.name.as_bytes(), 0o644);
         let marker = paths.run().join(KEY_IS_CONFIGURED);
@@ -104,8 +110,11 @@ impl Setup {
         Ok(setup)
     }
 
-    /// Reads the key that the peers expect from this node. Without [`KEY_IS_CONFIGURED`], that is the one that release
-    /// 0.1.0 would use, as long as it can be read.
+    /// Sets `authkey` to the key that the last node process used, because the peers still expect that one.
+    ///
+    /// If [`KEY_IS_CONFIGURED`] exists, it is the key that corosync.conf names. Otherwise the node still has the key of
+    /// release 0.1.0, which ignored `keyfile` and `key`. Then the default key file is read, and the configured key is
+    /// only the fallback if that fails. `has_former_key` is set unless the result equals the configured key.
     fn read_key_of_last_process(&mut self, paths: &Paths) -> anyhow::Result<()> {
         let conf = Conf::parse(&self.text)?;
         let configured = authkey::read(paths, &conf);
@@ -134,6 +143,7 @@ fn is_file_usable(paths: &Paths, in_force: &str) -> bool {
     })
 }
 
+/// Fails if `conf` has an unsafe option that `in_force` lacks. An `in_force` that cannot be parsed counts as empty.
 fn refuse_unsafe(conf: &Conf, in_force: &str) -> anyhow::Result<()> {
     match conf.unsafe_since(&Conf::parse(in_force).unwrap_or_default()) {
         Some(problem) => bail!("{problem}"),

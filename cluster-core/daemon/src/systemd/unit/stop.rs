@@ -33,7 +33,10 @@ impl Systemd {
         for part in &before.parts {
             self.await_settled(part)?;
         }
-        if before.depends_on_stop_command && state.active == "failed" && has_failed(&stop_commands(unit)?) {
+        if before.depends_on_stop_command
+            && state.active == "failed"
+            && has_failed_command(&show_exec_stop(unit)?)
+        {
             let reason = format!("the ExecStop of {unit} has failed, see 'journalctl -u {unit}'");
             return Ok(Outcome::generic_error(reason));
         }
@@ -55,7 +58,8 @@ impl Systemd {
         })
     }
 
-    /// For a service without a main process: whether systemd leaves all cleanup to the service's own stop command.
+    /// For a service without a main process: whether it is running, and only its own stop command can end it. That is
+    /// so if its start command has exited (`RemainAfterExit=yes`), or if its `KillMode` spares the other processes.
     fn must_clean_up_itself(&mut self, unit: &str) -> Result<bool, Outcome> {
         let state = self.state(unit)?;
         let kill_mode = self.property(unit, SERVICE_INTERFACE, "KillMode")?.text();
@@ -105,7 +109,7 @@ impl Systemd {
 }
 
 /// Returns one line for each `ExecStop` command, with its exit status.
-fn stop_commands(unit: &str) -> Result<String, Outcome> {
+fn show_exec_stop(unit: &str) -> Result<String, Outcome> {
     let output = Command::new("systemctl")
         .args(["show", "--property=ExecStop", "--", unit])
         .stdin(Stdio::null())
@@ -116,8 +120,10 @@ fn stop_commands(unit: &str) -> Result<String, Outcome> {
     }
 }
 
-/// Whether an `ExecStop` command has failed. A unit also fails for its `ExecStopPost` or a killed process, but has
-/// then stopped.
-fn has_failed(commands: &str) -> bool {
+/// Whether the output of [`show_exec_stop`] has a command that did not exit with 0, and whose errors count.
+///
+/// The state `failed` alone does not show that. A unit also gets it if its `ExecStopPost` fails or one of its processes
+/// is killed, and in those cases the service has stopped.
+fn has_failed_command(commands: &str) -> bool {
     commands.lines().any(|line| line.contains("ignore_errors=no") && !line.contains("code=exited ; status=0"))
 }
