@@ -109,7 +109,8 @@ impl Resolution {
         self.holds[slot(Fact::Blocked(step))]
     }
 
-    /// The first cause outside the step's own primitive from which the fact followed.
+    /// The cause to report for a fact: that of the first implication that led to it and names one, unless a
+    /// colocation prevails. `None` if there is no such implication, or if the fact held from the start.
     pub fn cause(&self, fact: Fact) -> Option<Cause> {
         self.causes[slot(fact)]
     }

@@ -18,15 +18,19 @@ pub(super) fn correct_verdicts(subject: Subject, records: &mut [Record]) {
             {
                 Verdict::Done
             }
-            // All replicas have the same image, so no other would do better.
+            // A missing agent usually just rules out the node. The replicas of a bundle share one image, so the agent
+            // is missing in all of them, and that counts as a failure.
             Verdict::Unavailable if is_in_replica => Verdict::Failed,
             verdict => verdict,
         };
     }
 }
 
-/// Marks the failures that are older than `timeout_s` as expired, and returns the cleanups that they need. Nothing
-/// expires while the fail count is in effect.
+/// Marks the failures that are older than `timeout_s` (the `failure-timeout`) as expired, and returns the cleanups
+/// that they need.
+///
+/// `count` is the primitive's fail count on this node. While its effective value is above 0, the latest failure is
+/// still recent, and the older ones do not expire either.
 pub(super) fn expire_failures(
     subject: Subject,
     records: &mut [Record],
@@ -37,13 +41,13 @@ pub(super) fn expire_failures(
         return Vec::new();
     }
     let has_fail_count = count.is_some_and(|count| count.recorded > 0);
-    let reconnects = subject.config[subject.primitive].reconnect_interval_ms > 0;
+    let has_reconnect_interval = subject.config[subject.primitive].reconnect_interval_ms > 0;
     let node = &subject.nodes[subject.node.index()];
     let node_is_up = node.online && !node.is_unclean();
 
     let mut cleanups = Vec::new();
     for record in records.iter_mut().filter(|record| may_expire(subject, record, timeout_s)) {
-        if has_fail_count || (reconnects && record.is_last_failure) {
+        if has_fail_count || (has_reconnect_interval && record.is_last_failure) {
             push_unique(&mut cleanups, ChoreKind::ClearFailures);
         }
         // A missing agent does not reappear over time, so this failure does not expire.
@@ -66,7 +70,8 @@ fn may_expire(subject: Subject, record: &Record, timeout_s: i64) -> bool {
     has_timed_out && !(is_recurring_monitor && awaits_fencing(subject))
 }
 
-/// A broken connection with a `reconnect_interval` must not be forgotten before its node has been fenced.
+/// Whether the primitive is a remote connection with a `reconnect_interval` whose node is still to be fenced. The
+/// failure of its monitor is the reason for that fencing, so it must not expire first.
 fn awaits_fencing(subject: Subject) -> bool {
     let resource = &subject.config[subject.primitive];
     resource.reconnect_interval_ms > 0

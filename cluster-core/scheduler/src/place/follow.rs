@@ -34,15 +34,19 @@ enum Strength {
 
 impl Placer<'_> {
     /// Applies one colocation to the scores of its dependent, given where the primary has been placed.
+    ///
+    /// The scores stay as they are if the primary is not placed yet, or if the colocation affects only promotion.
     pub(super) fn follow(&self, draft: &mut Draft, affinity: &Affinity) {
         let Some(locations) = self.locations_to_follow(draft, affinity) else { return };
         if self.is_interleaved(affinity) {
             let primary_role = self.primary_role(affinity);
-            // No instance of a plain clone has the role, so there is no partner for an interleaved one to follow.
+            // The colocation names a role, but the primary is a clone that is not promotable. An interleaved
+            // dependent ignores such a colocation, as long as some instance of the primary is placed.
             let primary_lacks_role = primary_role != affinity.primary_role;
             if primary_lacks_role && locations.iter().any(|location| location.node.is_some()) {
                 return;
             }
+            // An instance that must run with a partner cannot run anywhere if it has none.
             let needs_partner =
                 affinity.binds() && affinity.dependent_role.is_none() && primary_role.is_none();
             if needs_partner && locations.is_empty() {
@@ -51,13 +55,16 @@ impl Placer<'_> {
         }
         if self.applies_to_placement(draft.primitive, affinity) {
             let strength = if affinity.is_mandatory() { Strength::Mandatory } else { Strength::Advisory };
-            self.apply(draft, affinity, &locations, strength);
+            self.apply_locations(draft, affinity, &locations, strength);
         } else if self.config.is_promotable(draft.primitive) && self.also_guides_placement(affinity) {
-            self.apply(draft, affinity, &locations, Strength::Advisory);
+            self.apply_locations(draft, affinity, &locations, Strength::Advisory);
         }
     }
 
-    /// An interleaved instance follows its partner, and any other dependent follows all locations of the primary.
+    /// The locations of the primary that count for this dependent; `None` if the colocation is to be skipped.
+    ///
+    /// An instance of an interleaved clone follows a single instance of the primary, its *partner*, unless the
+    /// colocation names a role of the primary. Any other dependent follows all locations of the primary.
     fn locations_to_follow(&self, draft: &Draft, affinity: &Affinity) -> Option<Vec<PrimaryLocation>> {
         // A mandatory anti-colocation must avoid all instances, not only the partner.
         if let Some(copies) = self.facts.copies(affinity.primary)
@@ -70,8 +77,10 @@ impl Placer<'_> {
         self.primary_locations(affinity)
     }
 
-    /// A colocation that names a role of its dependent applies to promotion instead of placement. The role is
-    /// ignored if the dependent cannot be promoted and the primary is a clone or bundle.
+    /// Whether the colocation affects the node of the dependent, and not which of its instances is promoted.
+    ///
+    /// That is so if it has no `rsc-role`. It is also so if the dependent has no roles and the primary is a clone or
+    /// bundle, because `rsc-role` is then ignored.
     fn applies_to_placement(&self, primitive: ResourceIdx, affinity: &Affinity) -> bool {
         if affinity.dependent_role.is_none() {
             return true;
@@ -83,8 +92,9 @@ impl Placer<'_> {
     }
 
     /// Whether a colocation that applies to promotion also makes the instances prefer the nodes on which they could
-    /// be promoted. With a clone as primary, that holds for a colocation below INFINITY with one of its roles, and
-    /// for a colocation of INFINITY with any of its instances.
+    /// be promoted. The primary must be a clone or bundle, and one of these must hold:
+    /// - The colocation names a role of the primary, and its score is below INFINITY.
+    /// - It names no role of the primary, its score is INFINITY, and the dependent is not interleaved.
     fn also_guides_placement(&self, affinity: &Affinity) -> bool {
         if self.facts.copies(affinity.primary).is_none() {
             return false;
@@ -95,7 +105,9 @@ impl Placer<'_> {
         }
     }
 
-    fn apply(
+    /// With a score of INFINITY, bans the nodes where the primary is not. With any other score, adds that score once
+    /// for each location, and `strength` decides for each location separately whether the change is made.
+    fn apply_locations(
         &self,
         draft: &mut Draft,
         affinity: &Affinity,
@@ -105,17 +117,17 @@ impl Placer<'_> {
         let mut row = draft.row().to_vec();
         if affinity.binds() {
             self.restrict_to_locations(&mut row, affinity, locations);
-            self.adopt_scores(draft, &row, affinity, strength);
+            self.replace_scores_if_allowed(draft, &row, affinity, strength);
             return;
         }
         for location in locations {
             row.copy_from_slice(draft.row());
             add_colocation_score(&mut row, affinity, location);
-            self.adopt_scores(draft, &row, affinity, strength);
+            self.replace_scores_if_allowed(draft, &row, affinity, strength);
         }
     }
 
-    /// Bans the nodes that are with none of the locations.
+    /// Bans each node that neither is one of the locations nor shares its `node-attribute` value with one.
     fn restrict_to_locations(&self, row: &mut [i32], affinity: &Affinity, locations: &[PrimaryLocation]) {
         // Among several instances in a role, the dependent prefers the one that has the best score for its node.
         let inherits_score =
@@ -129,8 +141,14 @@ impl Placer<'_> {
         }
     }
 
-    /// Replaces the draft's scores by `row`, if `strength` allows that.
-    fn adopt_scores(&self, draft: &mut Draft, row: &[i32], affinity: &Affinity, strength: Strength) {
+    /// Replaces the draft's scores by `row`, unless the colocation is advisory and `row` leaves no node to run on.
+    fn replace_scores_if_allowed(
+        &self,
+        draft: &mut Draft,
+        row: &[i32],
+        affinity: &Affinity,
+        strength: Strength,
+    ) {
         if strength == Strength::Mandatory || self.has_candidate(row) {
             draft.change(&affinity.source, |scores| scores.copy_from_slice(row));
         }
@@ -151,7 +169,11 @@ impl Placer<'_> {
         self.facts.copies(affinity.dependent).is_some_and(|copies| copies.interleave || always_paired)
     }
 
-    /// Returns the locations of the primary, or `None` if it is not placed yet or the affinity cannot apply.
+    /// Returns the locations of the primary, or `None` if it is not placed yet or the colocation cannot apply, for
+    /// example because it names a role of a primitive or group.
+    ///
+    /// For a clone or bundle, these instances are left out: those in another role than the colocation names, removed
+    /// ones that have no node, and, for a score of INFINITY, blocked ones.
     pub(super) fn primary_locations(&self, affinity: &Affinity) -> Option<Vec<PrimaryLocation>> {
         let role = self.primary_role(affinity);
         if self.facts.copies(affinity.primary).is_none() {
@@ -174,8 +196,11 @@ impl Placer<'_> {
         Some(locations)
     }
 
-    /// The locations of a primitive or a group. A colocation of INFINITY with a group needs its last member, and any
-    /// other only the first. In a group with `collocated=false` each member counts, and INFINITY cannot apply.
+    /// The locations of a primitive or a group; `None` if it is not placed yet.
+    ///
+    /// A colocation of INFINITY needs the whole group to run, so the last member stands for the group. For any other
+    /// score the first member does. In a group with `collocated=false` each member is a location of its own, and a
+    /// colocation of INFINITY yields `None`, because the members need not share a node.
     fn locations_of(&self, rsc: ResourceIdx, affinity: &Affinity) -> Option<Vec<PrimaryLocation>> {
         let primitives = match &self.facts.item(rsc).shape {
             Shape::Members(group) if !group.chained && affinity.binds() => return None,

@@ -1,8 +1,9 @@
 //! Adds the preferences of dependents to the scores of their primary. `docs/internals/scheduler.md` has the rules,
 //! under "Influence".
 //!
-//! Each relative casts a vote: a score for each node, which does not depend on the recipient. A [`VoteMode`] says how
-//! votes add up.
+//! A *relative* is a resource that is colocated with the one being placed, directly or through others. Each relative
+//! casts a *vote*: its own score for each node, scaled by the scores of the colocations that lead to it. A
+//! [`VoteMode`] says how votes add up.
 
 use super::Placer;
 use super::draft::Draft;
@@ -30,6 +31,8 @@ impl VoteMode {
     fn add(self, score: i32, vote: i32) -> i32 {
         match (self, add(score, vote)) {
             (VoteMode::PerNode, ..0) => score,
+            // A node that is ruled out already stays so, and a score of 0 is not lowered. A positive score may fall
+            // below zero here; `add_votes` raises it to `OUTVOTED` afterwards.
             (VoteMode::Rank, sum) if score < 0 || (score == 0 && sum < 0) => score,
             (_, sum) => sum,
         }
@@ -37,8 +40,9 @@ impl VoteMode {
 }
 
 impl<'a> Relatives<'a> {
-    /// Adds to `row` the votes of all relatives that one colocation leads to. A vote that would leave no node is
-    /// void, and so are the votes of the relatives behind it.
+    /// Adds to `row` the votes of all relatives that one colocation leads to. Except with [`VoteMode::PerNode`], a
+    /// vote that would leave no node to run on is ignored, and so are the votes of the relatives that are reached
+    /// through that voter.
     pub fn add_votes(&mut self, affinity: &'a Affinity, mode: VoteMode, row: &mut [i32]) {
         let placer = self.placer;
         let initial_row = if mode == VoteMode::Rank { row.to_vec() } else { Vec::new() };
@@ -75,8 +79,8 @@ impl<'a> Relatives<'a> {
 impl Placer<'_> {
     /// Adds the preferences of either the mandatory or the optional dependents to the draft.
     pub(super) fn weigh_dependents(&self, draft: &mut Draft, mandatory: bool) {
-        // No vote can move a settled primitive, so a short search is enough.
-        let search = if is_settled(draft.row()) { Relatives::nearby } else { Relatives::exhaustive };
+        // If the primitive has at most one node left, no vote can change its node, so a short search is enough.
+        let search = if has_no_choice(draft.row()) { Relatives::nearby } else { Relatives::exhaustive };
         let mut dependents = search(self, Side::Dependents);
         for affinity in dependents.affinities(draft.primitive) {
             if affinity.is_mandatory() == mandatory {
@@ -135,8 +139,10 @@ impl Placer<'_> {
 
     /// Multiplies the vote by the weight of the relative's path.
     ///
-    /// A negative weight turns a node that the relative dislikes into one that attracts the primary. That counts
-    /// only if the relative has a single node left, and its dislike exceeds the primary's stickiness.
+    /// With a negative weight (an anti-colocation), the relative's positive scores push the primary away from those
+    /// nodes. Its negative scores would become positive, and pull the primary to the nodes that the relative avoids.
+    /// They are set to 0 instead, unless the relative has only one node left to run on, and the negative score
+    /// outweighs the primary's stickiness.
     fn scale_vote(&self, relative: Relative, vote: &mut [i32]) {
         let Relative { affinity, weight, .. } = relative;
         let is_opposed = weight < 0.0;
@@ -151,7 +157,7 @@ impl Placer<'_> {
 }
 
 /// Whether every node is banned, or all but one whose score is not negative.
-fn is_settled(row: &[i32]) -> bool {
+fn has_no_choice(row: &[i32]) -> bool {
     let mut allowed = row.iter().filter(|&&score| score > -INFINITY);
     allowed.next().is_none_or(|&score| score >= 0) && allowed.next().is_none()
 }

@@ -9,7 +9,8 @@ use crate::config::{INFINITY, NodeIdx, ResourceIdx, Role};
 use crate::lower::{Affinity, Effect, Instance, Preference, Promotion, Source};
 use std::cmp::Reverse;
 
-/// An instance without a promotion score is not promoted, unless a constraint makes up for it.
+/// The score of an instance whose agent has set no promotion score. It is negative, so that the instance is not
+/// promoted unless a constraint raises it.
 const NO_SCORE: i32 = -1;
 
 /// An instance, with its score for promotion.
@@ -84,7 +85,9 @@ impl Placer<'_> {
         Candidate { instance, node: Some(node), host, score }
     }
 
-    /// The instance's score before any constraints.
+    /// The instance's score before any constraints: INFINITY if it is promoted and unmanaged, -INFINITY if it is
+    /// managed and one of its primitives has no node or is limited by `target-role` or `on-fail`, and otherwise the
+    /// score that its agents have set.
     fn base_score(&self, promotion: &Promotion, instance: Instance, node: NodeIdx) -> i32 {
         // A group is promoted as a whole or not at all.
         let cannot_be_promoted = |primitive| {
@@ -108,7 +111,10 @@ impl Placer<'_> {
         !state.managed && state.role == Role::Promoted
     }
 
-    /// The sum of the promotion scores that the instance's agents have set for the node.
+    /// The sum of the promotion scores that the instance's agents have set for the node; `None` if none counts.
+    ///
+    /// A score counts only if the node is usable, the primitive may run there, and the attribute applies to the node.
+    /// For a guest node, the attribute may be kept on the host on which its container is placed.
     fn agent_score(&self, promotion: &Promotion, instance: Instance, node: NodeIdx) -> Option<i32> {
         let scores = promotion.attributes.get(&instance.actor)?.iter().filter_map(|attribute| {
             let counts = self.usable[node.index()]
@@ -123,12 +129,14 @@ impl Placer<'_> {
         scores.reduce(add)
     }
 
-    /// The score that a colocation of the promoted or unpromoted role adds for an instance on this host.
+    /// The score that a colocation of the promoted or unpromoted role adds for an instance on this host; `None` if it
+    /// adds nothing.
     fn colocation_score(&self, affinity: &Affinity, host: Option<NodeIdx>) -> Option<i32> {
         let (role, host) = (affinity.dependent_role?, host?);
         let locations = self.primary_locations(affinity)?;
         let is_with_primary = locations.iter().any(|location| location.is_with(host, affinity));
-        // Having to be with any instance of a clone is a condition, and no reason to prefer one node.
+        // A mandatory colocation with any instance of a clone forbids promotion where that clone does not run. It
+        // adds nothing where the clone does run, so the promotion scores still decide among those nodes.
         let is_only_a_condition = affinity.binds()
             && self.facts.copies(affinity.primary).is_some()
             && self.primary_role(affinity).is_none()
@@ -192,8 +200,11 @@ impl Placer<'_> {
         }
     }
 
-    /// Gives each eligible candidate the score of its node, and sorts the best candidate first. Among equal scores,
-    /// the higher current role wins.
+    /// Sets the final score of each candidate, and sorts the best one first. Among equal scores, the higher current
+    /// role wins.
+    ///
+    /// The final score is that of the candidate's node in `row`, or -INFINITY if the promoted role lacks a ticket. A
+    /// candidate keeps its score if that is negative, or if it is promoted and unmanaged.
     fn rank_candidates(&self, promotion: &Promotion, row: &[i32], candidates: &mut [Candidate]) {
         for candidate in candidates.iter_mut() {
             if candidate.score < 0 || self.stays_promoted(candidate.instance) {

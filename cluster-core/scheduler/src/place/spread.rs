@@ -1,6 +1,8 @@
 //! Places the instances of a clone, or the containers of a bundle.
 //!
-//! Nodes offer [`Slots`]. The instances are sorted by [`InstanceKey`] and take slots in the [`ROUNDS`].
+//! A *slot* is room for one instance: a node has `clone-node-max` of them, and the cluster `clone-max`. The
+//! instances are sorted by [`InstanceKey`], and take slots in two [`ROUNDS`]: first active instances may keep their
+//! nodes, and then the others get the best free slots.
 //! `docs/internals/scheduler.md` states the rules, under "Instances".
 
 use super::agenda::{self, Task};
@@ -92,6 +94,8 @@ impl Placer<'_> {
         self.rankings.insert(collection, ranking);
     }
 
+    /// Each usable node on which the collection's score is not negative gets `clone-node-max` slots. A node may keep
+    /// only its even share of the instances, so that they spread out when more nodes become usable.
     fn initial_quotas(&self, collection: ResourceIdx, copies: &Copies) -> Quotas {
         let score = |node: NodeIdx| self.rows.get(collection, node).filter(|_| self.usable[node.index()]);
         let scores = self.config.node_indices().map(score);
@@ -133,7 +137,7 @@ impl Placer<'_> {
         }
     }
 
-    /// Returns false if the instance remains for the next round.
+    /// Places the instance by the rule of this round. Returns false if it remains unplaced.
     fn try_to_place(&mut self, round: Round, instance: ResourceIdx, quotas: &mut Quotas) -> bool {
         if quotas.slots.total == 0 {
             return false;
@@ -142,7 +146,7 @@ impl Placer<'_> {
             Round::KeepCurrentNode => self
                 .keepable_node(instance, quotas)
                 .and_then(|node| self.propose_to_keep(instance, node, quotas.slots.clone())),
-            Round::TakeBestFreeSlot => Some(self.score_slots(instance, quotas.slots.clone())),
+            Round::TakeBestFreeSlot => Some(self.propose_free_slot(instance, quotas.slots.clone())),
         };
         let Some(proposal) = proposal else { return false };
         self.accept(proposal, quotas);
@@ -159,13 +163,19 @@ impl Placer<'_> {
         may_keep.then_some(node)
     }
 
-    /// Proposes that the instance keeps its current node. Instances are interchangeable, so the slots of better
-    /// nodes are reserved for later instances. Returns `None` if too few instances remain to fill those slots, or
-    /// if this one cannot stay.
+    /// Proposes that the instance keeps its current node.
+    ///
+    /// Instances are interchangeable. So if a better node has a free slot, this instance need not move there: a later
+    /// one can start there instead. The slots of all better nodes are therefore set aside, and the instance stays if
+    /// the cluster still has a slot left for it. An unmanaged instance stays regardless of scores.
+    ///
+    /// Returns `None`, which leaves the instance to the next round, if the better nodes take up all remaining slots,
+    /// or if the instance is a primitive that may not run on its current node.
     fn propose_to_keep(&self, instance: ResourceIdx, current: NodeIdx, mut slots: Slots) -> Option<Proposal> {
-        // Reserving a node can change which votes are void, so the scores are computed again each time.
+        // A vote is ignored if it leaves no node to run on. Setting nodes aside can therefore change which votes
+        // count, so the scores are computed again in each pass.
         while slots.total > 0 {
-            let proposal = Proposal { kept_node: Some(current), ..self.score_slots(instance, slots) };
+            let proposal = Proposal { kept_node: Some(current), ..self.propose_free_slot(instance, slots) };
             let (primitive, row) = (proposal.scores.primitive, proposal.scores.row());
             if !self.cluster.observed[primitive].managed {
                 return Some(proposal);
@@ -176,7 +186,8 @@ impl Placer<'_> {
                 better_nodes.retain(|node| row[node.index()] > row[current.index()]);
             }
             if better_nodes.is_empty() {
-                // A group that cannot stay is stopped, and an idle instance starts in its place.
+                // If a group cannot stay, its proposal has no node left. Accepting it stops the group, and an
+                // inactive instance starts on another node in the next round.
                 let is_group = primitive != instance;
                 return (can_stay || is_group).then_some(proposal);
             }
@@ -188,8 +199,8 @@ impl Placer<'_> {
         None
     }
 
-    /// Scores the nodes that have a free slot, including the instance's colocations.
-    fn score_slots(&self, instance: ResourceIdx, slots: Slots) -> Proposal {
+    /// Proposes to place the instance on any node that has a free slot, and scores those nodes with its colocations.
+    fn propose_free_slot(&self, instance: ResourceIdx, slots: Slots) -> Proposal {
         let mut scores = self.draft(self.first_member(instance));
         scores.ban_where(&Source::InstanceLimit, |node| slots.is_full(node));
         let mut tasks = agenda::for_instance(self.config, self.facts, instance);

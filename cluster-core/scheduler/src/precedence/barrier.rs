@@ -1,4 +1,7 @@
 //! Orders resources after some of several alternatives: `require-all=false` and `clone-min`.
+//!
+//! Such an order gets a pseudo-action, the *barrier*. It waits for the alternatives, and the dependents wait for it.
+//! The barrier is blocked if too few alternatives can happen.
 
 use super::Fact::{Blocked, Required};
 use super::change::has_instances;
@@ -19,9 +22,10 @@ pub(super) fn lower(
     let awaited = || barrier.alternatives.iter().flat_map(|&change| awaited_steps(ctx, steps, change));
     out.link_all(awaited(), Kind::Sequence, [step]);
     out.imply_any(awaited().map(Required), Required(step));
-    // With this many blocked, fewer than `needed` remain.
-    let too_many = (awaited().count() as u32 + 1).saturating_sub(barrier.needed);
-    out.add_implication(awaited().map(Blocked), Needed::AtLeast(too_many), Blocked(step), None);
+    // The barrier is blocked once fewer than `needed` alternatives remain. If 2 of 3 are needed, that takes 2 blocked
+    // ones.
+    let blocking_count = (awaited().count() as u32 + 1).saturating_sub(barrier.needed);
+    out.add_implication(awaited().map(Blocked), Needed::AtLeast(blocking_count), Blocked(step), None);
 
     for &then in &barrier.then {
         out.link_all([step], Kind::Sequence, steps.begin(then.resource, then.verb));
@@ -33,7 +37,7 @@ pub(super) fn lower(
         }
     }
     if barrier.counts_instances {
-        start_clone_when_instance_stops(ctx, steps, &barrier.alternatives, out);
+        require_clone_start_if_instance_stops(ctx, steps, &barrier.alternatives, out);
     }
 }
 
@@ -45,8 +49,9 @@ fn awaited_steps(ctx: PlanContext, steps: &Steps, change: Change) -> impl Iterat
     clone_begin.into_iter().chain(steps.end(resource, verb).filter(move |_| clone_begin.is_none()))
 }
 
-/// A clone whose started instances are counted passes its start milestone whenever one of them stops.
-fn start_clone_when_instance_stops(
+/// With `clone-min`, the stop of any instance makes the clone's start milestone required. That is only a
+/// pseudo-action, and starts no instance by itself.
+fn require_clone_start_if_instance_stops(
     ctx: PlanContext,
     steps: &Steps,
     instances: &[Change],

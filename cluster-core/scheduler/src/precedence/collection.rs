@@ -15,8 +15,8 @@ pub(super) fn begin_and_end(
     steps.milestone(collection, verb, Mark::Begin).zip(steps.milestone(collection, verb, Mark::End))
 }
 
-/// The changes of a group's members, or of a clone's instances, lie between the milestones of the collection. These
-/// are passed if any member changes.
+/// Orders the changes of a group's members, or of a clone's instances, between the collection's begin and end
+/// milestones. The milestones are required if the change of any member is.
 pub(super) fn enclose_members(
     ctx: PlanContext,
     steps: &Steps,
@@ -35,7 +35,8 @@ pub(super) fn enclose_members(
         }
         let can_happen = |step: StepIdx| match steps[step].obstacle {
             Some(Obstacle::Unwanted) => false,
-            // A collection that is inactive and cannot start does not pass its first milestone either.
+            // A start or promote that has an obstacle, such as a lack of quorum, requires the milestones only if the
+            // collection is active already.
             Some(_) if verb.raises() => ctx.is_active(collection),
             _ => true,
         };

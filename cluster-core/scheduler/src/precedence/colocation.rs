@@ -56,23 +56,28 @@ struct Colocation<'a> {
 }
 
 impl Colocation<'_> {
-    /// A primary that is placed may still be unable to start. Then the dependent cannot either.
+    /// Blocks the start of the dependent, or its promote if the colocation names that role, if the start of the
+    /// primary is blocked. Placement cannot see this case: a primary may have a node, and still be blocked by an
+    /// order or by a lack of quorum.
     fn block_if_primary_cannot_start(self, out: &mut Precedences) {
         let Colocation { ctx, steps, affinity } = self;
         let (config, primary) = (ctx.config, &ctx.config[affinity.primary]);
-        // A plain clone has no role that could be blocked.
+        // The colocation names a role, but the primary is a clone that is not promotable. Nothing is blocked then.
         if affinity.primary_role.is_some() && primary.as_clone().is_some_and(|clone| !clone.promotable) {
             return;
         }
         let primitives = located_primitives(config, affinity.primary);
         if primitives.iter().all(|&primitive| ctx.target(primitive).is_none())
-            && self.is_settled_by_placement()
+            && self.placement_handles_dependent()
         {
             return;
         }
-        // A primitive that a lost ticket has frozen counts as unable to start.
+        // A primitive that a lost ticket has frozen counts as unable to start, although its start is not blocked. It
+        // is therefore left out of the premises below.
         let is_frozen = |primitive: &ResourceIdx| ctx.observed[*primitive].frozen;
-        // A group needs all its members. Of any other primary, one primitive is enough.
+        // How many blocked starts of the primary block the dependent. A group needs all its members, so one is
+        // enough, and with a frozen member the dependent is blocked in any case. Any other primary needs only one of
+        // its primitives, so all must be blocked.
         let needed = match primary.as_group() {
             Some(_) if primitives.iter().any(is_frozen) => Needed::AtLeast(0),
             Some(_) => Needed::AtLeast(1),
@@ -81,7 +86,7 @@ impl Colocation<'_> {
         // For a bundle, the summary names its first container.
         let with = primary.as_bundle().and(primitives.first().copied()).unwrap_or(affinity.primary);
         for rsc in config.subtree(affinity.dependent) {
-            let cause = Cause::Colocation { with, prevails: self.prevails_for(rsc) };
+            let cause = Cause::Colocation { with, prevails: self.is_preferred_reason_for(rsc) };
             for step in steps.begin(rsc, verb_into(affinity.dependent_role)) {
                 let startable = primitives.iter().filter(|primitive| !is_frozen(primitive));
                 let starts = startable.filter_map(|&primitive| steps.start(primitive));
@@ -90,20 +95,26 @@ impl Colocation<'_> {
         }
     }
 
-    /// Whether placement has already dealt with the dependent of a primary that has no node. It has not in a cycle of
-    /// colocations, where the dependent is placed all the same, or inside a bundle.
-    fn is_settled_by_placement(self) -> bool {
+    /// Given a primary without a node: whether placement has already kept the dependent from starting or from being
+    /// promoted, so that no step needs to be blocked.
+    ///
+    /// That is not so if the dependent has got a node all the same, which happens in a cycle of colocations. It is
+    /// never assumed for a dependent in a bundle.
+    fn placement_handles_dependent(self) -> bool {
         let Colocation { ctx, affinity, .. } = self;
         let is_placed =
             |primitive: ResourceIdx| ctx.observed[primitive].managed && ctx.target(primitive).is_some();
-        let goes_ahead =
+        let is_placed_anyway =
             affinity.dependent_role.is_none() && ctx.config.primitives_of(affinity.dependent).any(is_placed);
-        !goes_ahead && ctx.config.bundle_of(affinity.dependent).is_none()
+        !is_placed_anyway && ctx.config.bundle_of(affinity.dependent).is_none()
     }
 
-    /// Whether the summary names this colocation for a resource in the dependent, even if an order blocks it too.
-    /// Instances and the later members of a group name the order. In a bundle, only promotable resources do.
-    fn prevails_for(self, rsc: ResourceIdx) -> bool {
+    /// Whether the transition summary gives this colocation as the reason why `rsc`, a part of the dependent, is
+    /// blocked, even if an order blocks it too. This affects only the text of the summary.
+    ///
+    /// In a bundle, the colocation is preferred for all but promotable resources. Elsewhere it is preferred for all
+    /// but clone instances and the members of a group after the first.
+    fn is_preferred_reason_for(self, rsc: ResourceIdx) -> bool {
         let config = self.ctx.config;
         if config.bundle_of(self.affinity.dependent).is_some() {
             return !config.is_promotable(rsc);
@@ -112,7 +123,8 @@ impl Colocation<'_> {
             && config[rsc].parent.is_none_or(|group| config[group].children[0] == rsc)
     }
 
-    /// Nothing follows the promoted role to a site at which all promotes are blocked.
+    /// For a colocation with the promoted role: blocks the dependent's start or promote at a site if the primary is
+    /// to be promoted there, and all those promotes are blocked.
     fn block_if_primary_cannot_be_promoted(self, dependent: Side, primary: Side, out: &mut Precedences) {
         let promotes = self.arrivals(primary);
         let cause = Cause::Colocation { with: primary.resource, prevails: false };
@@ -162,7 +174,8 @@ impl Colocation<'_> {
             let migration = self.steps.find(arrival.primitive, Task::MigrateTo);
             for departure in departures.iter().filter(|departure| departure.site == arrival.site) {
                 out.imply_by_kind(departure.step, Kind::Enables, arrival.step);
-                // The wait is weak, because two resources that swap nodes cannot both wait.
+                // A live migration to the site waits for the departure too. The wait is weak (dropped if it closes a
+                // cycle), because two resources that swap nodes cannot both wait.
                 out.weak_waits.extend(migration.map(|after| Precedence { before: departure.step, after }));
             }
         }
@@ -180,7 +193,7 @@ impl Colocation<'_> {
         arrivals
     }
 
-    /// The steps that take the resource out of its role.
+    /// The steps that take the resource out of its role. The unpromoted role is left by a stop or by a promote.
     fn departures(self, side: Side) -> Vec<LocatedStep> {
         let mut departures = self.located_steps(side.resource, verb_into(side.role).inverse());
         if side.role == Some(Role::Unpromoted) {

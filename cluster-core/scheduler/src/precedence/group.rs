@@ -10,6 +10,8 @@ use crate::config::{Group, ResourceIdx};
 use crate::plan::PlanContext;
 use crate::steps::{Need, StepIdx, Steps, Task, Verb};
 
+/// Orders the milestones of a group around the changes of its members, and, unless the group has `ordered=false`, the
+/// members among themselves.
 pub(super) fn lower(
     ctx: PlanContext,
     steps: &Steps,
@@ -32,7 +34,8 @@ pub(super) fn lower(
     out.imply_any(member_ends(Verb::Stop).map(Blocked), Blocked(stopped));
     if let Some((promote, promoted)) = begin_and_end(steps, group, Verb::Promote) {
         out.link_all(steps.begin(group, Verb::Demote), Kind::Sequence, [promote]);
-        // The group's promote begins whenever its clone's does, even if another instance is the one that is promoted.
+        // The group's promote milestone is blocked only if the promotes of all instances of its clone are. So it can
+        // be reached even if another instance is the one that is promoted.
         let in_clone = ctx.config.primitives_of(ctx.config.outermost(group));
         out.imply(
             in_clone.flat_map(|primitive| steps.end(primitive, Verb::Promote)).map(Blocked),
@@ -45,8 +48,11 @@ pub(super) fn lower(
     }
 }
 
-/// A group that only stops later members passes its start milestone (conformance case `group11`), unless an order
-/// decides that.
+/// Makes the group's start milestone required when some members stop for good while the first one keeps a node
+/// (conformance case `group11`). The milestone is a pseudo-action, and starts no member by itself.
+///
+/// This does not apply to a cloned group, or to one that a mandatory order starts after another resource. The latter
+/// is read from `out.restart_dependencies`, so the order constraints must have been added to `out` already.
 fn require_start_after_partial_stop(
     ctx: PlanContext,
     steps: &Steps,
@@ -55,11 +61,13 @@ fn require_start_after_partial_stop(
     out: &mut Precedences,
 ) {
     let members = &ctx.config[group].children;
-    let stays_up =
+    let first_member_is_placed =
         members.first().is_some_and(|&first| ctx.observed[first].managed && ctx.target(first).is_some());
     let stopping = members.iter().filter(|&&member| ctx.is_active(member) && ctx.target(member).is_none());
+    // Each of these members has a start step without a node, which a stop for good makes required (see
+    // `propagate_final_stop`).
     let their_starts: Vec<StepIdx> = stopping.filter_map(|&member| steps.start(member)).collect();
-    if stays_up
+    if first_member_is_placed
         && !their_starts.is_empty()
         && ctx.config[group].parent.is_none()
         && out.restart_dependencies.iter().all(|dependency| dependency.effect != group)
@@ -78,7 +86,8 @@ fn order_members(ctx: PlanContext, steps: &Steps, members: &[ResourceIdx], out: 
         } else {
             stop_before_predecessor_starts(ctx, steps, earlier, later, out);
         }
-        // An unmanaged member does not stop. If its stop is required, it blocks those of the members before it.
+        // An unmanaged member is never stopped. If something requires its stop, that stop counts as blocked, which in
+        // turn blocks the stops of the members before it.
         for stop in steps.stops(later).filter(|&stop| steps[stop].need == Need::Never) {
             out.imply([Required(stop)], Blocked(stop));
         }
@@ -91,6 +100,7 @@ fn order_members(ctx: PlanContext, steps: &Steps, members: &[ResourceIdx], out: 
     }
 }
 
+/// `later` starts and is promoted after `earlier`, and is demoted before it.
 fn order_starts_and_roles(
     ctx: PlanContext,
     steps: &Steps,
@@ -106,7 +116,10 @@ fn order_starts_and_roles(
     out.link_all(steps.end(later, Verb::Demote), Kind::Enables, steps.begin(earlier, Verb::Demote));
 }
 
-/// A member must not be running, or migrating, while its inactive predecessor starts.
+/// Handles an inactive member `earlier` whose successor `later` may be active, which is against the group's order.
+///
+/// `later` stops before `earlier` starts, and if that stop is required but blocked, the start is blocked too. `later`
+/// cannot migrate if `earlier` has to start, because it would keep running meanwhile.
 fn stop_before_predecessor_starts(
     ctx: PlanContext,
     steps: &Steps,

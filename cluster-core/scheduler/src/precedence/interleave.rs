@@ -40,7 +40,8 @@ fn order_milestones(clones: Pair, out: &mut Precedences) {
     }
 }
 
-/// For each node, the lowest instance of `first` that is there when `then` changes.
+/// For each node, the instance of `first` with the lowest number there. Instances count on the node where they are
+/// placed if `then` is a start or promote, and otherwise on the node where they are active.
 fn partners_by_node(clones: Pair) -> Vec<Option<ResourceIdx>> {
     let Pair { ctx, first, then, .. } = clones;
     let mut partners = vec![None; ctx.config.nodes.len()];
@@ -67,7 +68,8 @@ fn order_partners(partners: Pair, out: &mut Precedences) {
     }
 }
 
-/// Blocks the start or promote of an instance of `then`. With [`Strength::OneWay`], one that has happened stays.
+/// Blocks the start or promote of an instance of `then` that has no partner. With [`Strength::OneWay`], the step is
+/// blocked only if it is required, so an instance that has the role already keeps it.
 fn block_without_partner(clones: Pair, instance: ResourceIdx, out: &mut Precedences) {
     let Pair { ctx, steps, then, strength, .. } = clones;
     for primitive in ctx.config.primitives_of(instance) {

@@ -1,8 +1,8 @@
 //! Keeps a clone within its limits even if an instance cannot give up its node or role (Pacemaker Explained, "Clone
 //! Options").
 //!
-//! Placement counts on every demote and stop. If one is not carried out, the promote or start that would
-//! take its place is blocked.
+//! Placement assumes that every demote and stop succeeds. If one is blocked or its instance is unmanaged, the promote
+//! or start that would take its place must be blocked too. A *copy* is one primitive of the clone in one instance.
 
 use super::Fact::Blocked;
 use super::{Cause, Needed, Precedences};
@@ -112,6 +112,8 @@ impl Turnover {
 fn enforce(ctx: PlanContext, steps: &Steps, copies: &[ResourceIdx], limit: Limit, out: &mut Precedences) {
     let Limit { verb, node, max } = limit;
     let Turnover { staying, arriving, mut leaving } = Turnover::count(ctx, steps, copies, limit);
+    // Placement has kept the limit, so it is at risk only if a copy has to leave, or is unmanaged. The summary names
+    // the stop or demote of that copy as the reason.
     let Some(cause) = leaving.first().copied().or_else(|| unmanaged_departure(ctx, steps, copies, limit))
     else {
         return;
@@ -119,11 +121,13 @@ fn enforce(ctx: PlanContext, steps: &Steps, copies: &[ResourceIdx], limit: Limit
     // The step of an unmanaged copy never runs, so that copy stays too.
     let unmanaged = leaving.iter().filter(|&&step| steps[step].need == Need::Never).count() as u32;
     leaving.retain(|&step| steps[step].need != Need::Never);
+    // The places that the arriving copies and the managed copies that fail to leave have to share.
     let room = max.saturating_sub(staying + unmanaged);
     for (earlier_arrivals, primitive) in arriving.into_iter().enumerate() {
-        // The number of blocked departures that leaves no room for this copy.
-        let too_many = room.saturating_sub(earlier_arrivals as u32);
-        if too_many as usize > leaving.len() {
+        // Each blocked departure occupies a place, and so does each earlier arrival. This copy is blocked once they
+        // fill all places. With `promoted-max=1`, for example, one blocked demote blocks the promote.
+        let blocking_count = room.saturating_sub(earlier_arrivals as u32);
+        if blocking_count as usize > leaving.len() {
             continue;
         }
         // A group is promoted as a whole or not at all.
@@ -134,7 +138,12 @@ fn enforce(ctx: PlanContext, steps: &Steps, copies: &[ResourceIdx], limit: Limit
         let members = ctx.config.primitives_of(arriver).filter(|&member| !has_role(ctx, member, verb, node));
         for step in members.flat_map(|member| steps.begin(member, verb)) {
             let premises = leaving.iter().copied().map(Blocked);
-            out.add_implication(premises, Needed::AtLeast(too_many), Blocked(step), Some(Cause::Step(cause)));
+            out.add_implication(
+                premises,
+                Needed::AtLeast(blocking_count),
+                Blocked(step),
+                Some(Cause::Step(cause)),
+            );
         }
     }
 }

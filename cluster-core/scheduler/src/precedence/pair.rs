@@ -19,13 +19,14 @@ pub(super) struct Pair<'a> {
 }
 
 impl Pair<'_> {
+    /// Adds the waits of the order, and the implications that its strength demands.
     pub fn lower(self, out: &mut Precedences) {
         let Pair { ctx, steps, first, then, strength } = self;
         self.add_waits(out);
         migration::lower(self, out);
         await_pending_starts(ctx, steps, first, then, out);
         if strength != Strength::Optional && !first.verb.raises() {
-            self.block_if_first_is_frozen(out);
+            self.block_if_first_has_blocked_primitive(out);
             self.block_if_first_cannot_go_down(out);
         }
         match strength {
@@ -39,32 +40,36 @@ impl Pair<'_> {
     fn add_waits(self, out: &mut Precedences) {
         let Pair { ctx, steps, first, then, strength } = self;
         let begins = steps.begin(then.resource, then.verb);
-        // The stop that ends a migration takes nothing down.
+        // After a live migration, the stop on the source only cleans up, and the resource keeps running. An optional
+        // order therefore waits for that stop only weakly: the wait is dropped if it closes a cycle.
         let ends_migration = strength == Strength::Optional
             && first.verb == Verb::Stop
             && steps.find(first.resource, Task::MigrateFrom).is_some();
         for before in steps.end(first.resource, first.verb) {
-            // A stop inside a guest that is fenced follows from the stop of its container, and cannot come before that.
+            // A stop inside a fenced guest is implied by the stop of the container, and so comes after it. `then` may
+            // be that very container, so this wait is weak too.
             let is_in_fenced_guest = steps[before].implied
                 && steps[before].node.is_some_and(|node| ctx.config[node].container.is_some());
             let waits =
                 if ends_migration || is_in_fenced_guest { &mut out.weak_waits } else { &mut out.waits };
             waits.extend(begins.clone().map(|after| Precedence { before, after }));
         }
-        // A probe may find that `first` has to be stopped. The probes of an instance count only inside its clone.
+        // A probe may find `first` active, which then has to be stopped, so `then` waits for the probes too. If
+        // `first` is in a clone, this applies only if `then` is in the same clone.
         let clone_of = |change: Change| ctx.config.clone_of(change.resource).map(|(clone, _)| clone);
-        let leaves_clone = clone_of(first).is_some() && clone_of(first) != clone_of(then);
-        if first.verb == Verb::Stop && ctx.config[first.resource].is_primitive() && !leaves_clone {
+        let crosses_clone_border = clone_of(first).is_some() && clone_of(first) != clone_of(then);
+        if first.verb == Verb::Stop && ctx.config[first.resource].is_primitive() && !crosses_clone_border {
             out.wait_for_probes(first.resource, begins);
         }
     }
 
-    /// A blocked primitive in `first` does not go down, so nothing of `then` can happen.
-    fn block_if_first_is_frozen(self, out: &mut Precedences) {
+    /// A primitive in `first` that is blocked, for example by `on-fail=block`, is neither stopped nor demoted. That
+    /// blocks all of `then`.
+    fn block_if_first_has_blocked_primitive(self, out: &mut Precedences) {
         let Pair { ctx, steps, first, then, .. } = self;
-        let frozen =
+        let blocked =
             ctx.config.primitives_of(first.resource).filter(|&primitive| ctx.observed[primitive].blocked);
-        for end in frozen.flat_map(|primitive| steps.end(primitive, first.verb)) {
+        for end in blocked.flat_map(|primitive| steps.end(primitive, first.verb)) {
             for step in begins_within(ctx, steps, then) {
                 out.imply_by_kind(end, Kind::Enables, step);
             }
@@ -74,12 +79,15 @@ impl Pair<'_> {
     /// Blocks all of `then` if a stop or demote of `first` is required but blocked.
     fn block_if_first_cannot_go_down(self, out: &mut Precedences) {
         let Pair { ctx, steps, first, then, .. } = self;
-        // A stop on a lost node blocks nothing: a partition without quorum must stop its resources, unless it freezes.
+        // A step with an obstacle of its own, such as a stop on a lost node that cannot be fenced, does not block
+        // `then`: a partition without quorum must still be able to stop its own resources. The exception is
+        // `no-quorum-policy=freeze`. The steps of unmanaged primitives do not block `then` either.
         let partition_freezes = !ctx.observed.quorate && ctx.config.settings.no_quorum == NoQuorum::Freeze;
         let can_block = |&end: &StepIdx| {
             (steps[end].obstacle.is_none() || partition_freezes) && steps[end].need != Need::Never
         };
-        // These milestones are passed although some primitives stay as they are, so the primitives count too.
+        // The end milestone of a clone or bundle, and that of a group's demote, can be reached although the step of
+        // some primitive is blocked. In these cases the steps of the primitives are checked as well.
         let milestone_hides_primitives = has_instances(ctx, first.resource)
             || (first.verb == Verb::Demote && !ctx.config[first.resource].is_primitive());
         let hidden = ctx.config.primitives_of(first.resource).filter(|_| milestone_hides_primitives);
@@ -91,7 +99,8 @@ impl Pair<'_> {
         }
     }
 
-    /// The dependent (`first`) has to go down if what it depends on (`then`) does.
+    /// In the inverse of a mandatory order, `first` is the dependent. If it is active, it has to be stopped or
+    /// demoted whenever `then` is. This does not apply if either side is a clone or bundle.
     fn require_dependent_down(self, out: &mut Precedences) {
         let Pair { ctx, steps, first, then, .. } = self;
         if first.verb.raises() || !ctx.is_active(first.resource) {
@@ -129,6 +138,8 @@ impl Pair<'_> {
         }
     }
 
+    /// For an order between two starts, records that `then` restarts if `first` has to start. The primitives in
+    /// `then` restart too if both sides have the same parent, or if `then` is placed and is not an interleaved clone.
     fn add_restart_dependency(self, out: &mut Precedences) {
         let Pair { ctx, first, then, .. } = self;
         if first.verb != Verb::Start || then.verb != Verb::Start {
@@ -174,7 +185,7 @@ pub(super) fn block_if_blocked(
 ) {
     if strength == Strength::OneWay {
         for step in begins_within(ctx, steps, then) {
-            // A seamless step is due without being required.
+            // A step with `Need::Seamless` runs without being required, so it is blocked without that premise.
             let is_due = (steps[step].need != Need::Seamless).then_some(Required(step));
             out.imply_with_cause(Cause::Step(end), [Blocked(end)].into_iter().chain(is_due), Blocked(step));
         }

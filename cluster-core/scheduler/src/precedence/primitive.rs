@@ -41,8 +41,10 @@ fn order_with_container(
     }
 }
 
-/// Orders demote, stop, start and promote. An active primitive that is placed starts if it stops, and stops if its
-/// start is required or blocked.
+/// Orders the primitive's own changes of role: demote, stop, start, promote.
+///
+/// A stop that is required but blocked blocks the start, so that the primitive never runs twice. A stop needs the
+/// demote on its node, and a promote needs the start.
 fn order_restart(
     ctx: PlanContext,
     steps: &Steps,
@@ -52,6 +54,8 @@ fn order_restart(
 ) {
     let demotes = steps.doing(primitive, Task::Change(Verb::Demote));
     let promote = steps.find(primitive, Task::Change(Verb::Promote));
+    // For a primitive that is placed, is not blocked and does not migrate, the stop and the start form a restart: if
+    // it stops, it has to start again, and if its start is required or blocked, it has to stop.
     let restarts = steps[start].node.is_some()
         && steps[start].obstacle != Some(Obstacle::Frozen)
         && steps.find(primitive, Task::MigrateFrom).is_none();
@@ -93,7 +97,8 @@ fn order_migration(steps: &Steps, primitive: ResourceIdx, start: StepIdx, out: &
     }
 }
 
-/// Nothing starts before it is known to be active nowhere else.
+/// Orders the primitive's probes before its start, or before the start of its clone, and before its reload. A probe
+/// may find the primitive active on another node, and then it must not start a second time.
 fn order_probes(
     ctx: PlanContext,
     steps: &Steps,

@@ -183,7 +183,8 @@ fn inject_operation(
     Ok(count_failure(status, &OpSpec { resource: resource.id.to_owned(), ..spec.clone() }, node_id, now))
 }
 
-/// Increments the fail count, and records the time of the failure. Returns both attributes.
+/// Increments the fail count, and records the time of the failure. Returns both attributes. A count of INFINITY
+/// stays, and one that is missing or not a number is taken as 0.
 pub fn count_failure(
     status: &mut StatusWriter,
     spec: &OpSpec,
@@ -192,7 +193,7 @@ pub fn count_failure(
 ) -> Vec<InjectedAttribute> {
     let operation = format!("{}#{}_{}", spec.resource, spec.task, spec.interval_ms);
     let fail_count = format!("fail-count-{operation}");
-    let new_count = match status.attribute(&spec.node, node_id, &fail_count).as_deref() {
+    let new_count = match status.attribute(&spec.node, &fail_count).as_deref() {
         Some("INFINITY") => "INFINITY".to_owned(),
         old_text => {
             let old_count = old_text.and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);

@@ -141,6 +141,7 @@ impl EffectiveTime {
 
     fn input_for<'a>(&self, doc: &'a Document) -> Input<'a> {
         let mut input = Input::new(doc, self.now);
+        // The input of a simulation may come from a bug report, in which private parameters are overwritten.
         input.sanitized = true;
         input.utc_offset_s = self.utc_offset_s.unwrap_or(input.utc_offset_s);
         input

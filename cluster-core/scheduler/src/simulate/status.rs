@@ -88,7 +88,7 @@ impl Membership {
 }
 
 impl OperationResult<'_> {
-    /// Whether the result is also recorded as the last failure, and counted.
+    /// Whether the result is a failure: an unexpected exit code, other than success or a probe's "not running".
     pub fn is_failure(&self) -> bool {
         let found_stopped = self.rc == rc::NOT_RUNNING && self.interval_ms == 0 && self.task == "monitor";
         self.rc != self.expected_rc && self.rc != rc::OK && !found_stopped
@@ -285,9 +285,10 @@ impl<'a> StatusWriter<'a> {
         nvpair::set(self.doc, block, name, value);
     }
 
-    /// A transient attribute of a node. The node's block of attributes is created if it is missing.
-    pub fn attribute(&mut self, node: &str, node_id: &str, name: &str) -> Option<String> {
-        let block = self.ensure_attribute_block(node, node_id);
+    /// The value of a transient attribute of a node.
+    pub fn attribute(&self, node: &str, name: &str) -> Option<String> {
+        let transient = self.doc.child(*self.node_states.get(node)?, "transient_attributes")?;
+        let block = self.doc.child(transient, "instance_attributes")?;
         nvpair::get(self.doc, block, name).map(str::to_owned)
     }
 

@@ -39,7 +39,8 @@ impl Reach {
     }
 }
 
-/// For each node, whether and why it is fenced.
+/// For each node, whether and why it is fenced. If the cluster manages no primitive at all, as in maintenance mode,
+/// no node is fenced with a device.
 pub(super) fn decide(ctx: PlanContext) -> Vec<Option<Fencing>> {
     let manages_anything = ctx.config.primitives().any(|primitive| ctx.observed[primitive].managed);
     let fencing_of = |node: NodeIdx| match ctx.config[node].container {
@@ -109,8 +110,12 @@ fn unreachable_reason(ctx: PlanContext, node: NodeIdx) -> Option<String> {
     Some(reason.to_owned())
 }
 
-/// In a split without a majority, the node with the most important resources is fenced last. Any other lost node
-/// has a delay of 0. Returns `None` if `priority-fencing-delay` is not set or the node was not lost.
+/// The delay before the node is fenced, in whole seconds; `None` if `priority-fencing-delay` is not set or the node
+/// was not lost.
+///
+/// If the online members are not a majority, both sides of a split may try to fence each other. The fencing of an
+/// offline member is then delayed if no member has a higher [`resource_priority`] and some member has a lower one, so
+/// that the more important node wins the race. Any other lost node has a delay of 0.
 fn priority_delay_s(ctx: PlanContext, node: NodeIdx) -> Option<u64> {
     let delay_ms = ctx.config.settings.priority_fencing_delay_ms;
     if delay_ms == 0 || !ctx.observed[node].is_lost {

@@ -42,6 +42,8 @@ pub(super) fn steps(
     lifecycle.steps
 }
 
+/// Decides how the primitive gets to its placement. The first case that applies wins: it is unmanaged, it has no
+/// node, a migration is half done, it can migrate, it is active on several nodes, it needs a restart, or it stays.
 fn choose_route(ctx: PlanContext, primitive: ResourceIdx, findings: &[Finding]) -> Route {
     let (resource, state) = (&ctx.config[primitive], &ctx.observed[primitive]);
     if !state.managed {
@@ -55,7 +57,8 @@ fn choose_route(ctx: PlanContext, primitive: ResourceIdx, findings: &[Finding]) 
     }
     let has_remedy = |remedy| findings.iter().any(|finding| finding.remedy == remedy);
     let is_redefined = has_remedy(Remedy::Restart);
-    // A live migration would keep the old parameters in effect.
+    // A live migration would keep the old parameters in effect, so a Rhapsody cluster restarts the primitive instead.
+    // A simulation migrates it, as Pacemaker does.
     let migrates = can_migrate(ctx, primitive) && !(is_redefined && ctx.input.live);
     if let [source] = state.active[..]
         && source != target
@@ -78,6 +81,8 @@ fn choose_route(ctx: PlanContext, primitive: ResourceIdx, findings: &[Finding]) 
     }
 }
 
+/// Whether a live migration is allowed and safe: the primitive is healthy, fully started and not promoted, has
+/// nothing left over from an earlier migration, and all its nodes are up.
 fn can_migrate(ctx: PlanContext, primitive: ResourceIdx) -> bool {
     let state = &ctx.observed[primitive];
     ctx.config[primitive].allow_migrate
@@ -218,7 +223,8 @@ impl Lifecycle<'_> {
     /// The obstacle, if any, to a start or promote that placement has chosen.
     fn activation_obstacle(&self) -> Option<Obstacle> {
         let state = &self.ctx.observed[self.primitive];
-        // A primitive that only a lost ticket has frozen still satisfies the orders of its dependents.
+        // A blocked primitive cannot start. The exception is a healthy one that only a lost ticket has frozen: it
+        // keeps running, and an obstacle here would stop the resources that are ordered after it.
         if state.blocked && (state.failed || !state.frozen) {
             return Some(Obstacle::Frozen);
         }

@@ -8,7 +8,10 @@ use crate::config::{self, NodeIdx, Operation, ResourceIdx, Role};
 use crate::observe::{History, Record, Verdict};
 use crate::plan::PlanContext;
 
-/// The steps that begin or cancel the configured recurring operations of a primitive.
+/// The steps that begin or cancel the configured recurring operations of a primitive. There are none if it is blocked
+/// or in maintenance, and none on a node in maintenance.
+///
+/// An operation with `role=Stopped` runs on the nodes where the primitive is not to be active.
 pub(super) fn steps(
     ctx: PlanContext,
     primitive: ResourceIdx,
@@ -20,7 +23,8 @@ pub(super) fn steps(
     if state.blocked || state.maintenance {
         return steps;
     }
-    // An unmanaged primitive in a half-done migration still counts as being on the source.
+    // The node on which the primitive is active after the transition. An unmanaged primitive does not finish a
+    // half-done migration, so for it that is the source.
     let target = ctx.placement[primitive].node;
     let active_node = if state.managed { target } else { target.and(ctx.current(primitive)) };
     for (position, operation) in resource.operations.iter().enumerate() {
@@ -81,7 +85,7 @@ impl RecurringOperation<'_> {
             });
         }
         let needs_cancel = self.is_running(node)
-            && !self.ends_anyway(node)
+            && !self.is_cancel_unneeded(node)
             && fencings[node.index()].is_none()
             && can_act_on(ctx, node);
         let cancel = Task::Cancel(Recurring::Configured(position));
@@ -94,8 +98,12 @@ impl RecurringOperation<'_> {
         Step::for_resource(self.primitive, Task::Monitor(self.position), Some(node), need)
     }
 
-    /// Whether the operation needs no cancel, because a stop or a promote of the primitive ends it too.
-    fn ends_anyway(&self, node: NodeIdx) -> bool {
+    /// Whether an operation of the primitive's old role ends without a cancel, because a stop or a promote ends it
+    /// too. That is so in two cases:
+    /// - The operation has failed, and the primitive is stopped and then brought to a higher role.
+    /// - The operation is due to be restarted, and the primitive either is not going to a lower role or restarts
+    ///   because its parameters have changed.
+    fn is_cancel_unneeded(&self, node: NodeIdx) -> bool {
         let state = &self.ctx.observed[self.primitive];
         let next_role = self.ctx.placement[self.primitive].role;
         let is_recovered = state.must_stop && next_role > state.role && self.has_failed(node);
@@ -108,6 +116,8 @@ impl RecurringOperation<'_> {
         self.findings.contains(&Finding { node, remedy })
     }
 
+    /// Whether the history has a result of the operation since the primitive last started on the node, or, for
+    /// `role=Stopped`, since it last started or stopped. A failed result counts; a pending or cancelled one does not.
     fn is_running(&self, node: NodeIdx) -> bool {
         let RecurringOperation { ctx, primitive, operation, .. } = *self;
         let Some(history) = ctx.observed[primitive].history(node) else { return false };
@@ -130,14 +140,19 @@ impl RecurringOperation<'_> {
     }
 }
 
+/// The records from the last start or stop on; all of them if there is neither.
 fn since_last_start_or_stop(records: &[Record]) -> &[Record] {
     let is_start_or_stop = |record: &Record| matches!(record.task, config::Task::Start | config::Task::Stop);
     &records[records.iter().rposition(is_start_or_stop).unwrap_or(0)..]
 }
 
-/// The operations since the primitive last became active on a node, that one included; none if it has
-/// stopped since. A history keeps only the latest one-time operation, so a probe that found the primitive, a
-/// promote or a demote has to stand in for a start that is gone.
+/// The records since the primitive last became active on a node, including the one that made it so.
+///
+/// Only records after the last successful stop are considered. The result begins at the last start or `migrate_from`
+/// among them. A history keeps only the latest one-time operation, so that entry may be gone. The result then begins
+/// at the last promote or demote, or else, if a probe found the primitive active, right after the stop.
+///
+/// Without any such record, the result is empty if the primitive was stopped, and otherwise the whole history.
 pub(super) fn records_since_start<'a>(ctx: PlanContext<'a>, history: &History) -> &'a [Record] {
     use config::Task::{Demote, MigrateFrom, Promote, Start, Stop};
     let records = ctx.observed.records(history);

@@ -9,7 +9,12 @@ use crate::steps::{Need, Obstacle, StepIdx, Task};
 const NO_NODE: &str = "node availability";
 
 impl Summarizer<'_> {
-    /// Why the step is needed, or else why it is blocked.
+    /// The reason to show for a step. The first of these that applies is used:
+    /// - a lack of quorum;
+    /// - changed parameters, unless the primitive has failed or needs neither quorum nor fencing;
+    /// - a colocation that blocks the step and prevails over other causes;
+    /// - the step that makes this one required;
+    /// - whatever blocks the step.
     pub(super) fn reason(self, step: StepIdx) -> Option<String> {
         let Summarizer { ctx, plan, primitive } = self;
         match plan.steps[step].obstacle {
@@ -40,7 +45,7 @@ impl Summarizer<'_> {
         if self.lacks_partner(start) {
             return None;
         }
-        if self.stops_for_previous_member(start) {
+        if self.reports_stop_of_previous_member(start) {
             return self.reason(stop);
         }
         if self.is_blocked(stop) {
@@ -55,9 +60,12 @@ impl Summarizer<'_> {
         Some(self.describe("unmigrateable", self.plan.resolution.cause(Fact::Blocked(arrival))?))
     }
 
-    /// A member of a group goes down both because the one before it stops, and because that one cannot start. The
-    /// summary alternates between these two reasons along the group (conformance case `cloned-group-stop`).
-    fn stops_for_previous_member(self, start: StepIdx) -> bool {
+    /// Whether a group member is reported as stopping because of the stop of the member before it.
+    ///
+    /// Such a member has two valid reasons: the previous member stops, and the previous member cannot start.
+    /// `crm_simulate` alternates between them along the group (conformance case `cloned-group-stop`). To match that,
+    /// the first reason is used if the chain of steps that make this start required has an even length.
+    fn reports_stop_of_previous_member(self, start: StepIdx) -> bool {
         let (steps, config) = (&self.plan.steps, self.ctx.config);
         let parent = |step: StepIdx| steps[step].resource.and_then(|rsc| config[rsc].parent);
         let Some(group) = parent(start).filter(|&group| config[group].as_group().is_some()) else {
