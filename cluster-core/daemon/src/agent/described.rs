@@ -59,7 +59,7 @@ pub fn read(resource: &ActionResource, finished: &Finished) -> Described {
         (RELOAD_AGENT, None)
     };
     let secret = parameters_where(&doc, |parameter, name| {
-        SECRET_PARAMETERS.contains(&name) || doc.attr(parameter, "private") == Some("1")
+        SECRET_PARAMETERS.contains(&name) || is_true(parameter, "private")
     });
     Described { agent: Agent { name, fixed, secret }, reload: reload.to_owned() }
 }
@@ -93,15 +93,18 @@ mod tests {
     use super::*;
     use crate::agent::tests::finished;
 
-    /// Reads the metadata of an agent that has these actions, and whose call has ended with `end`.
-    fn describe(actions: &[&str], end: End) -> Described {
-        let resource = ActionResource {
+    fn dummy_resource() -> ActionResource {
+        ActionResource {
             id: "d".into(),
             long_id: None,
             class: "ocf".into(),
             provider: Some("pacemaker".into()),
             agent: "Dummy".into(),
-        };
+        }
+    }
+
+    /// Reads the metadata of an agent that has these actions, and whose call has ended with `end`.
+    fn describe(actions: &[&str], end: End) -> Described {
         let actions: String = actions.iter().map(|name| format!("<action name='{name}'/>")).collect();
         let metadata = format!(
             "<?xml version='1.0'?>
@@ -115,7 +118,7 @@ mod tests {
               <actions>{actions}</actions>
             </resource-agent>"
         );
-        let described = read(&resource, &finished(end, &metadata, ""));
+        let described = read(&dummy_resource(), &finished(end, &metadata, ""));
         assert_eq!(described.agent.name, "ocf:pacemaker:Dummy");
         described
     }
@@ -128,6 +131,20 @@ mod tests {
             assert_eq!(agent.fixed.unwrap(), ["state"]);
             assert_eq!(agent.secret, ["passwd"]);
         }
+    }
+
+    #[test]
+    fn a_parameter_is_secret_if_private_is_1_or_true() {
+        let metadata = "<resource-agent name='Dummy'>
+              <parameters>
+                <parameter name='key' private='1'/>
+                <parameter name='token' private='true'/>
+                <parameter name='host' private='0'/>
+                <parameter name='port' private='false'/>
+              </parameters>
+            </resource-agent>";
+        let described = read(&dummy_resource(), &finished(End::Exited(0), metadata, ""));
+        assert_eq!(described.agent.secret, ["key", "token"]);
     }
 
     #[test]
