@@ -53,6 +53,7 @@ pub fn destroy(group: &Path) -> Result<()> {
     if !group.is_dir() {
         return Ok(());
     }
+    // If this fails and processes remain, the removal below times out and reports them.
     let _ = fs::write(group.join("cgroup.kill"), "1");
     let deadline = Instant::now() + KILL_TIMEOUT;
     while !remove_tree(group) {

@@ -1,5 +1,7 @@
-//! Copies the host's files to a node's disk. Entries that the user cannot read are skipped, so that a lab also works
-//! without root.
+//! Copies the host's files to a node's disk, as far as possible.
+//!
+//! An ordinary user cannot read all of /etc and /var, or give files to other users. So that a lab also works without
+//! root, an entry that cannot be read or written is skipped without an error.
 
 use std::fs::{self, FileType, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
@@ -22,7 +24,8 @@ pub enum Entries {
     All,
 }
 
-/// Recreates `target` with the subdirectories of `host_dir` but none of its files.
+/// Deletes `target`, and creates it again with the subdirectories of `host_dir` but none of its files. If `host_dir`
+/// does not exist, `target` is left empty. Fails only if `target` itself cannot be created.
 pub fn skeleton(host_dir: &Path, target: &Path) -> Result<()> {
     let _ = fs::remove_dir_all(target);
     make_dir(target)?;

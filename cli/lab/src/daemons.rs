@@ -50,8 +50,11 @@ pub fn set_password(state: &State, node: &str) -> Result<()> {
         .with_context(|| format!("cannot set the password of hacluster on {node}"))
 }
 
-/// Starts a node's pcsd, or lets its systemd do so, and waits until it accepts connections. Does not wait for the
-/// cluster.
+/// Starts a node's pcsd, or lets its systemd do so, and waits until it accepts connections. Then links the tools
+/// such as `pcs` in the node. Does not wait for the cluster.
+///
+/// A systemd node is first given time to finish booting. Nothing else is done if the lab is bare, if the node's unit
+/// for pcsd is disabled, or if pcsd is not installed, which `lab up` reports with [`missing_pcsd_warning`].
 pub fn start(dir: &Dir, node: &str) -> Result<()> {
     let state = State::load(dir)?;
     if state.systemd {
@@ -92,7 +95,7 @@ fn wait_for_pcsd(node: &str, init: Process) -> Result<()> {
 }
 
 /// Links `pcs`, `crm`, `crm_mon` and the other tools to Rhapsody, as the packages do. Otherwise a user who follows a
-/// guide in a node would find none, or the host's.
+/// guide in a node would find none, or the host's. Does nothing if the program `rhapsody` is not found.
 fn link_tools(state: &State, node: &str) -> Result<()> {
     if programs::find(&state.program, "rhapsody").is_none() {
         return Ok(());
@@ -123,7 +126,7 @@ fn log_path(init: Process, name: &str) -> PathBuf {
     path_on_host(init, "/var/log/rhapsody").join(name)
 }
 
-/// Returns the last lines of a short log as one line.
+/// Returns the last lines of a log as one line, for an error message. It is empty if the log cannot be read.
 fn tail(path: &Path) -> String {
     let mut bytes = Vec::new();
     if let Ok(mut file) = File::open(path) {

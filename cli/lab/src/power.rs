@@ -10,7 +10,7 @@ use crate::state::{State, lock};
 use crate::unshare::{self, Kind};
 use crate::{background, firewall, monotonic_us, net, programs};
 
-/// How often `pause` looks for processes that were forked while it stopped the others.
+/// How many times `pause` looks for processes that were forked while it stopped the others.
 const PAUSE_SCANS_MAX: usize = 100;
 
 /// Creates a node's namespaces, mounts and link. Call [`crate::daemons::start`] afterwards.
@@ -51,7 +51,7 @@ pub fn expire_watchdog(dir: &Dir, node: &str, init: Process) -> Result<()> {
     Ok(())
 }
 
-/// The caller must hold the lab's lock.
+/// Does the work of [`crash`], and returns the same time. The caller must hold the lab's lock.
 fn cut_power(dir: &Dir, mut state: State, node: &str) -> Result<u64> {
     let Some(init) = state.node(node)?.init.filter(|init| init.is_alive()) else {
         // The node is already off. Clearing `init` also keeps a node that is in the middle of a reboot from starting

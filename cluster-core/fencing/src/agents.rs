@@ -63,8 +63,10 @@ impl Agent {
     }
 }
 
-/// Whether the agent's `status` is a power state. Agents for storage and network ports have no `reboot`, and an agent
-/// that does not declare `status` might do anything when it gets that action.
+/// Whether the agent's `status` action reports the power state of a machine. False if the metadata is invalid.
+///
+/// The agent must declare `status`, or it might do anything when it gets that action. It must also declare `reboot`,
+/// and no action that runs on the target. That rules out agents which only cut off storage or a network port.
 pub fn reports_power(metadata: &str) -> bool {
     Metadata::parse_any(metadata).is_ok_and(|metadata| {
         metadata.has_action("status")

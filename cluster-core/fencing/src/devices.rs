@@ -92,7 +92,8 @@ impl Device {
         self.param(&format!("pcmk_{action}_action")).is_some_and(|other| other != action)
     }
 
-    /// Whether `status` is ruled out as the fallback for a failed `list`.
+    /// Whether `pcmk_host_check=dynamic-list` is set explicitly. If the agent's `list` action fails, the caller must
+    /// then not try `status` instead.
     pub fn must_list(&self) -> bool {
         self.param("pcmk_host_check") == Some("dynamic-list")
     }
@@ -111,8 +112,13 @@ impl Device {
         params
     }
 
-    /// Names the target in `pcmk_host_argument`, unless that parameter is configured under any of its names.
-    /// Agents take the last of two lines for one option, so a second one could switch off another machine.
+    /// Adds the parameters that select the target: `nodename`, and the host argument. That is the parameter which
+    /// `pcmk_host_argument` names, by default `port` or `plug`; `none` means that there is none.
+    ///
+    /// The host argument is set to the target's [`port`](Self::port), unless the user has configured a fixed value for
+    /// it, under any of its aliases. That value is then passed alone: agents take the last of two lines for one option,
+    /// so a second line could switch off another machine. A configured value is dropped if it is empty, is `dynamic`,
+    /// or is the port that `pcmk_host_map` gives to another node.
     fn add_target(&self, params: &mut BTreeMap<String, String>, node: &str, agent: &Agent) {
         params.insert("nodename".to_owned(), node.to_owned());
         let default_argument = if agent.plug { "plug" } else { "port" };
@@ -134,18 +140,20 @@ impl Device {
         }
     }
 
-    /// `pcmk_ACTION_timeout`, or `default` if that is not set.
+    /// `pcmk_ACTION_timeout`, or `default` (in milliseconds) if that is not set, is 0 or is invalid.
     pub fn timeout_ms(&self, action: &str, default: u64) -> u64 {
         self.duration_ms(&format!("pcmk_{action}_timeout")).unwrap_or(default)
     }
 
-    /// `pcmk_ACTION_retries`: how often an action is tried in all, as Pacemaker counts it.
+    /// `pcmk_ACTION_retries`: how often an action is tried in all, as Pacemaker counts it. The result is at
+    /// least 1. A missing or invalid value gives the default, so that a typo does not prevent fencing.
     pub fn tries(&self, action: &str) -> u32 {
         let configured = self.param(&format!("pcmk_{action}_retries")).and_then(|n| n.trim().parse().ok());
         configured.unwrap_or(DEFAULT_TRIES).max(1)
     }
 
     /// `pcmk_action_limit`: how many actions may run on the device at once. The value -1 means no limit.
+    /// Any other value that is not a positive number gives the default of 1.
     pub fn limit(&self) -> usize {
         match self.param("pcmk_action_limit").and_then(|n| n.trim().parse::<i64>().ok()) {
             Some(-1) => usize::MAX,
@@ -159,8 +167,9 @@ impl Device {
         self.param("pcmk_delay_base").or(self.param("pcmk_delay_max")).is_some()
     }
 
-    /// The delay before fencing a node: `pcmk_delay_base`, for all targets or by node (`n1:5s;n2:0`), plus a random
-    /// part up to `pcmk_delay_max`. `random` is any random number.
+    /// The delay before fencing a node. It is `pcmk_delay_base`, which is one duration or a map by node (`n1:5s;n2:0`).
+    /// If `pcmk_delay_max` is greater, `random`, which may be any number, selects a delay between the two. A smaller
+    /// `pcmk_delay_max` caps the delay. Invalid durations count as not set.
     pub fn delay_ms(&self, node: &str, random: u64) -> u64 {
         let base_ms = self.base_delay_ms(node).unwrap_or(0);
         match self.duration_ms("pcmk_delay_max") {

@@ -18,7 +18,11 @@ pub struct Member {
     pub comes_on: bool,
 }
 
-/// The levels for a node, in order. Without a topology every device is a level of its own.
+/// The levels to try for `action` on `node`, in order. The first of these rules that applies decides:
+///
+/// 1. To unfence, all devices with `provides=unfencing` that may cover the node form a single level.
+/// 2. If the fencing topology has levels for the node, they are used, even if they name devices not in `devices`.
+/// 3. Otherwise each device that may cover the node is a level of its own.
 pub fn levels(cib: &Cib, devices: &[Device], node: &str, action: FenceAction) -> Vec<Level> {
     let member = |id: &str| {
         let device = devices.iter().find(|device| device.id == id);
@@ -57,6 +61,7 @@ fn configured_levels<'a>(cib: &'a Cib, node: &str) -> BTreeMap<u32, Vec<&'a str>
     };
     let mut levels: BTreeMap<u32, Vec<&str>> = BTreeMap::new();
     for level in elements().filter(|e| has_same_target(cib, *e, first)) {
+        // A level without a valid index joins level 1 rather than being dropped.
         let index = cib.attr(level, "index").and_then(|index| index.parse().ok()).unwrap_or(1);
         let ids = cib.attr(level, "devices").unwrap_or_default().split(',').map(str::trim);
         levels.entry(index).or_default().extend(ids.filter(|id| !id.is_empty()));

@@ -21,6 +21,11 @@ use rhapsody_scheduler::{Cluster, Input};
 /// share the same causes.
 const EXPLAINED_MAX: usize = 20;
 
+/// The [`LossCause::code`] for the loss of quorum.
+pub const QUORUM_CODE: &str = "quorum";
+/// The [`LossCause::code`] for a node that cannot be fenced.
+pub const FENCING_CODE: &str = "fencing";
+
 /// The cause for a service in this role whose failure no monitor would detect.
 pub fn unmonitored(id: &str, role: Role) -> LossCause {
     // Each monitor of a resource needs its own interval.
@@ -33,7 +38,8 @@ pub fn unmonitored(id: &str, role: Role) -> LossCause {
         .about(id, None)
 }
 
-/// Explains the `lost` services. The result is empty if the loss of quorum already explains all of them.
+/// Explains the `lost` services. The result is empty if no member is left or quorum is lost, because the causes in
+/// `state.events` then explain all of them.
 pub fn loss_causes(
     base: &Baseline,
     cib: &Cib,
@@ -41,7 +47,7 @@ pub fn loss_causes(
     broken: &Broken,
     lost: &[String],
 ) -> Vec<LossCause> {
-    let has_lost_quorum = state.events.causes.iter().any(|cause| cause.code == "quorum");
+    let has_lost_quorum = state.events.causes.iter().any(|cause| cause.code == QUORUM_CODE);
     let needs_quorum = base.state.cluster.config.settings.no_quorum != NoQuorum::Ignore;
     if state.members().is_empty() || (has_lost_quorum && needs_quorum) {
         return Vec::new();

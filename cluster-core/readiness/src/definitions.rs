@@ -13,6 +13,7 @@ pub fn definitions(cib: &Cib) -> BTreeMap<String, String> {
 }
 
 fn digest(cib: &Cib, primitive: Element) -> String {
+    // Without a template, the primitive's parameters enter the text twice, which does not affect comparisons.
     let template_or_self = devices::kind(cib, primitive);
     let mut text: String =
         ["class", "provider", "type"].iter().filter_map(|name| cib.attr(template_or_self, name)).collect();

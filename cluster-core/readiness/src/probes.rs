@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 
 /// The OCF exit code for a generic error.
 pub const GENERIC_ERROR: i32 = 1;
-/// The prefix of the text of [`ResourceProblem::Missing`] if the missing item is an agent.
+/// The prefix of the text of [`ResourceProblem::Missing`] if the missing item is an OCF agent. The API has no field
+/// for that, and it matters because a resource without its agent cannot be stopped either.
 const MISSING_AGENT_PREFIX: &str = "the agent ocf:";
 
 /// The reason why a start would fail, and the suggested fix.
@@ -62,7 +63,8 @@ impl Probes {
                 let key = ResourceOnNode::new(id, node);
                 match interpreter.interpret(id, node, problem) {
                     Interpretation::Fails(obstacle) => _ = probes.obstacles.insert(key, obstacle),
-                    // The spare has everything that the service uses on its active node.
+                    // The probe is inconclusive, but a comparison has shown that this node has everything that the
+                    // service uses where it runs now. So the start is expected to work.
                     Interpretation::ProvesNothing(_) if site.alike.contains(&(id.clone(), node.clone())) => {}
                     Interpretation::ProvesNothing(reason) | Interpretation::MayFail(reason) => {
                         probes.unknown.insert(key, reason);
@@ -149,7 +151,7 @@ impl Interpreter<'_> {
     }
 
     /// The resource that best explains the validation error, among those that start before `id` and do not run on
-    /// the node.
+    /// the node. Returns how certain that explanation is, and the resource's id.
     fn missing_provider(&self, id: &str, node: &str, error: &str) -> Option<(Explains, &str)> {
         let config = &self.cluster.config;
         let failed = config.resource_or_instance(id)?;
@@ -160,6 +162,7 @@ impl Interpreter<'_> {
             Some((certainty, config[provider].name.as_str()))
         };
         let predecessors = self.order.predecessors(failed).into_iter();
+        // The tuples compare by certainty first. Among equally certain ones, the id that sorts last is named.
         predecessors.filter(|&provider| !self.is_serving(provider, node)).filter_map(rate).max()
     }
 
@@ -172,7 +175,8 @@ impl Interpreter<'_> {
     }
 }
 
-/// A validation error without the node's name, times and process ids.
+/// Makes validation errors of different nodes comparable, by removing the node's name and all digits, which covers
+/// times and process ids.
 fn normalized(error: &str, node: &str) -> String {
     error.replace(node, "").replace(|c: char| c.is_ascii_digit(), "")
 }

@@ -1,6 +1,7 @@
 //! Applies the quorum rules of the node crate to sets of node names.
 
 use crate::Site;
+use crate::causes::QUORUM_CODE;
 use crate::services::Names;
 use rhapsody_api::readiness::{LossCause, WitnessState};
 use rhapsody_node::config::CorosyncConf;
@@ -10,6 +11,7 @@ use rhapsody_scheduler::Cluster;
 use rhapsody_witness::{Settings, TieBreaker};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The suggested command for a cluster that needs one more vote.
 pub const ADD_WITNESS_FIX: &str = "rhapsody quorum device add model net host=HOST algorithm=ffsplit";
 
 /// Whether the nodes can reach the witness, if one is configured.
@@ -43,6 +45,7 @@ impl Votes {
         let ids = votes.ids(members);
         // A cluster that has quorum has satisfied `wait_for_all`.
         votes.memory.waited = cluster.observed.quorate;
+        // The current members are assumed to be the last quorate view, and the only nodes seen in this boot.
         votes.memory.last_quorate = ids.clone();
         votes.memory.met = ids;
         if let Some(expected) = site.expected_votes {
@@ -51,8 +54,9 @@ impl Votes {
         votes
     }
 
-    /// If the running cluster expects other votes than corosync.conf implies, then either `last_man_standing` has
-    /// dropped the absent nodes, or an administrator has set the number.
+    /// Makes the model agree with the votes that the running cluster expects, if corosync.conf implies another number.
+    /// With `last_man_standing`, the difference is taken to mean that the absent nodes were dropped from the expected
+    /// votes. Without it, an administrator must have set the number.
     fn adopt_expected_votes(&mut self, expected: u32, members: &Names) {
         let configured = self.count(members, WitnessReach::Unreachable);
         // Corosync does not expect the votes of a device that is not registered.
@@ -61,8 +65,10 @@ impl Votes {
             return;
         }
         if self.options().last_man_standing {
+            // Only the votes of these nodes count from now on.
             self.memory.standing = self.ids(members);
         } else {
+            // `ordered` is the administrator's override of the expected votes.
             self.memory.ordered = expected;
         }
     }
@@ -139,7 +145,8 @@ impl Votes {
             format!("quorum is lost: {total} of {expected} votes remain, and {quorum} are needed")
         };
         let fix = self.quorum_fix(members, failed);
-        let mut causes = vec![LossCause { resource: None, node: None, code: "quorum".to_owned(), text, fix }];
+        let mut causes =
+            vec![LossCause { resource: None, node: None, code: QUORUM_CODE.to_owned(), text, fix }];
         for (node, problem) in self.witness_problems.iter().filter(|(node, _)| members.contains(*node)) {
             causes.push(LossCause {
                 resource: None,

@@ -22,6 +22,10 @@ const EXTRA_ROUNDS: usize = 8;
 
 /// Simulates the reaction to `broken`, and leaves the final status in `cib`. `detected_ms` is when the cluster begins
 /// to react.
+///
+/// The simulation ends when a transition changes nothing or no member is left. A cluster that never settles, for
+/// example because it retries a failing start for ever, is cut off after a limited number of rounds. That is not an
+/// error: the state reached by then is the result, and a service that has not started in it counts as lost.
 pub fn run(base: &Baseline, cib: &mut Cib, broken: &Broken, detected_ms: u64) -> State {
     let mut run = Run {
         base,
@@ -89,8 +93,10 @@ impl Run<'_> {
         self.down.is_subset(&self.broken.stopping)
     }
 
+    /// Which watchdog resets the remaining members are safe from, given their quorum.
     fn quorum_support(&self) -> QuorumSupport {
-        // With the embedded engine, a clean stop that ends quorum stops all resources first, and disarms the watchdogs.
+        // If the embedded engine loses quorum only because nodes were stopped cleanly, the remaining nodes stop their
+        // resources and disarm their watchdogs, so they are not reset.
         let is_disarmed = self.base.is_embedded
             && self.has_only_clean_stops()
             && self.broken.witness == WitnessReach::Reachable;

@@ -13,7 +13,9 @@ pub struct StartOrder<'a> {
 }
 
 impl<'a> StartOrder<'a> {
-    /// Each member of a colocation set counts as earlier than all other members.
+    /// Reads the orders and colocations. An order puts each of its resources after those that it names earlier. A
+    /// colocation of two resources puts `with-rsc` first. The direction of a colocation with resource sets is not
+    /// evaluated: each of its members counts as earlier than all the others.
     pub fn new(cib: &'a Cib, config: &'a Config) -> StartOrder<'a> {
         let mut earlier: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for constraint in constraints::elements(cib) {

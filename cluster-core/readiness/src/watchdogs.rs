@@ -17,14 +17,16 @@ const PROGRAM_ATTRIBUTE: &str = "#program";
 pub struct Watchdog {
     /// The settings with which it is armed.
     pub armed: Announcement,
-    /// The paths of the disks that the node can read.
+    /// The paths of the disks that the node can read. One disk may be listed under several paths, such as its symbolic
+    /// links, so there can be more entries than `armed.disks`.
     pub disks: Vec<String>,
-    /// The node resets itself without its disks even while it has quorum.
+    /// The node resets itself if it loses its disks, even while it has quorum, as with `SBD_PACEMAKER=no`.
     needs_disks: bool,
 }
 
 impl Watchdog {
-    /// The number of disks that the node can still read when those in `failed` are gone.
+    /// The number of disks that the node can still read when those in `failed` are gone. Paths are counted, up to the
+    /// number of disks that the node has.
     pub fn readable_disks(&self, failed: &Names) -> usize {
         self.disks.iter().filter(|disk| !failed.contains(*disk)).count().min(self.armed.disks)
     }
@@ -79,12 +81,13 @@ impl Watchdogs {
         for (node, state) in cluster.config.nodes.iter().zip(&cluster.observed.nodes) {
             let name = node.name.to_string();
             let probed = site.probed(&name);
-            // The embedded engine publishes an armed watchdog, and the disks that an sbd daemon reads.
-            let publishes_none =
+            // A node of the embedded engine publishes its armed watchdog, or the disks of a separate sbd daemon, as
+            // attributes. If it has neither, it is known to be unarmed even without a probe.
+            let is_embedded_without_sbd =
                 state.attr(PROGRAM_ATTRIBUTE).is_some() && state.attr(sbd::DISKS_ATTRIBUTE).is_none();
             if let Some(watchdog) = Watchdog::read(state, probed) {
                 by_node.insert(name, watchdog);
-            } else if probed.is_some() || publishes_none {
+            } else if probed.is_some() || is_embedded_without_sbd {
                 unarmed.insert(name);
             } else if has_watchdog_timeout && !node.is_remote() {
                 // Pacemaker accepts `stonith-watchdog-timeout` only on nodes that run sbd.
@@ -106,7 +109,8 @@ impl Watchdogs {
         self.get(node).is_some_and(|watchdog| watchdog.armed.is_diskless())
     }
 
-    /// The sbd disks, each under the first of its paths, as listed by the node that can read the most.
+    /// The paths of the sbd disks whose failure is predicted. They come from the node that can read the most disks. Its
+    /// list may include aliases, so only as many paths are taken as it has disks.
     pub fn disks(&self) -> Names {
         let best_connected =
             self.by_node.values().max_by_key(|watchdog| watchdog.readable_disks(&Names::new()));

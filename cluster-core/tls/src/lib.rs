@@ -80,7 +80,8 @@ impl Trust {
     }
 }
 
-/// Accepts exactly the pinned certificate, or any one where none is pinned yet, and records which it saw.
+/// Like [`Trust::client_config`], without authorities: accepts only the certificate with the fingerprint `pin`, or any
+/// certificate if `pin` is `None`.
 pub fn tls_config(pin: Option<&str>) -> Result<(rustls::ClientConfig, Seen), rustls::Error> {
     client_config(Trust { pin: pin.map(str::to_owned), ..Trust::default() })
 }

@@ -63,8 +63,10 @@ impl AsFd for Device {
 }
 
 impl Device {
-    /// Opens and arms the device. It writes nothing to a file that is not a watchdog, and disarms a watchdog that it
-    /// refuses.
+    /// Opens and arms the device.
+    ///
+    /// Fails for a file that is not a watchdog, without writing to it. Also fails, after disarming it, for a watchdog
+    /// that would stop if this process crashed: one whose driver has neither magic close nor `nowayout`.
     pub fn open(path: &Path) -> Result<Device> {
         let file =
             OpenOptions::new().write(true).custom_flags(libc::O_NONBLOCK | libc::O_NOCTTY).open(path)?;
@@ -96,6 +98,7 @@ impl Device {
         let mut value = i32::try_from(seconds).unwrap_or(i32::MAX);
         // SAFETY: both requests take a pointer to an int.
         unsafe {
+            // A driver with a fixed timeout refuses this, and the next request then returns that timeout.
             let _ = ioctl(&self.0, Updater::<SET_TIMEOUT, i32>::new(&mut value));
             ioctl(&self.0, Updater::<GET_TIMEOUT, i32>::new(&mut value))?;
         }
@@ -120,7 +123,7 @@ impl Device {
         self.0.metadata().is_ok_and(|file| file.file_type().is_char_device())
     }
 
-    /// False if the driver was loaded with `nowayout`.
+    /// False if the driver was loaded with `nowayout`. True if sysfs does not show that, as for an emulated device.
     pub fn can_be_disarmed(&self) -> bool {
         let directory = if self.info().is_ok_and(|info| is_ipmi(&info)) {
             Some("/sys/module/ipmi_watchdog/parameters".into())

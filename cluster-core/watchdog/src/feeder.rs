@@ -1,6 +1,21 @@
 //! Decides whether the watchdog is fed. Times are milliseconds on the machine's monotonic clock.
 //!
 //! Every reason to feed has a deadline, so a component that fails or stalls leads to a reset without having to act.
+//!
+//! The watchdog is fed if all of these hold:
+//! - No poison pill or order to reset has arrived.
+//! - The node process, if it exists, has renewed its [`Lease`] in time.
+//! - The node is idle, or its quorum is confirmed, or it has recently read enough of its sbd disks to see any pill.
+//!
+//! A disk is identified by its index in `SBD_DEVICE`.
+//!
+//! # Late disks
+//!
+//! A disk that did not respond when the watchdog was armed is *late*. When it appears, the node's slot on it is
+//! cleared, because it may still hold the pill that ended the previous boot. But the erased pill could also be a new
+//! one. A new pill is written to a majority of the disks, so it would show up on another disk too. A late disk from
+//! which a pill may have been erased therefore counts as readable only after every other disk has been read again,
+//! at least [`timing::disk_lease_ms`] later, without a pill.
 
 use crate::format::Command;
 use crate::{Announcement, disks_to_read, timing};
@@ -34,7 +49,8 @@ pub enum Action {
     /// Kept for compatibility. [`Feeder::decide`] never returns it, because another program could open a closed device
     /// and feed it.
     FeedAndClose,
-    /// The node is fenced, and the device may be fed one last time to give it the shortest timeout.
+    /// The node is fenced with this command: set the device's shortest timeout, so that the reset comes sooner. That
+    /// also feeds the device, so this is returned only once, and only while feeding would otherwise be allowed.
     Hasten(Command),
     /// Do not touch the device; even opening it feeds it.
     Starve(Cause),
@@ -79,8 +95,7 @@ pub enum Reset {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Memory {
-    /// The indices of the late disks: those that were missing at the start, and do not count yet. The first read of
-    /// such a disk clears the node's slot on it.
+    /// The indices of the late disks that do not count as readable yet; see the [module documentation](self).
     pub late_disks: BTreeSet<usize>,
     /// The time of the last feeding, while the watchdog is being starved.
     pub starved_since: Option<u64>,
@@ -90,11 +105,13 @@ pub struct Memory {
 #[derive(Debug, Clone)]
 pub struct Feeder {
     timeout_s: u32,
-    /// For each disk, the time until which its last read vouches that the slot holds no pill.
+    /// For each disk, the time until which it counts as readable: the start of its last read that found no pill, plus
+    /// [`timing::disk_lease_ms`]. It is 0 before the first such read.
     clear_until: Vec<u64>,
     /// For each late disk, the time at which a pill may have been cleared from it.
     cleared_at: BTreeMap<usize, u64>,
     memory: Memory,
+    /// The time of the last decision, if that found no [`Cause`] to starve the watchdog other than a pill.
     fed_at: Option<u64>,
     /// The poison pill that was received. It is never withdrawn.
     pill: Option<Command>,
@@ -125,17 +142,19 @@ impl Feeder {
         &self.memory
     }
 
-    /// A pill may have been cleared from this disk. Call it before the [`handle_read`](Self::handle_read) of that read.
-    ///
-    /// On a late disk, that pill is usually from the last boot. A new pill would be on another disk too, so this disk
-    /// counts once all others are still clear some time later.
+    /// Records that the node's slot on `disk` was cleared, which may have erased a pill. This matters only for a
+    /// [late disk](self#late-disks). Call it before the [`handle_read`](Self::handle_read) of the same read.
     pub fn handle_cleared(&mut self, disk: usize, now: u64) {
         if self.memory.late_disks.contains(&disk) {
             self.cleared_at.insert(disk, now);
         }
     }
 
-    /// A read of this node's slot has ended. It counts from its start, because a pill may have been written since.
+    /// Records a successful read of the node's slot, which began at the time `started` and found `command`.
+    ///
+    /// A pill is remembered for good. Any other command makes the disk count as readable for
+    /// [`timing::disk_lease_ms`], unless it is a late disk that still waits for the others. That period begins at
+    /// `started`, because a pill may have been written while the read was in progress.
     pub fn handle_read(&mut self, disk: usize, started: u64, command: Command) {
         if command.is_pill() {
             self.pill = Some(command);
@@ -150,11 +169,12 @@ impl Feeder {
         }
     }
 
-    /// Whether a pill may have been cleared from this disk, and some other disk has not confirmed yet that there is no
-    /// new one. That takes a read which started at least one lease later, and so is valid until two leases later.
+    /// Whether `disk` is a late disk that was cleared, and some other disk has not yet been read without a pill at
+    /// least one lease after that.
     fn awaits_other_disks(&self, disk: usize) -> bool {
         let Some(cleared_at) = self.cleared_at.get(&disk) else { return false };
         let lease_ms = timing::disk_lease_ms(self.timeout_s);
+        // A read that starts one lease after the clearing sets `clear_until` to two leases after it.
         let mut others = self.clear_until.iter().enumerate().filter(|(other, _)| *other != disk);
         others.any(|(_, until)| *until < cleared_at + 2 * lease_ms)
     }

@@ -56,8 +56,11 @@ impl Announcement {
         self.disks.saturating_sub(lost_disks) >= disks_to_read(self.disks)
     }
 
-    /// Whether the node is certain to see a pill from a fence device that has `written` disks, of which the node reads
-    /// `shared`. The device succeeds once the pill is on a majority of its disks.
+    /// Whether the node is certain to see a poison pill from a fence device. `written` is the number of disks that the
+    /// device is configured with, and `shared` is how many of those are also this node's disks.
+    ///
+    /// The device reports success once the pill is on a majority of its disks, and the node keeps running while it
+    /// reads half of its own. The result is true if any two such sets have a disk in common.
     pub fn receives(&self, written: usize, shared: usize) -> bool {
         // At worst, the device's majority includes all the disks that the node does not share.
         let surely_written = (shared + majority(written)).saturating_sub(written);
@@ -77,7 +80,8 @@ pub fn majority(disks: usize) -> usize {
     disks / 2 + 1
 }
 
-/// The fewest disks that include one of every majority. Of two disks that is one, because a pill needs both.
+/// How many of its disks a node must be able to read to see a pill that is on any [`majority`] of them: half, rounded
+/// up. The minimum of 1 keeps a node without disks from meeting this condition.
 fn disks_to_read(disks: usize) -> usize {
     disks.div_ceil(2).max(1)
 }

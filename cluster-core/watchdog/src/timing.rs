@@ -1,4 +1,6 @@
 //! Derives the other timeouts from the watchdog's, and checks configured ones. Each error suggests a value that fits.
+//!
+//! Throughout, `timeout_s` is the watchdog's timeout, and `token_ms` is the token timeout of corosync.conf.
 
 /// The default of `SBD_WATCHDOG_TIMEOUT`.
 pub const TIMEOUT_DEFAULT_S: u32 = 5;
@@ -18,7 +20,7 @@ fn ms(seconds: u32) -> u64 {
     u64::from(seconds) * 1000
 }
 
-/// How long the watchdog is fed after quorum was last confirmed: a fifth of its timeout.
+/// How long the watchdog is fed after quorum was last confirmed: a fifth of its timeout, but at least a second.
 pub fn lease_ms(timeout_s: u32) -> u64 {
     (ms(timeout_s) / 5).max(LEASE_MIN_MS)
 }
@@ -40,12 +42,14 @@ fn reset_ms(timeout_s: u32) -> u64 {
     2 * ms(timeout_s) + margin_ms
 }
 
-/// How long a node must have been outside of a quorate view to be down.
+/// How long the other nodes must wait, after a diskless node has left their quorate view, before they may treat it as
+/// down. The node can go on feeding until its lease ends, and its watchdog then needs time to reset it.
 pub fn wait_ms(timeout_s: u32) -> u64 {
     lease_ms(timeout_s) + reset_ms(timeout_s)
 }
 
-/// How long a pill must have been on the disks for a node that cannot read it to be down.
+/// How long to wait after writing a poison pill before the target may be treated as down. A target that cannot read
+/// the pill can go on feeding until its disk lease ends, and its watchdog then needs time to reset it.
 pub fn pill_wait_ms(timeout_s: u32) -> u64 {
     disk_lease_ms(timeout_s) + reset_ms(timeout_s)
 }
@@ -55,7 +59,10 @@ pub fn msgwait_ms(timeout_s: u32) -> u64 {
     2 * ms(timeout_s)
 }
 
-/// The shortest timeout in which a survivor regains quorum. `vote_ms` is the longest wait for a witness.
+/// The shortest watchdog timeout that does not reset a healthy node when another one fails.
+///
+/// The healthy node has no confirmation of quorum until it has detected the failure (`token_ms`) and has received the
+/// witness's vote (at most `vote_ms`; 0 without a witness). The result is the next whole second above that sum.
 pub fn timeout_min_s(token_ms: u64, vote_ms: u64) -> u32 {
     u32::try_from(token_ms.saturating_add(vote_ms) / 1000 + 1).unwrap_or(u32::MAX)
 }
@@ -74,7 +81,7 @@ pub fn check_recovery(timeout_s: u32, token_ms: u64, vote_ms: u64) -> Result<(),
     ))
 }
 
-/// Checks a positive `stonith-watchdog-timeout`.
+/// Checks that a positive `stonith-watchdog-timeout` is longer than the watchdog's timeout.
 pub fn check_wait(configured_ms: u64, timeout_s: u32) -> Result<(), String> {
     if configured_ms > ms(timeout_s) {
         return Ok(());

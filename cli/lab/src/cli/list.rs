@@ -36,9 +36,9 @@ fn print_lab(name: &str, state: &State) {
 
 /// The node's power state and faults, such as `on, link down`.
 fn describe_node(node: &NodeState) -> String {
-    let mut notes = vec![if node.is_on() { "on" } else { "off" }];
-    notes.extend(node.watchdog_expired.then_some("watchdog expired"));
-    notes.extend(node.paused.then_some("paused"));
-    notes.extend((!node.link).then_some("link down"));
-    notes.join(", ")
+    let mut conditions = vec![if node.is_on() { "on" } else { "off" }];
+    conditions.extend(node.watchdog_expired.then_some("watchdog expired"));
+    conditions.extend(node.paused.then_some("paused"));
+    conditions.extend((!node.link).then_some("link down"));
+    conditions.join(", ")
 }

@@ -87,13 +87,13 @@ fn unfinished_outage(report: &Report) -> Option<&Outage> {
 fn describe_since_crash(outage: &Outage, crash_us: u64, probe_end_us: u64) -> String {
     let ms_since_crash = |us: u64| (us as f64 - crash_us as f64) / 1000.0;
     let to_us = outage.to_us.unwrap_or(probe_end_us);
-    let end_note = if outage.to_us.is_none() { ", the end of the probe" } else { "" };
-    let late_note = match outage.late_us {
+    let end_remark = if outage.to_us.is_none() { ", the end of the probe" } else { "" };
+    let late_remark = match outage.late_us {
         0 => String::new(),
         us => format!("; the probe itself was late by {} ms", us / 1000),
     };
     format!(
-        "outage {:.0} ms (no answer from {:+.0} ms to {:+.0} ms{end_note}{late_note})",
+        "outage {:.0} ms (no answer from {:+.0} ms to {:+.0} ms{end_remark}{late_remark})",
         (to_us - outage.from_us) as f64 / 1000.0,
         ms_since_crash(outage.from_us),
         ms_since_crash(to_us),

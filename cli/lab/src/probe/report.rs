@@ -95,7 +95,9 @@ pub struct Report {
 
 impl Report {
     /// Reads a raw log. A pause longer than `gap` between two replies is an outage. For a log that is still being
-    /// written, `now` is used as its end.
+    /// written, `now`, in microseconds on the monotonic clock, is used as its end.
+    ///
+    /// Lines that cannot be parsed are skipped, because a probe that is running or was killed may leave a partial one.
     pub fn read(log: &Path, gap: Duration, now: Option<u64>) -> Result<Report> {
         let text = fs::read_to_string(log).with_context(|| format!("cannot read {}", log.display()))?;
         Ok(Report::parse(&text, gap, now))

@@ -1,6 +1,6 @@
 //! Explains why the cluster does not try to recover a service, or why the start that it plans never happens.
 
-use super::{Diagnosis, Loss};
+use super::{Diagnosis, FENCING_CODE, Loss};
 use crate::text::quote;
 use rhapsody_api::readiness::LossCause;
 use rhapsody_cib::Role;
@@ -19,7 +19,7 @@ impl Loss<'_> {
         let id = self.id;
         if config.settings.fencing && !config.can_fence() {
             let text = "fencing is enabled and there is no fence device, so nothing is recovered";
-            Some(Diagnosis::new("fencing", text, "rhapsody stonith create ID AGENT"))
+            Some(Diagnosis::new(FENCING_CODE, text, "rhapsody stonith create ID AGENT"))
         } else if let Some(policy) = self.preventing_on_fail(primitive) {
             let fix = format!("change on-fail of its monitor, which 'rhapsody resource config {id}' shows");
             Some(Diagnosis::new("on-fail", format!("on-fail={policy} keeps it from being recovered"), fix))

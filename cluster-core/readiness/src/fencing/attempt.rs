@@ -1,6 +1,7 @@
 //! Predicts whether the remaining nodes can fence a node, and how long that takes.
 
 use crate::baseline::Baseline;
+use crate::causes::FENCING_CODE;
 use crate::services::Names;
 use crate::state::Broken;
 use crate::text::quote;
@@ -53,7 +54,7 @@ impl Attempt<'_> {
         let cause = |Problem { text, fix }| LossCause {
             resource: None,
             node: None,
-            code: "fencing".to_owned(),
+            code: FENCING_CODE.to_owned(),
             text: format!("{target} cannot be fenced: {text}"),
             fix: Some(fix),
         };

@@ -10,7 +10,8 @@ use rhapsody_fencing::devices::Device;
 use rhapsody_watchdog::{Announcement, majority, timing};
 
 impl Attempt<'_> {
-    /// The time until the target's watchdog is known to have reset it, or the reason why it would not.
+    /// The time until the target's watchdog is known to have reset it, or the reason why it would not. If nothing is
+    /// known about that watchdog, it is assumed to work within `stonith-watchdog-timeout`.
     pub(super) fn watchdog_wait_ms(&self) -> Result<u64, Problem> {
         let base = self.base;
         let Some(configured_ms) = sbd::watchdog_wait_ms(&base.cib, base.site.now) else {
@@ -39,7 +40,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Checks that the embedded engine would stop feeding the watchdog of a target that is cut off.
+    /// Checks that the embedded engine would stop feeding the watchdog of a target that is cut off. It would go on if
+    /// the target has sbd disks to read, or can carry on alone because of `two_node` or `no-quorum-policy=ignore`.
     fn check_reset_without_quorum(&self, armed: &Announcement) -> Result<(), Problem> {
         let base = self.base;
         if !armed.is_diskless() {
@@ -57,7 +59,10 @@ impl Attempt<'_> {
         Ok(())
     }
 
-    /// The wait for an sbd poison pill to take effect; 0 for other devices, and if the watchdog is unknown.
+    /// The time for an sbd poison pill to take effect; 0 if the device is not sbd, or the target's watchdog is unknown.
+    ///
+    /// Fails if the pill would not work: the target's watchdog is not armed or has no disks, no member can write to
+    /// enough disks, or the device writes to a slot that the target does not read.
     pub(super) fn pill_wait_ms(&self, device: &Device) -> Result<u64, Problem> {
         let parameters = device.params.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let Some(sbd::Device { disks, .. }) = sbd::Device::new(&device.id, &device.agent, parameters) else {

@@ -10,8 +10,12 @@ use rhapsody_cib::Cib;
 use rhapsody_scheduler::config::{Config, ResourceIdx};
 use std::collections::BTreeSet;
 
-/// Reports each address that no constraint ties to a service, and that runs on the same node as a promoted instance
-/// without an address.
+/// Reports each IP address that is probably meant to follow a promoted instance, but is not configured to.
+///
+/// That is the case if all of these hold:
+/// - The address is not cloned.
+/// - No constraint or group connects it to anything but other addresses, and no rule on a node attribute places it.
+/// - It runs on the node of a promoted instance that is not connected to any address.
 pub fn findings(base: &Baseline) -> Vec<Finding> {
     let config = &base.state.cluster.config;
     let sets = ConnectedSets::new(&base.cib, config);
@@ -20,6 +24,7 @@ pub fn findings(base: &Baseline) -> Vec<Finding> {
     let (addresses, others): (Vec<_>, Vec<_>) =
         config.units().partition(|&primitive| config[primitive].agent().is_some_and(is_address));
     let sets_with_address: BTreeSet<_> = addresses.iter().copied().map(set_of).collect();
+    // The sets in which an address has something to follow: another kind of resource, or a rule.
     let tied_sets: BTreeSet<_> =
         others.iter().copied().map(set_of).chain(sets_with_rule(&base.cib, &sets)).collect();
     let mut findings = Vec::new();

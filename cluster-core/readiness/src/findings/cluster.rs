@@ -2,6 +2,7 @@
 
 use super::{error, warning};
 use crate::baseline::Baseline;
+use crate::causes::FENCING_CODE;
 use crate::services;
 use crate::text::quote;
 use rhapsody_api::readiness::Finding;
@@ -23,7 +24,7 @@ fn blockers(base: &Baseline) -> Vec<Finding> {
         let text = "This partition has no quorum, so it recovers nothing. It may be the minority of a split";
         findings.push(error("no-quorum", text, "run the check on the other nodes, or start them"));
     }
-    for cause in base.state.events.causes.iter().filter(|cause| cause.code == "fencing") {
+    for cause in base.state.events.causes.iter().filter(|cause| cause.code == FENCING_CODE) {
         findings.push(error("fencing-blocked", cause.text.clone(), cause.fix.clone().unwrap_or_default()));
     }
     if config.settings.fencing && !config.can_fence() && config.units().next().is_some() {

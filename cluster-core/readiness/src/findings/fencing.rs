@@ -10,8 +10,9 @@ use rhapsody_api::readiness::Finding;
 use rhapsody_fencing::devices::Device;
 use std::collections::BTreeMap;
 
-/// The agents of management boards, without the `fence_` prefix. Such a board depends on its node's power supply.
-const BOARD_AGENTS: [&str; 10] =
+/// How the names of agents for management boards begin, after `fence_`. Such a board depends on its node's power
+/// supply. This is wider than the list of the power check, which names only agents whose `status` is trusted.
+const BOARD_AGENT_PREFIXES: [&str; 10] =
     ["ipmilan", "ilo", "idrac", "drac", "imm", "redfish", "amt", "irmc", "rsa", "rsb"];
 
 /// The standard actions of fence agents that take a node down.
@@ -36,6 +37,8 @@ impl Means {
     }
 }
 
+/// Checks each member as a target. One that cannot be fenced at all gets only that warning. There are no findings if
+/// fencing is off or has no device, or if there is no second node to do the fencing.
 pub fn findings(base: &Baseline) -> Vec<Finding> {
     let members = base.state.members();
     if !base.state.cluster.config.can_fence() || base.votes.corosync().nodes.len() < 2 || members.len() < 2 {
@@ -94,6 +97,7 @@ fn dependence_on_boards(target: &str, means: &Means) -> Option<Finding> {
         |id: &&String| means.devices.iter().find(|device| device.id == **id).is_some_and(has_board_agent);
     let mut boards = Names::new();
     for level in means.levels.iter().filter(|level| !level.is_empty()) {
+        // One level without a board is enough to fence the node, so `?` ends the check without a warning.
         boards.insert(level.iter().find(is_board)?.clone());
     }
     if boards.is_empty() {
@@ -112,7 +116,7 @@ fn dependence_on_boards(target: &str, means: &Means) -> Option<Finding> {
 
 fn has_board_agent(device: &Device) -> bool {
     let name = device.agent.strip_prefix("fence_");
-    name.is_some_and(|name| BOARD_AGENTS.iter().any(|board| name.starts_with(board)))
+    name.is_some_and(|name| BOARD_AGENT_PREFIXES.iter().any(|board| name.starts_with(board)))
 }
 
 /// Reports a device whose fixed `plug` or `port` selects the same machine for the target as for another node.
