@@ -8,6 +8,8 @@ use super::xml::add;
 use rhapsody_api::core::{AttributeValue, PRIVATE};
 use rhapsody_cib::{Document, duration};
 
+/// `--set`, `--section`, `--lifetime`, `--quiet` and `--verbose` have no effect. They are accepted so that calls written
+/// for the original tool work.
 const OPTIONS: &[Opt] = &[
     (NO_LETTER, "output-as", Arg::Yes),
     (NO_LETTER, "output-to", Arg::Yes),
@@ -71,7 +73,8 @@ pub fn run(words: &[String]) -> Outcome {
     Ok(Exit::Ok)
 }
 
-/// Returns the time by which the write to the CIB is delayed.
+/// Returns the milliseconds by which the write to the CIB is delayed, or `None` to write at once. A private attribute,
+/// which is never written to the CIB, has the special delay [`PRIVATE`].
 fn parse_dampening(args: &Args) -> Result<Option<u64>, Problem> {
     let parse = |text: &str| {
         duration::parse_ms(text)
@@ -79,7 +82,6 @@ fn parse_dampening(args: &Args) -> Result<Option<u64>, Problem> {
     };
     let delay_ms = args.value("delay").map(parse).transpose()?;
     if args.has("private") {
-        // The core marks a private attribute by a special delay.
         return Ok(Some(PRIVATE));
     }
     // `--update-both` writes its value at once.
@@ -109,7 +111,8 @@ fn update(
     if !args.has("delay") {
         return Err(Problem::usage("--update-delay needs --delay"));
     }
-    // In Rhapsody a delay applies to a single update, so changing it only has a pending value written at once.
+    // Rhapsody does not store a delay with the attribute: each update brings its own. So there is no delay to change,
+    // and `--update-delay` only writes the current value to the CIB at once, in case that write is still delayed.
     let value = live_attributes::current_value(store, name, node)?;
     live_attributes::write(store, name, node, value, None)
 }

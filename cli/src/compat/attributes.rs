@@ -8,6 +8,9 @@ use rhapsody_cib::{Cib, Element, Score, nvpair};
 /// The attributes of `<cib>` that make up its version.
 pub const VERSION_ATTRIBUTES: &[&str] = &["admin_epoch", "epoch", "num_updates"];
 
+/// The beginning of the error for an unknown node, by which [`is_unknown_node`] recognizes it.
+const UNKNOWN_NODE_PREFIX: &str = "Could not map name=";
+
 /// The location of a set of attributes in the CIB.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Location {
@@ -86,12 +89,13 @@ pub fn node_id(cib: &Cib, name: &str) -> Result<String, Problem> {
 }
 
 fn unknown_node(name: &str) -> Problem {
-    Problem::new(Exit::NoSuch, format!("Could not map name={name} to a UUID"))
+    Problem::new(Exit::NoSuch, format!("{UNKNOWN_NODE_PREFIX}{name} to a UUID"))
 }
 
-/// Returns whether a lookup has failed because of the node, as opposed to a missing attribute.
+/// Returns whether a lookup has failed because of the node, as opposed to a missing attribute. Both errors have the
+/// same exit code, so only the text distinguishes them.
 pub fn is_unknown_node(problem: &Problem) -> bool {
-    problem.text.starts_with("Could not map")
+    problem.text.starts_with(UNKNOWN_NODE_PREFIX)
 }
 
 /// Returns the node's `<transient_attributes>`, and creates it and its `<node_state>` if they are missing.
@@ -138,8 +142,11 @@ fn read_attribute(cib: &Cib, element: Element) -> Attribute {
     Attribute { element, id: text("id"), name: text("name"), value: text("value") }
 }
 
-/// Evaluates `NAME++` or `NAME+=2` against `old`, where `NAME` is the XML attribute `name`. Returns `None` if `new` is
-/// not an increment.
+/// Returns the sum if `new` is an increment of the XML attribute `name`, whose current value is `old`. An increment
+/// repeats the attribute's name: `value++` or `value+=2` for the attribute `value`.
+///
+/// Values are added as scores, and an `old` that is not a score counts as 0. Returns `None` if `new` is not an
+/// increment, or if `name` is part of the CIB's version and `old` is not an integer.
 pub fn incremented(old: &str, name: &str, new: &str) -> Option<String> {
     let suffix = new.strip_prefix(name)?;
     let amount = if suffix == "++" { 1 } else { suffix.strip_prefix("+=")?.parse::<i64>().ok()? };

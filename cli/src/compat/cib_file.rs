@@ -7,7 +7,8 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-/// Returns the path of the shadow copy `name`.
+/// Returns the path of the shadow copy `name`: in `CIB_shadow_dir` if that is set, and otherwise in `~/.cib`, or
+/// without `HOME` in the current directory.
 pub fn shadow_path(name: &str) -> PathBuf {
     let file_name = format!("shadow.{name}");
     if let Some(directory) = std::env::var_os("CIB_shadow_dir").filter(|directory| !directory.is_empty()) {
@@ -16,7 +17,7 @@ pub fn shadow_path(name: &str) -> PathBuf {
     let user_directory =
         std::env::var_os("HOME").map(|home| Path::new(&home).join(".cib")).unwrap_or_default();
     let user_path = user_directory.join(&file_name);
-    // The original crmsh looks for root's copies in Pacemaker's directory.
+    // The original crmsh looks for root's copies in Pacemaker's directory, so they go there unless one already exists.
     let paths = Paths::from_env();
     if super::install::serves_original(&paths, "crm") && crate::live::is_root() && !user_path.exists() {
         return paths.at("/var/lib/pacemaker/cib").join(file_name);

@@ -36,6 +36,7 @@ struct Selection<'a> {
     node: String,
     /// `None` selects all operations.
     operation: Option<&'a str>,
+    /// The interval of `operation`. A query takes `None` as 0.
     interval_ms: Option<u64>,
 }
 

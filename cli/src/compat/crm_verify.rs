@@ -127,8 +127,8 @@ impl Findings {
     fn check_resources(&mut self, cib: &Cib) {
         for element in cib.resources().into_iter().flat_map(|section| cib.descendants(section)) {
             match cib.name(element) {
-                "primitive" => self.errors.extend(duplicate_operations(cib, element)),
-                "clone" => self.errors.extend(not_promotable(cib, element)),
+                "primitive" => self.errors.extend(duplicate_operation_errors(cib, element)),
+                "clone" => self.errors.extend(promotable_clone_errors(cib, element)),
                 "nvpair" if cib.attr(element, "value") == Some("#default") => self.warnings.push(format!(
                     "'{}' is set to '#default', which a later release will not support",
                     cib.attr(element, "name").unwrap_or_default()
@@ -139,8 +139,8 @@ impl Findings {
     }
 }
 
-/// Reports recurring operations with the same name and interval, because only one of them would run.
-fn duplicate_operations(cib: &Cib, primitive: Element) -> Vec<String> {
+/// Returns errors for recurring operations with the same name and interval, because only one of them would run.
+fn duplicate_operation_errors(cib: &Cib, primitive: Element) -> Vec<String> {
     let mut first_ids = BTreeMap::new();
     let mut errors = Vec::new();
     for op in cib.children_named(primitive, "operations").flat_map(|list| cib.children_named(list, "op")) {
@@ -161,13 +161,15 @@ fn duplicate_operations(cib: &Cib, primitive: Element) -> Vec<String> {
     errors
 }
 
-/// Reports a promotable clone of a system service, which has no promote action.
-fn not_promotable(cib: &Cib, clone: Element) -> Vec<String> {
+/// Returns the errors for a promotable clone of a system service, which has no promote action.
+fn promotable_clone_errors(cib: &Cib, clone: Element) -> Vec<String> {
     let Some(text) = promotable_service_error(cib, clone) else { return Vec::new() };
     let id = cib.attr(clone, "id").unwrap_or_default();
     vec![text, format!("Ignoring <clone> resource '{id}' because configuration is invalid")]
 }
 
+/// Returns the error if the clone is promotable and its primitive is a system service. In a cloned group, only the first
+/// member is examined.
 fn promotable_service_error(cib: &Cib, clone: Element) -> Option<String> {
     let promotable = nvpair::value(cib, clone, "meta_attributes", "promotable").and_then(boolean::parse);
     let primitive = cib.children(clone).find_map(|e| match cib.name(e) {

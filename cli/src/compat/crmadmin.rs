@@ -125,8 +125,8 @@ fn is_bundle_node(cib: &Cib, node: &Node) -> bool {
     node.kind == NodeKind::Guest && !cib.descendants(cib.root()).any(names_node)
 }
 
-/// Prints the state of the node of `--status`, or else of the DC. The node is not contacted: its state comes from the
-/// CIB, and an online node counts as healthy.
+/// Runs `--status` and `--pacemakerd`: prints the state of the node of `--status`, or else of the DC. The node is not
+/// contacted: its state comes from the CIB, and an online node counts as healthy.
 fn print_controller_state(status: &Status, args: &Args, words: &[String]) -> Outcome {
     let dc = dc_name(status)?;
     let name = args.value("status").unwrap_or(dc);
@@ -134,7 +134,7 @@ fn print_controller_state(status: &Status, args: &Args, words: &[String]) -> Out
         return Err(Problem::new(Exit::NoSuch, format!("there is no node '{name}' in this cluster")));
     };
     if !node.online {
-        return Err(Problem::new(Exit::Timeout, format!("'{name}' does not answer")));
+        return Err(Problem::new(Exit::Timeout, format!("'{name}' does not respond")));
     }
     let state = if name == dc { dc_state() } else { "S_NOT_DC" };
     if is_xml(args) {
@@ -151,7 +151,9 @@ fn print_controller_state(status: &Status, args: &Args, words: &[String]) -> Out
     Ok(Exit::Ok)
 }
 
-/// Returns the DC's state. Scripts wait for `S_IDLE`, which is also the result if no core is running, as with a file.
+/// Returns the DC's state: `S_TRANSITION_ENGINE` if the local core has a transition in progress, and `S_IDLE`
+/// otherwise. Every error of the request also gives `S_IDLE`, because the CIB may have come from a file, for which no
+/// core is running.
 fn dc_state() -> &'static str {
     // A wait with a timeout of 0 expires if a transition is in progress.
     match Session::connect(TOOL).and_then(|mut core| core.request(Request::Wait { timeout_ms: 0 })) {

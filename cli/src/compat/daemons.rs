@@ -6,6 +6,12 @@ use super::exit::{Exit, Outcome, Problem};
 use super::option_lists::{metadata, options};
 use rhapsody_agents_catalog::{Described, Parameter};
 
+/// The output of `corosync -v`.
+const COROSYNC_VERSION_TEXT: &str = "Corosync Cluster Engine, version '3.1.7'";
+/// The output of `pacemaker-controld version`. crmsh chooses the CIB syntax that it writes by this number, which is
+/// independent of [`PACEMAKER_VERSION`].
+const CONTROLLER_VERSION_TEXT: &str = "CRM Version: 2.1.5";
+
 /// The cluster options that Pacemaker's controller lists as its own.
 const CONTROLLER_OPTIONS: &[&str] = &[
     "dc-version",
@@ -55,7 +61,7 @@ fn print_version(name: &str, words: &[String], version_options: &[&str], version
 }
 
 pub fn corosync(words: &[String]) -> Outcome {
-    print_version("corosync", words, &["-v"], "Corosync Cluster Engine, version '3.1.7'")
+    print_version("corosync", words, &["-v"], COROSYNC_VERSION_TEXT)
 }
 
 pub fn pacemakerd(words: &[String]) -> Outcome {
@@ -79,7 +85,7 @@ pub fn based(words: &[String]) -> Outcome {
 pub fn controld(words: &[String]) -> Outcome {
     // crmsh runs this at every start, to learn which syntax the CIB has.
     if words == ["version"] {
-        return print_version("pacemaker-controld", words, &["version"], "CRM Version: 2.1.5");
+        return print_version("pacemaker-controld", words, &["version"], CONTROLLER_VERSION_TEXT);
     }
     let options = cluster_options(|name| CONTROLLER_OPTIONS.contains(&name));
     print_metadata("pacemaker-controld", words, "Cluster options of the controller", &options)

@@ -10,8 +10,8 @@ use std::fmt::Display;
 pub enum Exit {
     Ok = 0,
     Error = 1,
-    /// corosync-quorumtool: no quorum.
-    Unquorate = 2,
+    /// A parameter of the tool, or of the agent that it has run, is invalid.
+    InvalidParameter = 2,
     Unimplemented = 3,
     /// The action is not permitted, or is dangerous and needs `--force`.
     Privilege = 4,
@@ -52,14 +52,11 @@ pub enum Exit {
 }
 
 impl Exit {
-    /// Exit code 2, which all tools but corosync-quorumtool use for an invalid parameter.
-    pub const INVALID_PARAMETER: Exit = Exit::Unquorate;
-
-    /// Converts an agent's OCF exit status.
+    /// Converts an agent's OCF exit status. A status that has no exit code of its own becomes [`Exit::Error`].
     pub fn from_ocf_status(code: u8) -> Exit {
         match code {
             0 => Exit::Ok,
-            2 => Exit::INVALID_PARAMETER,
+            2 => Exit::InvalidParameter,
             3 => Exit::Unimplemented,
             4 => Exit::Privilege,
             5 => Exit::NotInstalled,
@@ -98,11 +95,13 @@ impl Problem {
         Problem { unparsed: true, ..Self::usage(text) }
     }
 
-    /// Ends the tool before it has done anything; the caller prints the version.
+    /// Signals `--version`, which is not a failure. The option parser returns it as an error so that the tool stops
+    /// before it has done anything, and the tool's caller then prints the version.
     pub fn version_requested() -> Self {
         Self::new(Exit::Ok, "")
     }
 
+    /// Recognizes [`Problem::version_requested`], the only problem with the exit code 0.
     pub fn is_version_request(&self) -> bool {
         self.exit == Exit::Ok
     }
@@ -135,8 +134,9 @@ impl Problem {
         Self::new(Exit::CannotCreate, format!("cannot write {path}: {error}"))
     }
 
-    pub fn unimplemented(what: &str) -> Self {
-        Self::new(Exit::Usage, format!("{what} is not there yet"))
+    /// The usage error for an option of the original tool that Rhapsody lacks.
+    pub fn unimplemented(option: &str) -> Self {
+        Self::usage(format!("{option} is not implemented"))
     }
 }
 

@@ -123,7 +123,7 @@ fn print_period(text: &str, args: &Args, printer: &mut Printer, now: Moment) -> 
 }
 
 fn invalid(kind: &str, text: &str) -> Problem {
-    Problem::new(Exit::INVALID_PARAMETER, format!("Invalid {kind} specified: {text}"))
+    Problem::new(Exit::InvalidParameter, format!("Invalid {kind} specified: {text}"))
 }
 
 /// Parses `START/END`, `START/DURATION`, `DURATION/END`, or a duration from now. Returns the start and the end.

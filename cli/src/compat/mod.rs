@@ -118,10 +118,10 @@ fn find_tool(name: &str) -> Option<Tool> {
 fn run_tools_command(words: &[String]) -> u8 {
     match words {
         [option, dir] if option == "--install" => {
-            finish("tools", &[], install::run(Path::new(dir), None, TOOLS))
+            report_outcome("tools", &[], install::run(Path::new(dir), None, TOOLS))
         }
         [option, dir, second_option, program] if option == "--install" && second_option == "--program" => {
-            finish("tools", &[], install::run(Path::new(dir), Some(Path::new(program)), TOOLS))
+            report_outcome("tools", &[], install::run(Path::new(dir), Some(Path::new(program)), TOOLS))
         }
         [name, rest @ ..] => find_tool(name).map_or_else(print_usage, |tool| run_tool(name, tool, rest)),
         [] => print_usage(),
@@ -149,7 +149,7 @@ fn run_tool(name: &str, tool: Tool, words: &[String]) -> u8 {
             problem.exit = Exit::Error;
         }
     }
-    finish(name, words, outcome)
+    report_outcome(name, words, outcome)
 }
 
 /// Handles the options that all of Pacemaker's tools share. pcs and agents use `--version` and `--help` to detect
@@ -172,12 +172,14 @@ fn run_with_common_options(name: &str, tool: Tool, words: &[String]) -> Outcome 
     }
 }
 
-/// Returns whether `name` is one of Pacemaker's command line tools. No other name in [`TOOLS`] has an underscore.
+/// Returns whether `name` is one of Pacemaker's command line tools, as opposed to a daemon's stub or another program.
 fn is_pacemaker_tool(name: &str) -> bool {
-    name.contains('_') || matches!(name, "cibadmin" | "crmadmin" | "iso8601")
+    name.starts_with("crm_")
+        || matches!(name, "attrd_updater" | "cibadmin" | "crmadmin" | "iso8601" | "stonith_admin")
 }
 
 /// Records an agent's invalid command line in the cluster's log, because agents discard the stderr of most calls.
+/// Does nothing unless an agent is the caller. A failure to log is ignored, so that it cannot hide the original error.
 fn log_refusal(tool: &str, problem: &Problem) {
     let Ok(resource) = std::env::var("OCF_RESOURCE_INSTANCE") else { return };
     // The arguments stay out of the log: they may hold secrets.
@@ -193,7 +195,7 @@ fn print_version() -> Outcome {
 }
 
 /// Prints an error in the tools' format, and returns the exit code.
-fn finish(name: &str, words: &[String], outcome: Outcome) -> u8 {
+fn report_outcome(name: &str, words: &[String], outcome: Outcome) -> u8 {
     match outcome {
         Ok(exit) => exit as u8,
         Err(problem) if xml::is_requested(words) && !problem.unparsed => {

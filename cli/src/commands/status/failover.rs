@@ -70,7 +70,8 @@ fn track_last_failover(events: &[Event]) -> Option<(Failover, Range<usize>)> {
     let mut tracker = Tracker::default();
     let mut last: Option<(Failover, Range<usize>)> = None;
     for (index, event) in events.iter().enumerate() {
-        // The tracker reports a failover when it begins, and again with all its phases when it has ended.
+        // The tracker reports a failover when it begins, and again with its duration when it has ended. Until then, the
+        // failover extends to the end of the journal.
         for failover in tracker.observe(event) {
             let span = match &last {
                 Some((_, begun)) if failover.duration_ms.is_some() => {
@@ -87,8 +88,11 @@ fn track_last_failover(events: &[Event]) -> Option<(Failover, Range<usize>)> {
     last
 }
 
-/// Finds the cause among the events before the failover's detection. The loss of a node starts at the node's last
-/// message, and a crossed threshold at the change of its attribute.
+/// Returns the index of the event that caused the failover, among the events before its detection.
+///
+/// A lost node is suspected, and its power may be checked, before the membership changes. Likewise an attribute
+/// crosses its threshold before the cluster reacts. The result is the first such event since `failover.started_ms`.
+/// Other kinds of failover have no earlier event, and give `None`.
 fn find_cause(failover: &Failover, earlier: &[Event]) -> Option<usize> {
     let is_cause = |event: &Event| match (failover.cause, event.data()) {
         (FailoverCause::NodeLost, EventData::PeerSuspected { .. } | EventData::PowerCheck { .. }) => true,
@@ -107,7 +111,7 @@ fn timeline(events: &[Event]) -> Vec<Step> {
     let origin_ms = noticed.map_or(0, time_ms);
     let mut start_times = BTreeMap::new();
     let mut steps = Vec::new();
-    // The number of steps up to the last resource, fencing or transition event. Later steps are dropped.
+    // The timeline ends with the last resource, fencing or transition event. This counts the steps up to that one.
     let mut relevant_steps = None;
     for event in events {
         let data = event.data();

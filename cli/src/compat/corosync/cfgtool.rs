@@ -19,8 +19,25 @@ const OPTIONS: &[Opt] = &[
     (NO_LETTER, "force", Arg::No),
     ('h', "help", Arg::No),
 ];
-/// The options that are commands. If several are given, the first in this list is run.
-const COMMANDS: [&str; 5] = ["status", "nodes", "reload", "address", "shutdown"];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Command {
+    Status,
+    Nodes,
+    Reload,
+    Address,
+    Shutdown,
+}
+
+/// The option of each command. If several are given, the first in this list is run, except that `--address` also
+/// replaces the two other queries.
+const COMMANDS: [(&str, Command); 5] = [
+    ("status", Command::Status),
+    ("nodes", Command::Nodes),
+    ("reload", Command::Reload),
+    ("address", Command::Address),
+    ("shutdown", Command::Shutdown),
+];
 
 const HELP: &str = "\
 Usage: corosync-cfgtool -s [-b] [-i LINK]   links of this node
@@ -36,15 +53,17 @@ const BUSY: &str = "Could not shutdown (error = CS_ERR_BUSY): the resource manag
 
 pub fn run(words: &[String]) -> Outcome {
     let args = parse_args(OPTIONS, words)?;
-    let Some(command) = COMMANDS.into_iter().find(|name| args.has(name)) else {
+    let Some((_, command)) = COMMANDS.into_iter().find(|(option, _)| args.has(option)) else {
         say!("{HELP}");
         return Ok(Exit::Ok);
     };
     let mut store = Store::open("corosync-cfgtool")?;
     match command {
-        "reload" => reload(&mut store)?,
-        "shutdown" => shut_down(&args)?,
-        _ => say_part!("{}", query(&mut store, command, &args)?),
+        Command::Reload => reload(&mut store)?,
+        Command::Shutdown => shut_down(&args)?,
+        Command::Status | Command::Nodes | Command::Address => {
+            say_part!("{}", query(&mut store, command, &args)?)
+        }
     }
     Ok(Exit::Ok)
 }
@@ -67,7 +86,7 @@ fn shut_down(args: &Args) -> Result<(), Problem> {
 }
 
 /// Returns the output of `--address`, `--nodes` or `--status`.
-fn query(store: &mut Store, command: &str, args: &Args) -> Result<String, Problem> {
+fn query(store: &mut Store, command: Command, args: &Args) -> Result<String, Problem> {
     let (local_name, members) = match store.request(Request::Members)? {
         Response::Members { local, members, .. } => (local, members),
         other => return Err(unexpected(&other)),
@@ -78,7 +97,7 @@ fn query(store: &mut Store, command: &str, args: &Args) -> Result<String, Proble
     if let Some(id) = args.value("address") {
         return addresses(&members, id);
     }
-    if command == "nodes" {
+    if command == Command::Nodes {
         return Ok(node_status(local, &members));
     }
     let layout = if args.has("brief") { Layout::Brief } else { Layout::Full };
@@ -113,7 +132,7 @@ enum LinkState {
 }
 
 impl LinkState {
-    fn between(local: &Member, member: &Member, link_number: u8) -> LinkState {
+    fn of_link(local: &Member, member: &Member, link_number: u8) -> LinkState {
         if member.id == local.id {
             LinkState::Local
         } else if links_of(member).get(&link_number).is_some_and(|link| link.is_up) {
@@ -158,7 +177,7 @@ fn link_status(
     let mut text = heading(local);
     for (number, link) in links {
         let _ = writeln!(text, "LINK ID {number} udp\n\taddr\t= {}", link.address);
-        let state = |member: &Member| LinkState::between(local, member, number);
+        let state = |member: &Member| LinkState::of_link(local, member, number);
         match layout {
             Layout::Brief => {
                 let symbols: String = members.iter().map(|member| state(member).symbol()).collect();
@@ -184,7 +203,7 @@ fn node_status(local: &Member, members: &[Member]) -> String {
         let peer_links = links_of(peer);
         for (number, Link { address: from, .. }) in links_of(local) {
             let Some(Link { address: to, .. }) = peer_links.get(&number) else { continue };
-            let state = LinkState::between(local, peer, number).word();
+            let state = LinkState::of_link(local, peer, number).word();
             let _ = writeln!(text, "   LINK: {number} udp ({from}->{to}) enabled {state}");
         }
         text.push('\n');

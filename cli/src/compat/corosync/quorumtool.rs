@@ -20,6 +20,9 @@ const OPTIONS: &[Opt] = &[
     ('V', "version", Arg::No),
 ];
 
+/// Exit code 2, which in this tool means that the partition has no quorum.
+const UNQUORATE: Exit = Exit::InvalidParameter;
+
 pub fn run(words: &[String]) -> Outcome {
     let args = Args::parse(OPTIONS, words)?;
     if args.has("help") {
@@ -38,7 +41,7 @@ pub fn run(words: &[String]) -> Outcome {
     let quorum = read_quorum()?;
     say_part!("{}", status_text(&quorum, &args));
     // As in the original tool, the exit code shows whether there is quorum.
-    Ok(if quorum.quorate { Exit::Ok } else { Exit::Unquorate })
+    Ok(if quorum.quorate { Exit::Ok } else { UNQUORATE })
 }
 
 fn set_expected_votes(text: &str) -> Outcome {

@@ -6,7 +6,7 @@ use rhapsody_status::{Node, Status};
 /// Exit code 1, which monitoring systems read as a warning.
 const WARNING: Exit = Exit::Error;
 /// Exit code 2, which monitoring systems read as critical.
-const CRITICAL: Exit = Exit::Unquorate;
+const CRITICAL: Exit = Exit::InvalidParameter;
 
 /// Prints the line for a cluster whose status could not be read, and returns the exit code.
 pub fn print_unreachable(problem: &Problem) -> Exit {

@@ -84,7 +84,8 @@ fn list_standards(words: &[String]) -> Outcome {
 
 fn list_providers(words: &[String]) -> Outcome {
     let mut names = ocf_providers(None);
-    // pcs refuses a short name such as IPaddr2 that two providers have. Our agents keep their full names.
+    // The original pcs refuses a short agent name such as IPaddr2 if two providers have that agent. So the provider
+    // `rhapsody` is hidden from it if `heartbeat` is installed too. Our agents can still be named in full.
     if names.iter().any(|name| name == "heartbeat") && install::serves_original(&Paths::from_env(), "pcs") {
         names.retain(|name| name != "rhapsody");
     }
@@ -178,7 +179,8 @@ fn validate(args: &Args, words: &[String]) -> Outcome {
     }
     let (exit, stderr) = match target_file::agents().validate(&name, &args.pairs("option")) {
         Validation::Invalid(stderr) => (Exit::NotConfigured, stderr),
-        _ => (Exit::Ok, String::new()),
+        // An agent that has no `validate-all` action, or could not be run, has not rejected the options.
+        Validation::Valid | Validation::Unknown => (Exit::Ok, String::new()),
     };
     if xml::is_requested(words) {
         return print_xml_result_with(exit, TOOL, words, |doc, root| {

@@ -26,7 +26,8 @@ impl Digest<'_> {
     }
 }
 
-/// Prints the digests. `NAME=VALUE` arguments override the configured parameters.
+/// Prints the digests. `NAME=VALUE` arguments override the configured parameters. Without a numeric
+/// `CRM_meta_interval` among them, the digests are those of an operation that does not recur.
 pub(super) fn show(call: &Call, cib: &Cib) -> Outcome {
     let id = call.resource()?;
     let node = call.node().ok_or_else(|| Problem::usage("--digests needs a node: -N/--node"))?;
@@ -110,11 +111,13 @@ fn parameters(cib: &Cib, id: &str, node: &str) -> Result<Values, Problem> {
     Ok(params)
 }
 
-/// Returns the last entry of the resource's history on `node`, preferring those with [`RESTART_LIST`] and then those
-/// with [`PRIVATE_LIST`].
+/// Returns the entry of the resource's history on `node` from which the lists of parameters are read: the last entry
+/// with [`RESTART_LIST`] and [`PRIVATE_LIST`], or else the last with only the first, with only the second, or with
+/// neither. Returns `None` if the resource has no history there.
 fn entry_with_parameter_lists(cib: &Cib, id: &str, node: &str) -> Option<Element> {
     let state = cib.children(cib.status()?).find(|state| cib.attr(*state, "uname") == Some(node))?;
     let history =
         cib.descendants(state).find(|e| cib.name(*e) == "lrm_resource" && cib.attr(*e, "id") == Some(id))?;
-    cib.children(history).max_by_key(|op| [RESTART_LIST, PRIVATE_LIST].map(|list| cib.has_attr(*op, list)))
+    // `true` sorts after `false`, and of several equal entries `max_by_key` returns the last.
+    cib.children(history).max_by_key(|op| (cib.has_attr(*op, RESTART_LIST), cib.has_attr(*op, PRIVATE_LIST)))
 }

@@ -79,7 +79,7 @@ pub(super) fn delete(call: &mut Call) -> Outcome {
     }
     let setting = Setting::new(&call.args, &name);
     let cib = call.store.cib()?;
-    let target_id = id_of(&cib, announce_target(call, &cib, &id, setting, Change::Delete)?);
+    let target_id = id_of(&cib, choose_and_print_target(call, &cib, &id, setting, Change::Delete)?);
     let pair_id = call.store.change(|cib| {
         let pair = setting
             .find_in(cib, existing_resource(cib, &target_id)?)
@@ -107,9 +107,10 @@ pub(super) fn delete_resource(call: &mut Call) -> Outcome {
     call.print_success()
 }
 
-/// Returns the ids of all resources that get the new value.
+/// Returns the ids of all resources that get the new value: the target, the members of a group that would override
+/// it, and with `--recursive` the colocated resources. Prints the notices of [`choose_and_print_target`].
 fn resources_to_update(call: &Call, cib: &Cib, id: &str, setting: Setting) -> Result<Vec<String>, Problem> {
-    let target = announce_target(call, cib, id, setting, Change::Update)?;
+    let target = choose_and_print_target(call, cib, id, setting, Change::Update)?;
     let mut ids = Vec::new();
     if cib.name(target) == "group" && setting.kind == SetKind::Meta {
         // A member's own value would override that of the group, so it is updated too.
@@ -127,9 +128,12 @@ fn resources_to_update(call: &Call, cib: &Cib, id: &str, setting: Setting) -> Re
     Ok(ids)
 }
 
-/// Returns the resource that a change of resource `id` applies to, and prints a notice if that is another one. Users
-/// often confuse a clone with its child, so without `--force` the change may be redirected from one to the other.
-fn announce_target(
+/// Returns the resource that a change of resource `id` applies to, and prints a notice if that is another one.
+///
+/// Users often confuse a clone with its child, so the change is redirected to the child if that has the setting, or to
+/// the parent as [`parent_to_change`] describes. It is never redirected with `--force` or `--recursive`, or for a
+/// utilization value. Without `--force`, a setting that occurs several times in the resource's tree is listed first.
+fn choose_and_print_target(
     call: &Call,
     cib: &Cib,
     id: &str,
@@ -173,8 +177,8 @@ fn child_with_setting(cib: &Cib, resource: Element, setting: Setting) -> Option<
     setting.find_in(cib, child).map(|_| child)
 }
 
-/// Returns the clone or bundle around `resource`, for a meta attribute that `resource` does not have itself. A deletion
-/// moves there only if there is something to delete.
+/// Returns the clone or bundle around `resource`, if the setting is a meta attribute that `resource` does not have
+/// itself. For a deletion, the clone or bundle must also have the attribute.
 fn parent_to_change(cib: &Cib, resource: Element, setting: Setting, change: Change) -> Option<Element> {
     if setting.kind != SetKind::Meta
         || is_clone_or_bundle(cib, resource)

@@ -9,7 +9,9 @@ use crate::compat::{now, xml};
 use rhapsody_api::core::Request;
 use rhapsody_cib::Cib;
 
-/// Returns the changes of the ticket's attributes that the options request.
+/// Returns the changes of the ticket's attributes that the options request. If options contradict each other, their
+/// order does not matter: `--revoke` overrides `--grant`, `--activate` overrides `--standby`, `--set-attr` overrides
+/// those four, and `--delete-attr` overrides all others.
 pub(super) fn requested_changes(args: &Args) -> Result<Changes, Problem> {
     let mut changes = Changes::new();
     for (option, name, value) in [
@@ -41,7 +43,8 @@ fn check_pairing(names: &[String], values: &[String]) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Applies `changes` to the ticket. Granting and revoking need `--force`.
+/// Applies `changes` to the ticket. Granting and revoking need `--force`, and a new grant also sets `last-granted`.
+/// Fails for a ticket that has several states in the CIB, and for deleting attributes of a ticket that has none.
 pub(super) fn modify(
     store: &mut Store,
     ticket: &Ticket,

@@ -6,6 +6,7 @@ pub mod text;
 use super::attributes::VERSION_ATTRIBUTES;
 use super::xml::add;
 use rhapsody_cib::{Cib, Document, Element, digest, patch, xpath};
+use std::cmp::Ordering;
 
 /// Whether an attribute that has only moved within its element counts as changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,7 +15,8 @@ pub enum AttributeOrder {
     Ignored,
 }
 
-/// Applies a patch. If the patch has a digest, the result must match it.
+/// Applies a patch. If the patch has a digest, the result must match it. After an error, `cib` may have been modified
+/// and should be discarded.
 pub fn apply(cib: &mut Cib, patch_text: &str) -> Result<(), String> {
     let patchset = Document::parse(patch_text).map_err(|error| error.to_string())?;
     let version = cib.version();
@@ -46,7 +48,8 @@ pub fn difference(old: &Document, new: &Document, order: AttributeOrder) -> Opti
     has_changes.then_some(patchset)
 }
 
-/// Rebuilds the `change-list` of a `modify` change, and removes the change if no attribute is left in it.
+/// Rebuilds the `change-list` of a `modify` change, and removes the change if no attribute is left in it. If the
+/// modified element cannot be found in `old` or in the change, the list of [`patch::diff`] stays, which is also valid.
 fn rebuild_modification(patchset: &mut Document, change: Element, old: &Document, order: AttributeOrder) {
     let path = patchset.attr(change, "path").unwrap_or_default();
     let before = xpath::select(old, path).ok().and_then(|selected| selected.first().copied());
@@ -69,6 +72,7 @@ fn rebuild_modification(patchset: &mut Document, change: Element, old: &Document
     }
 }
 
+#[derive(PartialEq, Eq)]
 struct Attribute {
     name: String,
     value: String,
@@ -81,47 +85,54 @@ fn attributes(doc: &Document, element: Element) -> Vec<Attribute> {
 }
 
 struct AttributeChanges<'a> {
+    /// The attributes that are new, have a new value, or have moved, in their new order.
     set: Vec<&'a Attribute>,
     /// The names of the removed attributes.
     unset: Vec<&'a str>,
 }
 
-/// Compares two lists of attributes. An attribute has moved if the number of unmoved attributes before it has changed.
+/// Compares the attributes of an element before and after a change.
 fn changed_attributes<'a>(
     before: &'a [Attribute],
     after: &'a [Attribute],
     order: AttributeOrder,
 ) -> AttributeChanges<'a> {
-    let mut is_set: Vec<bool> =
-        after.iter().map(|new| before.iter().all(|old| old.name != new.name)).collect();
-    let mut unset = Vec::new();
-    let mut moved_in_before = vec![false; before.len()];
-    let mut moved_in_after = vec![false; after.len()];
-    for (old_index, old) in before.iter().enumerate() {
-        let Some(new_index) = after.iter().position(|new| new.name == old.name) else {
-            unset.push(old.name.as_str());
-            continue;
-        };
-        let old_rank = count_unmoved(&moved_in_before[..old_index]);
-        let new_rank = count_unmoved(&moved_in_after[..new_index]);
-        if after[new_index].value != old.value {
-            is_set[new_index] = true;
-        } else if order == AttributeOrder::Significant && old_rank != new_rank {
-            is_set[new_index] = true;
-            if old_rank > new_rank {
-                moved_in_before[old_index] = true;
-            } else {
-                moved_in_after[new_index] = true;
-            }
-        }
-    }
-    let set =
-        after.iter().zip(is_set).filter(|(_, is_set)| *is_set).map(|(attribute, _)| attribute).collect();
-    AttributeChanges { set, unset }
+    let moved = match order {
+        AttributeOrder::Significant => moved_attributes(before, after),
+        AttributeOrder::Ignored => Vec::new(),
+    };
+    let set = after.iter().filter(|new| !before.contains(new) || moved.contains(new)).collect();
+    let removed = before.iter().filter(|old| after.iter().all(|new| new.name != old.name));
+    AttributeChanges { set, unset: removed.map(|old| old.name.as_str()).collect() }
 }
 
-fn count_unmoved(has_moved: &[bool]) -> usize {
-    has_moved.iter().filter(|moved| !**moved).count()
+/// Returns the attributes that have kept their value but changed their position.
+///
+/// Comparing plain indices would report every attribute behind an inserted or removed one. Instead, each attribute
+/// that is found to have moved is no longer counted in the list in which it stands further back. That brings the two
+/// lists closer into line for the attributes that follow. For example, from `a b c` to `a x b c`, `b` has moved from 1
+/// to 2. Without it in the second list, `c` is at 2 in both, and is not reported.
+fn moved_attributes<'a>(before: &'a [Attribute], after: &[Attribute]) -> Vec<&'a Attribute> {
+    let mut moved = Vec::new();
+    let mut counts_in_before = vec![true; before.len()];
+    let mut counts_in_after = vec![true; after.len()];
+    for (old_index, attribute) in before.iter().enumerate() {
+        let Some(new_index) = after.iter().position(|new| new == attribute) else { continue };
+        let old_position = counted_position(&counts_in_before, old_index);
+        let new_position = counted_position(&counts_in_after, new_index);
+        match old_position.cmp(&new_position) {
+            Ordering::Equal => continue,
+            Ordering::Greater => counts_in_before[old_index] = false,
+            Ordering::Less => counts_in_after[new_index] = false,
+        }
+        moved.push(attribute);
+    }
+    moved
+}
+
+/// Returns the number of attributes before `index` that are still counted.
+fn counted_position(is_counted: &[bool], index: usize) -> usize {
+    is_counted[..index].iter().filter(|is_counted| **is_counted).count()
 }
 
 #[cfg(test)]

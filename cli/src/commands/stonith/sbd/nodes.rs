@@ -19,6 +19,7 @@ const NOT_COMMON: &[&str] = &["SBD_WATCHDOG_DEV", "SBD_OPTS", "SBD_PACEMAKER", "
 /// The variables of each node's sbd configuration file.
 type SettingsByNode = BTreeMap<String, BTreeMap<String, String>>;
 
+/// Prints sbd's configuration. Nodes for which pcsd returns no file are left out.
 pub fn config(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let files = context.run(rest::SBD_CONFIG, &Nothing {})?;
@@ -34,7 +35,7 @@ pub fn config(context: &mut Context, words: &[String]) -> Done {
 
 fn config_lines(nodes: &SettingsByNode) -> Vec<String> {
     let mut lines = Vec::new();
-    // The common options are equal on all nodes, so the first node's are shown.
+    // `sbd enable` writes the same common options on all nodes, so only the first node's are shown.
     for (name, value) in nodes.values().next().into_iter().flatten() {
         if !NOT_COMMON.contains(&name.as_str()) {
             lines.push(format!("{name}={value}"));

@@ -103,8 +103,9 @@ fn option_type(key: &str, value: &str) -> Type {
     }
 }
 
-/// Restores the totem options of the file on disk. With node discovery, the effective configuration has a newer form,
-/// which scripts do not expect.
+/// Overwrites the `totem.*` keys with those of `written`, the file on disk, except for `config_version`. With node
+/// discovery, the effective configuration differs from the file (its transport is `knet` where the file has `udpu`, for
+/// example), and scripts expect the values of the file.
 pub(super) fn restore_written_totem(map: &mut Map, written: &Conf) {
     let is_option = |key: &str| key.starts_with("totem.") && key != "totem.config_version";
     map.extend(from_conf(written).into_iter().filter(|(key, _)| is_option(key)));

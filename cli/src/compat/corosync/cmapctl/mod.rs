@@ -129,6 +129,7 @@ fn read_icmap() -> Result<Map, Problem> {
         return Err(tool_error("corosync.conf of this node cannot be read"));
     };
     let mut map = icmap::from_conf(&conf);
+    // The file on disk only restores the old form of some keys. If it cannot be read, the effective values stay.
     if let Some(written) = settings::corosync_conf().and_then(|path| target_conf::read(path.to_str()?).ok()) {
         icmap::restore_written_totem(&mut map, &written);
     }

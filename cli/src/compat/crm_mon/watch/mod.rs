@@ -66,7 +66,7 @@ struct Watch<'a> {
     destination: Destination,
     /// The previous CIB, for finding the operations that have ended since.
     last_cib: Option<Cib>,
-    /// The inputs of `rendered`.
+    /// The inputs of `rendered`. Its CIB is empty until the cluster has been reached.
     last_snapshot: Snapshot,
     /// The last rendered status. It is retained while the cluster is unreachable.
     rendered: String,
@@ -138,12 +138,15 @@ impl Watch<'_> {
         }
         let is_option_key = keys::press(&mut self.config.show, key);
         self.shows_keys = key == b'?' || (self.shows_keys && is_option_key);
-        // The last status was rendered with other options.
+        // Forget the CIB, so that `refresh` sees a change and renders the status with the new options.
         self.last_snapshot.cib_text.clear();
         self.refresh()
     }
 
     /// Reads the status, and shows it if it has changed. A screen is always redrawn, because it shows the current time.
+    ///
+    /// Any error in reading counts as a lost connection and does not end the program, because crm_mon must outlast a
+    /// restart of the cluster.
     fn refresh(&mut self) -> Result<(), Problem> {
         let was_disconnected = self.is_disconnected;
         let snapshot = Snapshot::from_store(&self.config).ok();
@@ -161,7 +164,8 @@ impl Watch<'_> {
         self.draw()
     }
 
-    /// Runs the external agent for each operation that has ended since the previous snapshot.
+    /// Runs the external agent for each operation that has ended since the previous snapshot. The first snapshot only
+    /// serves as the baseline. A CIB that cannot be parsed is skipped here, and reported when it is rendered.
     fn notify_agent(&mut self, snapshot: &Snapshot) {
         let Some(agent) = &self.config.external_agent else { return };
         let Ok(cib) = Cib::parse(&snapshot.cib_text) else { return };
