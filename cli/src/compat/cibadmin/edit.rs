@@ -39,6 +39,10 @@ fn find_counterpart(cib: &Cib, input: &Document, scope: Option<&str>) -> Option<
 
 fn edit_existing(cib: &mut Cib, element: Element, input: &Document, args: &Args) -> Result<(), Problem> {
     if args.has("delete") {
+        // Removing the root would empty the whole CIB, without the `--force` that `--erase` needs.
+        if element == cib.root() {
+            return Err(Problem::usage("<cib> cannot be deleted; --erase --force empties the configuration"));
+        }
         // The element is deleted only if it has all attributes of the input.
         if input.attrs(input.root()).all(|(name, value)| cib.attr(element, name) == Some(value)) {
             cib.remove(element);
@@ -140,4 +144,19 @@ fn report_failed_create(input: &Document, exit: Exit, reason: &str) -> Problem {
     report.copy_from(update, LAST_CHILD, input, element);
     say!("{}", report.write(root).trim_end());
     call_failed(exit, reason)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::compat::cibadmin::OPTIONS;
+
+    #[test]
+    fn the_root_element_cannot_be_deleted() {
+        let mut cib = Cib::empty();
+        let args = Args::parse(OPTIONS, &["--delete".to_owned()]).unwrap();
+        let problem = apply(&mut cib, &Document::new("cib"), &args).unwrap_err();
+        assert_eq!(problem.exit, Exit::Usage);
+        assert!(cib.configuration().is_some());
+    }
 }
