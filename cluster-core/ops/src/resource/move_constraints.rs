@@ -120,7 +120,7 @@ pub fn find(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<Elemen
         let id = cib.attr(*location, "id").unwrap_or_default();
         match (resource, node) {
             (None, _) => is_ban_or_preference(id),
-            (Some(resource), None) => id == preference_id(resource) || id.starts_with(&ban_id(resource, "")),
+            (Some(resource), None) => id == preference_id(resource) || is_ban_of(cib, *location, resource),
             (Some(resource), Some(node)) => {
                 id == ban_id(resource, node)
                     || (id == preference_id(resource) && node_of(cib, *location) == Some(node))
@@ -129,6 +129,17 @@ pub fn find(cib: &Cib, resource: Option<&str>, node: Option<&str>) -> Vec<Elemen
     };
     let Some(section) = cib.constraints() else { return Vec::new() };
     cib.children_named(section, "rsc_location").filter(matches).collect()
+}
+
+/// Whether the constraint is a ban of `resource` from any node.
+fn is_ban_of(cib: &Cib, location: Element, resource: &str) -> bool {
+    let id = cib.attr(location, "id").unwrap_or_default();
+    let is_named_after = |resource: &str| id.starts_with(&ban_id(resource, ""));
+    // The id alone is ambiguous: the bans of `web-on-call` also begin like those of `web`. Nor is `rsc` enough, because
+    // cloning a resource redirects its bans to the clone and keeps their ids.
+    let belongs_to_another =
+        cib.attr(location, "rsc").is_some_and(|rsc| rsc != resource && is_named_after(rsc));
+    is_named_after(resource) && !belongs_to_another
 }
 
 /// The node that a constraint names. One with a lifetime names it in its rule.
@@ -140,6 +151,14 @@ fn node_of(cib: &Cib, location: Element) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_ban_is_not_found_for_a_resource_whose_id_begins_alike() {
+        let mut cib = Cib::parse("<cib><configuration><constraints/></configuration></cib>").unwrap();
+        Placement { resource: "web-on-call", role: "Started", node: "n1", end: None }.ban(&mut cib);
+        assert_eq!(find(&cib, Some("web-on-call"), None).len(), 1);
+        assert_eq!(find(&cib, Some("web"), None).len(), 0);
+    }
 
     #[test]
     fn a_preference_is_found_on_its_own_node_only() {
