@@ -45,7 +45,7 @@ impl DefaultsKind {
 }
 
 /// Adds the removals to `changes`, and the steps that create sets to `creations`.
-pub fn between(
+pub fn add_steps(
     changes: &mut Difference,
     creations: &mut Difference,
     kind: DefaultsKind,

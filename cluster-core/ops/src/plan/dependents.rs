@@ -13,7 +13,12 @@ use rhapsody_cib::{Cib, Element, boolean};
 ///
 /// `keeps_state` is true for a cluster file. Applying one must preserve the state that operators have set with commands,
 /// such as bans and maintenance, unless the file names it. Losing that state is then a reason too.
-pub fn loss(cib: &Cib, current: &Configuration, wanted: &Configuration, keeps_state: bool) -> Option<String> {
+pub fn reason_to_refuse(
+    cib: &Cib,
+    current: &Configuration,
+    wanted: &Configuration,
+    keeps_state: bool,
+) -> Option<String> {
     if keeps_state && let Some(reason) = lost_maintenance(cib, current, wanted) {
         return Some(reason);
     }

@@ -8,7 +8,7 @@ use crate::stonith::level::{self, Target};
 use std::collections::HashSet;
 
 /// Adds the removals to `changes`, and the steps that create levels to `creations`.
-pub fn between(changes: &mut Difference, creations: &mut Difference, current: &Levels, wanted: &Levels) {
+pub fn add_steps(changes: &mut Difference, creations: &mut Difference, current: &Levels, wanted: &Levels) {
     let name = |level: &level::AddRequest| level_name(&level.level, &level.target, &level.devices);
     let (current, wanted) = (level_requests(current), level_requests(wanted));
     let current_names: HashSet<String> = current.iter().map(name).collect();

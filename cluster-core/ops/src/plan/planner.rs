@@ -44,7 +44,9 @@ impl<'a> Planner<'a> {
         let entries_before = guards_deletions.then(|| deletions::entries(self.cib));
 
         let wanted = self.resolve(wanted, &current)?;
-        if let Some(reason) = dependents::loss(self.cib, &current, &wanted, self.keeps_operator_state()) {
+        if let Some(reason) =
+            dependents::reason_to_refuse(self.cib, &current, &wanted, self.keeps_operator_state())
+        {
             return Err(impossible(reason));
         }
         self.run_rounds(current, &wanted)?;
@@ -90,7 +92,7 @@ impl<'a> Planner<'a> {
             if self.keeps_operator_state() {
                 operator::leave_out(&mut current, wanted);
             }
-            let difference = sections::between(&current, wanted);
+            let difference = sections::compare_configurations(&current, wanted);
             if let Some(Impossible { subject, reason }) = difference.impossible.into_iter().next() {
                 let place = subject.and_then(|subject| self.place_of_subject(&subject, &[]));
                 return Err(Refusal { place, cause: Cause::Impossible(reason) });

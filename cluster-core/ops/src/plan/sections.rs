@@ -9,19 +9,20 @@ use crate::node::attribute::{self, Node};
 use crate::property::{self, config::READONLY};
 use std::collections::HashSet;
 
-/// Compares two configurations. Sections that `wanted` does not have are left as they are.
-pub fn between(current: &Configuration, wanted: &Configuration) -> Difference {
+/// Returns the steps that lead from `current` towards `wanted`, and the differences that no step can remove. Sections
+/// that `wanted` does not have are left as they are.
+pub fn compare_configurations(current: &Configuration, wanted: &Configuration) -> Difference {
     let mut difference = Difference::default();
     let changes = &mut difference;
-    let new_acls = compare_section(changes, &current.acls, &wanted.acls, acls::between);
+    let new_acls = compare_section(changes, &current.acls, &wanted.acls, acls::add_steps);
     let new_constraints =
-        compare_section(changes, &current.constraints, &wanted.constraints, constraints::between);
+        compare_section(changes, &current.constraints, &wanted.constraints, constraints::add_steps);
     let new_tags = compare_section(changes, &current.tags, &wanted.tags, |changes, creations, old, new| {
-        tags::between(changes, creations, &old.tags, &new.tags, &new_resource_ids(current, wanted))
+        tags::add_steps(changes, creations, &old.tags, &new.tags, &new_resource_ids(current, wanted))
     });
     let new_levels =
-        compare_section(changes, &current.fencing_levels, &wanted.fencing_levels, levels::between);
-    let new_alerts = compare_section(changes, &current.alerts, &wanted.alerts, alerts::between);
+        compare_section(changes, &current.fencing_levels, &wanted.fencing_levels, levels::add_steps);
+    let new_alerts = compare_section(changes, &current.alerts, &wanted.alerts, alerts::add_steps);
     compare_section(changes, &current.properties, &wanted.properties, |changes, _, old, new| {
         update_properties(changes, &old.nvsets, &new.nvsets)
     });
@@ -30,7 +31,7 @@ pub fn between(current: &Configuration, wanted: &Configuration) -> Difference {
     compare_section(changes, &current.nodes, &wanted.nodes, |changes, _, old, new| {
         update_nodes(changes, &old.nodes, &new.nodes)
     });
-    let new_resources = compare_section(changes, &current.resources, &wanted.resources, resources::between);
+    let new_resources = compare_section(changes, &current.resources, &wanted.resources, resources::add_steps);
 
     // An object is created after those that it may name: a constraint may name a tag, and a permission anything.
     difference.extend(new_resource_defaults);
@@ -70,7 +71,7 @@ fn compare_defaults(
         DefaultsKind::Operation => (&current.operation_defaults, &wanted.operation_defaults),
     };
     compare_section(changes, current, wanted, |changes, creations, old, new| {
-        defaults::between(changes, creations, kind, old, new)
+        defaults::add_steps(changes, creations, kind, old, new)
     })
 }
 

@@ -49,7 +49,7 @@ pub fn export(cib: &Cib, env: &Env<'_>, with_secrets: bool) -> Result<Export, Ve
 /// Checks that the planner can create `current`, and that the text describes it when read back. Returns the problems.
 fn verify(text: &str, current: &Configuration, cib: &Cib, env: &Env<'_>) -> Vec<String> {
     let empty = Configuration { nodes: current.nodes.clone(), ..Configuration::default() };
-    let impossible = sections::between(&empty, current).impossible;
+    let impossible = sections::compare_configurations(&empty, current).impossible;
     if !impossible.is_empty() {
         return impossible.into_iter().map(|impossible| impossible.reason).collect();
     }
@@ -61,7 +61,7 @@ fn verify(text: &str, current: &Configuration, cib: &Cib, env: &Env<'_>) -> Vec<
         })
     });
     let difference = match resolved {
-        Ok(resolved) => sections::between(current, &resolved.configuration),
+        Ok(resolved) => sections::compare_configurations(current, &resolved.configuration),
         Err(problem) => return vec![problem],
     };
     let subjects = difference.steps.iter().map(|step| format!("a part of {}", step.subject));
