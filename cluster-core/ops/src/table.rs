@@ -490,7 +490,8 @@ pub(crate) fn find(name: &str) -> Option<&'static Row> {
     all_rows().find(|operation| operation.declaration.signature.name == name)
 }
 
-/// The resources that a wait checks after an operation. `cib` is the operation's result.
+/// The resources that a wait checks after an operation. `cib` is the operation's result. The list is empty for an
+/// unknown operation or malformed `params`, which running the operation has already refused.
 pub fn awaited(name: &str, params: Value, cib: &Cib) -> Vec<Awaited> {
     find(name).map_or_else(Vec::new, |operation| (operation.awaits)(params, cib))
 }
@@ -505,8 +506,10 @@ pub fn declaration(name: &str) -> Option<&'static Declaration> {
     find(name).map(|operation| &operation.declaration)
 }
 
-/// Whether an operation may run programs of this machine. Every change may: agents validate their options, and a
-/// user who may write can have the cluster run any agent anyway. The caller gives other operations no agents.
+/// Whether an operation may run programs on this machine, namely agents. If not, the caller must run it without agents.
+///
+/// A read may only if it declares `runs_agents`. Every change may, because agents validate their options. That grants
+/// nothing new: a user who may change the CIB can have the cluster run any agent anyway.
 pub fn runs_programs(name: &str) -> bool {
     find(name).is_some_and(|operation| operation.is_edit() || operation.declaration.runs_agents)
 }

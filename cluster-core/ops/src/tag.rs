@@ -106,6 +106,7 @@ fn check_unique(work: &mut Work<'_>, ids: &[String], change: Change) {
     }
 }
 
+/// Reports each id that is not that of a resource.
 fn check_resources_exist(work: &mut Work<'_>, ids: &[String]) {
     for id in ids {
         work.named(id, tree::KINDS);
@@ -118,7 +119,7 @@ pub struct RemoveRequest {
     pub tag_ids: Vec<String>,
 }
 
-/// `tag remove`: removes tags that no constraint refers to.
+/// `tag remove`: removes tags. Refuses one that a constraint names directly; resource sets are not searched.
 pub fn remove(work: &mut Work<'_>, request: RemoveRequest) -> Result<(), Stop> {
     let mut tags: Vec<Element> = Vec::new();
     for id in &request.tag_ids {

@@ -8,14 +8,16 @@ use rhapsody_cib::secrets::{self, HIDDEN};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// The value as read-only users see it, if it holds a secret or the placeholder of one.
+/// Returns the value with `****` in place of its secret, as read-only users see it. A value that is masked already is
+/// returned as it is. `None` means that neither the name nor the form of the value indicates a secret.
 pub fn masked(name: &str, value: &str) -> Option<String> {
     // If the name does not mark a secret, one can only occur in a URL or in a list of options.
     if !value.contains(['@', '=']) && !secrets::is_secret(name) {
         return None;
     }
     let masked = crate::cib_diff::masked(name, value);
-    // Masking does not change a value that is masked already. Any text in place of the placeholder reveals that case.
+    // An unchanged value either has no secret or is masked already. To distinguish these, put a dummy secret in place
+    // of the placeholder: if masking that gives the value back, the placeholder stands where a secret would.
     let is_masked_already = || secrets::is_shown_as(name, &value.replace(HIDDEN, "x"), value);
     (masked != value || is_masked_already()).then_some(masked)
 }
@@ -94,8 +96,8 @@ fn restore_placeholders(existing: &Value, wanted: &mut Value) {
     }
 }
 
-/// Finds the current item for `wanted` by its id or name, or else by position, because attribute sets may have
-/// neither.
+/// Finds the item of `existing` that corresponds to `wanted`: the one with the same id, or else with the same name, or
+/// else at the same `index`. The index is needed for attribute sets, which may have neither an id nor a name.
 fn counterpart<'a>(existing: &'a [Value], index: usize, wanted: &Value) -> Option<&'a Value> {
     let find_by = |key: &str| {
         let label = wanted.get(key)?.as_str().filter(|label| !label.is_empty())?;

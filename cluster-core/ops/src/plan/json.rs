@@ -19,7 +19,8 @@ pub fn parse(text: &str) -> Result<Configuration, String> {
         format!("{error}{}", typography::hint(line))
     })?;
     let with_location = |problem: String| locate_error(text).unwrap_or(problem);
-    // Resources are most of a large file. Checked one by one, they are not in memory twice as JSON.
+    // The check for unknown fields makes a second JSON copy of what it checks. Primitives are most of a large file, so
+    // they are taken out here and checked one by one, which keeps that copy small.
     let primitives =
         given.pointer_mut("/resources/primitives").and_then(Value::as_array_mut).map(std::mem::take);
     let mut configuration: Configuration = deserialize_strictly(&given, "").map_err(with_location)?;

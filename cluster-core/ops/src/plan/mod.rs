@@ -56,7 +56,8 @@ impl Wanted {
         }
     }
 
-    /// The sections that the file does not have, and from which nothing may be deleted.
+    /// The sections that the input leaves out, among those that lose entries when a resource is deleted. Unless it is
+    /// forced, a plan that deletes anything in them is refused.
     fn absent_sections(&self) -> Vec<&'static str> {
         let given = match &self.0 {
             Form::Toml(source) => return source.absent_sections(),

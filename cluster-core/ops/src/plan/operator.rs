@@ -55,8 +55,10 @@ fn is_agents_node_attribute(name: &str) -> bool {
         || name.ends_with("-data-status")
 }
 
-/// Removes from `current` the state that `wanted` does not name. Returns the removed settings that an operator had
-/// made; the state of agents is removed silently.
+/// Removes from `current` the state of operators and agents that `wanted` does not name. A comparison of the two then
+/// sees no difference there, so the plan leaves that state in the cluster.
+///
+/// Returns the removed settings of operators, but not those of agents.
 pub fn leave_out(current: &mut Configuration, wanted: &Configuration) -> Vec<LeftOut> {
     let mut left_out = Vec::new();
     if let Some(properties) = &mut current.properties {

@@ -10,7 +10,10 @@ use crate::work::Env;
 use rhapsody_api::Report;
 use rhapsody_cib::Cib;
 
-/// Removing, changing and creating take a round each at most; one more is for what depends on them.
+/// The most rounds of steps in a plan. A round compares the configurations once, and runs the resulting steps.
+///
+/// One round is not always enough: a new primitive, for example, joins an existing group only in the round after its
+/// creation. The limit allows a round each for removing, changing and creating, and one for what depends on those.
 const ROUNDS_MAX: usize = 4;
 
 /// Edits `cib` until it matches `wanted`. `cib` must be the base of `batch` with the batch's changes so far.
@@ -38,8 +41,10 @@ struct ResolvedFile<'a> {
 
 impl<'a> Planner<'a> {
     fn run(&mut self, wanted: &'a Wanted) -> Result<(), Refusal> {
-        let current = self.current()?;
+        let current = self.read_current()?;
         let absent_sections = wanted.absent_sections();
+        // Deleting a resource also deletes the objects that refer to it. Unless forced, that must not reach into a
+        // section that the file lacks, so the objects are listed now and compared after the steps.
         let guards_deletions = !self.options.force && !absent_sections.is_empty();
         let entries_before = guards_deletions.then(|| deletions::entries(self.cib));
 
@@ -64,7 +69,7 @@ impl<'a> Planner<'a> {
         self.cluster_file.is_some()
     }
 
-    fn current(&self) -> Result<Configuration, Refusal> {
+    fn read_current(&self) -> Result<Configuration, Refusal> {
         configuration::read(self.cib, self.env)
             .map_err(|_| impossible("the present configuration cannot be read".to_owned()))
     }
@@ -88,6 +93,7 @@ impl<'a> Planner<'a> {
 
     /// Compares the configurations and runs the resulting steps, until no difference is left.
     fn run_rounds(&mut self, mut current: Configuration, wanted: &Configuration) -> Result<(), Refusal> {
+        // The last pass runs no steps. It only checks that the last round has left no difference.
         for round in 0..=ROUNDS_MAX {
             if self.keeps_operator_state() {
                 operator::leave_out(&mut current, wanted);
@@ -105,7 +111,7 @@ impl<'a> Planner<'a> {
                 }
                 Some(_) => self.run_steps(difference.steps)?,
             }
-            current = self.current()?;
+            current = self.read_current()?;
         }
         Ok(())
     }
@@ -113,7 +119,8 @@ impl<'a> Planner<'a> {
     /// Runs the steps of one round, and then validates the CIB.
     fn run_steps(&mut self, steps: Vec<Step>) -> Result<(), Refusal> {
         let earlier_changes = self.batch.changes();
-        // For each change of this round, the index of its step in the plan.
+        // The batch counts only the steps that have changed the CIB, and blames an invalid CIB on one of these changes.
+        // This maps each change of this round to the index of its step in the plan.
         let mut step_of_change = Vec::new();
         for step in steps {
             let params = if self.options.force {
@@ -139,6 +146,7 @@ impl<'a> Planner<'a> {
         })
     }
 
+    /// Adds the plan's `SETTING_MISREAD` warnings, each with its place in the cluster file if that is known.
     fn warn_of_misread_settings(&mut self) {
         for mut warning in crate::misread_since(self.batch.base(), self.cib) {
             if let Some(place) = self.place_of_setting(&warning) {

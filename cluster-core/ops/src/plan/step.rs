@@ -124,7 +124,8 @@ macro_rules! requests {
                 }
             }
 
-            /// The same operation with other parameters, or with empty ones if `params` does not fit it.
+            /// The same operation with other parameters, for showing a step with its secrets masked. If `params` does
+            /// not fit the operation, the parameters are empty, because the original ones would reveal the secrets.
             pub(super) fn with_params(&self, params: Value) -> Request {
                 match self {
                     $(Request::$variant(_) => {

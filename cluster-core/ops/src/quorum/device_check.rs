@@ -26,7 +26,8 @@ pub(super) struct DeviceOptions<'a> {
 }
 
 impl DeviceOptions<'_> {
-    /// Reports missing, unknown and invalid options. The options of an unknown model are not checked.
+    /// Reports missing, unknown and invalid options. The options of an unknown model are not checked. `model` among the
+    /// generic options is an error that ends the check, before the other generic options and the heuristics.
     pub fn check(&self, conf: &Conf, reports: &mut Reports) {
         if self.model == NET_MODEL {
             self.check_net_options(conf, reports);

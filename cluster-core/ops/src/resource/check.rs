@@ -1,7 +1,14 @@
 //! Health checks. They are ordinary resources and constraints, so they work with every engine and tool.
 //!
-//! A service's check is in no group, and its orders are optional. Adding, removing or refreshing it therefore
-//! restarts nothing, although no engine probes a resource that has a `container`.
+//! There are two kinds:
+//!
+//! - A ServiceCheck ([`add`]) names its service in the meta attribute `container`. The cluster therefore runs it on
+//!   the service's node, and recovers the service when the check fails.
+//! - A NodeCheck ([`steer`]) is cloned, and writes its result to a node attribute that location rules test.
+//!
+//! No engine probes a resource that has a `container`, so a ServiceCheck counts as stopped after it is added or
+//! refreshed, and is started. That must not restart the resources that wait for it. The check is therefore never a
+//! member of the service's group, and the orders that make others wait for it are optional.
 
 mod lookup;
 mod service;
@@ -25,8 +32,9 @@ use std::ops::Range;
 pub const SERVICE_CHECK: &str = "ocf:rhapsody:ServiceCheck";
 /// The agent that runs a check on every node, and publishes the result as a node attribute.
 pub const NODE_CHECK: &str = "ocf:rhapsody:NodeCheck";
-/// The score of a node that passes a check that bans. A node without a result is not banned, but must not win by a
-/// location preference either.
+/// The score of a node that passes a NodeCheck without a `weight`. Such a check bans the nodes that fail, but not a node
+/// that has no result yet. The score is high so that a passing node wins over that one, even against an ordinary
+/// location preference.
 pub const PASSING_SCORE: i64 = 10_000;
 /// The valid values of the option `weight`: the positive scores below `INFINITY`.
 const WEIGHTS: Range<i32> = 1..1_000_000;
@@ -92,8 +100,10 @@ fn attributes<const N: usize>(pairs: [(&str, &str); N]) -> Attributes {
     pairs.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
-/// The monitor timeout for a check whose attempts time out after `attempt`. The agent spends at most half of it on an
-/// attempt, and needs time to publish the result.
+/// The timeout of the monitor operation, for a check whose `timeout` option is `attempt`. The agent spends at most half
+/// of the monitor's timeout on an attempt, so this is twice `attempt`, plus a margin for publishing the result.
+///
+/// A missing or invalid `attempt` counts as the default. Checking the option is left to the agent's validation.
 pub fn monitor_timeout(attempt: Option<&str>) -> String {
     let attempt_s =
         attempt.and_then(duration::parse_ms).map_or(ATTEMPT_TIMEOUT_DEFAULT_S, |ms| ms.div_ceil(1000));

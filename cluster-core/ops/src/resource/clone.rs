@@ -83,7 +83,8 @@ fn check_clone_id(work: &mut Work<'_>, clone_id: &str) -> Result<(), Stop> {
     Ok(())
 }
 
-/// The id, the agent name and the agent's metadata of every primitive in a resource.
+/// The id, the agent name and the agent's metadata of every primitive in a resource. Unavailable metadata is not
+/// reported, because a resource may be cloned on a machine that lacks its agent.
 pub fn agents_in(work: &Work<'_>, resource: Element) -> Vec<PrimitiveAgent> {
     tree::primitives_in(&work.cib, resource)
         .into_iter()
@@ -136,6 +137,8 @@ pub struct CloneOptions {
 }
 
 /// Moves a resource into a new clone, and returns the clone's id. A group that becomes empty is removed.
+///
+/// `resource` must be in the CIB. For an element without a parent, no clone is created.
 pub fn wrap(work: &mut Work<'_>, resource: Element, options: &CloneOptions) -> String {
     let id = match &options.id {
         Some(id) => id.clone(),

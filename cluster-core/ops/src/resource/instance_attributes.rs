@@ -36,7 +36,8 @@ pub(super) fn check_new(
         metadata
     };
     let force = request.allow_invalid_instance_attributes;
-    // Other tools write empty values, and the exported commands, which are forced, must rebuild them.
+    // With force, an empty value is accepted without even a warning. Other tools write such values, and the commands
+    // that export a configuration, which use `--force`, must be able to create them again.
     if !force {
         for (option, _) in given.iter().filter(|(_, value)| value.is_empty()) {
             work.error(messages::option_cannot_be_empty(option));
@@ -55,6 +56,7 @@ pub(super) fn check_update(work: &mut Work<'_>, primitive: Element, request: &up
     if request.instance_attributes.is_empty() {
         return;
     }
+    // A primitive that is based on a template has no agent name, and so no metadata to check against.
     let Ok(name) = AgentName::parse(&tree::agent_of(&work.cib, primitive)) else { return };
     let force = request.force;
     check_single_lines(work, &name, &request.instance_attributes);
@@ -64,7 +66,7 @@ pub(super) fn check_update(work: &mut Work<'_>, primitive: Element, request: &up
     let fencing = work.env.agents.described(Described::FencingDevice);
     let change = Change::new(&work.cib, primitive, &request.instance_attributes);
 
-    // An existing option may be changed or removed even if the agent does not know it.
+    // Only added options must be known to the agent. An existing one may be changed or removed even if it is not.
     work.report_all(check::known_only(subject, &metadata, extra_parameters(kind, &fencing), &change.added));
     if request.instance_attributes.keys().any(|option| is_required(&metadata, option)) {
         work.report_all(check::required(subject, &metadata, |option| has_option(&change.updated, option)));
@@ -198,7 +200,8 @@ fn primitives_with_options(
             })
             && tree::agent_of(doc, resource) == agent
     };
-    // Starting from the pairs with one of the values lets an indexed document skip all other primitives.
+    // A match must have the first value, so only the owners of nvpairs with that value are tested. An indexed
+    // document finds those without visiting the other primitives.
     let nvpairs = doc.with_attr(section, "value", first_value, |nvpair| owner(nvpair).is_some_and(is_match));
     let ids: BTreeSet<String> = nvpairs.filter_map(owner).map(|primitive| tree::id(doc, primitive)).collect();
     ids.into_iter().collect()

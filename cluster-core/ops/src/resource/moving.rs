@@ -101,7 +101,8 @@ fn require_current_node(work: &mut Work<'_>, resource: Element) -> Result<String
     work.stop(messages::cannot_move_resource_stopped_no_node_specified(&id))
 }
 
-/// Refuses an unknown node. This is only possible in a live cluster, where all nodes are known.
+/// Refuses a node that a live cluster does not have. For a CIB file any name is accepted, because the file need not
+/// list all nodes.
 fn check_node_exists(work: &mut Work<'_>, node: &str) -> Result<(), Stop> {
     if !work.env.live || crate::node::is_known(work, node) {
         return Ok(());

@@ -130,6 +130,8 @@ fn current_role_name(role: &str) -> &str {
     values::role(role).unwrap_or(role)
 }
 
+/// The metadata of the primitive's agent. If it is unavailable, that is not reported, and the name of the operation is
+/// accepted unchecked.
 fn agent_metadata(work: &Work<'_>, primitive: Element) -> Option<Arc<Metadata>> {
     let name = AgentName::parse(&tree::agent_of(&work.cib, primitive)).ok()?;
     work.env.agents.metadata(&name).ok()

@@ -24,10 +24,12 @@ impl Validator<'_> {
         }
     }
 
-    /// Validates the options after an update. A rejection is not reported if the `current` options are invalid too.
+    /// Validates the `updated` options of a resource. If its `current` options are invalid too, the update is not to
+    /// blame, and the rejection is not reported.
     ///
-    /// A strict validation warns of invalid current options, so it checks them first. Any other checks them only after
-    /// a rejection, so that valid new options need just one run of the agent.
+    /// A strict validation checks the current options first. If they are invalid, it warns of that and ends. Otherwise
+    /// the order is reversed: the current options are checked only if the updated ones are rejected, so that a valid
+    /// update needs just one run of the agent.
     pub fn validate_update(
         &self,
         work: &mut Work<'_>,

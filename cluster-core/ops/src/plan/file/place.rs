@@ -35,8 +35,11 @@ impl FieldError {
     }
 }
 
-/// Formats a place such as `line 7, resources.vip.agent`. It follows `path` as far as the text has it, and then looks
-/// for the first of `fields` below that.
+/// Formats the place of `path` in the TOML `text`, such as `line 7, resources.vip.agent`.
+///
+/// If the text has only the beginning of the path, that is the place. `fields` can make the place more exact: the first
+/// of these names that occurs exactly once below the path is appended to it. Returns `None` if the text does not parse,
+/// or lacks even the first key.
 pub fn describe_place(text: &str, path: &[String], fields: &[&str]) -> Option<String> {
     let root = DeValue::Table(DeTable::parse(text).ok()?.into_inner());
     let mut current = &root;

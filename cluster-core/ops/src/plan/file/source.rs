@@ -33,7 +33,8 @@ impl Source {
         Ok(Source { text: text.to_owned(), file })
     }
 
-    /// The sections that the file does not have, and that must therefore lose nothing.
+    /// The sections that the file leaves out, among those that lose entries when a resource is deleted. A `complete`
+    /// file has none, because leaving a section out of it empties that section.
     pub fn absent_sections(&self) -> Vec<&'static str> {
         let file = &self.file;
         let sections = [

@@ -40,7 +40,8 @@ pub fn change_members(
     surviving: &HashMap<&String, &Primitive>,
 ) {
     let subject = Section::Resources.existing(&new.id);
-    // `members` follows the group's order through the steps.
+    // Go through the wanted order, and move each member that is not at its position. `members` is updated along with
+    // the steps, so that it is always the order that the group will have when the steps so far have run.
     let mut members: Vec<&String> = old.member_ids.iter().filter(|id| surviving.contains_key(*id)).collect();
     let wanted: Vec<&String> = new.member_ids.iter().filter(|id| surviving.contains_key(*id)).collect();
     let leaving: Vec<String> =

@@ -74,7 +74,8 @@ pub fn remove(steps: &mut Difference, current: &Resources, wanted: &Resources, r
     }
     if let Some(first) = devices.first() {
         let mut request = delete_request(devices.iter().map(|device| device.id.clone()).collect());
-        // Removing the last fence device is refused, which must not prevent its replacement.
+        // The operation refuses to remove the last fence device. Removals run before creations, so that would also
+        // stop a plan that replaces the device. Force it if the cluster has a device in the end.
         if wanted.primitives.iter().any(is_device) {
             request = request.forced();
         }

@@ -74,6 +74,7 @@ fn check_bundles_accessible(work: &mut Work<'_>, resources: &[Element]) {
 }
 
 /// Refuses, unless forced, to disable the last enabled fence devices of a cluster without watchdog fencing.
+/// The check applies only if `resources` has a fence device itself, not just a group that contains one.
 fn check_fencing_remains(work: &mut Work<'_>, resources: &[Element], force: bool) {
     let cib = &work.cib;
     if !resources.iter().any(|resource| tree::is_stonith(cib, *resource)) {

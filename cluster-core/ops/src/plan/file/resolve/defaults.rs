@@ -74,7 +74,10 @@ impl Resolver<'_> {
     }
 }
 
-/// The sets for a file without defaults. Commands leave an empty set behind, which must not count as a difference.
+/// The wanted sets if the file has no defaults.
+///
+/// Removing the last default with a command leaves its empty set in the CIB. If the `old` sets are all empty, they are
+/// therefore kept, so that the plan has no steps for them.
 fn no_defaults(old: &[Nvset]) -> Vec<Nvset> {
     if old.iter().all(|set| set.nvpairs.is_empty()) { old.to_vec() } else { Vec::new() }
 }

@@ -190,7 +190,8 @@ fn default_operations<'a>(
 /// The value of the meta attribute `provides` if the file has none. `old` is as for [`default_operations`].
 fn implied_provides<'a>(implied: &Implied, old: Option<&'a Primitive>) -> Option<&'a str> {
     match old {
-        // An existing device keeps a value that its creation may have added.
+        // `stonith create` adds `provides` by itself if the agent needs unfencing, so a file need not list it. An
+        // existing device keeps what it has. It also does if the agent is missing here, and its needs are unknown.
         Some(old) if is_device(old) && (implied.provides_unfencing || !implied.has_metadata) => {
             value_in(&old.meta_attributes, "provides")
         }

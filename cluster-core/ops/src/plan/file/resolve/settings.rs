@@ -6,7 +6,8 @@ use crate::plan::file::place::{FieldError, Path, child_path};
 use crate::plan::file::value::{Reference, Setting, Settings};
 use crate::plan::hidden;
 
-/// The sections whose attributes may have empty values.
+/// The sections in which an attribute may be given an empty value. The commands that create these objects store such a
+/// value, whereas the commands that update attributes take it as a removal.
 const SECTIONS_WITH_EMPTY_VALUES: &[&str] = &["resources", "fence_devices", "clones", "bundles", "alerts"];
 
 impl Resolver<'_> {
@@ -19,7 +20,8 @@ impl Resolver<'_> {
         given: &Settings,
         old: &[Nvset],
     ) -> Checked<Vec<Nvset>> {
-        let may_be_empty = SECTIONS_WITH_EMPTY_VALUES.contains(&at[0].as_str());
+        let section = at[0].as_str();
+        let may_be_empty = SECTIONS_WITH_EMPTY_VALUES.contains(&section);
         let mut resolved = Vec::new();
         for (name, setting) in given {
             // Built only for an error, because a large file is mostly attributes.
@@ -40,7 +42,7 @@ impl Resolver<'_> {
                 );
                 return Err(FieldError::new(setting_path(), problem));
             }
-            // Only the creation of an object stores an empty value; to other commands it means removal.
+            // An empty value that the cluster already has needs no command, so it is accepted in every section.
             if value.is_empty() && old_value != Some("") && !may_be_empty {
                 let problem = "an empty value cannot be stored; leave the name out";
                 return Err(FieldError::new(setting_path(), problem));
@@ -51,6 +53,7 @@ impl Resolver<'_> {
     }
 
     /// Resolves a plain value or a secret reference. If the secret is not set, the cluster's `old` value is kept.
+    /// `name` is that of the attribute, and is empty for the value of an alert's recipient.
     pub(super) fn value(
         &mut self,
         at: impl Fn() -> Path,
@@ -63,6 +66,8 @@ impl Resolver<'_> {
             Setting::Secret(reference) => reference,
         };
         let value = self.secret(reference, old).map_err(|problem| FieldError::new(at(), problem))?;
+        // A reference can make any attribute a secret. If masking would not recognise the new or the old value as one,
+        // record it, so that the plan hides it all the same.
         for secret in [Some(value.as_str()), old].into_iter().flatten() {
             if hidden::masked(name, secret).is_none() {
                 self.unmarked_secrets.insert(secret.to_owned());
