@@ -27,9 +27,9 @@ impl Validator<'_> {
     /// Validates the `updated` options of a resource. If its `current` options are invalid too, the update is not to
     /// blame, and the rejection is not reported.
     ///
-    /// A strict validation checks the current options first. If they are invalid, it warns of that and ends. Otherwise
-    /// the order is reversed: the current options are checked only if the updated ones are rejected, so that a valid
-    /// update needs just one run of the agent.
+    /// A strict validation checks the current options first, and ends with a warning if they are invalid. One that is
+    /// not strict checks them only after the updated ones are rejected, so that a valid update needs just one run of
+    /// the agent.
     pub fn validate_update(
         &self,
         work: &mut Work<'_>,
