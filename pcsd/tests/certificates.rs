@@ -78,3 +78,23 @@ async fn the_authority_replaces_pins() {
     let installed = one.run_command(&token, "rhapsody.pcsd.certkey", issued("one", &site)).await;
     assert_eq!(installed["task_finish_type"], "SUCCESS", "{installed}");
 }
+
+#[tokio::test]
+async fn no_password_is_sent_if_the_pins_cannot_be_read() {
+    let pcsd = Pcsd::start();
+    let token = pcsd.token().await;
+    let of_newer_version = r#"{"format_version": 2, "data_version": 1, "known_hosts": {}}"#;
+    std::fs::write(pcsd.root.join("var/lib/rhapsody/pcsd/known-hosts"), of_newer_version).unwrap();
+    let peer = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    peer.set_nonblocking(true).unwrap();
+    let dest = json!([{"addr": "127.0.0.1", "port": peer.local_addr().unwrap().port()}]);
+    let host = json!({"username": "hacluster", "password": PASSWORD, "dest_list": dest});
+
+    for flags in [json!([]), json!(["FORCE"])] {
+        let params = json!({"hosts": {"two": host}, "force_flags": flags});
+        let refused = pcsd.run_command(&token, "auth.auth_hosts", params).await;
+        assert_eq!(codes(&refused), ["UNABLE_TO_READ_KNOWN_HOSTS"]);
+        assert!(refused["reports"].to_string().contains("known-hosts: "), "no cause is given: {refused}");
+        assert_eq!(peer.accept().unwrap_err().kind(), std::io::ErrorKind::WouldBlock);
+    }
+}

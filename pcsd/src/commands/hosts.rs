@@ -28,12 +28,10 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
         return Err(ctx.stop(messages::invalid_hosts(HOSTS_MAX)));
     }
     let timeout = ctx.request_timeout(LOGIN_TIMEOUT);
+    // Read the file before any password is sent, because without its pins any certificate would be accepted.
+    let known_hosts = load(ctx)?.known_hosts;
     // `--force` ignores the pins, and so accepts a host whose certificate has changed.
-    let pinned_hosts = if params.force_flags.force() {
-        BTreeMap::new()
-    } else {
-        ctx.app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default()
-    };
+    let pinned_hosts = if params.force_flags.force() { BTreeMap::new() } else { known_hosts };
     let mut logins = Vec::new();
     for (name, credentials) in params.hosts {
         let pin = pin_of(&pinned_hosts, &name, &credentials);
@@ -86,7 +84,10 @@ fn add(ctx: &Ctx, added: BTreeMap<String, Host>) -> Done<HostsFile> {
 }
 
 pub fn load(ctx: &Ctx) -> Done<HostsFile> {
-    ctx.app.known_hosts.load().map_err(|error| ctx.stop(messages::unable_to_read_known_hosts(error)))
+    ctx.app
+        .known_hosts
+        .load()
+        .map_err(|error| ctx.stop(messages::unable_to_read_known_hosts(format!("{error:#}"))))
 }
 
 /// Adds the hosts that already accept the given token to the known hosts.
