@@ -54,7 +54,8 @@ fn shortened(value: &Value) -> Value {
 
 /// Removes the values from a serde error. serde puts values in double quotes, and field names in backquotes.
 pub fn without_values(error: &serde_json::Error) -> String {
-    let text = error.to_string();
+    // Drop the escaped backslashes and quotes first, so that a quote inside a value is not taken for its end.
+    let text = error.to_string().replace(r"\\", "").replace(r#"\""#, "");
     let mut pieces = text.split('"');
     let mut redacted = pieces.next().unwrap_or_default().to_owned();
     while let (Some(_value), Some(after)) = (pieces.next(), pieces.next()) {
@@ -97,5 +98,13 @@ mod tests {
     fn a_parse_error_does_not_quote_the_value() {
         let error = serde_json::from_str::<u32>("\"secret\"").unwrap_err();
         assert!(!without_values(&error).contains("secret"));
+    }
+
+    #[test]
+    fn quotes_and_backslashes_in_a_value_reveal_no_part_of_it() {
+        for value in [r#"a"secret"#, r#"a\"secret"#, r"secret\"] {
+            let error = serde_json::from_value::<u32>(Value::from(value)).unwrap_err();
+            assert_eq!(without_values(&error), "invalid type: string (value), expected u32", "{value}");
+        }
     }
 }
