@@ -122,8 +122,11 @@ async fn write_on_all_nodes(ctx: &Ctx, name: &SecretName, value: Option<String>)
     Ok(())
 }
 
-/// Selects the function that writes a record. Records propagate automatically, so one written without quorum must not
-/// win when the partitions join.
+/// Selects the function that writes a secret: [`Store::put_without_quorum`] if this partition lacks quorum and
+/// `no-quorum-policy` is not `ignore`, and [`Store::put`] otherwise, also if the engine does not report on quorum.
+///
+/// Nodes exchange their secrets automatically, and the newest version wins. A secret that was written without quorum
+/// must not replace that of the other partition when the two join.
 async fn select_writer(ctx: &Ctx) -> Done<Writer> {
     let lacks_quorum = ctx.app.engine().quorum().await.is_ok_and(|quorum| !quorum.quorate)
         && cib::whole(ctx).await?.property("no-quorum-policy") != Some("ignore");

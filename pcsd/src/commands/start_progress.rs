@@ -39,8 +39,9 @@ async fn query_nodes(ctx: &Ctx, nodes: &[String]) -> BTreeMap<String, Vec<String
 
 /// Sleeps until the start on `node` (`None` for this one) is overdue, and returns the units that it waits for.
 ///
-/// A start that waits for units is overdue after `wait`. One that does not is overdue after `idle_timeout`, counted from
-/// the last time that it did.
+/// While systemd reports units that delay the start, it is overdue once `wait` has passed since this call, and at the
+/// latest shortly before systemd's own timeout. While systemd reports none or cannot be queried, the start is overdue
+/// once that has lasted for `idle_timeout`, and the result is empty.
 pub async fn until_overdue(
     ctx: &Ctx,
     node: Option<&String>,

@@ -27,8 +27,9 @@ pub struct Versions {
 impl Versions {
     /// Checks the preconditions against `base`, unless the command has already changed the configuration.
     ///
-    /// Once a version has matched, later ones with the same content do too, because on Pacemaker, stopping a resource
-    /// before its deletion raises the version.
+    /// A command may check several times before its change. On Pacemaker, stopping a resource before its deletion raises
+    /// the version in between. So a successful check records the hash of the configuration, and a later check accepts
+    /// any version with that hash.
     pub fn check(&mut self, base: &Cib) -> Result<(), Message> {
         if self.changed {
             return Ok(());

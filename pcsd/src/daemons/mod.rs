@@ -92,6 +92,8 @@ impl Daemon {
     }
 
     /// Runs an action on the daemon's service. Stopping or disabling one that is not installed succeeds.
+    ///
+    /// The built-in sbd has no service of its own: `Enable` enables it, and every other action disables it.
     pub async fn control(self, app: &App, mut action: ServiceAction) -> Result<()> {
         if self == Daemon::Sbd && sbd::is_built_in(app) {
             sbd::enable_built_in(&app.paths, action == ServiceAction::Enable)?;
@@ -119,7 +121,8 @@ impl Daemon {
         }
     }
 
-    /// A host has no engine until it is a node, and only sbd and the quorum device client run on nodes.
+    /// Whether the engine must support the daemon before it is started or enabled. That applies to sbd and the quorum
+    /// device client, which run on cluster nodes, and only once this host is a node, because it has no engine before.
     fn depends_on_engine(self, app: &App) -> bool {
         matches!(self, Daemon::Qdevice | Daemon::Sbd) && app.paths.corosync_conf().exists()
     }

@@ -94,8 +94,10 @@ fn actions(failure: &PredictedFailure, departure: Departure, nodes: &[String]) -
     leaving.chain(reset).chain(lost).chain(recovered).collect()
 }
 
-/// Warns of the services that the fencing would lose. Returns the actions where the scheduler alone would be wrong,
-/// because quorum ends or is missing.
+/// The dry run of fencing a node. It warns of the services that would be lost.
+///
+/// Returns the predicted actions if the cluster has no quorum before or after the fencing, because the scheduler alone
+/// does not predict those cases correctly. Returns `None` otherwise, and also if no prediction is possible.
 pub async fn of_fencing(ctx: &Ctx, node: &str) -> Option<Vec<String>> {
     let nodes = [node.to_owned()];
     let Prediction { mut failure, was_quorate } = predict(ctx, Departure::Fencing, &nodes).await?;
@@ -106,6 +108,7 @@ pub async fn of_fencing(ctx: &Ctx, node: &str) -> Option<Vec<String>> {
         ctx.warning(messages::service_at_risk(text));
         return Some(vec![Departure::Fencing.action(node)]);
     }
+    // The other causes may name elements that the ACLs hide from this user.
     if !may_see_all(ctx).await {
         failure.causes.retain(|cause| cause.code == "quorum");
     }
@@ -127,8 +130,8 @@ pub async fn of_stop(ctx: &Ctx, old: &Cib, params: Where) -> Done<Scenario> {
     Ok(Scenario { actions: Some(actions), ..Scenario::new(old.clone()) })
 }
 
-/// Warns if a stop would lose quorum in a cluster with a quorum device. This node's vote count does not show whether
-/// another node lacks the device's vote.
+/// Warns if stopping the nodes would lose quorum in a cluster with a quorum device. Counting the votes on this node is
+/// not enough there, because it does not show whether the remaining nodes have the device's vote.
 pub async fn warn_of_stop(ctx: &Ctx, nodes: &[String]) {
     let site = site(&ctx.app).await;
     if site.corosync.is_some_and(|conf| conf.quorum.device.is_some())

@@ -26,6 +26,9 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(40);
 const SHARE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Probes all online members and the fence devices, compares the spares, and gives every member the result.
+///
+/// It fails only if the engine does not respond, or a blocking task fails. A node that does not respond is recorded in
+/// the evidence as silent, and a CIB that cannot be parsed counts as having no resources.
 pub async fn renew(app: &Arc<App>, depth: Depth) -> Result<(), EngineError> {
     let _probing = app.readiness.probing.lock().await;
     let ctx = Ctx::new(app.clone(), User::superuser(), CommandOptions::default(), Sink::default());
@@ -71,11 +74,12 @@ async fn probe_members(ctx: &Ctx, here: &str, others: &[String], depth: Depth, e
     }
 }
 
+/// Sends the results to the nodes. Failures are ignored: such a node keeps its earlier evidence until that expires.
 async fn send_results(ctx: &Ctx, nodes: &[String], evidence: &Evidence, alike: &spares::Alike) {
     let results = Document::new(serde_json::json!([evidence, alike]));
     let responses =
         peers::call_all(&ctx.app, nodes, CLUSTER_CHECK_RESULTS, &results, &ctx.user, SHARE_TIMEOUT).await;
-    // The pcsd of 0.2.0 accepts only the evidence.
+    // A node that failed may run the pcsd of 0.2.0, so send it the older request, which has only the evidence.
     let older: Vec<String> =
         responses.into_iter().filter(|(_, response)| response.is_err()).map(|(node, _)| node).collect();
     if !older.is_empty() {

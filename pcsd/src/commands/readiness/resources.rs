@@ -120,7 +120,8 @@ impl Prober<'_> {
         })
     }
 
-    /// Returns the reason why the resource could not start here, or why that is unknown.
+    /// Returns the reason why the resource could not start here, or why that is unknown. Returns `None` if no problem
+    /// was found. Standards other than `ocf`, `systemd`, `service` and `lsb` are not checked.
     fn problem(&self, candidate: &Candidate) -> Option<ResourceProblem> {
         let agent = agent_name(candidate);
         let is_installed = match agent.standard.as_str() {

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 const SYSTEMCTL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Adds the problems of all resources of the class `systemd` to the evidence.
+/// Adds the problems of all resources of the class `systemd` to the evidence. Adds nothing if systemd cannot be
+/// queried, or if pcsd does not run on the paths of the system.
 pub async fn probe(app: &App, here: &str, candidates: &[Candidate], evidence: &mut NodeEvidence) {
     let units: Vec<&Candidate> =
         candidates.iter().filter(|candidate| candidate.agent.class == "systemd").collect();

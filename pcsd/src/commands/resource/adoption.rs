@@ -24,6 +24,9 @@ struct Outdated {
 }
 
 /// Warns of the parameters that the refresh adopts. Call it before the refresh, which erases the digests.
+///
+/// The warning must not fail the refresh, so it is left out if the CIB cannot be read, or if no checkpoint has the
+/// parameters with which the resource was started.
 pub async fn warn(ctx: &Ctx, refresh: &Refresh) {
     let Some(snapshot) = ctx.app.engine().snapshot().await.ok() else { return };
     let Ok(whole) = Cib::parse(&snapshot.cib) else { return };

@@ -57,8 +57,10 @@ pub async fn stop_and_apply(ctx: &Ctx, removed: Removed, old: &Cib, new: &Cib) -
     apply_step(ctx, &Step { command: push.name.to_owned(), params: push.params(&request) }).await
 }
 
-/// Stops the resources that a command will remove. `If-Match` is checked only before the stop, because a later
-/// mismatch would wrongly imply that nothing has happened.
+/// Stops the resources that a command will remove.
+///
+/// The version that the caller requires with `If-Match` is checked before the stop. If any resource was stopped, the
+/// requirement is then dropped: a client takes a version mismatch to mean that the command has done nothing.
 pub async fn stop_first(ctx: &Ctx, removal: &Step) -> Done {
     if stop(ctx, removal).await? {
         ctx.reports.versions().required = None;
@@ -80,7 +82,8 @@ async fn stop(ctx: &Ctx, removal: &Step) -> Done<bool> {
         return Err(refuse(ctx, &old, &unmanaged));
     }
     // Stopping an address resource must not take away the address of a cluster link.
-    addresses::check(ctx, &old, &new, false).await?;
+    let forced = false;
+    addresses::check(ctx, &old, &new, forced).await?;
 
     ctx.info(messages::stopping_resources_before_deleting(&running));
     let lease = StopLease::new(removed_ids(&old, &new));

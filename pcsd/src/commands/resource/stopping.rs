@@ -67,11 +67,13 @@ impl StopLease {
             }
             let mut remaining = not_stopped(&current(ctx).await?, running);
             if renewed_at.elapsed() >= LEASE_TIME {
-                // Read again, because the stall may have followed the first read.
+                // This process has stalled until the lease expired, so the cluster may have started the resources
+                // again. Read the CIB once more, because the stall may have come after the read above.
                 remaining = self.remaining_after_expiry(&current(ctx).await?, running);
                 was_idle = false;
             }
-            // Require an idle cluster twice. The first time, a new DC may not have received the lease yet.
+            // An idle cluster will not stop the remaining resources. But it must be idle in two rounds in a row,
+            // because in the first a new DC may not have received the lease yet.
             if (is_idle && was_idle) || remaining.is_empty() || Instant::now() >= deadline {
                 return Ok(remaining);
             }

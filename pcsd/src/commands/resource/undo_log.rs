@@ -59,7 +59,8 @@ impl UndoEntry {
         if let Some(created) = ids::find(&new, id) {
             new.set_attr(created, "id", &unique_id);
         }
-        // If the operation has replaced a permanent constraint, append that one again.
+        // If the operation has replaced a permanent constraint, append that one again. The position
+        // `usize::MAX` stands for the end of the section.
         if let Some((section, permanent)) = new.constraints().zip(ids::find(&old, id)) {
             new.copy_from(section, usize::MAX, &old, permanent);
         }
@@ -133,7 +134,8 @@ async fn retry_rollback(app: Arc<App>, path: PathBuf, rollback: Step) {
     let _ = files::remove(&path);
 }
 
-/// Completes the rollbacks that an earlier pcsd left.
+/// Completes the rollbacks that an earlier pcsd left, in the background. A file that cannot be read or parsed is
+/// removed without a rollback.
 pub fn recover(app: &Arc<App>) {
     let entries = std::fs::read_dir(app.paths.pcsd(DIRECTORY)).into_iter().flatten().flatten();
     for path in entries.map(|entry| entry.path()) {

@@ -148,7 +148,10 @@ async fn prepare_record(ctx: &Ctx, view: &Arc<View>, request: &Request) -> Done<
     record.map(|record| Drain { reason, ..record }).map_err(|refusal| refusal.report(ctx, &request.node))
 }
 
-/// Checks that the cluster survives without the node, and returns the drain's record.
+/// Checks that the cluster survives without the node, and returns the drain's record, without its reason.
+///
+/// `force` accepts a node that is in standby already, and services that would stay down. It never accepts the loss of
+/// quorum or of another node, or a node whose resources a standby would not stop.
 pub(super) fn check(view: &View, site: &Site, node: &str, force: bool) -> Result<Drain, Refusal> {
     if let Some(reason) = standby_obstacle(view, node) {
         return Err(Refusal::absolute(reason));
@@ -168,7 +171,8 @@ pub(super) fn check(view: &View, site: &Site, node: &str, force: bool) -> Result
     }
     Ok(Drain {
         reason: Reason::default(),
-        // A standby that this drain has not set is not rolled back.
+        // A failed drain ends the standby unless it is complete. A standby that existed before must stay, so such a
+        // drain counts as complete from the start.
         complete: is_in_standby,
         down: view.down_services().into_iter().chain(prediction.acknowledged.into_keys()).collect(),
         clones,
@@ -220,8 +224,9 @@ fn count_clone_instances(view: &View, node: &str) -> BTreeMap<String, Instances>
         .collect();
     let count = |local: &Instance| {
         let siblings = || instances.iter().filter(|instance| instance.id == local.id);
-        // Agents rank healthy replicas with similar scores, and give one that lags a far lower one. So half of the
-        // lowest score separates the two.
+        // Derive the promotion score from which a replica counts as caught up when the node returns. Agents give
+        // healthy replicas similar scores, and one that lags a far lower one. So the threshold is half of the lowest
+        // positive score before the drain, and at least 1.
         let lowest = siblings().map(|instance| instance.score).filter(|score| *score > 0).min();
         let score = (lowest.unwrap_or(0) / 2).max(1);
         let promotable = siblings().filter(|instance| instance.promoted || instance.score >= score).count();
@@ -259,7 +264,10 @@ pub(super) fn progress(view: &View, node: &str) -> Progress {
     }
 }
 
-/// Waits for the services to arrive, and ends the standby if they do not.
+/// Waits until the node's services run elsewhere, and then marks the drain as complete.
+///
+/// If they cannot, the drain fails and is undone by ending the standby. After a mere timeout it fails too, but the node
+/// stays in standby.
 pub(super) async fn complete(ctx: &Ctx, node: &str, pace: Pace) -> Done {
     let reason = match follow(ctx, pace, |view| progress(view, node)).await? {
         Outcome::Reached => {

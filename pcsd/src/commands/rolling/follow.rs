@@ -81,7 +81,9 @@ pub async fn follow(ctx: &Ctx, pace: Pace, mut evaluate: impl FnMut(&View) -> Pr
             Progress::Stuck(reason) => (Some(GRACE + pace.delay), reason.as_str()),
         };
 
-        // The cluster must be idle when the hold begins and when it ends. In between, it is not checked.
+        // `hold` is how long this kind of progress must last to be final. That time begins when it is first seen on an
+        // idle cluster, and begins again if the kind changes. Once the time has passed, the cluster must be idle again.
+        // It may be busy in between.
         if let Some(hold) = hold
             && first_seen.is_none_or(|sighting| sighting.at.elapsed() >= hold)
             && view.is_idle(ctx, pace.poll).await

@@ -91,8 +91,11 @@ fn can_tie(conf: &Conf) -> bool {
     quorum.expected_votes.is_multiple_of(2) && quorum.device.is_none() && quorum.auto_tie_breaker.is_none()
 }
 
-/// Enables `auto_tie_breaker` if diskless sbd needs it. Without `may_change` it only warns, or refuses the unsafe case
-/// of a two-node cluster.
+/// Returns `conf` with `auto_tie_breaker` enabled, if its votes can split evenly. Call it only for diskless sbd, which
+/// needs one half of such a split to keep quorum.
+///
+/// If `may_change` is false, `conf` stays as it is. A possible tie is then an error with `two_node`, and a warning
+/// otherwise.
 pub async fn with_tie_breaker(ctx: &Ctx, conf: Conf, may_change: bool) -> Done<Conf> {
     if !can_tie(&conf) {
         return Ok(conf);
@@ -117,9 +120,12 @@ pub async fn with_tie_breaker(ctx: &Ctx, conf: Conf, may_change: bool) -> Done<C
     Ok(conf)
 }
 
-/// Checks a change of corosync.conf, and returns the file to write. It refuses a recovery that outlasts the watchdog,
-/// and applies [`with_tie_breaker`] if the change makes a tie possible or worse. `running` has the nodes on which the
+/// Checks a change of corosync.conf against sbd, and returns the file to write. `running` has the nodes on which the
 /// cluster runs.
+///
+/// With the built-in sbd, a change that makes a recovery slower is refused if a diskless watchdog would then expire
+/// first. With any diskless sbd, [`with_tie_breaker`] is applied if the change makes a tie possible, or turns `two_node`
+/// on while one is possible.
 pub async fn guard_conf_change(ctx: &Ctx, before: &Conf, after: Conf, running: &[String]) -> Done<Conf> {
     let paths = &ctx.app.paths;
     if sbd::is_built_in(&ctx.app) && timeout_min_s(&after) > timeout_min_s(before) {

@@ -25,7 +25,8 @@ pub async fn check_change(ctx: &Ctx, old: &Cib, new: &Cib) -> Done {
 
 /// Requires that sbd runs, and that the value exceeds `SBD_WATCHDOG_TIMEOUT`.
 async fn check_value(ctx: &Ctx, name: &str, value: &str) -> Done {
-    // A negative value selects twice the watchdog's timeout, which is always long enough.
+    // A negative value selects twice the watchdog's timeout, which is always long enough. A value that is not a duration
+    // is treated like 0, which turns watchdog fencing off and needs no check.
     let wait_ms = if value.starts_with('-') { u64::MAX } else { duration::parse_ms(value).unwrap_or(0) };
     // The embedded core checks the property itself, against the timeout that each node has announced.
     if wait_ms == 0 || sbd::is_built_in(&ctx.app) {

@@ -115,10 +115,10 @@ fn describe(
     described
 }
 
-/// Masks the passwords in a line of log. [`masked`] finds either one URL's or those of `name=value` pairs, and a line can
-/// have both.
+/// Masks the passwords in a line of log, both in URLs and in `name=value` pairs.
 fn mask_line(line: &str) -> String {
-    // Disguise the URLs in the first pass, so that it finds the pairs.
+    // One call of `masked` handles either a single URL or the pairs, so two passes are needed. The first hides each
+    // `://` from it, so that it masks the pairs. The second gives it one word at a time, so that it masks every URL.
     let without_pairs = masked("", &line.replace("://", "\0")).replace('\0', "://");
     without_pairs.split(' ').map(|word| masked("", word)).collect::<Vec<_>>().join(" ")
 }

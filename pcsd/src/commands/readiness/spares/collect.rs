@@ -55,6 +55,7 @@ pub fn describe_services(host: &Host) -> Usages {
 }
 
 /// Adds the packages of the programs and libraries. The package manager is queried for all services at once.
+/// If it does not respond, no packages are recorded, and the spares compare only the files.
 fn add_packages(usages: &mut Usages) {
     let owners = packages::owners(&usages.values().flat_map(required_code).collect());
     let versions = packages::versions(&owners.values().cloned().collect()).unwrap_or_default();

@@ -41,7 +41,8 @@ fn rpm_owners(paths: &BTreeSet<String>) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// Returns the versions of the installed ones of these packages, or `None` if the package manager does not respond.
+/// Returns the versions of those packages that are installed. Returns `None` if `packages` is empty, or the package
+/// manager does not respond.
 pub fn versions(packages: &BTreeSet<String>) -> Option<BTreeMap<String, String>> {
     let listing = if has_dpkg() {
         output("dpkg-query", &["-W", "-f", "${binary:Package}\t${Version}\n"], packages)?

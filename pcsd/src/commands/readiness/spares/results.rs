@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The most losses that the problem of one service on one spare names.
 const LOSSES_NAMED_MAX: usize = 3;
-/// The warnings about differences that often keep a service from starting or from answering.
+/// The warnings about differences that often keep a service from starting or from serving its clients.
 const DOUBTFUL_DIFFERENCES: [&str; 4] = ["path-missing", "path-extra", "path-access", "path-unwritable"];
 
 /// The (service, node) combinations for which the comparison found no difference.
@@ -20,7 +20,10 @@ pub struct Comparisons {
 }
 
 impl Comparisons {
-    /// Makes each spare with a doubtful difference unknown, and ends its proof, unless the difference is acknowledged.
+    /// Records that it is unknown whether a service would start on a spare, if their comparison has found one of the
+    /// [`DOUBTFUL_DIFFERENCES`]. An earlier rehearsal on that spare then no longer counts as a proof either.
+    ///
+    /// A difference is ignored if the administrator has acknowledged it, by its code or by its whole id.
     pub fn add_doubts(&self, acknowledged: &BTreeMap<String, String>, evidence: &mut Evidence) {
         let is_doubtful = |warning: &&Finding| {
             let code = warning.id.split('@').next().unwrap_or_default();
@@ -34,6 +37,7 @@ impl Comparisons {
                 let Some(warning) = comparison.warnings.iter().find(is_doubtful) else { continue };
                 let text = format!("it differs from the active node; correct or acknowledge {}", warning.id);
                 probed.resources.entry(id.clone()).or_insert(ResourceProblem::Unknown { text });
+                // A proof holds only while the evidence has the same fingerprint under this key.
                 evidence.definitions.remove(&proofs::key(id, node));
             }
         }
@@ -81,8 +85,10 @@ fn add_comparison(probed: &mut NodeEvidence, node: &str, id: String, comparison:
     probed.files.retain(|path, _| !comparison.compared_files.contains(path));
 }
 
-/// Marks a spare as unknown if `reason_for` gives a reason for it and the service's active node, and nothing worse is
-/// known.
+/// Records that it is unknown whether a service would start on a spare, because the two nodes were not compared.
+///
+/// `reason_for` receives the spare and the service's active node, and returns `None` if they were compared. A problem
+/// that is already recorded for the service on that spare is kept.
 pub fn mark_not_compared(
     layout: &Layout,
     evidence: &mut Evidence,

@@ -70,8 +70,14 @@ fn not_promoted(id: String, after: &Placement) -> Option<Shortfall> {
     (after.is_promotable(&id) && !after.is_promoted(&id)).then_some(Shortfall::Unpromoted(id))
 }
 
-/// The shortfall after an update. A resource that stays stopped for a reason other than a failure, such as a ticket,
-/// does not count.
+/// The shortfall after a change that requests no particular state. The expected state follows from the configuration:
+///
+/// - A disabled primitive must have stopped, if this change has disabled it and the cluster manages it.
+/// - Nothing is expected of an unmanaged primitive that existed before.
+/// - Any other primitive must run if it ran before, is new, was just enabled, or has failed. Otherwise it was already
+///   stopped for another reason, such as a ticket, and may stay so.
+/// - One that must run must also be promoted, if it is promotable. The exception is a clone that was promotable and ran
+///   without a promoted instance before the change, and has not failed.
 fn after_update(id: String, before: &Placement, after: &Placement) -> Option<Shortfall> {
     let is_new = !before.exists(&id);
     if after.is_disabled(&id) {

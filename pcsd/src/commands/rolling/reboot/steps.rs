@@ -134,6 +134,7 @@ fn advance_to_next_node(run: &mut RollingReboot, failure: Option<String>) {
 }
 
 /// Describes a fencing that was completed since this time, if there was one. Unfencing (`on`) does not count.
+/// Returns `None` also if the history cannot be read.
 async fn fencing_since(ctx: &Ctx, since: i64) -> Option<String> {
     let history = ctx.app.engine().fence_history().await.ok()?;
     let is_fencing = |event: &&FenceEvent| event.state == FenceState::Success && event.action != "on";

@@ -39,7 +39,9 @@ impl Supervisor {
     /// Returns the reason, if the rolling reboot must be stopped.
     pub fn reason_to_stop(&self, run: &RollingReboot, view: &View, here: &str, now: i64) -> Option<String> {
         let node = run.node()?;
-        // A state that is new to this pcsd but has an old epoch is from a backup or checkpoint. It must not reboot nodes.
+        // Each write of the state stores the new epoch in it, so a state that was written since the last check has a
+        // higher epoch than `seen_epoch`. One that has changed without that comes from a restored backup or checkpoint,
+        // and must not reboot nodes.
         if run.epoch <= self.seen_epoch && self.seen_run.as_ref() != Some(run) {
             return Some("its state comes from a restored configuration".to_owned());
         }

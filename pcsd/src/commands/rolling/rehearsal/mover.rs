@@ -76,8 +76,11 @@ impl<'a> Mover<'a> {
         self.await_move(before, arrivals, Direction::Outward).await
     }
 
-    /// Moves everything back, and ends the rehearsal. If the outward move `has_arrived`, its constraints stay in place
-    /// while the former primaries catch up.
+    /// Moves everything back, and ends the rehearsal.
+    ///
+    /// If the rehearsal has moved a promoted role, this first waits until the former primaries have caught up as
+    /// replicas. If they do not, nothing is moved back, and the result has the reason. During that wait the constraints
+    /// of the outward move stay in place if it has succeeded (`has_arrived`), and are removed otherwise.
     pub async fn restore(&self, before: &View, has_arrived: bool) -> Done<Leg> {
         let homes = &self.record.homes;
         let mut obstacle = None;

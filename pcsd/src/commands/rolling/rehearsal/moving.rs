@@ -44,7 +44,8 @@ pub async fn there_and_back(
     let back = mover.restore(&before, is_proved).await?;
     let [mut outward_report, back_report] = report_both_legs(report, &outward, &back);
 
-    // A move that the user has cancelled refutes no earlier proof.
+    // A successful move is recorded as a proof, and a failed one withdraws the earlier proof. A move that has failed
+    // because the user cancelled it shows nothing, so the earlier proof stays.
     if is_proved || !ctx.reports.is_abandoned() {
         let resources: BTreeSet<String> = arrivals
             .into_iter()
@@ -61,6 +62,8 @@ pub async fn there_and_back(
 pub async fn recover(ctx: &Ctx) -> Done {
     let (view, here) = (View::read(ctx).await?, own_name(&ctx.app).await);
     let Some((owner, record)) = records::rehearsal(&view.cib) else { return Ok(()) };
+    // Leave the rehearsal to another node that is online and within its time. If this node is the owner, the lock
+    // shows whether its command still runs.
     if owner != here && view.is_online(&owner) && record.reason.until.is_some_and(|until| until > now()) {
         return Ok(());
     }
@@ -89,6 +92,7 @@ async fn begin(
         let view = await_idle_cluster(ctx, pace).await?;
         let planned = plan_move(ctx, &view, resource, node).await?;
         if planned.report.result == MoveResult::Skipped {
+            // The obstacle may be a promotion score that is about to return, so plan again for a while.
             if requested_at.elapsed() >= reattach_time(&view).min(timeout / 2) {
                 return Ok((view, planned));
             }

@@ -12,8 +12,10 @@ use std::collections::BTreeSet;
 /// The end of the name of a start's fail count.
 const FAILED_START_SUFFIX: &str = "#start_0";
 
-/// Records the proofs of these top-level resources, or withdraws them unless `is_proved`. Returns the reason if it could
-/// not record them.
+/// Records that these top-level resources have run on the node or, if `is_proved` is false, removes their proofs.
+///
+/// A proof needs the node's fingerprints. If those cannot be fetched, the earlier proofs are removed too, and the
+/// result is an explanation for the user.
 pub(super) async fn record(
     ctx: &Ctx,
     node: &str,

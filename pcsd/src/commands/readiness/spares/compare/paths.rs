@@ -14,8 +14,10 @@ impl Spare<'_> {
         let usage = self.usage;
         let mut same_files: BTreeSet<&String> = BTreeSet::new();
         for used in &usage.paths {
-            // Skip the paths named by a file that differs on this node, because its copy here may name others. A file
-            // that is the same names them all here too, since paths that contain a node's name were left out.
+            // A path that was found in a file, such as an include, is needed here only if that file is the same here.
+            // Another version of the file may name other paths. The file precedes its paths in the list, so it has
+            // been compared already. Two files count as the same even if they differ in the names of nodes, which is
+            // harmless because paths with such a name were not collected.
             if used.named_by.as_ref().is_some_and(|file| !same_files.contains(file)) {
                 continue;
             }
@@ -98,7 +100,8 @@ impl Spare<'_> {
     fn compare_access(&mut self, used: &PathUse, need: Need, metadata: &Metadata) {
         let Spare { here, active_node, .. } = *self;
         let path = &used.path;
-        // An executable file in /etc, or one that a configuration names, may only be read.
+        // The execute bit alone does not show that the service runs a file. It may merely read one that is in /etc, or
+        // that is named by a configuration file other than its unit.
         let is_executed = used.kind == Kind::Program
             && need == Need::Loss
             && used.named_by.as_ref().is_none_or(|file| file.ends_with(".service"))
