@@ -1,7 +1,12 @@
-//! The last moment of two-way contact, from which a two-node cluster counts its fencing time slots.
+//! The last moment at which heartbeats went both ways between this node and a peer.
 //!
-//! Neither node knows whether its last heartbeat arrived, so their values may differ by as much as one heartbeat
-//! advances that moment. After a gap in the heartbeats that would be the whole gap, so the value catches up gradually.
+//! After a split, the nodes of a two-node cluster fence in alternating time slots. Each counts the slots from its own
+//! value of this moment, so the two values must be close.
+//!
+//! Neither node knows whether its last heartbeat arrived, so the values may differ by as much as one heartbeat advances
+//! the moment. Usually that is one interval. But the first heartbeat after a gap would advance it by the whole gap, and
+//! may be the last one to arrive. So the reported moment does not jump: it lags by the gap, and then catches up
+//! gradually.
 
 use crate::coverage::cover;
 
@@ -9,9 +14,9 @@ use crate::coverage::cover;
 pub(super) struct TwoWayContact {
     /// Until when heartbeats went both ways, without smoothing.
     latest: Option<u64>,
-    /// The peer has a new incarnation, and knows of no gap before it.
+    /// The peer has restarted since the last contact. Its new process has no lag, so this node must have none either.
     peer_has_restarted: bool,
-    /// The part of a gap that has not been caught up yet.
+    /// How far the reported moment is behind `latest`.
     lag_ms: u64,
 }
 
@@ -19,12 +24,14 @@ impl TwoWayContact {
     /// Records that heartbeats have gone both ways until `at`. Both nodes send one each `interval_ms`.
     pub fn renew(&mut self, at: u64, interval_ms: u64, token_ms: u64, consensus_ms: u64) {
         let step_ms = at.saturating_sub(self.latest.unwrap_or(at));
-        // After the timeout plus a margin, one node has lost the other, and both start over.
+        // After a gap longer than the timeout plus a third of `token`, the nodes have lost each other. Both then begin
+        // again without a lag.
         let has_lost_contact = step_ms > token_ms + consensus_ms + token_ms / 3;
         self.lag_ms = if self.peer_has_restarted || has_lost_contact {
             0
         } else {
-            // A step counts as a gap from two intervals on. An earlier gap is caught up at half the speed of the clock.
+            // The part of a step that exceeds two intervals is a gap. The lag from an earlier gap shrinks by half of
+            // the time that has passed.
             let gap_ms = step_ms.saturating_sub(2 * interval_ms);
             gap_ms.max(self.lag_ms.saturating_sub(step_ms / 2))
         };

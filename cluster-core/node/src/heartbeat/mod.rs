@@ -34,7 +34,8 @@ pub(crate) use silence::silent_after_ms;
 pub use timing::{grace_ms, interval_ms, lost_after_ms, suspect_after_ms, usable_consensus_ms};
 pub use wire::Beat;
 
-/// With more peers, only rows that some node does not receive directly are relayed. Relaying all grows cubically.
+/// Up to this many peers, a heartbeat relays the rows of all connected peers. That traffic grows with the cube of the
+/// cluster's size, so with more peers it relays only the rows that some peer does not receive directly.
 const FEW_PEERS: usize = 7;
 /// For how many heartbeats the sending time is kept.
 const SENT_MAX: usize = 64;
@@ -150,8 +151,11 @@ impl Heartbeat {
         self.agree_on_consensus();
     }
 
-    /// Adopts the shortest advertised `consensus`. A peer's value expires only relative to the heartbeats of other
-    /// peers, so both nodes of a split two-node cluster keep the same one.
+    /// Adopts the shortest `consensus` that this node or a peer advertises.
+    ///
+    /// The value of an absent peer expires. Its age is measured from the newest row of any peer, and not from the
+    /// current time. So the value of the only peer never expires, and both nodes of a split two-node cluster keep the
+    /// same timeout.
     fn agree_on_consensus(&mut self) {
         let own_ms = self.own_row.beacon.consensus_ms;
         let expiry_ms = CONSENSUS_EXPIRY_TIMEOUTS * (self.token_ms + own_ms);
@@ -261,7 +265,8 @@ impl Heartbeat {
             return;
         }
         self.late_ms = self.late_ms.max(gap);
-        // A peer that was last heard at this time is lost when its grace period ends.
+        // The stall does not count as the peers' silence, so their `last_heard` is moved forward by its length. But it
+        // is never moved beyond `grace_limit`, the value with which a peer is lost one grace period from now.
         let grace_limit = (now_ms + grace_ms(self.token_ms)).saturating_sub(self.lost_after_ms());
         let excused_until = if self.excuses_silence { now_ms } else { grace_limit };
         for peer in self.peers.values_mut().filter(|peer| peer.is_connected) {
@@ -282,8 +287,9 @@ impl Heartbeat {
                 peer.heard_before_loss = peer.last_heard;
                 Arc::make_mut(&mut self.own_row).hears.remove(id);
                 self.dirty = true;
-                // This is about as long as Corosync tests a link. A longer time would get a node fenced after its
-                // return.
+                // A lost peer counts as connected again after half a `token` at the earliest, so that a flapping link
+                // causes fewer views. Corosync tests a link for about as long. With a longer time, a node that has
+                // returned would still be fenced.
                 peer.trusted_from = now_ms + self.token_ms / 2;
                 // Advertise the change at once.
                 self.next_send_at = 0;

@@ -24,7 +24,8 @@ impl Heartbeat {
             return;
         }
         self.update_row(now_ms, from, heartbeat.sequence, &heartbeat.row);
-        // A stand-in never connects, so its heartbeat is what disproves a power check.
+        // A peer's `found_off_by` is cleared when it connects. A stand-in never connects, so for it any heartbeat shows
+        // that the power check was wrong.
         if heartbeat.row.beacon.is_of_stand_in()
             && self.peers.get_mut(&from).and_then(|peer| peer.found_off_by.take()).is_some()
         {
@@ -54,7 +55,8 @@ impl Heartbeat {
         }
     }
 
-    /// Returns false if a later incarnation of the peer is known. That is reported for as long as it lasts.
+    /// Returns false if a later incarnation of the peer is known. The peer is then listed in `later_incarnations`,
+    /// until one of its heartbeats has an incarnation that is not outdated.
     fn admit_incarnation(&mut self, from: NodeId, incarnation: Incarnation) -> bool {
         let latest = self.rows.get(&from).map_or(0, |received| received.row.beacon.incarnation);
         let is_outdated = incarnation < latest;
@@ -108,7 +110,9 @@ impl Heartbeat {
         }
     }
 
-    /// A link that is not trusted yet does not count as contact, because the peer gets no echo over it.
+    /// Advances the moment of the last two-way contact with a connected peer. This node's heartbeats are known to have
+    /// arrived up to the one that the peer has echoed, and that one covers one more sending interval. A link that is
+    /// not trusted yet does not count, because the peer gets no echo over it.
     fn renew_contact(&mut self, now_ms: u64, from: NodeId) {
         if let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.is_connected)
             && let Some(echo) = peer.echo

@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 impl Heartbeat {
-    /// The matrix for [`crate::Input::Connectivity`], if it has changed since the last call or this machine has
-    /// stalled. Call it after `receive` and `poll`.
+    /// Takes the next report for [`crate::Input::Connectivity`]: there is one if the matrix has changed since the last
+    /// call, or this machine has stalled. It first applies the timeouts that have ended by `now_ms`, and returns each
+    /// change only once. Call it after `receive` and `poll`.
     pub fn changed(&mut self, now_ms: u64) -> Option<Connectivity> {
         self.update_connections(now_ms);
         let has_stalled = self.late_ms > 0;

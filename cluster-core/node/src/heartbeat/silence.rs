@@ -1,4 +1,8 @@
 //! Reports peers that miss a few heartbeats, and loses them early if a power check has found them off.
+//!
+//! A peer is *silent* long before its timeout ends. The power check then asks its fence device whether the machine is
+//! off. A node that learns so advertises it in its heartbeats, and no node to which the peer is silent waits any
+//! longer. This also applies to the *stand-in*, the process that sends the heartbeats of a detached node.
 
 use super::{Heartbeat, PeerState, ReceivedRow, Row, interval_ms};
 use crate::NodeId;
@@ -11,7 +15,8 @@ const SEND_PER_PEER_MS: u64 = 25;
 /// The first protocol version that sends heartbeats this often.
 const FAST_HEARTBEAT_VERSION: u16 = 3;
 
-/// The time between two heartbeats. Timeouts rely only on [`interval_ms`], which older nodes keep to.
+/// The time between two heartbeats. It may be shorter than [`interval_ms`], but timeouts do not rely on that, because
+/// older nodes do not send more often.
 fn send_interval_ms(token_ms: u64, peers: usize) -> u64 {
     interval_ms(token_ms).min(SEND_MS.max(SEND_PER_PEER_MS * peers as u64))
 }
@@ -27,8 +32,8 @@ pub(crate) fn silent_after_ms(token_ms: u64, peers: usize) -> u64 {
 }
 
 impl Heartbeat {
-    /// Falls back to the slower interval beside an older peer, because both nodes of a fence race must use the same
-    /// one.
+    /// Sets the sending interval. If this node or a connected peer has a protocol version without fast heartbeats, the
+    /// slower interval is used: two nodes derive their fencing time slots from it, and must use the same one.
     fn agree_on_interval(&mut self) {
         let is_older = |row: &Row| row.beacon.speaks.1 < FAST_HEARTBEAT_VERSION;
         let has_older =
@@ -64,7 +69,8 @@ impl Heartbeat {
         }
     }
 
-    /// The link is not penalised: if the device was wrong, the peer's next heartbeat counts.
+    /// Disconnects a silent peer at once if a power check has found it off. Unlike a timeout, this leaves
+    /// `trusted_from` as it is, so that the peer's next heartbeat reconnects it if the device was wrong.
     fn lose_if_found_off(&mut self, id: NodeId) {
         let Some(reporter) = self.found_off_by(id) else { return };
         let Some(peer) = self.peers.get_mut(&id) else { return };
@@ -102,6 +108,7 @@ impl PeerState {
     fn last_watched_packet(&self, row: Option<&ReceivedRow>) -> Option<u64> {
         match row.filter(|received| received.row.beacon.is_of_stand_in()) {
             Some(received) => {
+                // A stand-in sets `broken` in its last heartbeat to announce that it ends, so its silence is expected.
                 (!received.row.beacon.broken && self.found_off_by.is_none()).then_some(received.seen)
             }
             None => self.last_heard.filter(|_| self.is_connected),

@@ -42,12 +42,12 @@ impl Incumbent {
         Incumbent { boot, heard_at: now_ms, contested_at: None }
     }
 
-    /// Notes that a packet of the incumbent has arrived.
+    /// Records that a packet of the incumbent has arrived.
     pub fn on_packet(&mut self, now_ms: u64) {
         self.heard_at = now_ms;
     }
 
-    /// Decides whether a handshake from this boot may proceed, and notes the time of the first refusal.
+    /// Decides whether a handshake from this boot may proceed, and records the time of the first refusal.
     pub fn admit(&mut self, now_ms: u64, boot: Option<Boot>, token_ms: u64) -> Admission {
         let silence_ms = REBOOT_SILENCE_MS.min(token_ms / 2);
         let is_other_boot = self.boot.zip(boot).is_some_and(|(incumbent, newcomer)| incumbent != newcomer);

@@ -23,7 +23,8 @@ impl LocalOperations {
         cx.submit(Entry::Attribute { node: cx.me(), name: name.to_owned(), value: value.map(str::to_owned) });
     }
 
-    /// Notes that the status went into a view change as `facts`, which include the pending fail counts.
+    /// Adopts the `facts` that this node has flushed into a view change. They include the fail counts that no DC has
+    /// sequenced, so those are no longer pending.
     pub fn on_flush(&mut self, facts: Shared<Facts>) {
         cover!(FailCountFlushed, !self.uncounted.is_empty());
         self.uncounted.clear();
@@ -43,7 +44,11 @@ impl LocalOperations {
         }
     }
 
-    /// Erases a result that crossed a refresh. The other members would rely on a monitor that no longer runs.
+    /// Erases the resource's history from the view's copy again, if this result was sequenced after a refresh that had
+    /// already erased the history here.
+    ///
+    /// Such a result was submitted before the refresh arrived. It puts an entry back into the view's copy, and the
+    /// other members would rely on a monitor that no longer runs.
     pub(super) fn forget_crossed_result(&mut self, cx: &mut Context, outcome: &Outcome) {
         let (node, resource, record) = (outcome.node, &outcome.resource.id, &outcome.record);
         let outcome_slot = record.task.slot(record.interval_ms);
@@ -59,7 +64,8 @@ impl LocalOperations {
         }
     }
 
-    /// Shares equal histories with the replica, so that the next view change has nothing to compare or free.
+    /// If the view's copy of the resource's history equals the local one, makes both use one allocation. The next view
+    /// change then need not compare their contents, or free a duplicate.
     pub(super) fn share_history(&mut self, cx: &Reads, resource: &str) {
         let replicated = cx.status().nodes.get(&cx.me()).and_then(|state| state.resources.get(resource));
         if let Some(replicated) = replicated
@@ -123,14 +129,17 @@ fn unsent_results(cx: &Reads, resource: &str, history: &History, replicated: &No
     let mut entries = Vec::new();
     let mut has_ended_monitors = false;
     for (slot, record) in history.ops.iter().filter(|(_, record)| !record.is_pending()) {
-        // A reload is recorded as a promotion, which erases the monitors in the view's copy.
+        // Resending a record that ends the monitors also erases their successful results from the view's copy. That
+        // happens for a reload of a promoted resource, which is recorded as a promotion. The monitors still run, so
+        // their results are resent too, although the copy has them now.
         let is_erased = has_ended_monitors && record.interval_ms > 0 && !record.has_failed();
         if record_in(replicated, resource, slot) == Some(record) && !is_erased {
             continue;
         }
         has_ended_monitors |= record.ends_monitors();
         let is_last_failure = slot == LAST_FAILURE_SLOT;
-        // An outcome also goes into its task's slot, where this one would replace the last operation.
+        // A failure is recorded both as the last failure and in its task's own slot. If that slot is the one of the
+        // last operation, resending the failure would overwrite a later operation, so it is left out.
         if is_last_failure && record.task.slot(record.interval_ms) == LAST_SLOT {
             continue;
         }

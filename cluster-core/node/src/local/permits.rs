@@ -54,7 +54,7 @@ impl Permit {
         cx.emit(Effect::Permit(self.holder, PermitMessage::Grant { id: self.id }));
     }
 
-    /// Refuses a waiting permit, or takes back a granted one.
+    /// Refuses a waiting permit, or asks the holder of a granted one to release it.
     fn revoke(&mut self, cx: &mut Context, reason: &str) {
         let until = match self.state {
             State::Waiting => cx.now.mono_ms,

@@ -65,7 +65,7 @@ impl LocalOperations {
             && let Some(history) = kept::read::<History>(value)
         {
             self.state.resources.insert(resource.to_owned(), history.into());
-        } else if let Some(resource) = key.strip_prefix(started::KEY)
+        } else if let Some(resource) = key.strip_prefix(started::KEY_PREFIX)
             && let Some(parameters) = kept::read(value)
         {
             cover!(StartParametersRestored);

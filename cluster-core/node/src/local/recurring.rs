@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 /// The first interval of a systemd unit's monitor. A unit is active as soon as its process exists. Pacemaker delays
 /// every start by this time and checks again; here the monitor does that, so nothing waits.
 const RECHECK_MS: u64 = 2000;
-/// A fence device's monitor that is overdue by more than this is postponed by the same time. It is about the silence
-/// after which a peer's power check queries the device.
+/// If a fence device's monitor is overdue by more than this, this node has stalled, and the monitor is postponed by the
+/// same time. It is about the silence after which a peer's power check queries the device.
 const STALL_MS: u64 = 350;
 /// The least time between two records of a monitor that differ only in the exit reason. Each one makes the DC schedule
 /// again.
@@ -229,7 +229,9 @@ impl LocalOperations {
             .collect();
         for key in due {
             let Some(recurring) = self.recurring.get_mut(&key) else { continue };
-            // A peer that misses this node's heartbeats may be asking the device, without a permit from here.
+            // After a stall, or while a peer is silent, other nodes may be missing this node's heartbeats. Their power
+            // check then queries the device without a permit from here, and the monitor must not compete with that
+            // call.
             let was_stalled = recurring.due.is_some_and(|at| now > at + STALL_MS);
             if recurring.intent.resource.class == "stonith" && (was_stalled || !cx.net().silent.is_empty()) {
                 recurring.due = Some(now + STALL_MS);

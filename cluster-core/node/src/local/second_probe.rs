@@ -32,11 +32,14 @@ impl LocalOperations {
         let Some(intent) = job.second_probe.take() else { return false };
         let Some(started) = self.started.get(&intent.resource.id) else { return false };
         let is_distrusted = started.is_distrusted(&intent.resource);
-        // The result to fall back on. Without one, the start parameters are dropped at once.
+        // The first result is kept for the case that the second probe does not find the resource. If it is not worth
+        // keeping (`None`), the start parameters are dropped at once, and the second result counts whatever it is.
         let first_probe = match executed.code() {
             Some(OcfCode::NotRunning) => None,
+            // The agent keeps rejecting the start parameters, or was replaced in the configuration.
             Some(rc) if rc.is_error() && is_distrusted => None,
             None if executed.status == OpStatus::NotInstalled && is_distrusted => None,
+            // A managed resource that was found keeps its start parameters; the scheduler acts on the change.
             Some(rc) if rc.is_active() && !cx.is_unmanaged(&intent.resource.id) => return false,
             Some(rc) if rc.is_active() || rc.is_error() => {
                 let exit_reason = executed.exit_reason.clone();
@@ -69,8 +72,9 @@ impl LocalOperations {
     }
 }
 
-/// Logs the changed parameters that a probe adopts. An agent may find the service by a parameter that has not changed,
-/// and its stop would then miss what the old values had set up.
+/// Logs the names of the parameters in which the adopted configuration differs from the start parameters. The
+/// administrator needs to know, because the agent may have found the service by an unchanged parameter. A later stop
+/// with the new values would then not undo what the old ones had set up.
 fn log_adoption(cx: &mut Context, started: &Intent, configured: &Intent) {
     let (old, new) = (&started.params, &configured.params);
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();

@@ -14,7 +14,7 @@ use rhapsody_transition::ActionResource;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The parameters with which a resource was started. They are saved under [`KEY`] and the resource's name.
+/// The parameters with which a resource was started. They are saved under [`KEY_PREFIX`] and the resource's name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Started {
     pub resource: ActionResource,
@@ -28,14 +28,16 @@ pub(crate) struct Started {
     /// The last operation was a successful start.
     #[serde(skip)]
     is_fresh: bool,
-    /// The agent has reported it as running. A failed stop clears that, so that a cleanup can end the block.
+    /// The agent has reported the resource as running, so a probe whose [agent is missing](super::missing_agent) does
+    /// not count as "stopped". Any stop clears this, even a failed one, so that a cleanup can unblock the resource.
     #[serde(default, skip_serializing_if = "crate::format::is_default")]
     pub was_seen: bool,
 }
 
 /// The prefix of the executor's keys for start parameters. They survive a clean shutdown of the node.
-pub(crate) const KEY: &str = "kept/started/";
-/// A pseudo slot of the history. Erasing it releases the resource from the cluster.
+pub(crate) const KEY_PREFIX: &str = "kept/started/";
+/// The name of a slot that no history has. An `Entry::Forget` for it makes the node [release](LocalOperations::release)
+/// the resource instead of erasing a record.
 pub(crate) const SLOT: &str = "started";
 /// After this many errors, the start parameters are dropped when a probe with them fails too. Otherwise parameters that
 /// the agent rejects could never be corrected.
@@ -131,7 +133,8 @@ impl LocalOperations {
         let id = job.intent.resource.id.clone();
         let saved = self.started.get(&id);
         match (&job.intent.task, saved) {
-            // Two DCs have requested the start. With other parameters the second would create a second instance.
+            // The resource has just been started, and a new DC has requested the start again. With other parameters,
+            // that would create a second instance of the service.
             (Task::Start, Some(started)) if started.is_fresh => started.apply_with_digest(job),
             // A migrated resource keeps the parameters of its source.
             (Task::MigrateFrom, Some(started)) if self.state.arrives_from(&id).is_some() => {
@@ -141,7 +144,8 @@ impl LocalOperations {
                 self.remember_started(cx, &id, Some(Started::from_intent(&job.intent)))
             }
             (Task::Stop, _) if !planted!(cx.config, StopsWithNewParameters) => {
-                // A node without quorum and its next DC may each stop a deleted resource.
+                // A deleted resource may be stopped twice: by this node while it has no quorum, and then by the next
+                // DC. The configuration has no parameters for it, so the second stop uses those of the first.
                 let already_stopped = self.stopped.get(&id).filter(|stopped| {
                     has_only_meta(&job.intent) && stopped.is_same_agent(&job.intent.resource)
                 });
@@ -163,8 +167,9 @@ impl LocalOperations {
         }
     }
 
-    /// The intent to record for a promote or demote. It has the start parameters, so that the scheduler still sees a
-    /// change.
+    /// For a promote or demote: the job's intent with the start parameters, from which the record's digests are
+    /// computed. The record replaces that of the start, and with the configured parameters it would hide from the
+    /// scheduler that they have changed since. `None` for other tasks, and without start parameters.
     pub(super) fn intent_as_started(&self, job: &Job) -> Option<Intent> {
         let changes_role = matches!(job.intent.task, Task::Promote | Task::Demote);
         let started = self.started.get(&job.intent.resource.id).filter(|_| changes_role)?;
@@ -237,15 +242,17 @@ impl LocalOperations {
         }
     }
 
-    /// Drops the start parameters, so that the cluster does not stop the service. Reports a deleted resource as left
-    /// alone, unless the cluster may still manage it under another name.
+    /// Drops the start parameters, so that the cluster does not stop the service.
+    ///
+    /// If the resource is no longer configured, it is reported as [left alone](Output::LeftAlone). That report is
+    /// omitted if another started resource has the same agent, because it may be the same service under a new name.
     pub(super) fn release(&mut self, cx: &mut Context, id: &str) {
         let Some(resource) = self.started.get(id).map(|started| started.resource.clone()) else {
             return;
         };
         self.remember_started(cx, id, None);
-        let is_renamed = self.started.values().any(|other| other.is_same_agent(&resource));
-        if !is_renamed && !is_configured(cx.cib(), id) {
+        let may_be_renamed = self.started.values().any(|other| other.is_same_agent(&resource));
+        if !may_be_renamed && !is_configured(cx.cib(), id) {
             cx.output(Output::LeftAlone(Box::new(resource)));
         }
     }
@@ -253,7 +260,7 @@ impl LocalOperations {
     /// Sets the start parameters here and in the executor; `None` deletes them.
     pub(super) fn remember_started(&mut self, cx: &mut Context, resource: &str, started: Option<Started>) {
         let value = started.as_ref().map(crate::kept::write);
-        cx.remember(format!("{KEY}{resource}"), value);
+        cx.remember(format!("{KEY_PREFIX}{resource}"), value);
         match started {
             Some(started) => self.started.insert(resource.to_owned(), started),
             None => self.started.remove(resource),

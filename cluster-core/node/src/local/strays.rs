@@ -64,7 +64,8 @@ impl LocalOperations {
         let node = cx.name(cx.me());
         let text = format!("a second copy of {id} was started on {node} outside the cluster: {reason}");
         cx.event(text, EventData::EarlyMonitor { node, resource: id.to_owned(), reason: reason.to_owned() });
-        // The scheduler cannot tell which copy is the cluster's, and would restart both.
+        // Left to the scheduler, both copies would be restarted, because it cannot tell which one is the cluster's. So
+        // this node stops the stray itself, unless `multiple-active` asks for something else.
         if cx.meta(&id, "multiple-active").is_none_or(|policy| policy == "stop_unexpected") {
             let timeout_ms = stop_timeout_ms(cib, element).unwrap_or(STOP_TIMEOUT_MS);
             let stop =
@@ -74,8 +75,11 @@ impl LocalOperations {
         self.probe_stopped(cx, resource);
     }
 
-    /// Probes the stopped resources that the DC does not have probed after maintenance. It does so by erasing histories,
-    /// but keeps those with a failure or a shutdown lock.
+    /// Probes resources that are stopped here and whose maintenance has just ended, in case they were started manually.
+    ///
+    /// The DC causes most such probes, by erasing the history. It cannot erase a history that has a failure or a
+    /// shutdown lock, so this node probes those resources itself, if it still has the parameters that they last ran
+    /// with.
     pub(super) fn probe_after_maintenance(&mut self, cx: &mut Context) {
         for (node, id, history) in cx.unverified_after_maintenance() {
             let is_stopped = self.state.resources.get(id).is_some_and(|local| local.shows_stopped());

@@ -21,6 +21,8 @@ struct Joins {
 impl Membership {
     /// Lets the joining nodes of `target` catch up, and returns the members to propose now. Returns `None` while the
     /// view can wait for them.
+    ///
+    /// Returns the whole target at once if this node has no quorum, or if a member's protocol version has no catch-up.
     pub(super) fn admit_joiners(&mut self, cx: &mut Context, target: Members) -> Option<Members> {
         self.catch_up.left_out.clear();
         // Only members that keep working meanwhile gain anything from a catch-up.
@@ -44,8 +46,12 @@ impl Membership {
         Some(self.leave_out_lagging(cx, target, joins))
     }
 
-    /// The view waits for a restarted member whose transfer advances, if no member is lost. It waits for other nodes if
-    /// the members need no view themselves, unless failed transfers would hold up a node that has caught up.
+    /// Whether the next view is put off until the lagging nodes have caught up. There are two cases:
+    ///
+    /// - A lagging node is a restarted member whose transfer has not failed, this node's view is still in force, and no
+    ///   member is lost.
+    /// - The staying members need no new view for themselves, so waiting costs them nothing. But if some joining node
+    ///   is ready and the transfers to all lagging ones have failed, the ready node is not kept waiting.
     fn can_wait_for(&self, cx: &Reads, target: &Members, joins: &Joins) -> bool {
         let Joins { previous, staying, joining, lagging } = joins;
         let advances = |id: &NodeId| self.cluster(cx).is_catching_up(*id);
@@ -60,8 +66,9 @@ impl Membership {
     /// The target without the lagging nodes, unless it needs them for quorum.
     fn leave_out_lagging(&mut self, cx: &Reads, target: Members, joins: Joins) -> Members {
         let Joins { previous, mut lagging, .. } = joins;
-        // A member whose process has restarted would be fenced if it were left out. So would one that has joined in a
-        // view which this node has promised, but has missed.
+        // Two kinds of lagging node are kept in, because they would be fenced as lost members: a member whose process
+        // has restarted, and a node of the last proposal that this node has promised. Other nodes may have installed
+        // that proposal although this one has not.
         let may_have_joined = |id: &NodeId| self.catch_up.proposed.get(id) == target.get(id);
         lagging.retain(|id| !previous.contains_key(id) && !may_have_joined(id));
         let mut members = target.clone();

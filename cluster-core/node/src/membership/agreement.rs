@@ -16,7 +16,7 @@ use crate::wire::{FlushState, Install};
 use crate::{Config, NodeId, QuorumConfig};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the flushes of a view's members amount to.
+/// The configuration and the quorum of a new view.
 pub(super) struct Agreement {
     /// The configuration that has won the merge.
     pub winner: Winner,
@@ -28,8 +28,10 @@ pub(super) struct Agreement {
     pub witness: Option<Arbitration>,
 }
 
-/// Merges the configurations and counts the votes. `config` and `offered` are the proposer's. `all_ignore_quorum` is
-/// called only in a two-node cluster.
+/// Merges the configurations and counts the votes. `config` and `offered` are the proposer's. `all_ignore_quorum`
+/// returns whether every member's configuration ignores quorum, and is called only in a two-node cluster.
+///
+/// Fails, with a text for the log, if the configurations cannot be merged.
 pub(super) fn agree(
     config: &Config,
     view: ViewId,
@@ -51,7 +53,11 @@ pub(super) fn agree(
     Ok(Agreement { winner, memory, doubtful, verdict, witness })
 }
 
-/// View numbers rank the copies, unless two quorate views need not have shared a member.
+/// Chooses how the members' configurations are ranked.
+///
+/// Normally each quorate view shares a member with the one before, so the configuration from the highest view has every
+/// acknowledged change. That does not hold after a vote of a stateless witness, or if each of two nodes can work alone.
+/// Then the member that was active last wins.
 fn merge_rule(
     config: &Config,
     flushes: &BTreeMap<NodeId, FlushState>,
@@ -72,7 +78,11 @@ fn merge_rule(
     }
 }
 
-/// Merges the members' quorum memories, and distrusts what their disks show to be outdated.
+/// Merges the members' quorum memories.
+///
+/// A reboot erases a node's memory, but its disk still shows in which view the `last_man_standing` set or the tie
+/// breaker last changed. If that view is later than any that a member remembers, the merged value is outdated and is
+/// not used.
 fn joint_memory(config: &Config, flushes: &BTreeMap<NodeId, FlushState>) -> Memory {
     let memories = flushes.values().map(|flush| (flush.last_view, &flush.quorum));
     let mut memory = quorum::together(memories, config.corosync.version);
@@ -86,14 +96,16 @@ fn joint_memory(config: &Config, flushes: &BTreeMap<NodeId, FlushState>) -> Memo
         cover!(UnknownTieBreakerIgnored);
         memory.last_quorate.clear();
     }
-    // Manually set votes leave out the quorum device, which is needed again when all nodes are back.
+    // Expected votes that an administrator has set (`ordered`) do not include the quorum device. They are reset once
+    // all nodes are back, so that the device counts again.
     if config.corosync.quorum.device.is_some() && flushes.len() == config.corosync.nodes.len() {
         memory.ordered = 0;
     }
     memory
 }
 
-/// Computes the quorum of the view. Members that have lost data do not vote, unless all nodes are present.
+/// Computes the quorum of the members `ids`. Unless all nodes are present, they must also have quorum without the
+/// `doubtful` ones, whose disks may have lost acknowledged changes.
 fn judge_members(
     config: &Config,
     memory: &Memory,
@@ -120,6 +132,7 @@ pub(super) fn persistent_state(
 ) -> PersistentState {
     let view = &install.view;
     persistent.lost |= install.doubtful.contains(&config.id);
+    // The configuration counts as being from this view only once a quorum of disks has the view's number.
     persistent.since = if view.quorum.quorate && !install.awaits_disks { view.id } else { install.since };
     persistent.unordered = view.witness.is_some_and(|arbitration| arbitration.unordered);
     if !view.quorum.quorate {

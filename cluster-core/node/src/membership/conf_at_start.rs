@@ -1,8 +1,11 @@
 //! Handles a corosync.conf that was changed while the node was stopped.
 //!
-//! The other nodes may still use the old file, so both files must give quorum until a quorate view has used the new
-//! one. A file written by a command is trusted further than a manually edited one: the command has reached all nodes,
-//! or was assured that the removed ones are down. For a manual edit, `quorum unblock` gives that assurance.
+//! The other nodes may still count votes by the old file, and two partitions that count differently could both have
+//! quorum. So this node needs quorum by both files, until a quorate view has used the new one.
+//!
+//! If a command wrote the new file, the nodes that it removes do not count in the old file either: the command has
+//! reached all nodes, or the administrator has confirmed that the removed ones are down. After a manual edit they still
+//! count, until the administrator runs `quorum unblock`.
 
 use super::corosync_conf::OTHER_CONF;
 use super::view::ViewId;
@@ -28,7 +31,8 @@ impl Membership {
         let current = &cx.config.corosync;
         let has_same_version = last_quorate.version == current.version;
         self.conf.agreed = has_same_version;
-        // Files of the same version are compared in any case, because a manual edit rarely raises it.
+        // If this node has already had quorum with the new version, the old file no longer matters. That cannot be
+        // concluded when both files have the same version, and a manual edit rarely raises it.
         let has_had_quorum_with_current =
             self.quorum.latest != ViewId::default() && self.quorum.corosync == current.version;
         if !has_same_version && has_had_quorum_with_current {

@@ -1,8 +1,13 @@
-//! Decides between different versions of corosync.conf.
+//! Decides which corosync.conf is used when nodes have different ones.
 //!
-//! The newer one usually wins. But a file that no quorum has accepted does not replace that of a cluster which is
-//! quorate without it; its node rolls back. Of two manually edited files with one version, one
-//! [prevails](Membership::prevailing).
+//! A file is *agreed* once a quorum has accepted it. A file that was edited on a stopped node, for example, is
+//! *unagreed*. The rules are:
+//!
+//! - The higher `config_version` usually wins.
+//! - An unagreed file does not replace that of a cluster which is quorate without the file's node. That node *rolls
+//!   back* instead: it adopts the cluster's older file.
+//! - Different files with the same version are told apart by their [marks](CorosyncConf::mark), and one of them
+//!   [prevails](Membership::prevailing_file).
 
 use super::{Context, Membership, Reads};
 use crate::config::CorosyncConf;
@@ -33,7 +38,13 @@ struct Support {
 }
 
 impl Membership {
-    /// Handles the file that a peer has sent because it considers this node's outdated.
+    /// Handles the file that a peer has sent because it considers this node's outdated. It is adopted if it lists this
+    /// node, and:
+    ///
+    /// - for a higher version: it is agreed, or its nodelist was discovered (`found`), or no quorate cluster uses this
+    ///   node's file;
+    /// - for the same version: it prevails over this node's;
+    /// - for a lower version: this node's file is unagreed, and the peer has quorum.
     pub fn handle_corosync_conf_of(&mut self, cx: &mut Context, from: NodeId, corosync: &CorosyncConf) {
         let own_version = cx.config.corosync.version;
         // The peer's heartbeats may not show this version yet. It will send the file again.
@@ -41,7 +52,8 @@ impl Membership {
         let is_agreed = beacon.is_some_and(|beacon| !beacon.unagreed);
         let is_adopted = match corosync.version.cmp(&own_version) {
             Ordering::Greater => {
-                is_agreed || corosync.found || !(self.is_quorate_by_own_conf(cx) || self.has_rolled_back(cx))
+                let keeps_own_file = || self.is_quorate_by_own_conf(cx) || self.must_keep_rollback(cx);
+                is_agreed || corosync.found || !keeps_own_file()
             }
             Ordering::Equal => self.yields_to(cx, corosync),
             Ordering::Less => self.conf_is_unagreed(cx) && beacon.is_some_and(|beacon| beacon.quorate),
@@ -56,7 +68,7 @@ impl Membership {
 
     /// Whether this node has rolled back for a cluster that is still connected and quorate. It must not accept the
     /// newer file again from another peer.
-    fn has_rolled_back(&self, cx: &Reads) -> bool {
+    fn must_keep_rollback(&self, cx: &Reads) -> bool {
         if !self.conf.rolled_back {
             return false;
         }
@@ -68,6 +80,7 @@ impl Membership {
             }
         }
         cluster.retain(|id| !self.shows_unagreed_conf(cx, *id));
+        // Only the votes by the current file count here, without `wait_for_all` and without earlier files.
         let memory = quorum::Memory { waited: true, before: Vec::new(), ..self.quorum.clone() };
         quorum::judge(&cx.config, &memory, &cluster).quorate
     }
@@ -78,15 +91,20 @@ impl Membership {
         connected.filter_map(|id| self.net.rows.get(&id).map(|row| (id, &**row))).collect()
     }
 
-    /// Whether the peer has to adopt this node's file.
+    /// Whether the peer has to adopt this node's file: its own is older, or has the same version and does not prevail,
+    /// or has to be rolled back.
     pub(super) fn overrules_conf_of(&self, cx: &Reads, id: NodeId) -> bool {
         (self.conf_version_of(cx, id) < cx.config.corosync.version && !self.withholds_conf_from(cx, id))
-            || (self.has_conflicting_conf(cx, id) && self.prevailing(cx).mark == self.conf.mark)
+            || (self.has_conflicting_conf(cx, id) && self.prevailing_file(cx).mark == self.conf.mark)
             || self.brings_unagreed_conf(cx, id)
     }
 
-    /// A file that no quorum has accepted goes only to quorate peers, as long as one of them may make this node roll it
-    /// back. Other peers would keep it, and wait for members that do not use it.
+    /// Whether this node's file must not be sent to the peer yet.
+    ///
+    /// An unagreed file is withheld from peers without quorum while this node may still have to roll it back. That is
+    /// while a connected, quorate peer has an older file, and shortly after the start while some node is not connected
+    /// yet. A peer without quorum would adopt the file and keep it, and could then not join the members that use the
+    /// older one.
     fn withholds_conf_from(&self, cx: &Reads, id: NodeId) -> bool {
         let is_quorate = |id: &NodeId| self.beacon_of(*id).is_some_and(|beacon| beacon.quorate);
         if !self.conf_is_unagreed(cx) || is_quorate(&id) {
@@ -139,7 +157,7 @@ impl Membership {
 
     /// The winning file of this node's version. A quorate cluster's file wins, then the one on more nodes, then that of
     /// the lowest id.
-    fn prevailing(&self, cx: &Reads) -> Prevailing {
+    fn prevailing_file(&self, cx: &Reads) -> Prevailing {
         let own_beacon = self.own_beacon(cx);
         let mut beacons = self.supporters(cx);
         beacons.insert(cx.me(), &own_beacon);
@@ -183,7 +201,7 @@ impl Membership {
     /// Whether this file of the same version beats ours. Unless a quorum has used it, all nodes first get one `token`
     /// after the start to appear.
     fn yields_to(&self, cx: &Reads, corosync: &CorosyncConf) -> bool {
-        let Prevailing { mark, had_quorum } = self.prevailing(cx);
+        let Prevailing { mark, had_quorum } = self.prevailing_file(cx);
         let has_waited = cx.now.mono_ms >= self.begun_at + cx.token_ms();
         mark != self.conf.mark && mark == corosync.mark() && (had_quorum || has_waited)
     }

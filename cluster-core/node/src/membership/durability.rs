@@ -16,7 +16,8 @@ use crate::{NodeId, quorum};
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Membership {
-    /// Notes when a quorum of disks has the view's number, and when all have its new tie breaker.
+    /// Marks the view as durable once a quorum of disks has its number. Once all members have persisted the view, a tie
+    /// breaker that it has moved may be used (`tie_unnoted` is cleared).
     pub(super) fn check_durability(&mut self, cx: &mut Context) {
         let awaits_writes = self.cluster(cx).awaits_disks() || self.quorum.tie_unnoted;
         let Some(view) = self.view().filter(|view| awaits_writes && view.quorum.quorate) else { return };
@@ -54,7 +55,9 @@ impl Cluster<'_> {
 }
 
 impl Reads<'_> {
-    /// Whether too few disks have a new view's number. Two nodes without a witness do not merge by view numbers.
+    /// Whether a new quorate view must wait for writes, because the members whose disks have its number are no quorum.
+    ///
+    /// Never true for two nodes without a witness, whose configurations are not ranked by view numbers.
     pub(super) fn new_view_awaits_disks(&self, view: &View, flushes: &BTreeMap<NodeId, FlushState>) -> bool {
         let lagging = flushes.iter().filter(|(_, flush)| flush.owes_note).map(|(id, _)| *id).collect();
         let device_votes = if view.needs_vote() { view.quorum.device } else { 0 };

@@ -43,8 +43,13 @@ impl Membership {
         }
     }
 
-    /// Returns the entry if the DC of the installed view has sent it, and it follows the entry numbered `last`. After a
-    /// gap, a new view is needed.
+    /// Returns the entry if it is to be applied now: the DC of the installed view has sent it, and it directly follows
+    /// the entry numbered `last`. Otherwise the result is `None`, and:
+    ///
+    /// - an entry of a view that is promised but not installed yet is held back, or dropped if [`EARLY_ENTRIES_MAX`]
+    ///   are held already;
+    /// - an entry of any other view, or from a node other than the DC, is dropped;
+    /// - an entry out of sequence makes this node ask for a new view, because it has missed one.
     pub fn admit_entry(
         &mut self,
         from: NodeId,

@@ -1,4 +1,12 @@
 //! Exchanges the status in a view change, as differences to the receiver's copy.
+//!
+//! Each version of a node's state has a [`Mark`], which is the same on all nodes that hold this version. A state is
+//! sent as only its mark if the receiver has that version, as a difference if it has the previous one (the base), and
+//! in full otherwise. There are three messages:
+//!
+//! - The proposal lists the versions that the proposer has ([`Known`]).
+//! - Each member's flush is encoded against those versions.
+//! - The install has the merged status, encoded for each member against the status that it has flushed.
 
 use super::Reads;
 use super::view::ViewId;
@@ -45,8 +53,11 @@ impl Status {
 }
 
 impl Reads<'_> {
-    /// The states that a view change would send in full to a node that has these versions. A proposer sends all that
-    /// differ, and a joining node only its own and newer ones.
+    /// The states to send in a [catch-up](super::catch_up) to a peer that has the versions `known`. `is_joining` is
+    /// true if this node is the joining one, and false if it is the proposer.
+    ///
+    /// Both send their own state, and the states of which the peer has no version. A joining node adds those of which
+    /// it has a newer version. A proposer adds those of which it has another version, and those of all members.
     pub(super) fn facts_lacking_in(&self, known: &Known, is_joining: bool) -> Vec<&Facts> {
         let is_lacking = |(id, state): &(&NodeId, &NodeState)| {
             let differs = |seen: &Seen| {
@@ -63,7 +74,8 @@ impl Reads<'_> {
         others.chain([self.own_state]).map(|state| &*state.facts).collect()
     }
 
-    /// This node's own state and its copy of the whole status, each with a mark.
+    /// Returns this node's own state and its copy of the whole status, for the flush into `view`. A state that was
+    /// changed only here has no mark yet, and is given one so that later messages can refer to it.
     pub(super) fn status_to_flush(&self, view: ViewId) -> (NodeState, Status) {
         let me = self.me();
         // See `Mark`: a node's local changes get a number that no entry has.
@@ -72,7 +84,8 @@ impl Reads<'_> {
         let mut others = self.status().clone();
         others.nodes.values_mut().for_each(|state| state.seal(mark));
         let mut state = self.own_state.clone();
-        // No DC will receive these failures as new results, so they are counted here.
+        // Fail counts that the last DC has not sequenced are added here, because the next DC will not see those
+        // failures as new results.
         for (name, value) in self.uncounted {
             state.set_attribute(name, Some(value));
         }
@@ -84,7 +97,8 @@ impl Reads<'_> {
 }
 
 impl FlushState {
-    /// Encodes the flush for a proposer. Where the proposer has a newer state, only the mark is sent.
+    /// Encodes the flush of the node `me` for a proposer that has the versions `known`. Of the other nodes' states,
+    /// only those that are newer than the proposer's are sent with content; the rest are sent as marks.
     pub(super) fn encode_for(&mut self, known: &Known, me: NodeId) {
         let proposer_mark = |id: &NodeId| known.get(id).and_then(|seen| seen.mark);
         self.state.facts = self.state.facts.told_to(proposer_mark(&me));
@@ -94,17 +108,20 @@ impl FlushState {
         }
     }
 
-    /// Decodes the flush of the member `from` against the proposer's own. Returns false if a base is missing.
+    /// Decodes the flush of the member `from` against the proposer's own flush. Returns false if the member's own state
+    /// is a difference to a version that the proposer does not have.
     pub(super) fn decode(&mut self, from: NodeId, proposer: &FlushState) -> bool {
         let base = |id: &NodeId| proposer.others.nodes.get(id).map(|state| &state.facts);
         for (id, state) in &mut self.others.nodes {
-            // A state that stays a bare mark is older than the proposer's, which wins.
+            // A state that cannot be decoded was sent as only its mark, because the proposer's is at least as new. It
+            // is left as it is, and the merge takes the proposer's.
             if let Some(facts) = state.facts.heard(base(id)) {
                 state.facts = facts;
             }
         }
         let Some(facts) = self.state.facts.heard(base(&from)) else { return false };
-        // A restarted member sends its whole state, most of which the others have. So it is given a difference here.
+        // A restarted member has no previous version, and sends its state in full. The other members do have one, so
+        // the difference to it is computed here, to keep the install messages short.
         self.state.facts = match (base(&from), facts.mark) {
             (Some(before), Some(mark)) if facts.is_whole_only() && before.mark != Some(mark) => {
                 facts.after(before, mark)

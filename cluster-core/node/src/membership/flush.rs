@@ -48,13 +48,16 @@ impl Membership {
         }
     }
 
-    /// Whether this node had quorum until it left its view. A stalled node had not: the others may have continued.
+    /// Whether this node had quorum until it left its view. False after a stall, during which the other nodes may have
+    /// continued without it.
     fn was_quorate(&self) -> bool {
         let had_quorate_view = self.view.as_ref().is_some_and(|view| view.quorum.quorate);
         had_quorate_view && !self.view_state.stalled && !self.view_state.quorum_lost
     }
 
-    /// See [`FlushState::was_active`]. Waiting for the witness's vote counts as active, and an open fence race does not.
+    /// Whether this node could change the configuration until now; see [`FlushState::was_active`]. A node that has only
+    /// been waiting for the witness's vote since its last quorum counts as active too. One that may still lose a fence
+    /// race does not.
     fn was_active(&self, cx: &Reads) -> bool {
         let was_in_view = self.view.is_some() && !self.view_state.stalled;
         let could_act =
@@ -62,9 +65,11 @@ impl Membership {
         could_act && cx.now.mono_ms >= self.cluster(cx).fence_race_until()
     }
 
-    /// The configuration that this node brings into a view. A prepared change is offered only if it may have been
-    /// acknowledged: it is on this disk, and no fence race is open. In a two-node cluster the peer's disk alone may
-    /// have been enough.
+    /// The configuration that this node brings into a view: the committed one, or a change that is only prepared.
+    ///
+    /// A prepared change is offered only if the DC may already have acknowledged it to a client. That requires that no
+    /// fence race is open, and that the change is on this node's disk. There is one exception to the latter: if this
+    /// node's disk fails in a two-node cluster whose DC is the peer, the peer's disk alone may have been enough.
     pub fn offered_configuration<'a>(&self, cx: &Reads<'a>) -> &'a Configuration {
         let relies_on_peer_disk = cx.replica.disk_is_failing()
             && self.cluster(cx).has_both_nodes()

@@ -10,7 +10,7 @@ use crate::heartbeat::Beacon;
 use crate::wire::Message;
 use rhapsody_protocol::EventData;
 
-/// A node that leaves this many proposals unanswered is excluded.
+/// A node that leaves this many proposals without a response is excluded.
 const ATTEMPTS_MAX: u32 = 3;
 /// That exclusion lasts this many times `token`.
 const EXCLUSION_TOKENS: u64 = 2;
@@ -27,7 +27,8 @@ pub(super) struct Pending {
 }
 
 impl Membership {
-    /// Leaves the next view to the sender for another `token`.
+    /// Handles [`Message::ViewPending`]. For another `token`, this node leaves the proposal to the sender, and keeps
+    /// waiting for the install if it has promised the sender's view.
     pub fn handle_view_pending(&mut self, cx: &Reads, from: NodeId) {
         let until = cx.now.mono_ms + cx.token_ms();
         self.pending.announced = Some((from, until));
@@ -38,7 +39,8 @@ impl Membership {
         }
     }
 
-    /// Until when the next view is left to another node.
+    /// Until when this node does not propose, because a node of the target has announced a pending view. 0 if none has,
+    /// or if this node leads a catch-up and so has to propose itself.
     pub(super) fn pending_until(&self, cx: &Reads) -> u64 {
         let is_relevant =
             |from: &NodeId| self.target.members.contains_key(from) && !self.catch_up.is_led_by(cx.me());
@@ -76,8 +78,9 @@ impl Membership {
         }
     }
 
-    /// For the proposer of the view: until when a member that has not installed it counts as still receiving it. That is
-    /// half a `token` after data last flowed.
+    /// Until when the install that this node has sent counts as still being transferred. That is half a `token` after
+    /// data last flowed to a member whose heartbeats do not show the view yet. 0 if there is no such member, or another
+    /// node has proposed the view.
     fn install_advances_until(&self, cx: &Reads) -> u64 {
         let Some(view) = self.view().filter(|view| view.id.proposer == cx.me()) else { return 0 };
         let installed = view.id.advertised();
@@ -86,14 +89,18 @@ impl Membership {
         lagging.map(|id| cx.transport.progress_at(*id) + cx.token_ms() / 2).max().unwrap_or(0)
     }
 
-    /// Until when a member's heartbeats need not show the installed view.
+    /// The time from which a member whose heartbeats do not show the installed view counts as having missed the
+    /// install.
     pub(super) fn install_deadline(&self, cx: &Reads) -> u64 {
         let earliest = self.view_state.installed_at + cx.token_ms() / 2;
         earliest.max(self.install_advances_until(cx)).max(self.pending_until(cx))
     }
 
-    /// How long a proposal waits for silent members: half a `token`, but the last attempt so long that all attempts
-    /// together outlast the tolerated silence. A node that was too slow for its first join gets that wait at once.
+    /// How long a proposal waits for its members' flushes. That is usually half a `token`.
+    ///
+    /// The last of the [`ATTEMPTS_MAX`] attempts waits longer, so that all attempts together take as long as the
+    /// failure detector tolerates silence. A paused member is then not excluded earlier than it would be lost. The
+    /// longer wait also applies from the first attempt if a member has already failed to join in time.
     pub(super) fn flush_timeout_ms(&self, cx: &Reads, members: &Members) -> u64 {
         let usual_ms = cx.token_ms() / 2;
         let is_last = self.demand.timeouts + 1 >= ATTEMPTS_MAX
@@ -124,7 +131,8 @@ impl Membership {
         }
     }
 
-    /// Handles the members that have not answered this node's proposal.
+    /// Handles the timeout of this node's proposal. `silent` has the members that have not flushed; after
+    /// [`ATTEMPTS_MAX`] timeouts they are excluded.
     pub(super) fn handle_silent(&mut self, cx: &mut Context, silent: &[NodeId]) {
         self.demand.attempts += 1;
         self.demand.timeouts += 1;

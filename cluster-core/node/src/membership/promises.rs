@@ -1,7 +1,8 @@
-//! The members of the views that this process has promised last.
+//! Remembers the members of the views that this process has promised most recently.
 //!
-//! A quorate view without a node needs the promise of a member of each quorum. So members that have promised no such
-//! view can still renew that node's watchdog lease during a long view change.
+//! This lets a node's watchdog lease be renewed during a long view change. The lease must end only if a quorate view
+//! may exist without the node. Any two quorums overlap, so no such view exists as long as a quorum of members has
+//! promised only views that include the node.
 
 use super::view::ViewId;
 use super::{Cluster, Members};

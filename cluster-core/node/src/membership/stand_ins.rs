@@ -1,7 +1,7 @@
 //! The heartbeats of a detached node, which a small stand-in process sends while the core is not running.
 //!
 //! They advertise a protocol version that no node supports, so the sender is in no view and counts for no quorum. Every
-//! member notes when they end, because it may become the DC.
+//! member records when they end, because it may become the DC.
 
 use super::{Cluster, Context};
 use crate::format::Versions;
@@ -85,10 +85,14 @@ impl StandIns {
 }
 
 impl Cluster<'_> {
-    /// When a node that detached in this incarnation counts as lost, if its stand-in has fallen silent. `None` without
-    /// quorum, because this node may be the one that is cut off.
+    /// The time from which a node that detached in this incarnation counts as lost. `None` unless its stand-in has
+    /// dropped out of the matrix. Also `None` without quorum, because this node may be the one that is cut off.
     ///
-    /// A stand-in does not follow a new corosync.conf, but one that changes its last working link is refused.
+    /// A node that the power check has found off is lost at once. Otherwise the stand-in must have been silent for
+    /// [`GRACE_MS`], and the view must be that old.
+    ///
+    /// A stand-in keeps the links of the corosync.conf with which it started. A later file cannot make it look silent,
+    /// because a file that changes its last working link is refused.
     pub fn stand_in_lost_at(&self, id: NodeId, incarnation: Incarnation) -> Option<u64> {
         let stand_in = self.membership.peers.stand_ins.by_node.get(&id)?;
         let since = stand_in.lost_since.filter(|_| self.quorate() && stand_in.incarnation > incarnation)?;

@@ -64,7 +64,7 @@ impl Cluster {
             |id: &NodeId| Config { id: *id, incarnation, corosync: corosync.clone(), ..fixture::config(0) };
         let configs: Vec<Config> = members.iter().map(config_of).collect();
         let (install, merged) = self.agree(&configs[0], members, vote);
-        let copy = self.check_no_change_is_lost(merged, &install);
+        let copy = self.record_lost_changes(merged, &install);
         for config in &configs {
             enter_view(self.machine(config.id), config, &install, &copy);
         }
@@ -126,12 +126,15 @@ impl Cluster {
         (promised.unwrap() + 1).max(lowest)
     }
 
-    /// Checks the invariant for a view's configuration, and returns the members' new copy.
+    /// Sets `has_lost_a_change` if the merged configuration lacks an acknowledged change that a member had. Returns the
+    /// members' new copy.
     ///
-    /// Nodes whose disks were all replaced begin a second cluster, and one of the two has to lose. An administrator who
-    /// configures the second has discarded the first. Even then, the losing copy must be reported.
-    fn check_no_change_is_lost(&mut self, merged: Configuration, install: &Install) -> Arc<ConfigCopy> {
+    /// One kind of loss is allowed. Nodes whose disks were all replaced begin a second cluster, with another origin,
+    /// and when the two meet, one configuration has to lose. If the winner has had quorum and has changes of its own,
+    /// the administrator has in effect discarded the other one. Even then, the view must report the losing copy.
+    fn record_lost_changes(&mut self, merged: Configuration, install: &Install) -> Arc<ConfigCopy> {
         let members = || install.view.members.keys().map(|id| (id, &self.machines[id]));
+        // The merge does not say whose copy has won, so it is found by its digest and its last quorate view.
         let holders = members().filter(|(_, machine)| machine.copy.held.stamp.digest == merged.stamp.digest);
         let (_, winner) =
             holders.max_by_key(|(_, machine)| machine.persistent.since == install.since).unwrap();
