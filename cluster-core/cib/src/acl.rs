@@ -106,6 +106,9 @@ fn strip_to_id(doc: &mut Document, e: Element) {
 
 /// Checks that a user may change `old` into `new`. The ACLs of `old` decide, so that a change cannot grant the
 /// permissions that it needs.
+///
+/// Only the root's attributes and `<configuration>` are compared; use [`may_write`] for `<status>`. If neither
+/// differs, the user needs write access to the root. The caller must first test with [`concern`] that ACLs apply.
 pub fn check(old: &Cib, new: &Cib, who: Who) -> Result<(), Denied> {
     let permissions = permissions(old, who);
     let checker = ChangeChecker {
@@ -119,13 +122,15 @@ pub fn check(old: &Cib, new: &Cib, who: Who) -> Result<(), Denied> {
     }
     match (old.configuration(), new.configuration()) {
         (Some(before), Some(after)) => changed |= checker.compare(before, after)?,
+        // Without two configurations to compare, the change counts as a replacement of the whole CIB.
         _ => checker.may_write(&checker.new, new.root())?,
     }
     // An empty change still creates a new version on all nodes, so it requires write access to the root.
     if changed { Ok(()) } else { checker.may_write(&checker.new, new.root()) }
 }
 
-/// Checks that a user may change the section that a path names, such as `/cib/status`.
+/// Checks that a user may change the section that a path names, such as `/cib/status`. A path that is invalid or
+/// selects nothing is denied.
 pub fn may_write(cib: &Cib, who: Who, path: &str) -> Result<(), Denied> {
     let marks = Marks::new(cib, &permissions(cib, who));
     let selected = Xpath::parse(path).map(|path| path.select(cib)).unwrap_or_default();
@@ -191,6 +196,7 @@ impl<'a> Marks<'a> {
                 Ok(path) => path.select(doc),
                 // A denial with an unparsable path could mean any element, so it applies to all.
                 Err(_) if *mark == Mark::Deny => doc.descendants(doc.root()).collect(),
+                // A grant with an unparsable path grants nothing.
                 Err(_) => Vec::new(),
             };
             for e in selected {
@@ -233,6 +239,7 @@ impl ChangeChecker<'_> {
             .enumerate()
             .map(|(position, (key, e))| (key, (position, e)))
             .collect();
+        // The highest old position among the children so far. A child with a lower one has changed its order.
         let mut last_position = 0;
         for (key, e) in keyed_children(new, after) {
             match old_children.remove(&key) {

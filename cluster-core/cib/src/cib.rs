@@ -117,7 +117,8 @@ impl Cib {
         self.set_attr(root, "num_updates", &version.num_updates.to_string());
     }
 
-    /// Attributes of the root that together identify one write by the cluster, even in a copy that a user has edited.
+    /// The root's attributes for the time and the client of the last write. Editing a copy of the CIB raises its
+    /// epoch but leaves these alone, so they show whether the live CIB was changed after the copy was taken.
     pub const LAST_WRITE: [&str; 2] = ["cib-last-written", "update-client"];
 
     /// Records the client that made this epoch. The epoch is appended to the name, because `cib-last-written` only

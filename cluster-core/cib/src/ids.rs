@@ -3,8 +3,8 @@
 use rhapsody_xml::{Document, Element};
 use std::collections::HashSet;
 
-/// Elements whose `id` is a reference to another element or, for an ACL user, the name of an account.
-const REFERENCES: &[&str] = &["role", "resource_ref", "obj_ref", "acl_target"];
+/// Elements whose `id` is always a reference to another element or, for an ACL user, the name of an account.
+const REFERENCES: &[&str] = &["resource_ref", "obj_ref", "acl_target"];
 
 fn is_reference(doc: &Document, element: Element) -> bool {
     match doc.name(element) {

@@ -2,6 +2,9 @@
 //!
 //! Elements are matched by tag and id, and nvpairs by name. A change that only one side made is taken over. If both
 //! sides changed the same thing differently, that is a conflict, and the merge fails.
+//!
+//! `base` is the CIB that both edits started from, `mine` is the caller's edit, and `theirs` is the other one. Only
+//! elements and attributes are merged: comments and text stay as `theirs` has them, except within new elements.
 
 use crate::cib::CLUSTER_MANAGED_ATTRIBUTES;
 use crate::{Cib, ids};
@@ -124,6 +127,7 @@ impl Merger<'_> {
         self.merge_children(base, mine, theirs);
     }
 
+    /// Applies each attribute that `mine` set or removed. Records a conflict if `theirs` changed it differently.
     fn merge_attributes(&mut self, base: Option<Element>, mine: Element, theirs: Element) {
         let old = |name: &str| base.and_then(|base| self.base.attr(base, name));
         let base_attributes = base.into_iter().flat_map(|base| self.base.attrs(base));
@@ -131,6 +135,7 @@ impl Merger<'_> {
             self.mine.attrs(mine).chain(base_attributes).map(|(name, _)| name).collect();
         names.sort_unstable();
         names.dedup();
+        // The version and the other attributes that the cluster writes are not edits, so those of `theirs` stay.
         if mine == self.mine.root() {
             names.retain(|name| *name != "admin_epoch" && !CLUSTER_MANAGED_ATTRIBUTES.contains(name));
         }
@@ -162,7 +167,7 @@ impl Merger<'_> {
             mine: keyed_children(self.mine, mine),
             merged: keyed_children(&self.merged, theirs).into_iter().collect(),
         };
-        let is_reordered = self.check_reordering(theirs, &children);
+        let is_reordered = self.detect_reordering(theirs, &children);
         self.merge_my_children(theirs, &mut children);
         self.merge_my_deletions(&children);
         if is_reordered {
@@ -214,6 +219,7 @@ impl Merger<'_> {
         }
     }
 
+    /// Removes the children that `mine` deleted. Records a conflict for each that `theirs` has changed.
     fn merge_my_deletions(&mut self, children: &Children) {
         let my_keys: FxHashSet<&Key> = children.mine.iter().map(|(key, _)| key).collect();
         for (key, base) in children.base.iter().filter(|(key, _)| !my_keys.contains(key)) {
@@ -229,7 +235,7 @@ impl Merger<'_> {
 
     /// Whether `mine` reordered the children that all three versions have. Records a conflict if `theirs` reordered
     /// them differently.
-    fn check_reordering(&mut self, parent: Element, children: &Children) -> bool {
+    fn detect_reordering(&mut self, parent: Element, children: &Children) -> bool {
         let base_order = children.common_keys(&children.base, &children.mine);
         let my_order = children.common_keys(&children.mine, &children.base);
         if base_order == my_order {
@@ -255,17 +261,21 @@ impl Merger<'_> {
         }
     }
 
-    /// Records a conflict for each element that one side moved and the other deleted.
+    /// Records a conflict for each element that one side moved to another parent and the other side deleted.
+    ///
+    /// Children are merged parent by parent, so such a move looks like a deletion and an unrelated creation, and the
+    /// element survives without a conflict. It is recognized by its id: `base` and the result have it, but one side
+    /// does not.
     fn check_moved_and_deleted(&mut self, theirs: &Cib) {
-        let [base, mine, theirs, merged] =
+        let [base_ids, my_ids, their_ids, merged_ids] =
             [self.base, self.mine, theirs, &self.merged].map(|cib| ids::taken(cib));
-        let mut resurrected: Vec<&String> = merged
+        let mut resurrected: Vec<&String> = merged_ids
             .iter()
-            .filter(|id| base.contains(*id) && !(mine.contains(*id) && theirs.contains(*id)))
+            .filter(|id| base_ids.contains(*id) && !(my_ids.contains(*id) && their_ids.contains(*id)))
             .collect();
         resurrected.sort();
         for id in resurrected {
-            let text = if theirs.contains(id) { "was moved" } else { "was deleted" };
+            let text = if their_ids.contains(id) { "was moved" } else { "was deleted" };
             self.record_conflict(format!("{id} {text}"));
         }
     }

@@ -178,16 +178,19 @@ fn find_setting<'a>(tables: &[&'a [Setting]], name: &str) -> Option<&'a Setting>
     tables.iter().copied().flatten().find(|setting| setting.names().any(|known| known == name))
 }
 
+/// Prepares a text for a message: cuts and escapes it, and quotes it if it is empty or has a space.
 fn shorten_and_quote(text: &str) -> String {
     let cut: String = text.chars().take(SHOWN_CHARS_MAX).collect();
     let shown = format!("{}{}", cut.escape_debug(), if cut.len() < text.len() { "..." } else { "" });
     if shown.is_empty() || shown.contains(' ') { format!("\"{shown}\"") } else { shown }
 }
 
-/// If the value does not fit `kind`, a [`Setting::kind`], returns the end of the sentence that says so.
+/// If the value does not fit `kind`, a [`Setting::kind`], returns the end of the sentence that says so. Kinds that
+/// are not listed here, such as `string`, accept every value.
 fn value_problem(kind: &str, name: &str, value: &str) -> Option<String> {
     let unreadable = |advice: &str| Some(format!("cannot be read; use {advice}"));
     let is_boolean_or_word = kind == "boolean" || kind.starts_with("select:");
+    // `default` is accepted for every setting. So is an empty value, unless one of a few fixed words is expected.
     let asks_for_default = (value.is_empty() && !is_boolean_or_word) || value.eq_ignore_ascii_case("default");
     if asks_for_default {
         return None;
@@ -230,6 +233,7 @@ fn is_legacy_value(name: &str, value: &str) -> bool {
     }
 }
 
+/// As [`value_problem`], for a score.
 fn score_problem(value: &str) -> Option<String> {
     const ADVICE: &str = "use a whole number, INFINITY or -INFINITY";
     if HEALTH_COLOURS.iter().any(|colour| colour.eq_ignore_ascii_case(value)) {
@@ -245,8 +249,11 @@ fn score_problem(value: &str) -> Option<String> {
     }
 }
 
+/// As [`value_problem`], for an interval or a timeout.
 fn time_problem(value: &str) -> Option<String> {
     const ADVICE: &str = "use a whole number with ms, s, min or h";
+    // An ISO 8601 duration with a date part is reported although it is valid. `P5M` is usually a mistake for `PT5M`,
+    // and Pacemaker reads a duration with days as one day shorter.
     if let Some(calendar) =
         duration::iso(value).filter(|parts| (parts.years, parts.months, parts.days) != (0, 0, 0))
     {
@@ -269,6 +276,7 @@ fn time_problem(value: &str) -> Option<String> {
 /// The known name that differs only by case, by `_` for `-`, by up to two typos, or by a missing first word.
 fn nearest_known_name(name: &str, tables: &[&[Setting]]) -> Option<&'static str> {
     let name = name.trim().to_ascii_lowercase().replace('_', "-");
+    // A short name tolerates fewer typos, because it would otherwise resemble unrelated names.
     let typos_max = match name.len() {
         0..5 => 0,
         5..10 => 1,

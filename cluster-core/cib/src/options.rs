@@ -62,12 +62,12 @@ impl<'a> ClusterOptions<'a> {
         values
     }
 
-    /// The earliest time at which a date rule may change a property.
+    /// The earliest time at which a date rule may change a property, in seconds since 1970.
     pub fn next_change(&self) -> Option<i64> {
         self.next_change
     }
 
-    /// The configured text, without a default.
+    /// The configured text, without a default. A property's current name in any set overrides its former name.
     pub fn configured(&self, name: &str) -> Option<&'a str> {
         let find = |name: &str| self.sets.iter().find_map(|set| value_in(self.cib, *set, name));
         match rhapsody_options::property(name) {
@@ -82,23 +82,28 @@ impl<'a> ClusterOptions<'a> {
         self.configured(name).and_then(&parse).or_else(default)
     }
 
+    /// A boolean property; false if it has neither a valid value nor a default.
     pub fn flag(&self, name: &str) -> bool {
         self.parsed(name, boolean::parse).unwrap_or(false)
     }
 
+    /// An interval or timeout; 0 if it has neither a valid value nor a default.
     pub fn duration_ms(&self, name: &str) -> u64 {
         self.parsed(name, duration::parse_ms).unwrap_or(0)
     }
 
+    /// An integer property; 0 if it has neither a valid value nor a default.
     pub fn integer(&self, name: &str) -> i64 {
         self.parsed(name, |text| text.trim().parse().ok()).unwrap_or(0)
     }
 
+    /// A score property; 0 if it has neither a valid value nor a default.
     pub fn score(&self, name: &str) -> Score {
         self.parsed(name, Score::read).unwrap_or_default()
     }
 
-    /// One of the values that the table lists for the property, in the table's spelling.
+    /// One of the values that the table lists for the property, in the table's spelling. Empty if the table lists
+    /// none.
     pub fn choice(&self, name: &str) -> &'static str {
         let choices =
             rhapsody_options::property(name).and_then(|setting| setting.kind.strip_prefix("select:"));

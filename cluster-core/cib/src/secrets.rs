@@ -97,7 +97,8 @@ fn hide_in_history(doc: &mut Document, resource_ids: &BTreeSet<String>, secrets:
     }
 }
 
-/// Replaces every occurrence of the secrets in a text.
+/// Replaces the secrets in a text with [`HIDDEN`]. Secrets of one or two bytes stay, because they would match almost
+/// everywhere.
 pub fn scrub(mut text: String, secrets: &BTreeSet<String>) -> String {
     let mut secrets: Vec<&String> =
         secrets.iter().filter(|secret| secret.len() >= SECRET_BYTES_MIN).collect();
@@ -132,7 +133,8 @@ pub fn are_hidden(doc: &Document) -> bool {
     holders(doc).any(|holder| is_hidden(holder.name, holder.value))
 }
 
-/// Whether a node attribute holds a secret. Node attributes appear in every status.
+/// Whether any permanent or transient node attribute holds a secret. If so, even a status display can reveal a
+/// secret, because it lists node attributes.
 pub fn of_nodes(cib: &Cib) -> bool {
     let nodes = cib.nodes().into_iter().chain(cib.status()).flat_map(|section| cib.children(section));
     let mut pairs = nodes.flat_map(|node| cib.descendants(node)).filter(|e| cib.name(*e) == "nvpair");

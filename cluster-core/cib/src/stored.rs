@@ -20,12 +20,15 @@ pub struct Stored {
     pub meta: Vec<u8>,
     pub admin_epoch: u64,
     pub epoch: u64,
-    /// The origin of a configuration that was discarded when partitions merged.
+    /// If this configuration was discarded when partitions merged, a text that says where it came from.
     pub origin: String,
 }
 
-/// The [`Stored::meta`] of a backup that was restored on one node. It marks the node's own configuration as lost,
-/// because its disk may have held later changes. `beside` is the serialized name of the node's persistent state.
+/// The [`Stored::meta`] to write when a backup is restored on one node.
+///
+/// The backup may be older than changes that this node has acknowledged. The flag `lost` therefore keeps the node from
+/// voting until it has recovered the configuration from a peer. `beside` is the serialized name of the node's
+/// persistent state.
 pub const RESTORED_META: &[u8] = br#"{"beside":{"lost":true}}"#;
 
 /// The reason why a file cannot be read.

@@ -1,4 +1,6 @@
 //! Converts between seconds since 1970 and ISO 8601 texts. No function here reads a clock.
+//!
+//! Formatting never fails: a time outside the years -9999 to 9999 is shown as its number of seconds.
 
 mod read;
 
@@ -48,7 +50,7 @@ pub fn zone() -> TimeZone {
     ZONE.clone()
 }
 
-/// The local time zone's UTC offset at the given time.
+/// The local time zone's UTC offset at the given time; 0 for a time outside the calendar.
 pub fn local_offset_s(seconds: i64) -> i32 {
     Timestamp::from_second(seconds).map_or(0, |at| zone().to_offset(at).seconds())
 }

@@ -32,8 +32,8 @@ pub fn all(cib: &Cib) -> Vec<Unsupported> {
     unsupported
 }
 
-/// The first setting that affects safety and that `next` adds or alters. A setting that `before` has too does not
-/// block other changes.
+/// The first unsupported cluster property that is unsafe to ignore and that `next` adds or alters. One that `before`
+/// has too does not block other changes. Fencing parameters are not searched, because the table marks none as unsafe.
 pub fn unsafe_since(next: &Cib, before: &Cib) -> Option<Unsupported> {
     unsupported_properties(next)
         .into_iter()

@@ -33,7 +33,8 @@ impl Cib {
         self.set_attr(root, "validate-with", NEWEST_SCHEMA);
     }
 
-    /// Returns a sentence for each meaningful setting that [`Cib::upgrade`] would drop.
+    /// Returns a sentence for each constraint whose `lifetime` [`Cib::upgrade`] would drop. Obsolete options and meta
+    /// attributes are dropped without a warning.
     pub fn upgrade_warnings(&self) -> Vec<String> {
         let warning = |constraint: Element| {
             format!(

@@ -20,6 +20,9 @@ const DETECTION_BYTES: usize = 4;
 const DECLARATION_BYTES_MAX: usize = 256;
 
 /// Decodes a whole input. The error is a message for the user.
+///
+/// The text is also normalized: a bare CR becomes LF, byte order marks are removed (except UTF-8's before XML), and
+/// an XML declaration is moved to the very start and made to declare UTF-8.
 pub fn text(mut bytes: Vec<u8>) -> Result<String, String> {
     if is_utf_32(&bytes) {
         return Err("it is UTF-32; save it as UTF-8".to_owned());
@@ -49,7 +52,10 @@ pub fn text(mut bytes: Vec<u8>) -> Result<String, String> {
     Ok(text)
 }
 
-/// Whether an input that begins with these bytes, and has a zero byte, cannot be text.
+/// Whether an input in which the caller has found a zero byte is binary. `start` is what has been read so far.
+///
+/// Zero bytes are normal only in UTF-16 and UTF-32, so any other input is binary. The result is false while `start` is
+/// too short to recognize these encodings.
 pub fn is_binary(start: &[u8]) -> bool {
     start.len() >= DETECTION_BYTES && detect_utf_16(start).is_none() && !is_utf_32(start)
 }
@@ -77,7 +83,8 @@ fn declared_encoding(bytes: &[u8]) -> Result<Option<&'static Encoding>, String> 
         return Ok(None);
     }
     match Encoding::for_label_no_replacement(label.as_bytes()) {
-        // This includes UTF-16. Its declaration was readable byte by byte, so a conversion has left it behind.
+        // encoding_rs also gives UTF-8 as the output encoding of UTF-16. A declaration of UTF-16 must be wrong here,
+        // because it was just read as ASCII: the file was converted, and its declaration was not updated.
         Some(encoding) if encoding.output_encoding() == UTF_8 => Ok(None),
         Some(encoding) => Ok(Some(encoding)),
         None => Err(format!("its encoding '{label}' is not known; save it as UTF-8")),
@@ -148,7 +155,7 @@ fn decode_with_legacy_comments(bytes: &[u8]) -> Result<String, String> {
     Ok(text)
 }
 
-/// Whether a `#` that begins a word stands outside of quotes.
+/// Whether the end of `line` is within a comment. A comment starts at an unquoted `#` that begins a word.
 fn ends_in_comment(line: &str) -> bool {
     let mut open_quote = None;
     let mut begins_word = true;

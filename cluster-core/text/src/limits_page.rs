@@ -197,7 +197,7 @@ impl Limit {
         const KIB: u64 = 1 << 10;
         const MIB: u64 = 1 << 20;
         let Limit { description, unit, file, constant } = self;
-        let source = fs::read_to_string(root.join(file)).unwrap_or_default();
+        let source = fs::read_to_string(root.join(file)).unwrap_or_else(|error| panic!("{file}: {error}"));
         let value =
             constant_value(&source, constant).unwrap_or_else(|| panic!("{file} has no constant {constant}"));
         let limit = match unit {

@@ -30,6 +30,8 @@ impl Document {
     }
 
     /// Serializes the subtree of `e` for display, indented by two spaces and with a final newline.
+    ///
+    /// If an element has text only between its inner children, that text is left out. A valid CIB has no such text.
     pub fn write(&self, e: Element) -> String {
         let mut out = String::new();
         self.write_tree(&mut out, e, Style::Pretty);
@@ -180,8 +182,8 @@ impl Document {
         }
     }
 
-    /// Whether an element has text beside its children. Only the first and last child are checked, to keep the cost
-    /// linear.
+    /// Whether an element has text beside its children. This is called for each child, so to keep the cost linear it
+    /// checks only the text before the first child, before the last child and before the end tag.
     fn has_mixed_content(&self, element: &Node) -> bool {
         let follows_text = |child: u32| {
             self.nodes.get(child as usize).is_some_and(|child| !is_blank(self.span(child.before)))

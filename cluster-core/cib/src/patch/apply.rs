@@ -85,6 +85,7 @@ impl Changes {
                 let e = self.require_element(doc, path)?;
                 let parent = doc.parent(e).ok_or_else(|| malformed("the root element cannot be moved"))?;
                 let position = position.ok_or_else(|| malformed("a move without a position"))?;
+                // An element has one final position, so only its first move counts.
                 if self.moved.insert(e) {
                     self.placements.push(Placement { position, parent, source: Source::Moved(e) });
                 }

@@ -175,8 +175,14 @@ impl Differ<'_> {
         }
     }
 
-    /// Records the deletions. Comments come first; they are addressed by position, not counting those already deleted.
-    /// Elements without an id come last, when no sibling with the same name is left.
+    /// Records the deletion of each old node that is in no pair. A patch is applied in order, which fixes the order
+    /// here:
+    ///
+    /// 1. Comments, while no element is deleted yet. They are addressed by position, and each deleted comment lowers
+    ///    the positions of the later ones by one.
+    /// 2. Elements with an id.
+    /// 3. Elements without an id. Their path selects the first remaining sibling of that name, so the siblings that
+    ///    have an id must be gone by then.
     fn delete_unmatched(&mut self, old_nodes: &[Element], pairs: &[Pair]) {
         let matched: FxHashSet<Element> = pairs.iter().map(|pair| pair.old).collect();
         let mut deleted_comments = 0;

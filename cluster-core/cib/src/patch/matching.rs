@@ -58,6 +58,7 @@ impl<'a> Siblings<'a> {
 pub(super) struct Pair {
     pub old: Element,
     pub new: Element,
+    /// The node has changed its order relative to the siblings that stay in place.
     pub is_moved: bool,
     old_position: usize,
 }
@@ -87,6 +88,9 @@ pub(super) fn match_in_order(old: &Siblings, new: &Siblings) -> bool {
 }
 
 /// Matches the nodes that stay, and returns them in their new order. As few as possible are marked as moved.
+///
+/// Siblings that share one path cannot be moved. If a matching would move one of them, their whole [`Group`] is left
+/// unmatched, so that the patch deletes and creates it, and the remaining nodes are matched again.
 pub(super) fn match_nodes<'a>(old: &'a Siblings<'a>, new: &'a Siblings<'a>) -> Vec<Pair> {
     let matcher = Matcher::new(old, new);
     let mut recreated = matcher.unpatchable_groups();
@@ -233,8 +237,9 @@ fn count_names<'a>(old: &Siblings<'a>, new: &Siblings<'a>) -> FxHashMap<&'a str,
 
 /// The indices, in reverse, of a longest subsequence of pairs that keeps its old order.
 fn longest_in_old_order(pairs: &[Pair]) -> Vec<usize> {
-    // Patience sorting. `ends` has the smallest last element of a subsequence of each length, and `previous` has each
-    // element's predecessor.
+    // This is the usual search for a longest increasing subsequence (patience sorting). Both vectors hold indices into
+    // `pairs`. `ends[n]` is the pair with the lowest old position that ends an increasing subsequence of n + 1 pairs.
+    // `previous[i]` is the pair before pair i in the longest subsequence that ends with pair i.
     let mut ends: Vec<usize> = Vec::new();
     let mut previous: Vec<Option<usize>> = Vec::with_capacity(pairs.len());
     for (index, pair) in pairs.iter().enumerate() {

@@ -81,6 +81,7 @@ impl Patch {
     pub fn changes_configuration(&self) -> bool {
         self.changes().any(|change| {
             let path = self.doc.attr(change, "path").unwrap_or("");
+            // A node that is created directly below the root may be a whole new `<configuration>`.
             path.starts_with("/cib/configuration")
                 || (path == "/cib" && self.doc.attr(change, "operation") == Some("create"))
         })

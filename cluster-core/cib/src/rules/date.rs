@@ -112,7 +112,8 @@ fn current_fields(ctx: &RuleContext) -> Option<[Field; 10]> {
     ])
 }
 
-/// Evaluates a `date_spec`. The first field that does not match decides between `Before` and `After`.
+/// Evaluates a `date_spec`. The first field that does not match decides between `Before` and `After`. Attributes
+/// that [`current_fields`] does not list, such as `moon`, are ignored. Returns `None` if a range is malformed.
 fn evaluate_spec(doc: &Document, spec: Element, ctx: &RuleContext) -> Option<Now> {
     let fields = current_fields(ctx)?;
     let local_now = ctx.now + i64::from(ctx.utc_offset_s);
@@ -120,6 +121,7 @@ fn evaluate_spec(doc: &Document, spec: Element, ctx: &RuleContext) -> Option<Now
     for Field { attribute, current, step_s } in fields {
         let Some(text) = doc.attr(spec, attribute) else { continue };
         let range = parse_field_range(text)?;
+        // The result may change when this field next does, such as at the next full hour of local time.
         ctx.record_change_at(ctx.now + step_s - local_now.rem_euclid(step_s));
         if position == Now::Within && !range.contains(&current) {
             position = if current < *range.start() { Now::Before } else { Now::After };

@@ -53,7 +53,7 @@ impl<'a> RuleContext<'a> {
 /// Deeper rules do not pass. The document bounds nesting, but `id-ref` can make a loop.
 const MAX_DEPTH: usize = 64;
 
-/// Whether the rule passes.
+/// Whether the rule passes. A rule without conditions does, whatever its `boolean-op`.
 pub fn evaluate(doc: &Document, rule: Element, ctx: &RuleContext) -> bool {
     passes(doc, rule, ctx, 0)
 }

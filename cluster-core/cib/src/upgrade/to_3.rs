@@ -24,6 +24,7 @@ const RENAMED_OPTIONS: &[(&str, &str)] = &[
     ("default_resource_stickiness", "default-resource-stickiness"),
 ];
 
+/// Cluster options that have no counterpart in schema 3.0, and are removed.
 const DROPPED_OPTIONS: &[&str] = &[
     "default-migration-threshold",
     "default_migration_threshold",
@@ -44,6 +45,7 @@ pub(super) fn upgrade(cib: &mut Cib) {
     for op in select(cib, "//operations/op") {
         move_requires(cib, op);
     }
+    // Schema 3.0 has no counterpart of this meta attribute.
     for pair in select(cib, "//meta_attributes/nvpair[@name='isolation']") {
         cib.remove(pair);
     }
@@ -65,7 +67,8 @@ fn convert_option(cib: &mut Cib, pair: Element) {
     }
 }
 
-/// Replaces a cluster option with the meta attribute `name` in a section of defaults.
+/// Replaces a cluster option with the meta attribute `name` in a section of defaults. It overwrites a value that
+/// the first set of that section already has.
 fn move_to_defaults(cib: &mut Cib, pair: Element, section: &str, name: &str) {
     let value = cib.attr(pair, "value").unwrap_or("").to_owned();
     cib.remove(pair);
@@ -74,7 +77,8 @@ fn move_to_defaults(cib: &mut Cib, pair: Element, section: &str, name: &str) {
     nvpair::set(cib, block, name, &value);
 }
 
-/// Moves `requires` from a start or promote operation to its resource, and drops it from other operations.
+/// Moves `requires` from a start or promote operation to its resource, and drops it from other operations. The
+/// operation's XML attribute takes precedence over its meta attributes.
 fn move_requires(cib: &mut Cib, op: Element) {
     let mut value = cib.attr(op, "requires").map(str::to_owned);
     cib.remove_attr(op, "requires");

@@ -69,12 +69,16 @@ fn split_location(cib: &mut Cib, location: Element) {
             merge_lifetime(cib, copy);
         }
     }
+    // The original keeps the first rule. Each call consumes one of its lifetimes, so this must follow the copying.
     for _ in &lifetimes {
         merge_lifetime(cib, location);
     }
 }
 
-/// Replaces the first lifetime with a rule that requires both the location's rule (or node) and the lifetime's rules.
+/// Replaces the location's first `<lifetime>` with a new `and` rule, which also takes over the score and the role.
+///
+/// Its first condition is the location's previous rule or, if the location named a node, an expression for that node.
+/// The lifetime's rules follow, so all of them must pass.
 fn merge_lifetime(cib: &mut Cib, location: Element) {
     let Some(lifetime) = cib.child(location, "lifetime") else { return };
     let location_rule = cib.child(location, "rule");

@@ -45,7 +45,8 @@ const MAX_PROBLEMS: usize = 200;
 const SCHEMA_MAJORS: RangeInclusive<u32> = 1..=4;
 
 impl Cib {
-    /// All problems, in document order. With `validate-with="none"` only ids and references are checked.
+    /// The first 200 problems: those of the structure, then those of references, each in document order. With
+    /// `validate-with="none"` only ids and references are checked.
     pub fn problems(&self) -> Vec<Problem> {
         let has_schema = self.schema() != Some("none");
         let mut checker = Checker { cib: self, has_schema, problems: Vec::new(), ids: FxHashMap::default() };

@@ -48,6 +48,7 @@ impl Checker<'_> {
                     self.error(child, format!("it is not allowed in {}", cib.name(e)));
                 }
                 None => self.error(child, "the element is not known"),
+                // Only the first surplus child is reported. The vocabulary has no finite maximum other than 1.
                 Some(rule) if *count == rule.max.saturating_add(1) => {
                     self.error(child, format!("there may be only one in {}", cib.name(e)));
                 }

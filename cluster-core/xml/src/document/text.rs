@@ -53,10 +53,11 @@ impl Document {
         self.compact_above(COMPACT_ON_REQUEST_BYTES);
     }
 
-    /// Copies the texts in use into a new string, if at least `unused_bytes` and half of the old one are unused.
-    /// The source of tags and references is not copied, so the writer generates them from then on.
-    fn compact_above(&mut self, unused_bytes: usize) {
-        if self.garbage < unused_bytes || self.garbage * 2 < self.text.len() {
+    /// Copies the texts in use into a new string, if the unused bytes number at least `unused_bytes_min` and make up
+    /// at least half of the old string. The source of tags and references is not copied, so the writer generates them
+    /// from then on.
+    fn compact_above(&mut self, unused_bytes_min: usize) {
+        if self.garbage < unused_bytes_min || self.garbage * 2 < self.text.len() {
             return;
         }
         let old = std::mem::take(&mut self.text);
