@@ -141,9 +141,10 @@ fn check_tag_member(checker: &mut Checker, definitions: &Definitions, member: El
 fn check_fencing_level(checker: &mut Checker, definitions: &Definitions, level: Element) {
     let cib = checker.cib;
     for device in cib.attr(level, "devices").unwrap_or("").split(',').map(str::trim) {
-        // Only the class `ocf` is ruled out. A device that uses a template has no class of its own.
+        // A primitive that uses a template has no class of its own, and is accepted.
         let primitive = definitions.element("primitive", device);
-        let may_be_device = primitive.is_some_and(|primitive| cib.attr(primitive, "class") != Some("ocf"));
+        let may_be_device =
+            primitive.is_some_and(|primitive| matches!(cib.attr(primitive, "class"), None | Some("stonith")));
         if !device.is_empty() && !may_be_device {
             checker.warn(level, format!("there is no fence device `{}`", truncated(device)));
         }

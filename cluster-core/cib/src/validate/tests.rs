@@ -183,6 +183,17 @@ fn dangling_references_are_reported() {
 }
 
 #[test]
+fn a_fencing_level_needs_devices_of_the_class_stonith() {
+    let text = "<resources>
+          <primitive id='fence' class='stonith' type='x'/><primitive id='unit' class='systemd' type='x'/>
+        </resources>
+        <fencing-topology>
+          <fencing-level id='f' target='n' index='1' devices='fence,unit'/>
+        </fencing-topology>";
+    assert_eq!(problems(text), "W fencing-level `f`: there is no fence device `unit`\n");
+}
+
+#[test]
 fn schemas_are_known_or_none() {
     let error_count = |schema: &str, body: &str| {
         let text = format!(
