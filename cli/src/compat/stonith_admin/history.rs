@@ -2,40 +2,71 @@
 
 use super::TOOL;
 use crate::compat::args::Args;
-use crate::compat::exit::{Exit, Outcome};
+use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::store::Store;
 use crate::compat::xml::{self, add, print_xml_result};
 use rhapsody_api::core::{FenceEvent, FenceState, Request};
 use rhapsody_cib::time::format_local;
+use rhapsody_status::words::iso_date;
 use rhapsody_status::{FenceWords, fence_event_xml, fencings_found, newest_fencings};
 
 /// The node name that selects all nodes.
 const ALL_NODES: &str = "*";
 
+/// The action of an event that unfences a node.
+const UNFENCE_ACTION: &str = "on";
+
+/// `--history NODE`: prints the node's events, or with `--cleanup` erases them.
 pub fn run(store: &mut Store, node: &str, args: &Args, words: &[String]) -> Outcome {
     if args.has("cleanup") {
-        store.request(Request::CleanFenceHistory { node: (node != ALL_NODES).then(|| node.to_owned()) })?;
-        say!("cleaning up fencing-history for node {node}");
-        return Ok(Exit::Ok);
+        return clean_up(store, node, words);
     }
-    let mut events = store.fence_history()?;
-    events.retain(|event| node == ALL_NODES || event.target == node);
-    if args.has("last") {
-        print_last_success(node, &events);
-    } else if xml::is_requested(words) {
+    let events = read_events(store, node)?;
+    if xml::is_requested(words) {
         return print_xml(&events, words);
-    } else {
-        print_text(&events, args.has("verbose"));
+    }
+    print_text(&events, args.has("verbose"));
+    Ok(Exit::Ok)
+}
+
+/// `--last NODE`: prints when the node was last fenced. If it never was, the XML result is empty.
+pub fn print_last(store: &mut Store, node: &str, words: &[String]) -> Outcome {
+    let fenced_at = last_fenced_at(&read_events(store, node)?);
+    if xml::is_requested(words) {
+        return print_xml_result(TOOL, words, |doc, root| {
+            if let Some(time) = fenced_at {
+                add(doc, root, "last-fenced", &[("target", node), ("when", &iso_date(time))]);
+            }
+        });
+    }
+    match fenced_at {
+        Some(time) => say!("Node {node} last fenced at: {}", format_local(time)),
+        None => say!("Node {node} has never been fenced"),
     }
     Ok(Exit::Ok)
 }
 
-fn print_last_success(node: &str, events: &[FenceEvent]) {
-    let last_success = events.iter().find(|event| event.state == FenceState::Success);
-    match last_success.and_then(|event| event.completed) {
-        Some(completed) => say!("Node {node} last fenced at: {}", format_local(completed)),
-        None => say!("Node {node} has never been fenced"),
+fn clean_up(store: &mut Store, node: &str, words: &[String]) -> Outcome {
+    store.request(Request::CleanFenceHistory { node: (node != ALL_NODES).then(|| node.to_owned()) })?;
+    if !xml::is_requested(words) {
+        say!("cleaning up fencing-history for node {node}");
     }
+    xml::print_success(TOOL, words)
+}
+
+/// Returns the events that target `node`, in the order of [`Store::fence_history`].
+fn read_events(store: &mut Store, node: &str) -> Result<Vec<FenceEvent>, Problem> {
+    let mut events = store.fence_history()?;
+    events.retain(|event| node == ALL_NODES || event.target == node);
+    Ok(events)
+}
+
+/// Returns when the newest successful reboot or power-off ended, in seconds since 1970. `events` are newest first.
+fn last_fenced_at(events: &[FenceEvent]) -> Option<i64> {
+    events
+        .iter()
+        .find(|event| event.state == FenceState::Success && event.action != UNFENCE_ACTION)?
+        .completed
 }
 
 fn print_xml(events: &[FenceEvent], words: &[String]) -> Outcome {
@@ -58,4 +89,21 @@ fn print_text(events: &[FenceEvent], verbose: bool) {
         say!("{}", wording.tell(event, events));
     }
     say!("{}", fencings_found(shown.len()));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unfencing_does_not_count_as_fencing() {
+        let success = |action: &str, completed| FenceEvent {
+            action: action.into(),
+            state: FenceState::Success,
+            completed: Some(completed),
+            ..FenceEvent::default()
+        };
+        assert_eq!(last_fenced_at(&[success("on", 20), success("off", 10)]), Some(10));
+        assert_eq!(last_fenced_at(&[success("on", 20)]), None);
+    }
 }

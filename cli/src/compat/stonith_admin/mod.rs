@@ -93,9 +93,10 @@ fn run_cluster_command(store: &mut Store, args: &Args, words: &[String]) -> Outc
         store.request(Request::ConfirmFenced { node: node.to_owned() })?;
         return xml::print_success(TOOL, words);
     }
-    match args.value("history").or(args.value("last")) {
-        Some(node) => history::run(store, node, args, words),
-        None => run_device_command(store, args, words),
+    match (args.value("history"), args.value("last")) {
+        (Some(node), _) => history::run(store, node, args, words),
+        (None, Some(node)) => history::print_last(store, node, words),
+        (None, None) => run_device_command(store, args, words),
     }
 }
 
