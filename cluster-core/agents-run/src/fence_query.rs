@@ -80,6 +80,7 @@ fn read_only_input(mut params: BTreeMap<String, String>) -> Option<String> {
     Some(format!("{lines}action={action}\n"))
 }
 
+/// Interprets the end of an agent's run. `action` is the cluster's name of the action.
 fn into_reply(finished: Finished, action: &str, timeout_ms: u64) -> Result<Reply, String> {
     // Output that has reached the limit may be incomplete.
     if finished.stdout.len() >= LIST_BYTES_MAX {
@@ -89,7 +90,10 @@ fn into_reply(finished: Finished, action: &str, timeout_ms: u64) -> Result<Reply
         End::Exited(0) => Ok(Reply { stdout: finished.stdout, is_off: false }),
         End::Exited(EXIT_OFF) if action == "status" => Ok(Reply { stdout: finished.stdout, is_off: true }),
         End::TimedOut => Err(format!("no answer to '{action}' within {} s", timeout_ms / 1000)),
-        _ => Err(format!("'{action}' failed: {}", finished.stderr.trim())),
+        End::Missing(reason) | End::Denied(reason) | End::NotStarted(reason) => {
+            Err(format!("'{action}' failed: {reason}"))
+        }
+        End::Exited(_) | End::Signaled(_) => Err(format!("'{action}' failed: {}", finished.stderr.trim())),
     }
 }
 
@@ -113,5 +117,12 @@ mod tests {
         for action in ["Off ", "", "status\naction=off", "shutdown"] {
             assert_eq!(input_for(action), None, "{action:?}");
         }
+    }
+
+    #[test]
+    fn an_agent_that_cannot_be_started_fails_with_the_reason() {
+        let finished = exec::run(&Command::new("/no/such/agent"));
+        let error = into_reply(finished, "status", 1000).err().unwrap();
+        assert_eq!(error, "'status' failed: /no/such/agent is not installed");
     }
 }
