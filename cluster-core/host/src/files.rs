@@ -20,9 +20,9 @@ pub const FILE_BYTES_MAX: u64 = 64 << 20;
 const DEFAULT_DIRECTORY_MODE: u32 = 0o777;
 const PRIVATE_DIRECTORY_MODE: u32 = 0o750;
 
-/// Writes a temporary file and renames it, so that a reader sees either the old or the new content. After a failure
-/// the old file is unchanged, and no temporary file is left. A missing directory is created. The content is on the
-/// disk when this returns.
+/// Writes a temporary file and renames it, so that a reader sees either the old or the new content. A missing
+/// directory is created. The content is on the disk when this returns. After a failure no temporary file is left, and
+/// the old file is unchanged, unless only the final sync of the directory has failed.
 pub fn write_whole(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     write(path, bytes, mode, Durability::Synced)
 }
@@ -99,12 +99,7 @@ pub fn read_optional(path: &Path) -> io::Result<Option<Vec<u8>>> {
 /// Removes a file and syncs its directory. Returns false if it did not exist.
 pub fn remove(path: &Path) -> io::Result<bool> {
     match fs::remove_file(path) {
-        Ok(()) => {
-            if let Some(directory) = path.parent() {
-                File::open(directory)?.sync_all()?;
-            }
-            Ok(true)
-        }
+        Ok(()) => sync_parent(path).map(|()| true),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
         Err(error) => Err(error),
     }
@@ -193,5 +188,11 @@ mod tests {
         assert!(remove(&path).unwrap());
         assert!(!remove(&path).unwrap());
         assert_eq!(read_optional(&path).unwrap(), None);
+    }
+
+    #[test]
+    fn a_file_in_the_working_directory_is_removed_by_its_bare_name() {
+        let file = tempfile::NamedTempFile::new_in(".").unwrap();
+        assert!(remove(Path::new(file.path().file_name().unwrap())).unwrap());
     }
 }
