@@ -11,8 +11,8 @@ const SECONDS_MAX: u64 = 86_400;
 /// Whether and how long a command waits. In JSON it is a boolean, a number of seconds, or a duration as text.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Wait {
-    #[default]
     /// Return without waiting.
+    #[default]
     No,
     /// Wait up to the command's default timeout.
     AsLongAsUsual,
@@ -35,13 +35,14 @@ impl Wait {
         if seconds == 0 { Wait::AsLongAsUsual } else { Wait::For(Duration::from_secs(seconds)) }
     }
 
-    /// Parses the JSON form. Returns `None` if it is invalid or longer than a day.
+    /// Parses the JSON form. Returns `None` if it is invalid or longer than a day. A duration is rounded up to whole
+    /// seconds. Zero and an empty text select the command's default timeout.
     pub fn parse(value: &Value) -> Option<Wait> {
         let seconds = match value {
             Value::Null | Value::Bool(false) => return Some(Wait::No),
             Value::Bool(true) => return Some(Wait::AsLongAsUsual),
             Value::String(text) if text.is_empty() => return Some(Wait::AsLongAsUsual),
-            Value::String(text) => rhapsody_cib::duration::parse_exact_ms(text)? / 1000,
+            Value::String(text) => rhapsody_cib::duration::parse_exact_ms(text)?.div_ceil(1000),
             Value::Number(number) => number.as_u64()?,
             _ => return None,
         };
@@ -124,5 +125,10 @@ mod tests {
     #[test]
     fn wait_is_serialized_as_a_boolean_or_a_number() {
         assert_eq!(json!([Wait::No, Wait::seconds(0), Wait::seconds(7)]), json!([false, true, 7]));
+    }
+
+    #[test]
+    fn a_fraction_of_a_second_does_not_select_the_default_timeout() {
+        assert_eq!(parse(json!("500ms")), Some(Wait::For(Duration::from_secs(1))));
     }
 }
