@@ -3,7 +3,7 @@
 use crate::Context;
 use crate::widgets::{self, button};
 use maud::{Markup, html};
-use rhapsody_cib::Cib;
+use rhapsody_cib::{Cib, Score};
 use rhapsody_ops::objects::{ConstraintSpec, ConstraintType, Kind};
 
 /// A constraint of the configuration.
@@ -13,6 +13,7 @@ pub struct Constraint<'a> {
 }
 
 /// The meaning of a location or colocation score.
+#[derive(Debug, PartialEq)]
 enum Preference {
     Never,
     Avoid,
@@ -21,14 +22,14 @@ enum Preference {
 }
 
 impl Preference {
-    fn from_score(score: &str) -> Preference {
-        let is_infinite = score.ends_with("INFINITY");
-        if score.starts_with('-') {
-            if is_infinite { Preference::Never } else { Preference::Avoid }
-        } else if is_infinite {
-            Preference::Always
-        } else {
-            Preference::Prefer
+    /// A text that is no score counts as a mere preference. It is empty for a rule with `score-attribute`, whose score
+    /// differs by node.
+    fn from_score(text: &str) -> Preference {
+        match Score::read(text) {
+            Some(Score::MINUS_INFINITY) => Preference::Never,
+            Some(Score::INFINITY) => Preference::Always,
+            Some(score) if score < Score::ZERO => Preference::Avoid,
+            _ => Preference::Prefer,
         }
     }
 }
@@ -142,6 +143,24 @@ pub fn add_buttons(context: &Context, resource: &str) -> Markup {
     html! {
         @for (kind, field) in SUBJECT_FIELDS {
             (button(context, &format!("Add {kind}"), "constraint", &[("type", kind), (field, resource)]))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_score_of_a_million_is_mandatory() {
+        for (score, expected) in [
+            ("-INFINITY", Preference::Never),
+            ("-1000000", Preference::Never),
+            ("-999999", Preference::Avoid),
+            ("999999", Preference::Prefer),
+            ("1000000", Preference::Always),
+        ] {
+            assert_eq!(Preference::from_score(score), expected, "{score}");
         }
     }
 }
