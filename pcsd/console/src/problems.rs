@@ -103,10 +103,10 @@ fn quorum_problem(context: &Context, cluster: Cluster, sentence: &str) -> Proble
 
 /// The URL of a node's console: the first address of its known host, or else the node's name.
 fn console_url(node: &str, known_host: Option<&Known>) -> String {
-    let (host, port) = match known_host.and_then(|host| host.dest_list.first()) {
-        Some(destination) => (destination.addr.as_str(), destination.port),
-        None => (node, PCSD_PORT),
-    };
+    let destination = known_host.and_then(|host| host.dest_list.first());
+    let address = destination.map(|destination| destination.addr.as_str());
+    let host = address.filter(|address| !address.is_empty()).unwrap_or(node);
+    let port = destination.map_or(PCSD_PORT, |destination| destination.port);
     let is_ipv6 = host.contains(':');
     if is_ipv6 { format!("https://[{host}]:{port}/") } else { format!("https://{host}:{port}/") }
 }
@@ -228,4 +228,16 @@ fn readiness_problem(cluster: Cluster, readiness: &Readiness) -> Option<Problem>
 fn needs_own_problem(finding: &Finding) -> bool {
     const ID_PREFIXES: [&str; 3] = [UNFENCEABLE_PREFIX, "same-plug@", "corosync-conf-refused"];
     finding.acknowledged.is_none() && ID_PREFIXES.iter().any(|prefix| finding.id.starts_with(prefix))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_known_host_without_an_address_is_linked_by_its_name() {
+        let host: Known = serde_json::from_value(json!({"dest_list": [{"addr": "", "port": 2300}]})).unwrap();
+        assert_eq!(console_url("n2", Some(&host)), "https://n2:2300/");
+    }
 }
