@@ -165,6 +165,7 @@ fn read_action(doc: &Document, element: Element) -> Option<Action> {
     })
 }
 
+/// Whether a boolean attribute is set. Only `1` counts as true.
 fn has_flag(doc: &Document, element: Element, attribute: &str) -> bool {
     doc.attr(element, attribute) == Some("1")
 }

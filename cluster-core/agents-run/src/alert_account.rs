@@ -4,7 +4,7 @@ use crate::exec::Command;
 
 /// Alerts run as this account, as in Pacemaker.
 const CLUSTER_ACCOUNT: &str = "hacluster";
-/// The account that is used if [`CLUSTER_ACCOUNT`] does not exist.
+/// The account that is used if /etc/passwd lacks [`CLUSTER_ACCOUNT`] or cannot be read.
 const FALLBACK: Account<'static> = Account { name: "nobody", uid: "65534", gid: "65534", home: "/" };
 
 /// The fields that we need from an entry of passwd(5).

@@ -171,7 +171,8 @@ impl Settings {
         self
     }
 
-    /// The target with these settings, or `None` if they disable it.
+    /// The target with these settings, or `None` if they disable it. A `timeout` that is invalid or zero is replaced by
+    /// the default, so that the alert is still sent.
     fn into_target(self, cib: &Cib, alert: Element, recipient: Option<Element>) -> Option<Target> {
         if self.meta.get("enabled").is_some_and(|text| rhapsody_cib::boolean::parse(text) == Some(false)) {
             return None;

@@ -8,6 +8,7 @@ const CHUNK_BYTES: usize = 16 << 10;
 pub(crate) struct Capture {
     bytes: Vec<u8>,
     bytes_max: usize,
+    /// Whether the last bytes are kept, instead of the first.
     from_end: bool,
     /// Some output was dropped.
     cut: bool,
@@ -44,7 +45,8 @@ impl Capture {
         self.bytes.drain(..excess);
     }
 
-    /// Reads at most `bytes_max` of the available data. Returns false at the end of the stream.
+    /// Reads from a non-blocking pipe until it is empty, or until `bytes_max` is reached, which the last chunk may
+    /// exceed. Returns whether the stream is still open. A read error counts as its end.
     pub fn fill(&mut self, mut pipe: impl Read, bytes_max: usize) -> bool {
         let mut chunk = [0; CHUNK_BYTES];
         let mut read_bytes = 0;

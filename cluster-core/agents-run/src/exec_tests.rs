@@ -26,13 +26,17 @@ fn gone(pid: u32) -> bool {
 }
 
 #[test]
-fn exit_codes_and_both_streams() {
-    let done = run(&sh(
-        "echo out; echo err >&2; echo 'ocf-exit-reason: first' >&2; echo 'ocf-exit-reason:no disk' >&2; exit 5",
-    ));
+fn the_exit_code_stdout_and_last_exit_reason_are_returned() {
+    let script = "echo out; echo err >&2; \
+                  echo 'ocf-exit-reason: first' >&2; echo 'ocf-exit-reason:no disk' >&2; exit 5";
+    let done = run(&sh(script));
     assert_eq!(done.end, End::Exited(5));
     assert_eq!(done.stdout, "out\n");
     assert_eq!(done.exit_reason(), Some("no disk"));
+}
+
+#[test]
+fn a_fatal_signal_is_reported() {
     assert_eq!(run(&sh("kill -9 $$")).end, End::Signaled(9));
 }
 
@@ -51,9 +55,9 @@ fn stdin_is_fed_even_when_large_and_echoed() {
 
 #[test]
 fn a_flood_is_read_but_not_kept() {
-    let done = run(&sh(
-        "head -c 20000000 /dev/zero | tr '\\0' a; echo; echo end >&2; (yes | head -c 9000000) >&2; echo ocf-exit-reason:last >&2",
-    ));
+    let script = "head -c 20000000 /dev/zero | tr '\\0' a; echo; \
+                  echo end >&2; (yes | head -c 9000000) >&2; echo ocf-exit-reason:last >&2";
+    let done = run(&sh(script));
     assert_eq!(done.end, End::Exited(0));
     assert_eq!((done.stdout.len(), done.stderr.len(), done.cut), (64 << 10, 64 << 10, true));
     assert_eq!(done.exit_reason(), Some("last"));
@@ -94,23 +98,46 @@ fn a_daemon_left_behind_is_not_waited_for_nor_killed() {
     rustix::process::kill_process(Pid::from_raw(pid as i32).unwrap(), Signal::KILL).unwrap();
 }
 
+/// The trimmed output of a script that gets no variables.
+fn output_of(script: &str) -> String {
+    run(&Command { env: BTreeMap::new(), ..sh(script) }).stdout.trim().to_owned()
+}
+
 #[test]
-fn the_child_has_the_default_process_state() {
-    let open = std::fs::File::open("/dev/null").unwrap();
-    rustix::io::fcntl_setfd(&open, rustix::io::FdFlags::empty()).unwrap();
-    let script = "umask; grep -E '^Sig(Blk|Ign)' /proc/self/status; ls /proc/self/fd | wc -l; cat /proc/self/oom_score_adj; ps -o pgid= -p $$; echo $$; env";
-    let done = run(&Command { env: BTreeMap::new(), ..sh(script) }.env("ONLY", "this"));
-    let lines: Vec<&str> = done.stdout.lines().map(str::trim).collect();
-    assert_eq!(lines[0], "0022");
-    assert_eq!(lines[1], "SigBlk:\t0000000000000000");
-    // No named signal is ignored. Signals 32 and 33 belong to the C library, which does not allow setting them.
-    let ignored = lines[2].strip_prefix("SigIgn:\t").unwrap();
-    assert_eq!(u64::from_str_radix(ignored, 16).unwrap() & 0x7fff_ffff, 0);
+fn the_child_has_the_default_umask_and_oom_score() {
+    assert_eq!(output_of("umask"), "0022");
+    assert_eq!(output_of("cat /proc/self/oom_score_adj"), "0");
+}
+
+#[test]
+fn the_child_blocks_and_ignores_no_signal() {
+    // Signals 1 to 31. The next two belong to the C library, which does not allow setting them.
+    const NAMED_SIGNALS: u64 = 0x7fff_ffff;
+    assert_eq!(output_of("grep ^SigBlk /proc/self/status"), "SigBlk:\t0000000000000000");
+    let line = output_of("grep ^SigIgn /proc/self/status");
+    let ignored = u64::from_str_radix(line.strip_prefix("SigIgn:\t").unwrap(), 16).unwrap();
+    assert_eq!(ignored & NAMED_SIGNALS, 0);
+}
+
+#[test]
+fn the_child_inherits_only_the_standard_descriptors() {
+    let inheritable = std::fs::File::open("/dev/null").unwrap();
+    rustix::io::fcntl_setfd(&inheritable, rustix::io::FdFlags::empty()).unwrap();
     // These are stdin, stdout, stderr and the directory that ls reads.
-    assert_eq!(lines[3], "4", "{}", done.stdout);
-    assert_eq!(lines[4], "0");
-    assert_eq!(lines[5], lines[6]);
-    assert!(lines.contains(&"ONLY=this"));
+    assert_eq!(output_of("ls /proc/self/fd | wc -l"), "4");
+}
+
+#[test]
+fn the_child_leads_its_own_process_group() {
+    let output = output_of("echo $$; ps -o pgid= -p $$");
+    let (pid, group) = output.split_once('\n').unwrap();
+    assert_eq!(group.trim(), pid);
+}
+
+#[test]
+fn the_child_gets_only_the_given_environment() {
+    let done = run(&Command { env: BTreeMap::new(), ..sh("env") }.env("ONLY", "this"));
+    assert!(done.stdout.lines().any(|line| line == "ONLY=this"));
     assert!(!done.stdout.contains("CARGO"));
 }
 

@@ -1,4 +1,4 @@
-//! Attends a running program until it exits: feeds its input, collects its output and enforces its timeout.
+//! Supervises a running program until it exits: feeds its input, collects its output and enforces its timeout.
 
 use crate::capture::Capture;
 use crate::child::{self, Child};
@@ -10,21 +10,24 @@ use std::io::{self, PipeReader, PipeWriter, Write};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
 
-/// The longest single `poll`. Its timeout does not count the time for which this process is stopped, but the agent's
-/// must.
+/// The longest single `poll`. The timeout of `poll` pauses while this process is stopped, as by SIGSTOP. With short
+/// polls, a deadline that has passed in the meantime is noticed soon after the process continues.
 const WAIT_MAX: Duration = Duration::from_millis(500);
 /// The limit for one read from a stream, before the other streams and the deadline are checked.
 const READ_BYTES_MAX: usize = 256 << 10;
 /// The limit for the last read after the exit. A pipe holds 64 KiB by default, and can be raised to 1 MiB.
 const LAST_READ_BYTES_MAX: usize = 1 << 20;
 
+/// A started program, with our ends of its pipes.
 pub(crate) struct Running<'a> {
     /// The program's pid, which is also the id of its process group.
     pid: Pid,
     command: &'a Command,
     /// `None` once all input is written, or the program has closed its end.
     stdin: Option<PipeWriter>,
+    /// The part of the input that is still to be written.
     unwritten: &'a [u8],
+    /// Stdout and stderr, in that order.
     outputs: [Output<'a>; 2],
 }
 
@@ -57,11 +60,14 @@ impl<'a> Running<'a> {
     }
 
     /// Waits for the end of the program. Its timeout counts from `started_at`.
+    ///
+    /// If a system call that watches the program fails, the program is killed and reported as [`End::NotStarted`],
+    /// although it may have done part of its work.
     pub fn wait(mut self, started_at: Instant) -> End {
         self.try_wait(started_at).unwrap_or_else(|error| {
             // The caller may retry, and two calls must not overlap.
             self.signal_group(Signal::KILL);
-            End::NotStarted(format!("lost sight of it: {error}"))
+            End::NotStarted(format!("it could not be supervised: {error}"))
         })
     }
 
@@ -76,20 +82,26 @@ impl<'a> Running<'a> {
             let signal = status.terminating_signal().unwrap_or(0);
             return Ok(status.exit_status().map_or(End::Signaled(signal), End::Exited));
         }
+        self.terminate(pidfd.as_fd())?;
+        Ok(End::TimedOut)
+    }
+
+    /// Ends the process group with SIGTERM, or else with SIGKILL, and waits for the grace period after each. A program
+    /// that survives both is stuck in the kernel, as on a hung mount, and is left behind.
+    fn terminate(&mut self, pidfd: BorrowedFd<'_>) -> io::Result<()> {
         for signal in [Signal::TERM, Signal::KILL] {
             self.signal_group(signal);
             // A stopped process would not handle SIGTERM.
             self.signal_group(Signal::CONT);
             let grace_ends_at = Instant::now().checked_add(Duration::from_millis(self.command.grace_ms));
-            if self.transfer_until_exit(pidfd.as_fd(), grace_ends_at)? {
-                // The child is not reaped yet, so the id of its group cannot have been reused.
+            if self.transfer_until_exit(pidfd, grace_ends_at)? {
+                // Kill the rest of the group. The child is not reaped yet, so the group's id cannot have been reused.
                 self.signal_group(Signal::KILL);
                 child::reap(self.pid)?;
                 break;
             }
         }
-        // A program that has survived SIGKILL is stuck in the kernel, as on a hung mount. It is not awaited.
-        Ok(End::TimedOut)
+        Ok(())
     }
 
     /// Writes input and reads output. Returns true when the program has exited, and false at the deadline.
@@ -129,6 +141,7 @@ impl<'a> Running<'a> {
             Ok(_) | Err(Errno::INTR) => {}
             Err(error) => return Err(error.into()),
         }
+        // The results are in the order of `watched`: the pidfd, and then only those pipes that are open.
         let mut is_ready = poll_fds.iter().map(|poll_fd| !poll_fd.revents().is_empty());
         let has_exited = is_ready.next() == Some(true);
         let [stdin, stdout, stderr] = pipes.map(|pipe| pipe.is_some() && is_ready.next() == Some(true));
@@ -155,6 +168,7 @@ impl<'a> Running<'a> {
 }
 
 impl Output<'_> {
+    /// Captures the available data, and closes the pipe at the end of the stream.
     fn read(&mut self, bytes_max: usize) {
         if self.pipe.as_ref().is_some_and(|pipe| !self.capture.fill(pipe, bytes_max)) {
             self.pipe = None;

@@ -57,6 +57,8 @@ pub struct Surroundings {
 impl Surroundings {
     /// Inspects the machine, and creates the directories that agents expect. `run` and `log` are the cluster's
     /// runtime and log directories. `temporary` and `root` become the fields of those names.
+    ///
+    /// A directory that cannot be created is no error here, because only some agents need it.
     pub fn find(run: &Path, log: &Path, temporary: PathBuf, root: Option<&Path>) -> Surroundings {
         let _ = std::fs::DirBuilder::new().recursive(true).mode(0o755).create(&temporary);
         let paths = root.map(Paths::below).unwrap_or_default();
@@ -141,8 +143,11 @@ pub fn program(name: &str) -> Option<PathBuf> {
     find_program(name, PROGRAM_DIRECTORIES)
 }
 
-/// The installed directory of tools that belongs to the running program. For a program that is not installed, one is
-/// created in `run`.
+/// The directory of the cluster's tools. The first of these that applies is used:
+///
+/// 1. `PREFIX/lib/rhapsody/tools`, if it exists and the running program is in a directory such as `PREFIX/bin`.
+/// 2. [`PACKAGED_TOOLS`], if no CLI is found, or if the directory exists and the CLI is not next to the running program.
+/// 3. `tools` in `run`, which is filled with links to the CLI. This serves programs that run from a build directory.
 fn find_or_create_tools(run: &Path) -> PathBuf {
     let program_directory = current_program_directory();
     if let Some(prefix) = program_directory.as_deref().and_then(Path::parent) {
@@ -162,7 +167,8 @@ fn find_or_create_tools(run: &Path) -> PathBuf {
     tools
 }
 
-/// Has the CLI create a link to itself in `directory` for each tool, because only the CLI has their list.
+/// Has the CLI create a link to itself in `directory` for each tool, because only the CLI has their list. A
+/// failure is ignored, so that agents which need no tool can still run.
 fn link_tools(cli: &Path, directory: &Path) {
     let _ = std::process::Command::new(cli)
         .args(["tools", "--install"])

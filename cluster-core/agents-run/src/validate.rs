@@ -11,7 +11,10 @@ const TIMEOUT_MS: u64 = 20_000;
 const FENCE_TARGET: &str = "validation-target";
 
 /// Runs the `validate-all` action of an OCF or fence agent. `program` and `args` are those from
-/// [`Installed::program`](crate::Installed::program). The result is unknown if an option is a local secret.
+/// [`Installed::program`](crate::Installed::program).
+///
+/// The result is [`Validation::Unknown`] if an option is a local secret, if the agent is of another standard, or if it
+/// gives no verdict: it lacks the action, cannot be started, is killed, or times out.
 pub fn validate_with(
     name: &AgentName,
     program: &Path,
@@ -52,6 +55,7 @@ fn interpret(finished: &Finished) -> Validation {
 }
 
 /// The agent's stdin. As in a real fencing, it names a target, and omits the options that are meant for the cluster.
+/// Options that are empty or have a line break are omitted too.
 fn fence_agent_input(options: &[(String, String)]) -> String {
     let mut input = format!("action=validate-all\nnodename={FENCE_TARGET}\n");
     if let Some(parameter) = unset_target_parameter(options) {

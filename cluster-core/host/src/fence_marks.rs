@@ -1,8 +1,8 @@
 //! Reads and writes `pcsd/fence-history.json`. The file has a mark for each fencing target: the time up to which this
 //! node hides that target's fencing history.
 //!
-//! In format 0, every `stonith history cleanup` is recorded here. In later formats, only
-//! `rhapsody.stonith.history_forget` writes it.
+//! pcsd adds a mark when it handles `rhapsody.stonith.history_forget`. Readers of the history then leave out the
+//! fencings for which [`FenceMarks::hides`] is true.
 
 use crate::{Paths, files};
 use std::collections::BTreeMap;
@@ -20,14 +20,14 @@ fn path(paths: &Paths) -> PathBuf {
 }
 
 impl FenceMarks {
-    /// Reads the marks. A missing or damaged file hides nothing.
+    /// Reads the marks. A file that is missing, unreadable or damaged has none: at worst, old fencings are shown again.
     pub fn read(paths: &Paths) -> FenceMarks {
         let bytes = files::read_optional(&path(paths)).ok().flatten().unwrap_or_default();
         FenceMarks(serde_json::from_slice(&bytes).unwrap_or_default())
     }
 
     /// Updates the file to hide the history of `target` up to `until_ms`. Without a target, the mark applies to all
-    /// nodes, and replaces all earlier marks.
+    /// nodes, and replaces all earlier marks. A file that cannot be read is replaced by one with only the new mark.
     pub fn add(paths: &Paths, target: Option<&str>, until_ms: u64) -> std::io::Result<()> {
         let FenceMarks(mut marks) = FenceMarks::read(paths);
         if target.is_none() {

@@ -44,6 +44,7 @@ fn marked_directories(paths: &Paths) -> [PathBuf; 3] {
     [paths.state(), paths.log(), paths.run()]
 }
 
+/// The format of a directory. `None` if its marker is missing, unreadable or damaged, which callers treat as unmarked.
 fn read_marker(directory: &Path) -> Option<u32> {
     std::fs::read_to_string(directory.join(MARKER_FILE)).ok()?.trim().parse().ok()
 }

@@ -91,6 +91,7 @@ fn warning_problem(context: &Context, cluster: Cluster, warning: &Warning) -> Op
 
 /// Reports the loss of quorum, with links to the consoles of the nodes that this one does not reach.
 fn quorum_problem(context: &Context, cluster: Cluster, sentence: &str) -> Problem {
+    // If the known hosts cannot be read, the links use the nodes' names.
     let known_hosts = context.query(rhapsody_rest::HOST_LIST, &rhapsody_rest::Nothing {}).unwrap_or_default();
     let links = html! {
         @for member in cluster.members.members.iter().filter(|member| !member.online) {

@@ -27,6 +27,7 @@ fn outcome(failure: &PredictedFailure) -> Markup {
         Tone::Idle
     };
     html! {
+        // The first line is the summary, and the others are details or a command that would prevent the loss.
         @for (index, line) in text::outcome(failure).iter().enumerate() {
             @if index == 0 { p.mark.(tone) { (line) } }
             @else if let Some(fix) = line.strip_prefix("fix: ") { p.muted { "Fix: " code { (fix) } } }
@@ -74,7 +75,7 @@ pub fn card(readiness: &Readiness) -> Markup {
     }
 }
 
-/// Renders the predicted placement after the loss of this node.
+/// Renders the predicted placement after the loss of the node `name`, or nothing if there is no such prediction.
 pub fn without_node(context: &Context, cluster: Cluster, name: &str) -> Markup {
     let mut failures = fetch(context).into_iter().flat_map(|readiness| readiness.failures);
     let Some(failure) = failures.find(|failure| failure.kind == FailureKind::Node && failure.name == name)

@@ -30,7 +30,7 @@ fn submitted_hashes(input: &Input) -> Input {
 }
 
 /// Removes the unedited fields from `input`, so that they take their current values from the configuration.
-pub fn edits(input: &Input) -> Input {
+pub fn without_unedited_fields(input: &Input) -> Input {
     let hashes = submitted_hashes(input);
     input.filter(|name, value| hashes.get(name) != Some(&hash(value)))
 }

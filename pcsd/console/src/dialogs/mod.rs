@@ -39,7 +39,8 @@ enum Step {
 }
 
 impl Step {
-    /// A dialog begins with `Edit`, or with `Review` if its form has no fields.
+    /// A dialog begins with `Edit`, or with `Review` if its form has no fields. An unknown step is reviewed too, which
+    /// changes nothing.
     fn requested(form: &Form, input: &Input) -> Step {
         match input.non_empty(STEP_FIELD) {
             Some("edit") => Step::Edit,
@@ -52,7 +53,7 @@ impl Step {
 
 /// Performs the step that `input` requests of the dialog `name`, and returns the dialog's new content.
 pub fn dialog(context: &Context, name: &str, input: &Input) -> Reply {
-    let input = &baseline::edits(input);
+    let input = &baseline::without_unedited_fields(input);
     match build_form(context, name, input) {
         Ok(form) => perform_step(context, &form, input),
         Err(error) => Reply::new(error.status, render::failure(&error)),

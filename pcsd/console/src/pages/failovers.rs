@@ -15,6 +15,33 @@ const TIMELINE_PERCENT: f64 = 99.0;
 /// The least width of a bar, so that every phase is visible.
 const BAR_PERCENT_MIN: f64 = 1.0;
 
+/// How the cause of a failover was detected.
+#[derive(Clone, Copy, PartialEq)]
+enum Detection {
+    /// The node was silent for too long.
+    Timeout,
+    /// A fence device reported the node as off.
+    PowerOff,
+    /// The node reappeared with another boot id.
+    NewBoot,
+    /// No node was lost, but a node attribute banned resources from it.
+    Threshold,
+}
+
+impl Detection {
+    /// Parses a name from [`crate::Backend::failovers_with_detection`]. A failover with an unknown one is shown without
+    /// its detection.
+    fn parse(name: &str) -> Option<Detection> {
+        match name {
+            "timeout" => Some(Detection::Timeout),
+            "power_off" => Some(Detection::PowerOff),
+            "new_boot" => Some(Detection::NewBoot),
+            "threshold" => Some(Detection::Threshold),
+            _ => None,
+        }
+    }
+}
+
 pub fn page(context: &Context) -> Result<Page, Error> {
     let failovers = context.backend.failovers_with_detection()?;
     let content = html! {
@@ -30,28 +57,29 @@ pub fn page(context: &Context) -> Result<Page, Error> {
 
 /// Renders one failover. `detected_by` is as in [`crate::Backend::failovers_with_detection`].
 pub fn timeline(context: &Context, failover: &Failover, detected_by: Option<&str>) -> Markup {
+    let detection = detected_by.and_then(Detection::parse);
     html! {
         div.heading {
-            b { (cause(failover, detected_by)) }
+            b { (cause(failover, detection)) }
             (result_badge(context, failover))
             span.more { (time(failover.started_ms / 1000)) }
         }
         (phase_bars(&failover.phases))
-        @match detected_by {
-            Some("power_off") => { p.muted { "Its fence device reported it as off." } }
-            Some("new_boot") => { p.muted { "It was heard from a new boot." } }
-            Some("timeout") => { p.muted { "It was silent until the timeout." } }
+        @match detection {
+            Some(Detection::PowerOff) => { p.muted { "Its fence device reported it as off." } }
+            Some(Detection::NewBoot) => { p.muted { "It was heard from a new boot." } }
+            Some(Detection::Timeout) => { p.muted { "It was silent until the timeout." } }
             _ => {}
         }
         @if !failover.recovered.is_empty() { (recovered_resources(failover)) }
     }
 }
 
-fn cause(failover: &Failover, detected_by: Option<&str>) -> String {
+fn cause(failover: &Failover, detection: Option<Detection>) -> String {
     let node = &failover.node;
     if let Some(resource) = &failover.resource {
         format!("{resource} failed on {node}")
-    } else if detected_by == Some("threshold") {
+    } else if detection == Some(Detection::Threshold) {
         format!("An attribute banned resources from {node}")
     } else {
         format!("Node {node} was lost")
@@ -67,7 +95,7 @@ fn result_badge(context: &Context, failover: &Failover) -> Markup {
     html! {
         @if !not_recovered.is_empty() {
             span.badge.bad { "Not recovered: " (not_recovered.join(", ")) }
-        } @else if is_unproven(context, failover, duration_ms) {
+        } @else if may_still_fail(context, failover, duration_ms) {
             span.badge.busy { "Started in " (elapsed) }
         } @else if failover.recovered.is_empty() {
             span.badge.idle { "Ended after " (elapsed) ", nothing started" }
@@ -78,7 +106,7 @@ fn result_badge(context: &Context, failover: &Failover) -> Markup {
 }
 
 /// Whether the failover started a systemd unit so recently that the unit may still turn out to have failed.
-fn is_unproven(context: &Context, failover: &Failover, duration_ms: u64) -> bool {
+fn may_still_fail(context: &Context, failover: &Failover, duration_ms: u64) -> bool {
     let Ok(Cluster { cib, .. }) = context.cluster() else { return false };
     let is_systemd_unit = |id: &String| {
         tree::find(cib, base_id(id)).is_some_and(|primitive| cib.attr(primitive, "class") == Some("systemd"))

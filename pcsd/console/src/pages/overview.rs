@@ -14,6 +14,7 @@ pub fn page(context: &Context) -> Result<Page, Error> {
     let cluster = context.cluster()?;
     let readiness = readiness::fetch(context);
     let problems = problems::collect(context, cluster, readiness.as_ref());
+    // The cluster's state must be shown even if the failovers cannot be read. The page of all failovers has the error.
     let latest_failover = context.backend.failovers_with_detection().unwrap_or_default().into_iter().next();
     let is_failing_over =
         latest_failover.as_ref().is_some_and(|(failover, _)| failover.duration_ms.is_none());

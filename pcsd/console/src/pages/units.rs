@@ -6,6 +6,8 @@ use rhapsody_rest::services::UnitFailuresOf;
 use rhapsody_status::Status;
 
 /// Renders the failed units of the resource `id`. The query is skipped if the cluster has no failed action.
+///
+/// If the query fails, the section is left out. It only adds details to the failed actions that the page already shows.
 pub fn failures(context: &Context, status: &Status, id: &str) -> Markup {
     if status.failures.is_empty() {
         return html! {};

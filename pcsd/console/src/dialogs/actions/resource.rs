@@ -15,11 +15,11 @@ use rhapsody_status::{Resource, Status};
 pub fn form(name: &str, id: &str, input: &Input) -> Option<Form> {
     let resource_id = id.to_owned();
     let ids = vec![id.to_owned()];
-    let enable_request = switch::Request { resource_or_tag_ids: ids.clone(), ..Default::default() };
+    let switch_request = switch::Request { resource_or_tag_ids: ids.clone(), ..Default::default() };
     let manage_request = switch::ManageRequest { resource_or_tag_ids: ids.clone(), with_monitor: false };
     Some(match name {
-        "enable" => action_form("Enable", id, ops::RESOURCE_ENABLE, &enable_request),
-        "disable" => action_form("Disable", id, ops::RESOURCE_DISABLE, &enable_request),
+        "enable" => action_form("Enable", id, ops::RESOURCE_ENABLE, &switch_request),
+        "disable" => action_form("Disable", id, ops::RESOURCE_DISABLE, &switch_request),
         "manage" => action_form("Manage", id, ops::RESOURCE_MANAGE, &manage_request),
         "unmanage" => action_form("Unmanage", id, ops::RESOURCE_UNMANAGE, &manage_request)
             .note("The cluster will not start, stop or recover it."),
