@@ -12,7 +12,7 @@ mod parameters;
 mod synopsis;
 mod tables;
 
-use objects::LazyCib;
+use objects::{Kind, LazyCib};
 use std::time::Duration;
 
 /// The limit for a request to the cluster. It is short because the user is waiting at the prompt.
@@ -49,7 +49,7 @@ fn bash_script() -> String {
 fn print_names(kind: &str, file: Option<&str>) -> u8 {
     let lazy_cib = LazyCib::new(file);
     let Some(cib) = lazy_cib.get() else { return 1 };
-    for name in objects::names(cib, kind).iter().filter(|name| is_safe_to_print(name)) {
+    for name in objects::names(cib, Kind::from_argument(kind)).iter().filter(|name| is_safe_to_print(name)) {
         say!("{name}");
     }
     0

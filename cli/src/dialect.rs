@@ -1,7 +1,7 @@
 //! Rewrites command lines of pcs 0.9 to 0.11 into the current syntax, before anything else reads them.
 //!
-//! Each rewrite prints one deprecation warning. A line that is valid as it stands is never changed, and neither is
-//! one that two versions of pcs gave different meanings.
+//! If the program was started as `pcs`, each rewrite prints one deprecation warning. A line that is valid as it stands
+//! is never changed, and neither is one that two versions of pcs gave different meanings.
 
 mod cluster;
 mod constraint;
@@ -61,7 +61,7 @@ const RENAMED: &[(&str, &str)] = &[
 /// The rewrite rules, in the order in which they run. Each changes the line only if it has the form that the rule
 /// matches.
 const RULES: &[fn(&mut Line) -> Option<Change>] = &[
-    renamed,
+    rename_command,
     resource::show,
     resource::defaults,
     resource::no_check_expired,
@@ -115,7 +115,7 @@ fn rewrite(words: Vec<String>) -> (Vec<String>, Vec<Change>) {
 }
 
 /// Replaces the name of a command that is in [`RENAMED`].
-fn renamed(line: &mut Line) -> Option<Change> {
+fn rename_command(line: &mut Line) -> Option<Change> {
     let (old, new) = *RENAMED.iter().find(|(old, _)| line.after(old).is_some())?;
     // `constraint location show prefers n1` is about a resource that is called `show`.
     let follows_resource_id = |word: &String| ["prefers", "avoids", "rule", "then"].contains(&word.as_str());

@@ -40,6 +40,7 @@ pub fn run_or_preview<R: Serialize, T: DeserializeOwned>(
     if !context.options.has("--dry-run") {
         return context.run(call, request).map(drop);
     }
+    // A request without fields may serialize as `null`, which becomes an empty map.
     let params = serde_json::from_value(call.params(request)).unwrap_or_default();
     let request = rest::preview::Request { command: call.name.to_owned(), params };
     let actions = context.run(rest::PREVIEW, &request)?.actions;

@@ -36,8 +36,11 @@ impl Context {
         Ok(())
     }
 
-    /// Forwards to the cluster the read requests that a copy of its CIB cannot answer, and refuses pcsd's other
-    /// commands. Returns `None` if the command runs on the target as usual.
+    /// Handles a command of pcsd while the target is a copy of the live CIB, on which only the operations of
+    /// `rhapsody_ops` can run. A command that only reads is sent to the live cluster. Any other is refused, because it
+    /// would take effect before the commit.
+    ///
+    /// Returns `None` for an operation of `rhapsody_ops`, and for any other target. The caller then runs it as usual.
     pub(crate) fn forward_to_cluster(
         &mut self,
         name: &str,
@@ -83,8 +86,8 @@ impl Context {
         })
     }
 
-    /// Warns of misread settings and address conflicts that the held changes add, for a command that does not write
-    /// them.
+    /// Prints the warnings that a commit would cause: of values that the cluster would not interpret as they are
+    /// written, and of conflicting addresses. It is for commands that never commit, such as a dry run.
     pub fn warn_about_held_changes(&self) {
         let Some((before, after)) = self.held() else { return };
         reports::print(&rhapsody_ops::misread_since(before, after), false);
@@ -130,7 +133,8 @@ impl Context {
         if response.succeeded { Ok(true) } else { Err(Failure::Reported) }
     }
 
-    /// With `--wait`, fails if a failure keeps any resource of the cluster from running.
+    /// With `--wait`, waits for the live cluster to settle, and returns an error if a failure then keeps any resource
+    /// from running. Does nothing for a file or in a dry run.
     pub(crate) fn await_all_resources(&mut self) -> Result<(), Failure> {
         if self.origin.is_none() || self.options.has("--dry-run") {
             return Ok(());
@@ -162,7 +166,7 @@ impl Context {
     ) -> Result<Response, Failure> {
         let push = table::CLUSTER_CIB_PUSH;
         if !removed.ids.is_empty() && !request.force_flags.force() {
-            // Nothing is stopped for a push that would be refused.
+            // Try the push as a dry run first, so that no resource is stopped for a change that is then refused.
             let mut dry_run_params = push.params(request);
             dry_run_params["dry_run"] = true.into();
             let response = live.run_command(push.name, dry_run_params)?;

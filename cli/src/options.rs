@@ -17,83 +17,88 @@ pub enum Takes {
 
 use Takes::{Maybe, Nothing, Value};
 
-/// Each option's name, one-letter form and kind of value. `cli/help/common.txt` describes the options.
-pub const OPTIONS: &[(&str, Option<char>, Takes)] = &[
-    ("--help", Some('h'), Nothing),
-    ("--version", None, Nothing),
-    ("--host", None, Value),
-    ("--corosync_conf", None, Value),
-    ("--debug", None, Nothing),
-    ("--follow", None, Nothing),
-    ("--force", None, Nothing),
-    ("--skip-offline", None, Nothing),
-    ("--request-timeout", None, Value),
-    ("--wait", None, Maybe),
-    ("--yes", None, Nothing),
-    ("--output-format", None, Value),
-    ("--full", None, Nothing),
-    ("--all", None, Nothing),
-    ("--dry-run", None, Nothing),
-    ("--after", None, Value),
-    ("--agent-validation", None, Nothing),
-    ("--autodelete", None, Nothing),
-    ("--before", None, Value),
-    ("--booth-conf", None, Value),
-    ("--booth-key", None, Value),
-    ("--brief", None, Nothing),
-    ("--config", None, Nothing),
-    ("--corosync", None, Nothing),
-    ("--defaults", None, Nothing),
-    ("--disabled", None, Nothing),
-    ("--enable", None, Nothing),
-    ("--engine", None, Value),
-    ("--exit-code", None, Nothing),
-    ("--expired", None, Nothing),
-    ("--fail", None, Value),
-    ("--from", None, Value),
-    ("--future", None, Nothing),
-    ("--group", None, Value),
-    ("--hide-inactive", None, Nothing),
-    ("--interactive", None, Nothing),
-    ("--list", None, Nothing),
-    ("--local", None, Nothing),
-    ("--master", None, Nothing),
-    ("--monitor", None, Nothing),
-    ("--name", None, Value),
-    ("--no-cluster-uuid", None, Nothing),
-    ("--no-default-ops", None, Nothing),
-    ("--no-expire-check", None, Nothing),
-    ("--no-keys-sync", None, Nothing),
-    ("--no-probes", None, Nothing),
-    ("--no-stop", None, Nothing),
-    ("--no-strict", None, Nothing),
-    ("--no-watchdog-validation", None, Nothing),
-    ("--node", None, Value),
-    ("--nodesc", None, Nothing),
-    ("--off", None, Nothing),
-    ("--overwrite", None, Nothing),
-    ("--pacemaker", None, Nothing),
-    ("--promoted", None, Nothing),
-    ("--quiet", None, Nothing),
-    ("--really", None, Nothing),
-    ("--reason", None, Value),
-    ("--resource", None, Value),
-    ("--run", None, Value),
-    ("--safe", None, Nothing),
-    ("--show-secrets", None, Nothing),
-    ("--simulate", None, Nothing),
-    ("--since", None, Value),
-    ("--skip-sync", None, Nothing),
-    ("--start", None, Nothing),
-    ("--strict", None, Nothing),
-    ("--to", None, Value),
-    ("--token", None, Value),
-    ("--until", None, Value),
+/// Each long option's name and kind of value. `cli/help/common.txt` describes the options.
+pub const OPTIONS: &[(&str, Takes)] = &[
+    ("--help", Nothing),
+    ("--version", Nothing),
+    ("--host", Value),
+    ("--corosync_conf", Value),
+    ("--debug", Nothing),
+    ("--follow", Nothing),
+    ("--force", Nothing),
+    ("--skip-offline", Nothing),
+    ("--request-timeout", Value),
+    ("--wait", Maybe),
+    ("--yes", Nothing),
+    ("--output-format", Value),
+    ("--full", Nothing),
+    ("--all", Nothing),
+    ("--dry-run", Nothing),
+    ("--after", Value),
+    ("--agent-validation", Nothing),
+    ("--autodelete", Nothing),
+    ("--before", Value),
+    ("--booth-conf", Value),
+    ("--booth-key", Value),
+    ("--brief", Nothing),
+    ("--config", Nothing),
+    ("--corosync", Nothing),
+    ("--defaults", Nothing),
+    ("--disabled", Nothing),
+    ("--enable", Nothing),
+    ("--engine", Value),
+    ("--exit-code", Nothing),
+    ("--expired", Nothing),
+    ("--fail", Value),
+    ("--from", Value),
+    ("--future", Nothing),
+    ("--group", Value),
+    ("--hide-inactive", Nothing),
+    ("--interactive", Nothing),
+    ("--list", Nothing),
+    ("--local", Nothing),
+    ("--master", Nothing),
+    ("--monitor", Nothing),
+    ("--name", Value),
+    ("--no-cluster-uuid", Nothing),
+    ("--no-default-ops", Nothing),
+    ("--no-expire-check", Nothing),
+    ("--no-keys-sync", Nothing),
+    ("--no-probes", Nothing),
+    ("--no-stop", Nothing),
+    ("--no-strict", Nothing),
+    ("--no-watchdog-validation", Nothing),
+    ("--node", Value),
+    ("--nodesc", Nothing),
+    ("--off", Nothing),
+    ("--overwrite", Nothing),
+    ("--pacemaker", Nothing),
+    ("--promoted", Nothing),
+    ("--quiet", Nothing),
+    ("--really", Nothing),
+    ("--reason", Value),
+    ("--resource", Value),
+    ("--run", Value),
+    ("--safe", Nothing),
+    ("--show-secrets", Nothing),
+    ("--simulate", Nothing),
+    ("--since", Value),
+    ("--skip-sync", Nothing),
+    ("--start", Nothing),
+    ("--strict", Nothing),
+    ("--to", Value),
+    ("--token", Value),
+    ("--until", Value),
 ];
 
-/// The one-letter options. `-h` and `-V` are stored as `--help` and `--version`; the others have no long form.
-pub const LETTERS: &[(char, Takes)] =
-    &[('f', Value), ('u', Value), ('p', Value), ('h', Nothing), ('V', Nothing)];
+/// Each one-letter option, the name under which [`Options`] stores it, and its kind of value.
+pub const LETTERS: &[(char, &str, Takes)] = &[
+    ('f', "-f", Value),
+    ('u', "-u", Value),
+    ('p', "-p", Value),
+    ('h', "--help", Nothing),
+    ('V', "--version", Nothing),
+];
 
 /// The options that every command accepts.
 const ALWAYS_ALLOWED: &[&str] = &["--help", "--debug", "--host", "--request-timeout", "--version"];
@@ -160,18 +165,10 @@ impl Options {
     ) -> Result<(), String> {
         let mut rest = word[1..].chars();
         while let Some(letter) = rest.next() {
-            let Some((_, takes)) = LETTERS.iter().find(|(candidate, _)| *candidate == letter) else {
+            let Some(&(_, name, takes)) = LETTERS.iter().find(|(candidate, ..)| *candidate == letter) else {
                 return Err(format!("option -{letter} not recognized"));
             };
-            let name = match letter {
-                'f' => "-f",
-                'u' => "-u",
-                'p' => "-p",
-                'V' => "--version",
-                'h' => "--help",
-                _ => unreachable!("-{letter} is in LETTERS but has no name"),
-            };
-            if *takes == Value {
+            if takes == Value {
                 let attached_value: String = rest.collect();
                 let value = if attached_value.is_empty() { next_value(name, line)? } else { attached_value };
                 return self.add(name, Some(value));
@@ -256,15 +253,15 @@ fn parse_seconds(text: &str) -> Option<u64> {
 fn find_long(name: &str) -> Result<(&'static str, Takes), String> {
     const PREFIX_LEN_MIN: usize = "--ab".len();
 
-    if let Some((full_name, _, takes)) = OPTIONS.iter().find(|(full_name, ..)| *full_name == name) {
+    if let Some((full_name, takes)) = OPTIONS.iter().find(|(full_name, _)| *full_name == name) {
         return Ok((full_name, *takes));
     }
     let mut completions =
-        OPTIONS.iter().filter(|(full_name, ..)| name.len() >= PREFIX_LEN_MIN && full_name.starts_with(name));
-    if let (Some((full_name, _, takes)), None) = (completions.next(), completions.next()) {
+        OPTIONS.iter().filter(|(full_name, _)| name.len() >= PREFIX_LEN_MIN && full_name.starts_with(name));
+    if let (Some((full_name, takes)), None) = (completions.next(), completions.next()) {
         return Ok((full_name, *takes));
     }
-    Err(match suggest::nearest(name, OPTIONS.iter().map(|(full_name, ..)| *full_name)) {
+    Err(match suggest::nearest(name, OPTIONS.iter().map(|(full_name, _)| *full_name)) {
         Some(nearest) => format!("option {name} not recognized, did you mean {nearest}?"),
         None => format!("option {name} not recognized"),
     })

@@ -1,7 +1,8 @@
-//! Paths and switches that tests and conformance runs override. They apply only to file targets.
+//! Paths and switches that tests override through the environment.
 //!
-//! `RHAPSODY_SETTING_*`, `RHAPSODY_AGENTS_DIR` and `RHAPSODY_TEST_MOCKS` are read only here. pcsd and the core ignore
-//! them.
+//! The conformance tests replay recorded tests of pcs, which replace some of pcs's files and programs. These variables
+//! describe the same replacements to this program. `RHAPSODY_SETTING_*`, `RHAPSODY_AGENTS_DIR` and
+//! `RHAPSODY_TEST_MOCKS` are read only here. pcsd and the core ignore them.
 
 use rhapsody_host::Paths;
 use std::path::{Path, PathBuf};
@@ -40,7 +41,10 @@ pub fn is_mocked(program: &str) -> bool {
     std::env::var("RHAPSODY_TEST_MOCKS").map_or(true, |mocks| mocks.split(',').any(|mock| mock == program))
 }
 
-/// Returns whether rules can be evaluated, and warns if not. pcs needs `crm_rule` for that, and a test may remove it.
+/// Returns whether rules can be evaluated, and warns if not.
+///
+/// Rhapsody evaluates rules itself, so this is always true outside tests. pcs runs `crm_rule` instead, and a recorded
+/// test that points `crm_rule_exec` at a missing file expects pcs's warning.
 pub fn can_evaluate_rules_or_warn() -> bool {
     let is_available = setting("crm_rule_exec").is_none_or(|program| Path::new(&program).exists());
     if !is_available {

@@ -40,6 +40,7 @@ pub fn run_new<R: Serialize>(
 ) -> Result<(), Failure> {
     let mut conf = Conf::new();
     let outcome = run_operation(context, call.name, call.params(request), &mut conf)?;
+    // The path of the log depends on this host's distribution, which the operation does not know.
     conf.set("logging", "logfile", &Paths::from_env().corosync_logfile());
     write_or_preview(context, path, &outcome, &conf)
 }
@@ -108,6 +109,7 @@ fn write_or_preview(
     conf: &Conf,
 ) -> Result<(), Failure> {
     if context.options.has("--dry-run") {
+        // The file may be new. If it cannot be read, all lines are shown as added.
         show_change(context, &text_file::read_settings(path).unwrap_or_default(), outcome, conf);
     } else if outcome.changed {
         text_file::replace(Path::new(path), &conf.tidy()).map_err(|error| {

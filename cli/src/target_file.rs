@@ -223,6 +223,8 @@ pub fn now() -> i64 {
 }
 
 /// Returns the nodes of the local corosync.conf, if there is one. Their names and addresses count as already in use.
+///
+/// A corosync.conf that cannot be read or parsed gives no nodes, so that it does not prevent work on a CIB file.
 fn corosync_nodes() -> Vec<NodeNames> {
     match target_conf::of_this_host() {
         Ok(Some(conf)) => target_conf::node_names(&conf),

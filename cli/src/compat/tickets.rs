@@ -25,7 +25,7 @@ pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
     for (ticket, current) in &after {
         let previous = before.get(ticket);
         if previous != Some(current) {
-            let changes = changes(previous.unwrap_or(&Attributes::new()), current);
+            let changes = changed_attributes(previous.unwrap_or(&Attributes::new()), current);
             requests.push(Request::SetTicket { ticket: ticket.clone(), values: Some(changes) });
         }
     }
@@ -53,7 +53,7 @@ fn attributes_by_ticket(cib: &Cib) -> BTreeMap<String, Attributes> {
     by_ticket
 }
 
-fn changes(previous: &Attributes, current: &Attributes) -> Changes {
+fn changed_attributes(previous: &Attributes, current: &Attributes) -> Changes {
     let removed =
         previous.keys().filter(|name| !current.contains_key(*name)).map(|name| (name.clone(), None));
     let set = current
@@ -66,6 +66,7 @@ fn changes(previous: &Attributes, current: &Attributes) -> Changes {
 /// Replaces the `tickets` section of `new` with that of `old`.
 fn restore_section(old: &Cib, new: &mut Cib) {
     let status = new.status_mut();
+    // If `new` has no such section, the old one is appended.
     let position = section(new).map_or(usize::MAX, |tickets| new.position(tickets));
     if let Some(tickets) = section(new) {
         new.remove(tickets);

@@ -13,7 +13,8 @@ type Values<'a> = BTreeMap<&'a str, &'a str>;
 
 /// Returns a request for each attribute that differs in `new`, and resets the attributes of `new` to those of `old`.
 ///
-/// This applies only if `new` has the same version as `old`, because a copy from a file must not restore old values.
+/// If the two CIBs have different versions, nothing is returned or reset. `new` then comes from elsewhere, such as a
+/// saved file, so its attributes may differ because they are out of date, and not because the user has edited them.
 pub fn take_changes(old: &Cib, new: &mut Cib) -> Vec<Request> {
     let mut requests = Vec::new();
     let (old_version, new_version) = (old.version(), new.version());

@@ -2,7 +2,7 @@
 
 use super::candidates::{Candidate, assigned_to, plain};
 use super::line::Line;
-use super::objects::{self, LazyCib};
+use super::objects::{self, Kind, LazyCib};
 use super::synopsis::{self, ACTIONS, ORDER_ACTIONS, ROLES, SCORES};
 use super::{TIMEOUT, parameters};
 use crate::help::{self, Topic};
@@ -11,25 +11,25 @@ use rhapsody_cib::time::format_local;
 use rhapsody_rest::{self as rest, Nothing};
 
 /// Each kind of existing object, with the placeholders and options that take the name of such an object.
-const KINDS: &[(&str, &[&str])] = &[
+const KINDS: &[(Kind<'static>, &[&str])] = &[
     (
-        "resources",
+        Kind::Resource,
         &["<resource id>", "<resource or pattern>", "<element id>", "--resource", "--before", "--after"],
     ),
     (
-        "nodes",
+        Kind::Node,
         &["<node>", "<target>", "<old name>", "<remote node>", "<guest node>", "--node", "--fail", "--host"],
     ),
-    ("stonith", &["<stonith id>"]),
-    ("groups", &["<group id>", "--group"]),
-    ("tags", &["<tag id>"]),
-    ("constraints", &["<constraint id>"]),
-    ("bundle", &["<bundle id>"]),
-    ("op", &["<operation id>"]),
-    ("alert", &["<alert id>"]),
-    ("recipient", &["<recipient id>"]),
-    ("acl_role", &["<role id>"]),
-    ("acl_permission", &["<permission id>"]),
+    (Kind::FenceDevice, &["<stonith id>"]),
+    (Kind::Group, &["<group id>", "--group"]),
+    (Kind::Tag, &["<tag id>"]),
+    (Kind::Constraint, &["<constraint id>"]),
+    (Kind::Element("bundle"), &["<bundle id>"]),
+    (Kind::Element("op"), &["<operation id>"]),
+    (Kind::Element("alert"), &["<alert id>"]),
+    (Kind::Element("recipient"), &["<recipient id>"]),
+    (Kind::Element("acl_role"), &["<role id>"]),
+    (Kind::Element("acl_permission"), &["<permission id>"]),
 ];
 /// The placeholders and options that take a file name.
 const FILES: &[&str] = &[
@@ -110,6 +110,7 @@ impl<'a> Position<'a> {
         match placeholder {
             "<action>" if words.first() == Some(&"constraint") => plain(ORDER_ACTIONS.iter().copied()),
             "<action>" => plain(ACTIONS.iter().copied()),
+            // A constraint or an operation applies to a role in which the resource runs.
             "<role>" => plain(ROLES.iter().copied().filter(|role| *role != "Stopped")),
             "<score>" => plain(SCORES.iter().copied()),
             "<checkpoint>" => {
@@ -130,9 +131,8 @@ impl<'a> Position<'a> {
         else {
             return Vec::new();
         };
-        let singular = kind.trim_end_matches('s');
-        let names = self.cib.get().map(|cib| objects::names(cib, kind)).unwrap_or_default();
-        names.into_iter().map(|name| Candidate::new(name, singular)).collect()
+        let names = self.cib.get().map(|cib| objects::names(cib, *kind)).unwrap_or_default();
+        names.into_iter().map(|name| Candidate::new(name, kind.label())).collect()
     }
 }
 

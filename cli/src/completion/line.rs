@@ -75,8 +75,8 @@ impl<'a> Line<'a> {
 
 /// Returns whether the word after `option` is its value.
 fn takes_value(option: &str) -> bool {
-    OPTIONS.iter().any(|(name, _, takes)| *takes == Takes::Value && *name == option)
-        || LETTERS.iter().any(|(letter, takes)| *takes == Takes::Value && format!("-{letter}") == option)
+    OPTIONS.iter().any(|(name, takes)| *takes == Takes::Value && *name == option)
+        || LETTERS.iter().any(|(letter, _, takes)| *takes == Takes::Value && format!("-{letter}") == option)
 }
 
 #[cfg(test)]

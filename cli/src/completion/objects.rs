@@ -49,21 +49,68 @@ fn read_live_cib() -> Option<String> {
     rest::CLUSTER_CIB.answer(response.result).ok()
 }
 
-/// Returns the names of all objects of a kind: one of the plural names below, or an element name of the CIB.
-pub fn names(cib: &Cib, kind: &str) -> BTreeSet<String> {
-    let elements: Vec<Element> = match kind {
-        "nodes" => cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node")).collect(),
-        "tags" | "constraints" => {
-            let sections = cib.descendants(cib.root()).filter(|e| cib.name(*e) == kind);
-            sections.flat_map(|section| cib.children(section)).collect()
+/// A kind of object in the CIB.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Kind<'a> {
+    Node,
+    Tag,
+    Constraint,
+    Group,
+    FenceDevice,
+    /// Any resource that is not a fence device.
+    Resource,
+    /// Any element of the configuration with this name, such as `alert`.
+    Element(&'a str),
+}
+
+impl<'a> Kind<'a> {
+    /// Parses the argument of `completion names`. Any other word than the documented ones is an element name.
+    pub fn from_argument(word: &'a str) -> Self {
+        match word {
+            "nodes" => Kind::Node,
+            "tags" => Kind::Tag,
+            "constraints" => Kind::Constraint,
+            "groups" => Kind::Group,
+            "stonith" => Kind::FenceDevice,
+            "resources" => Kind::Resource,
+            name => Kind::Element(name),
         }
-        "groups" => select(cib, cib.resources(), |e| cib.name(e) == "group"),
-        "stonith" => select(cib, cib.resources(), |e| is_fence_device(cib, e)),
-        "resources" => select(cib, cib.resources(), |e| is_resource(cib, e) && !is_fence_device(cib, e)),
-        element_name => select(cib, cib.configuration(), |e| cib.name(e) == element_name),
+    }
+
+    /// Returns the word that the shell shows next to a candidate of this kind.
+    pub fn label(self) -> &'a str {
+        match self {
+            Kind::Node => "node",
+            Kind::Tag => "tag",
+            Kind::Constraint => "constraint",
+            Kind::Group => "group",
+            Kind::FenceDevice => "stonith",
+            Kind::Resource => "resource",
+            Kind::Element(name) => name,
+        }
+    }
+}
+
+/// Returns the names of all objects of a kind: the `uname` of a node, and the `id` of anything else.
+pub fn names(cib: &Cib, kind: Kind<'_>) -> BTreeSet<String> {
+    let elements: Vec<Element> = match kind {
+        Kind::Node => {
+            cib.nodes().into_iter().flat_map(|section| cib.children_named(section, "node")).collect()
+        }
+        Kind::Tag => section_children(cib, "tags"),
+        Kind::Constraint => section_children(cib, "constraints"),
+        Kind::Group => select(cib, cib.resources(), |e| cib.name(e) == "group"),
+        Kind::FenceDevice => select(cib, cib.resources(), |e| is_fence_device(cib, e)),
+        Kind::Resource => select(cib, cib.resources(), |e| is_resource(cib, e) && !is_fence_device(cib, e)),
+        Kind::Element(name) => select(cib, cib.configuration(), |e| cib.name(e) == name),
     };
-    let name_attribute = if kind == "nodes" { "uname" } else { "id" };
+    let name_attribute = if kind == Kind::Node { "uname" } else { "id" };
     elements.into_iter().filter_map(|e| cib.attr(e, name_attribute)).map(str::to_owned).collect()
+}
+
+fn section_children(cib: &Cib, section_name: &str) -> Vec<Element> {
+    let sections = cib.descendants(cib.root()).filter(|e| cib.name(*e) == section_name);
+    sections.flat_map(|section| cib.children(section)).collect()
 }
 
 /// Returns the matching elements at any depth of `section`.
@@ -91,7 +138,7 @@ mod tests {
              <group id='g'><primitive id='a' class='ocf'/></group></resources></configuration></cib>",
         )
         .unwrap();
-        let names_of = |kind| Vec::from_iter(names(&cib, kind)).join(" ");
+        let names_of = |kind| Vec::from_iter(names(&cib, Kind::from_argument(kind))).join(" ");
         assert_eq!(names_of("nodes"), "n1");
         assert_eq!(names_of("resources"), "a g vip");
         assert_eq!(names_of("stonith"), "fence");

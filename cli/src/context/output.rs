@@ -24,6 +24,9 @@ impl Context {
 
     /// Prepares configuration for the output format. For text, control characters in values are escaped, so that each
     /// value stays on its line. The other formats quote values themselves.
+    ///
+    /// The strings are reached by converting `config` to JSON and back. If that fails, `config` is returned unchanged,
+    /// and only the escaping of [`Context::line`] applies.
     pub fn for_display<T: Serialize + DeserializeOwned>(&self, config: T) -> T {
         let is_text = self.options.value("--output-format").is_none_or(|format| format == "text");
         // JSON escapes most control characters with a backslash, so this test avoids a conversion in the usual case.

@@ -61,7 +61,8 @@ fn rewrite_transport_options(line: &mut Line) -> bool {
     let transport = line.take_value("--transport");
     let link_mode = line.take_value("--rrpmode");
     let mut encryption = None;
-    // Only knet supports several links and encryption, and it enables both by default.
+    // Only knet supports several links and encryption, and it enables both by default. With another transport,
+    // `--rrpmode` is dropped, and `--encryption` stays on the line, where the option parser refuses it.
     if transport.as_deref().is_none_or(|transport| transport == "knet") {
         settings.extend(link_mode.map(|mode| format!("link_mode={mode}")));
         encryption = line.take_value("--encryption");

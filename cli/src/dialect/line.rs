@@ -67,7 +67,8 @@ impl Line {
 
     /// Returns the arguments: the options first, and the words after `--`.
     pub fn join(self) -> Vec<String> {
-        // An option that lacks its value comes last, where the parser reports it.
+        // An option that lacks its value would take `--` as the value. So the line ends with that option, without
+        // the words, and the parser reports the missing value.
         let (incomplete, complete): (Vec<GivenOption>, Vec<GivenOption>) =
             self.options.into_iter().partition(|option| option.value.is_none() && takes_value(&option.name));
         let options = complete.into_iter().flat_map(|option| option.raw);
@@ -152,11 +153,11 @@ fn takes_value(name: &str) -> bool {
     if !name.starts_with("--") {
         return LETTERS
             .iter()
-            .any(|(letter, takes)| *takes == Takes::Value && name[1..].chars().eq([*letter]));
+            .any(|(letter, _, takes)| *takes == Takes::Value && name[1..].chars().eq([*letter]));
     }
     let current = OPTIONS
         .iter()
-        .find(|(full_name, ..)| *full_name == name)
-        .or_else(|| OPTIONS.iter().find(|(full_name, ..)| full_name.starts_with(name)));
-    FORMER_WITH_VALUE.contains(&name) || current.is_some_and(|(_, _, takes)| *takes == Takes::Value)
+        .find(|(full_name, _)| *full_name == name)
+        .or_else(|| OPTIONS.iter().find(|(full_name, _)| full_name.starts_with(name)));
+    FORMER_WITH_VALUE.contains(&name) || current.is_some_and(|(_, takes)| *takes == Takes::Value)
 }

@@ -87,7 +87,8 @@ fn add_primitives_outside_bundles(out: &mut Commands, resources: &Resources) {
     }
 }
 
-/// Adds the groups without their fence devices. Returns the ids of those left out because they have no other members.
+/// Adds the groups without their fence devices. A group that consists only of fence devices is left out. Returns the
+/// ids of those groups.
 fn add_groups<'a>(out: &mut Commands, resources: &'a Resources, devices: &DeviceIds<'_>) -> Vec<&'a str> {
     let mut omitted = Vec::new();
     for group in &resources.groups {
@@ -180,7 +181,8 @@ fn meta_line(blocks: &[Nvset]) -> Option<String> {
     first_block_pairs(blocks).map(|pairs| format!("  meta {pairs}"))
 }
 
-/// Formats the pairs of the first block, because commands can set only one. Returns `None` if there are no pairs.
+/// Formats the pairs of the first block, because commands can set only one. Further blocks and the block's rule are
+/// left out without a warning from this module. Returns `None` if there are no pairs.
 fn first_block_pairs(blocks: &[Nvset]) -> Option<String> {
     let nvpairs = &blocks.first()?.nvpairs;
     if nvpairs.is_empty() {

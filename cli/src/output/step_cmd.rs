@@ -76,7 +76,7 @@ fn unforced_command(step: &Step) -> String {
         SetParameters(request) => {
             line(noun).raw("update --").word(&request.resource_id).pairs(&request.instance_attributes)
         }
-        // For a new resource, these two commands have no `--`, like those of `resources_cmd`.
+        // For a new resource, the next two commands have no `--`, so that they read as `resources_cmd` prints them.
         SetMeta(request) => {
             let meta = line(noun).raw("meta").word(&request.resource_id);
             if is_new {

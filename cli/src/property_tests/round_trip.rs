@@ -71,8 +71,8 @@ fn check_script(original: &mut Runner, noun: &str, command: &str, script: &str) 
 }
 
 fn compare_json(expected: &str, actual: &str, path: &str) -> Result<(), String> {
-    let parse = |text: &str| -> Value { serde_json::from_str(text).unwrap_or_default() };
-    let problems = differences(&parse(expected), &parse(actual), path);
+    let parse = |text: &str| serde_json::from_str::<Value>(text).map_err(|error| format!("{path}: {error}"));
+    let problems = differences(&parse(expected)?, &parse(actual)?, path);
     if problems.is_empty() { Ok(()) } else { Err(problems.join("\n")) }
 }
 

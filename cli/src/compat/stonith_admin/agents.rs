@@ -29,7 +29,8 @@ pub fn validate(args: &Args, words: &[String]) -> Outcome {
     agents.metadata(&agent).map_err(|error| unavailable(name, &error.reason))?;
     let (exit, stderr) = match agents.validate(&agent, &parameters(args)) {
         Validation::Invalid(stderr) => (Exit::Error, Some(stderr)),
-        _ => (Exit::Ok, None),
+        // An agent that cannot validate its parameters has not rejected them.
+        Validation::Valid | Validation::Unknown => (Exit::Ok, None),
     };
     if xml::is_requested(words) {
         return print_xml_result_with(exit, TOOL, words, |doc, root| {
@@ -50,6 +51,7 @@ pub fn validate(args: &Args, words: &[String]) -> Outcome {
 }
 
 /// Returns the pairs of `--option`, and for each `--env-option NAME` the value of the variable `OCF_RESKEY_NAME`.
+/// A variable that is not set gives no parameter.
 fn parameters(args: &Args) -> Vec<(String, String)> {
     let mut parameters = args.pairs("option");
     for name in args.values("env-option") {

@@ -12,6 +12,8 @@ use super::xml::{self, add, add_text, print_xml_result};
 use devices::Device;
 use rhapsody_api::core::{FenceAction, Request};
 
+/// `--tag` and `--broadcast` are accepted for existing scripts, and have no effect. `--timeout` limits only the
+/// queries to devices, and not a fence action.
 const OPTIONS: &[Opt] = &[
     (NO_LETTER, "output-as", Arg::Yes),
     (NO_LETTER, "output-to", Arg::Yes),

@@ -51,12 +51,16 @@ impl Author {
 
 impl Store {
     /// Applies `change` to the CIB and stores the result. After a conflict, `change` runs again on the new CIB.
+    ///
+    /// A live cluster gets the changes of tickets and transient attributes first, as separate requests. They are not
+    /// rolled back if the cluster then refuses the patch.
     pub fn change<T>(&mut self, change: impl Fn(&mut Cib) -> Result<T, Problem>) -> Result<T, Problem> {
         let author = Author::from_env();
         for _ in 0..ATTEMPTS {
             let old = parse_cib(&self.unfiltered_text()?)?;
             let mut new = old.clone();
             let result = change(&mut new)?;
+            // The user's input may come from a copy in which secrets were hidden. Restore their real values.
             secrets::put_back(&old, &mut new).map_err(|lost| {
                 Problem::new(Exit::Config, messages::secret_is_hidden(&lost.name, &lost.owner).message)
             })?;
@@ -96,8 +100,9 @@ impl Store {
     fn send_patch(&mut self, old: &Cib, new: &Cib, author: &Author) -> Result<PatchResult, Problem> {
         let patch = patch::diff(old, new).unwrap_or_default();
         let is_empty = patch.is_empty();
-        // This node's copy may be stale, so even an empty patch is sent to the DC. Agents are exempt, because without
-        // quorum they would fail to stop their resources.
+        // An empty patch only shows that this node's copy already has the change, and that copy may be stale. So the
+        // patch is sent anyway, for the DC to check its version. Resource agents skip this check, because it fails
+        // without quorum, and an agent must still be able to stop its resource then.
         if is_empty && is_called_by_agent() {
             return Ok(PatchResult::Done);
         }
