@@ -9,8 +9,15 @@ pub struct Coalesced<T> {
     begun: AtomicU64,
     /// Held by the caller that performs a read.
     reading: Mutex<()>,
-    /// The number and result of the last read that ended.
-    last_result: watch::Sender<Option<(u64, T)>>,
+    /// The last read that ended; `None` before the first.
+    last_result: watch::Sender<Option<FinishedRead<T>>>,
+}
+
+#[derive(Clone)]
+struct FinishedRead<T> {
+    /// Reads are numbered from 1, in the order in which they begin.
+    number: u64,
+    result: T,
 }
 
 impl<T> Default for Coalesced<T> {
@@ -27,17 +34,19 @@ impl<T: Clone> Coalesced<T> {
         let mut last_result = self.last_result.subscribe();
         let read_by_another_caller = async {
             let fresh = last_result
-                .wait_for(|last| last.as_ref().is_some_and(|(number, _)| *number > begun_before_call));
+                .wait_for(|last| last.as_ref().is_some_and(|read| read.number > begun_before_call));
             fresh.await.ok()?.clone()
         };
-        // A result wakes all its callers at once; handing the lock down the queue would serialise them.
+        // Wait for whichever comes first: a result that is fresh enough, or the lock, which makes this caller the one
+        // that reads. Watching the result lets all waiting callers return as soon as it is there. If they only queued
+        // for the lock, they would return one after another.
         tokio::select! {
             biased;
-            Some((_, result)) = read_by_another_caller => result,
+            Some(finished) = read_by_another_caller => finished.result,
             _reading = self.reading.lock() => {
                 let number = self.begun.fetch_add(1, Ordering::SeqCst) + 1;
                 let result = read.await;
-                self.last_result.send_replace(Some((number, result.clone())));
+                self.last_result.send_replace(Some(FinishedRead { number, result: result.clone() }));
                 result
             }
         }

@@ -56,7 +56,16 @@ impl Engines {
     }
 }
 
-/// Returns the running engine; otherwise the recorded one; otherwise the one whose files are on this host.
+/// Determines the engine of this host. The first rule that applies decides:
+///
+/// 1. If Corosync or Pacemaker is installed and running, it is Pacemaker, unless the embedded core runs too.
+/// 2. On a Pacemaker Remote node without a corosync.conf, it is Pacemaker.
+/// 3. If an engine is recorded, it is that one, unless our replacement packages have taken Pacemaker's place.
+/// 4. If Pacemaker is installed, and the host has a cluster that Pacemaker has run or pcs has set up, and that the
+///    embedded core has never run, it is Pacemaker.
+/// 5. Otherwise it is the embedded core.
+///
+/// A record that is unreadable or names an unknown engine counts as absent here; [`Engines::new`] reports it.
 pub fn detect(paths: &Paths) -> EngineKind {
     if uses_pacemaker(paths) { EngineKind::Pacemaker } else { EngineKind::Embedded }
 }

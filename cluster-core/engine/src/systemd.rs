@@ -145,7 +145,8 @@ pub(crate) async fn journal_tail(unit: &str) -> String {
     output.map(|output| output.stdout).unwrap_or_default()
 }
 
-/// Removes the runtime drop-in of this name from all units.
+/// Removes the runtime drop-in of this name from all units, and reloads systemd if there was one. Most units have no
+/// such file, so a failure to remove it is not an error.
 pub(crate) async fn remove_drop_ins(name: &str) -> Result<()> {
     let mut removed_any = false;
     for directory in std::fs::read_dir(system::RUNTIME_UNITS).into_iter().flatten().flatten() {

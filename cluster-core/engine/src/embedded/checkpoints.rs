@@ -76,8 +76,9 @@ pub fn add_restored(paths: &Paths, xml: &str) -> anyhow::Result<()> {
     add_after(paths, xml, Some(Stored { meta: RESTORED_META.into(), ..Stored::default() }))
 }
 
-/// Writes the next checkpoint. It continues the version and the persistent state of `previous`, so it outranks the copy
-/// of a node that was offline.
+/// Writes `xml` as the next checkpoint, with the core's persistent state (`meta`) from `previous`. If the version of
+/// `xml` is not above that of `previous`, it is raised. Otherwise a node that was offline could still have `previous`,
+/// and the cluster would prefer that copy.
 fn add_after(paths: &Paths, xml: &str, previous: Option<Stored>) -> anyhow::Result<()> {
     let mut cib = match Cib::parse(xml) {
         Ok(cib) => cib,

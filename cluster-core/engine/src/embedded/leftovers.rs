@@ -17,6 +17,9 @@ pub fn executor_directory(paths: &Paths) -> PathBuf {
     paths.run().join("executor")
 }
 
+/// Determines whether the core has left resources running. There are leftovers only if the core is not running, and the
+/// executor still has the start parameters of a resource. If it has an operation history too, the core did not shut down
+/// cleanly. Otherwise the shutdown was clean, and has skipped the resources because they are unmanaged.
 pub fn find(core: &CoreProcess, paths: &Paths) -> Leftovers {
     if core.is_running() || !has_key(paths, STARTED_PREFIX) {
         Leftovers::None
@@ -27,7 +30,8 @@ pub fn find(core: &CoreProcess, paths: &Paths) -> Leftovers {
     }
 }
 
-/// Whether the executor has stored a key with this prefix. Each key is a file, named by the key in base64.
+/// Whether the executor has stored a key with this prefix. Each key is a file, named by the key in base64. A
+/// directory that is missing, as after a reboot, or unreadable counts as empty.
 fn has_key(paths: &Paths, prefix: &str) -> bool {
     let entries = std::fs::read_dir(executor_directory(paths).join("remember"));
     entries.into_iter().flatten().flatten().any(|entry| {

@@ -36,12 +36,11 @@ use std::time::Duration;
 use supervisor::Supervisor;
 use tokio::sync::{Mutex, RwLock};
 
-/// The timeout of requests that the core serves from memory. In `read` it applies only while the core responds to no
-/// request at all.
+/// The timeout of requests that the core serves from memory. [`Embedded::read`] waits longer if the core is only busy.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// A change waits for the disks of other nodes, and possibly for the election of a new DC.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(150);
-/// A change is abandoned earlier if the core responds to no other request for this long.
+/// The wait for a change ends before `APPLY_TIMEOUT` if the core has been unresponsive for this long.
 const APPLY_LIVENESS_TIMEOUT: Duration = Duration::from_secs(30);
 /// The timeout of all requests that have no more specific one.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -101,13 +100,17 @@ impl Embedded {
         Box::pin(async move { self.call(request, timeout).await.map(drop) })
     }
 
-    /// Sends a request that only reads. A busy core gets more time than one that hangs.
+    /// Sends a request that only reads. It fails after `READ_TIMEOUT` if the core hangs, and after `REQUEST_TIMEOUT` if
+    /// the core is busy but still responds to other requests.
     async fn read(&self, request: Request) -> Result<Response> {
         self.call_while_alive(request, READ_TIMEOUT, REQUEST_TIMEOUT).await
     }
 
-    /// Waits up to `limit` for the response, but gives up if the core responds to no other request for
-    /// `liveness_timeout`. The user's timeout replaces `liveness_timeout`, and can extend `limit`.
+    /// Sends a request that may take long, and waits up to `limit` for its response.
+    ///
+    /// To distinguish a slow request from a core that hangs, the core is polled meanwhile. The call fails early if a
+    /// poll gets no response within `liveness_timeout`. If the user has given a timeout, that replaces
+    /// `liveness_timeout`, and also `limit` if it is longer.
     async fn call_while_alive(
         &self,
         request: Request,
@@ -123,6 +126,8 @@ impl Embedded {
         }
     }
 
+    /// Returns `None` if the running core is too old for `Request::Version`. That is remembered until the next
+    /// connection, so the request is not repeated.
     async fn request_version(&self) -> Result<Option<VersionKey>> {
         let connection = self.connection().await?;
         if self.lacks_version_request.load(Ordering::Relaxed) {
@@ -305,7 +310,7 @@ impl Engine for Embedded {
         self.perform(Request::CancelWaitForAll, REQUEST_TIMEOUT)
     }
 
-    /// The core caches nothing beside the CIB.
+    /// Does nothing, because the core has no cache of nodes apart from the CIB.
     fn purge_node(&self, _node: String) -> Pending<'_, ()> {
         Box::pin(async { Ok(()) })
     }

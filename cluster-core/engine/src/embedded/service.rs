@@ -31,6 +31,7 @@ impl Service for Embedded {
             if started.as_ref().is_err_and(|error| !matches!(error, EngineError::Unresponsive(..))) {
                 self.supervisor.set_target_state_or_log(TargetState::Stopped);
                 if let Some(unit) = self.unit() {
+                    // An error is ignored, so that the caller gets the reason why the start failed.
                     let _ = unit.stop(START_TIMEOUT).await;
                 }
             }
@@ -47,7 +48,8 @@ impl Service for Embedded {
 
     fn stop(&self) -> Pending<'_, ()> {
         Box::pin(async move {
-            // A start that waits for other units holds the lock until its job is cancelled.
+            // A start holds `lifecycle` for as long as systemd waits for the units that the core depends on. Stopping
+            // the unit first cancels that start, which frees the lock.
             if let Some(unit) = self.unit().filter(|_| !self.core.is_running()) {
                 unit.stop(STOP_TIMEOUT).await?;
             }
@@ -70,7 +72,8 @@ impl Service for Embedded {
         Box::pin(async move {
             self.supervisor.set_target_state(TargetState::Stopped)?;
             self.core.kill()?;
-            // Otherwise systemd would treat the kill as a crash and restart the core.
+            // Stop the unit, or systemd would treat the kill as a crash and restart the core. An error is ignored,
+            // because the kill itself has succeeded.
             if let Some(unit) = self.unit() {
                 let _ = unit.stop(KILL_TIMEOUT).await;
             }
@@ -105,7 +108,7 @@ impl Service for Embedded {
 
     fn release_units(&self) -> Pending<'_, ()> {
         Box::pin(async move {
-            // Otherwise the resources would count as leftovers that only a core can stop.
+            // Remove the executor's records, or `leftovers` would go on reporting the resources.
             files::remove_tree(&leftovers::executor_directory(&self.paths))?;
             match self.unit() {
                 Some(_) => systemd::remove_drop_ins(system::DROP_IN).await,
@@ -114,7 +117,7 @@ impl Service for Embedded {
         })
     }
 
-    /// The core writes its drop-in when a probe finds the unit running.
+    /// Does nothing, because the core itself writes its drop-in for a unit when a probe finds the unit running.
     fn adopt_units(&self, _units: Vec<String>) -> Pending<'_, ()> {
         Box::pin(async { Ok(()) })
     }
@@ -127,7 +130,8 @@ impl Embedded {
 
     async fn try_start(&self) -> Result<()> {
         self.await_earlier_shutdown().await?;
-        // For a core that is running already, the supervisor only records the request.
+        // A core that is running already needs no start by systemd. It goes to the supervisor, which then only sets
+        // the target state.
         let unit = self.unit().filter(|_| !self.core.is_running());
         match unit {
             Some(unit) => self.start_unit(unit).await?,

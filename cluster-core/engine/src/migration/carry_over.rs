@@ -16,7 +16,7 @@ const PROBE_ATTRIBUTE_PREFIXES: [&str; 3] = ["master-", "fail-count-", "#"];
 /// A resource's `type` that has none of these suffixes names a systemd service.
 const UNIT_SUFFIXES: [&str; 6] = [".service", ".socket", ".mount", ".timer", ".path", ".target"];
 
-/// The CIB from which the new engine starts.
+/// The CIB from which the new engine starts: without the status, the DC, the quorum and the count of status updates.
 pub fn without_status(mut cib: Cib) -> Cib {
     let (root, status) = (cib.root(), cib.status_mut());
     cib.clear(status);
@@ -26,8 +26,8 @@ pub fn without_status(mut cib: Cib) -> Cib {
     cib
 }
 
-/// Replaces the configuration of a saved CIB with that of `stored`, if it is newer. The result keeps the saved status,
-/// and is in maintenance mode.
+/// Replaces the configuration of a saved CIB with that of `stored`, a CIB from a node's disk, if the latter is newer.
+/// The result then keeps the saved status, and is in maintenance mode.
 pub fn adopt_if_newer(saved: &mut Cib, mut stored: Cib) {
     if stored.version().base() <= saved.version().base() {
         return;
@@ -62,8 +62,11 @@ pub fn attributes(cib: &Cib) -> Vec<AttributeUpdate> {
     updates
 }
 
-/// The saved transient attributes that must be set again. A value that was set under the new engine takes precedence,
-/// unless the initial probes may have written it.
+/// The saved transient attributes that must be set again under the new engine, whose CIB is `current`.
+///
+/// An attribute that `current` has already is left out, because it was set after the save. The exceptions are promotion
+/// scores, fail counts and private attributes. The new engine's first probes may have written those, so their saved
+/// values are restored in any case.
 pub fn attributes_to_restore(saved: &Cib, current: &Cib) -> Vec<AttributeUpdate> {
     let set_since: BTreeSet<_> = attributes(current)
         .into_iter()
@@ -75,7 +78,7 @@ pub fn attributes_to_restore(saved: &Cib, current: &Cib) -> Vec<AttributeUpdate>
     updates
 }
 
-/// Sets a transient attribute in a saved CIB.
+/// Sets a transient attribute in a saved CIB. Does nothing if the CIB has no `node_state` for the node.
 pub fn set_attribute(cib: &mut Cib, node: &str, name: &str, value: &str) {
     let Some(state) = cib.node_state(node) else { return };
     let transient = nvpair::block_mut(cib, state, "transient_attributes");

@@ -28,7 +28,8 @@ fn path(paths: &Paths) -> PathBuf {
 }
 
 impl Guard {
-    /// Reads this node's guard. A file with unknown content counts as the strictest one.
+    /// Reads this node's guard. A file with unknown content counts as the strictest one. A file that is missing, as it
+    /// is whenever no switch runs, or that cannot be read counts as [`Guard::Off`].
     pub fn load(paths: &Paths) -> Guard {
         match std::fs::read(path(paths)).as_deref() {
             Ok(b"maintenance") => Guard::Maintenance,

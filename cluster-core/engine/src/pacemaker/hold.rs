@@ -9,7 +9,8 @@ use rhapsody_cib::{Cib, Element, patch, time};
 
 /// The ids of a hold's elements are this prefix, followed by `HOLDER-EXPIRY-RESOURCE-TAG`.
 const ID_PREFIX: &str = "rhapsody-hold-";
-/// Holds last this much longer than requested, because each renewal is a change of the configuration.
+/// Holds last this much longer than requested. Each renewal is a change of the configuration, and with this margin most
+/// repetitions of a request find their hold still long enough.
 const MARGIN_S: i64 = 60;
 /// The maximum number of attempts if the change conflicts with concurrent ones.
 const ATTEMPTS_MAX: usize = 20;
@@ -101,8 +102,8 @@ impl Hold {
         Some(Hold { holder: fields.next()?.parse().ok()?, expiry: fields.next()?.parse().ok()? })
     }
 
-    /// Whether the hold has expired, or the request releases or renews it. It is renewed once half of its margin is
-    /// used up.
+    /// Whether the hold is to be removed: it has expired, or it is the requester's own and is released or renewed. A
+    /// hold is renewed, by replacing it, if it would outlast the requested lease by less than half of [`MARGIN_S`].
     fn is_obsolete(self, request: &Request, now: i64) -> bool {
         let is_released = request.lease_s == 0;
         let needs_renewal = self.expiry < now + request.lease_s + MARGIN_S / 2;

@@ -57,7 +57,7 @@ impl Pacemaker {
                 return Err(EngineError::Core(CoreError::Timeout));
             }
             let next_poll = deadline.min(Instant::now() + POLL_INTERVAL);
-            let _ = tokio::time::timeout_at(next_poll, mirror.changed_from(version)).await;
+            let _ = tokio::time::timeout_at(next_poll, mirror.wait_for_newer_than(version)).await;
         }
     }
 

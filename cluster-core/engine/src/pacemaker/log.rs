@@ -8,6 +8,11 @@ use crate::node_state;
 use rhapsody_api::core::{Event, EventData};
 use std::collections::{BTreeMap, BTreeSet};
 
+// Texts by which lines of pacemaker-based are recognised.
+const DIFF_BEGINS: &str = "\tinfo: Diff: --- ";
+const CIB_REQUEST_ENDS: &str = ": Completed cib_";
+const CIB_REQUEST_SUCCEEDED: &str = "(rc=0,";
+
 /// Converts log files into events. Its state carries over from one file to the next, so they must be read in order.
 #[derive(Default)]
 pub struct Reader {
@@ -15,37 +20,38 @@ pub struct Reader {
     members: BTreeSet<String>,
     /// When the running operation of each resource began.
     began_ms: BTreeMap<String, u64>,
-    /// The previous line added a section. A section has no id, so the event names its first object, on the next line.
+    /// Whether the previous line added a whole section, such as `alerts`, to the configuration. A section has no id to
+    /// report, so the event is made from the following line, which has the first object in the section.
     in_new_section: bool,
 }
 
 impl Reader {
-    /// `modified` is the file's modification time in seconds since 1970.
-    pub fn read(&mut self, text: &str, modified: i64) -> Vec<Event> {
+    /// Returns the events of one file. `modified_s` is the file's modification time in seconds since 1970.
+    pub fn read(&mut self, text: &str, modified_s: i64) -> Vec<Event> {
         let mut events = Vec::new();
-        // The index of the last diff's first event. Pacemaker 3.0.0 logs a diff before validating it, so the events
-        // of a rejected diff must be removed again.
+        // Pacemaker 3.0.0 logs the diff of a change before it validates it, and the result afterwards. So the index of
+        // a diff's first event is remembered, and the diff's events are removed again if the change was rejected.
         let mut diff_start = None;
         for line in text.lines() {
-            if line.contains("\tinfo: Diff: --- ") {
+            if line.contains(DIFF_BEGINS) {
                 diff_start = Some(events.len());
-            } else if line.contains(": Completed cib_")
+            } else if line.contains(CIB_REQUEST_ENDS)
                 && let Some(start) = diff_start.take()
-                && !line.contains("(rc=0,")
+                && !line.contains(CIB_REQUEST_SUCCEEDED)
             {
                 remove_element_changes(&mut events, start);
             }
-            events.extend(self.read_line(line, modified));
+            events.extend(self.read_line(line, modified_s));
         }
         events
     }
 
-    fn read_line(&mut self, line: &str, modified: i64) -> Option<Event> {
+    fn read_line(&mut self, line: &str, modified_s: i64) -> Option<Event> {
         let line = Line::parse(line)?;
         let adds_section = line.text.starts_with("++ /cib/configuration:");
         let follows_new_section = std::mem::replace(&mut self.in_new_section, adds_section);
         if follows_new_section && let Some([_, id, _]) = capture(line.text, "++  * id=\"*\"*") {
-            return Some(Event { wall_ms: line.wall_ms(modified)?, ..element_changed(id, "added") });
+            return Some(Event { wall_ms: line.wall_ms(modified_s)?, ..element_event(id, "added") });
         }
         // At the level `info`, only changes of the configuration and of the DC are of interest.
         if line.level == "info"
@@ -54,7 +60,7 @@ impl Reader {
         {
             return None;
         }
-        let wall_ms = line.wall_ms(modified)?;
+        let wall_ms = line.wall_ms(modified_s)?;
         let event = self
             .operation_start(line.message, wall_ms)
             .or_else(|| self.operation_result(&line, wall_ms))
@@ -80,6 +86,7 @@ impl Reader {
         Some(Event::new(message, data))
     }
 
+    /// Converts the result of an operation, unless it was cancelled. A line without `rc` counts as a generic error.
     fn operation_result(&mut self, line: &Line, wall_ms: u64) -> Option<Event> {
         let [task, resource, node, result] = capture(line.message, "Result of * operation for * on *: *")?;
         if result.starts_with("Cancelled") {
@@ -88,6 +95,7 @@ impl Reader {
         let rc: i32 = line.field("rc").and_then(|rc| rc.parse().ok()).unwrap_or(OCF_ERR_GENERIC);
         // The key is `RESOURCE_TASK_INTERVAL`.
         let interval_ms = line.field("key").and_then(|key| key.rsplit('_').next()?.parse::<u64>().ok());
+        // The log has "probe" for a monitor without an interval, which usually expects the resource to be stopped.
         let (task, target_rc) =
             if task == "probe" { ("monitor", OCF_NOT_RUNNING) } else { (task, OCF_SUCCESS) };
         // The line does not name the expected role, so a promoted resource never counts as failed.
@@ -131,7 +139,7 @@ impl Reader {
     }
 }
 
-fn element_changed(id: &str, verb: &str) -> Event {
+fn element_event(id: &str, verb: &str) -> Event {
     Event::new(
         format!("Configuration: {id} was {verb}"),
         EventData::ElementChanged { resource: id.to_owned() },
@@ -192,7 +200,7 @@ fn diff_event(sign: &str, change: &str) -> Option<Event> {
         _ => (events::last_id(path), "changed"),
     };
     let name = if id.is_empty() { path.strip_prefix('/')? } else { id };
-    Some(element_changed(name, verb))
+    Some(element_event(name, verb))
 }
 
 /// Converts the messages about quorum and transitions, and errors.

@@ -19,6 +19,7 @@ impl Pacemaker {
         let members = corosync::quorum().await?.members;
         let local = members.into_iter().find(|member| member.local).ok_or(EngineError::NotRunning)?;
         let name = nodes.into_iter().find(|node| node.id == local.id).map_or(local.name, |node| node.name);
+        // If the cache cannot be written, the next call asks Corosync again.
         let _ = files::write_volatile(&self.paths.node_name(), name.as_bytes(), 0o644);
         Ok(name)
     }

@@ -48,21 +48,25 @@ impl Mirror {
     }
 
     /// Returns when the mirror has stopped following the CIB.
-    pub async fn ended(mut self) {
+    pub async fn wait_for_end(mut self) {
         while self.cib.changed().await.is_ok() {}
     }
 
     /// Returns when the mirrored CIB is newer than `version`, or the mirror has ended.
-    pub async fn changed_from(mut self, version: Version) {
+    pub async fn wait_for_newer_than(mut self, version: Version) {
         let _ = self.cib.wait_for(|cib| cib.version() > version).await;
     }
 
-    /// Returns the mirrored CIB if its version is that of `header`.
+    /// Returns the mirrored CIB at exactly the version of `header`, after waiting up to [`LAG_MAX`] for notifications
+    /// that are under way. Returns `None` if the mirror is still behind then, is already ahead, or has ended.
     pub async fn cib_at(mut self, header: &Header) -> Option<Cib> {
         let version = header.version();
         let lag = if self.has_notifications { LAG_MAX } else { Duration::ZERO };
         let reached = tokio::time::timeout(lag, self.cib.wait_for(|cib| cib.version() >= version));
-        let mut cib = reached.await.ok()?.ok().filter(|cib| cib.version() == version)?.clone();
+        let mut cib = match reached.await {
+            Ok(Ok(cib)) if cib.version() == version => cib.clone(),
+            _ => return None,
+        };
         // The root's attributes are copied from the header, because notifications omit the author of the last change.
         let root = cib.root();
         for (name, value) in header.root.attrs(header.root.root()) {
@@ -154,7 +158,8 @@ impl Follower {
             self.event_log.publish(events::change(user, diff));
         }
         let changes = cib_state::events_between(&self.published, &current);
-        // Pacemaker does not announce transitions, so one lasts from the first sign of work until none is left.
+        // The CIB does not show transitions, so they are inferred. One starts with the first operation or change of
+        // membership, and lasts until `detect_end_of_transition` finds nothing left to do.
         let starts_transition = !self.in_transition && changes.iter().any(is_sign_of_work);
         for event in changes {
             self.event_log.publish(event);

@@ -140,7 +140,7 @@ impl Engine for Pacemaker {
     fn subscribe(&self, since: u64) -> Pending<'_, Subscription> {
         Box::pin(async move {
             let mirror = self.ensure_mirror().await?;
-            Ok(self.event_log.subscribe(since, mirror.ended()))
+            Ok(self.event_log.subscribe(since, mirror.wait_for_end()))
         })
     }
 

@@ -44,7 +44,8 @@ impl Storage for Pacemaker {
 
     fn store_cib(&self, xml: &str) -> anyhow::Result<()> {
         let mut cib = Cib::parse(xml).context("the CIB cannot be read")?;
-        // Raise the epoch above the stored one; otherwise the copy of a node that was offline would win.
+        // Raise the epoch above the stored one; otherwise the copy of a node that was offline would win. A stored
+        // file that cannot be parsed has no epoch to exceed, and is overwritten.
         if let Some(stored) = self.stored_cib()?.and_then(|xml| Cib::parse(&xml).ok())
             && stored.version().base() >= cib.version().base()
         {
