@@ -91,6 +91,7 @@ pub fn run(command: &mut Command, input: &str, timeout: Duration) -> Result<Stri
 }
 
 /// Runs `work` on a thread. Returns `None` if it exceeds `timeout`; the thread then runs on until the process exits.
+/// It also returns `None` if the thread cannot be created, or panics.
 pub fn with_timeout<T: Send + 'static>(
     timeout: Duration,
     work: impl FnOnce() -> T + Send + 'static,

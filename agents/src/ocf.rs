@@ -116,6 +116,7 @@ impl Env {
         self.params.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
+    /// A boolean parameter. As in resource-agents, any value that [`is_true`] does not know is false, not an error.
     pub fn flag(&self, name: &str, default: bool) -> bool {
         self.get(name).map_or(default, is_true)
     }

@@ -14,12 +14,13 @@ fn run_tool(name: &str, args: &[&str]) -> Result<String, String> {
     child::run(Command::new(name).args(args).stdout(Stdio::piped()).stderr(Stdio::null()), "", TOOL_TIMEOUT)
 }
 
-/// Sets a transient attribute of this node; an empty value deletes it. Returns whether that worked.
-pub fn set_attribute(name: &str, value: &str) -> bool {
-    let change: &[&str] = if value.is_empty() { &["--delete"] } else { &["--update", value] };
-    run_tool("attrd_updater", &[&["--name", name], change].concat())
-        .inspect_err(|reason| eprintln!("{reason}"))
-        .is_ok()
+/// Sets a transient attribute of this node; `None` deletes it. Returns whether that worked.
+pub fn set_attribute(name: &str, value: Option<&str>) -> bool {
+    let args = match value {
+        Some(value) => vec!["--name", name, "--update", value],
+        None => vec!["--name", name, "--delete"],
+    };
+    run_tool("attrd_updater", &args).inspect_err(|reason| eprintln!("{reason}")).is_ok()
 }
 
 /// The resource's fail count on this node; `None` if the query fails.
@@ -57,7 +58,8 @@ impl<'a> FailCountWatch<'a> {
         FailCountWatch { resource, first_count: None, next_query: Instant::now() }
     }
 
-    /// Queries the count if a query is due, and returns whether that found it higher than the first one did.
+    /// Queries the fail count, and returns whether it has risen since the first successful query. Returns false if the
+    /// query fails, and without querying if the last query was less than `QUERY_INTERVAL` ago.
     pub fn poll_increase(&mut self) -> bool {
         if Instant::now() < self.next_query {
             return false;

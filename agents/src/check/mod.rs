@@ -127,6 +127,7 @@ impl Check<'_> {
         fs::metadata(self.state_file()).ok()?.modified().ok()?.elapsed().ok()
     }
 
+    /// The saved state. A missing or unreadable file yields that of a passing check that has published nothing.
     fn load_state(&self) -> State {
         State::parse(&fs::read_to_string(self.state_file()).unwrap_or_default())
     }
@@ -138,7 +139,7 @@ impl Check<'_> {
             let passes = if state.is_down { "0" } else { "1" };
             state.is_published = match self.kind {
                 Kind::Service => self.publish_notice(&state.notice),
-                Kind::Node => self.publish_result(passes) && self.publish_notice(&state.notice),
+                Kind::Node => self.publish_result(Some(passes)) && self.publish_notice(&state.notice),
             };
         }
         let file = self.state_file();
@@ -147,18 +148,20 @@ impl Check<'_> {
         }
     }
 
-    /// Sets the attribute that location rules read, and returns whether that worked.
-    fn publish_result(&self, value: &str) -> bool {
+    /// Sets the attribute that location rules read, or deletes it with `None`. Returns whether that worked.
+    fn publish_result(&self, value: Option<&str>) -> bool {
         cluster::set_attribute(&format!("passes-{}", self.id()), value)
     }
 
-    /// Sets the attribute from which the status and the log report a failing check, and returns whether that worked.
+    /// Sets the attribute from which the status and the log report a failing check; an empty notice deletes it.
+    /// Returns whether that worked.
     fn publish_notice(&self, notice: &str) -> bool {
-        cluster::set_attribute(&format!("#check-failing-{}", self.id()), notice)
+        let value = Some(notice).filter(|notice| !notice.is_empty());
+        cluster::set_attribute(&format!("#check-failing-{}", self.id()), value)
     }
 
-    /// Fails unless the service is unmanaged. An administrator may then have stopped it on purpose, and a failure would
-    /// count against it afterwards.
+    /// Fails with `reason`, unless the service is unmanaged. An administrator may have stopped an unmanaged service on
+    /// purpose, and a failure recorded now would still count against the service when it is managed again.
     fn fail_unless_unmanaged(&self, reason: String) -> Result<(), Failure> {
         let is_unmanaged = self.service().is_some_and(cluster::is_unmanaged);
         if is_unmanaged { Ok(()) } else { Err(Failure::generic(reason)) }
@@ -186,7 +189,8 @@ impl Check<'_> {
         let began = Instant::now();
         let mut service_failures = self.service().map(FailCountWatch::new);
         while let Err(reason) = settings.attempt() {
-            // The cluster cannot recover the service while this start is running.
+            // If the service itself has failed, give up at once: the cluster waits for this start to end before it
+            // recovers the service.
             if service_failures.as_mut().is_some_and(FailCountWatch::poll_increase) {
                 return Err(format!("its service has failed before the check passed: {reason}"));
             }
@@ -199,27 +203,12 @@ impl Check<'_> {
         Ok(())
     }
 
+    /// Makes one attempt, and saves and publishes the state if it has changed or is not published yet.
     fn monitor(&self, settings: &Settings) -> Result<(), Failure> {
         let before = self.load_state();
-        let result = settings.attempt();
         let state = match self.kind {
-            Kind::Service => {
-                let fall = settings.limits.fall;
-                let state = before.after(&result, Limits { fall, rise: 1 });
-                if state.is_down
-                    && let Err(reason) = &result
-                {
-                    // Nothing is published with the failure; see `stop`.
-                    let reason = format!("the check failed ({fall} of {fall} in a row): {reason}");
-                    self.fail_unless_unmanaged(reason)?;
-                }
-                state
-            }
-            Kind::Node => {
-                let mut state = before.after(&result, settings.limits);
-                state.is_published &= self.state_age().is_some_and(|age| age < REPUBLISH_INTERVAL);
-                state
-            }
+            Kind::Service => self.monitor_service(&before, settings)?,
+            Kind::Node => self.monitor_node(&before, settings),
         };
         if state != before || !state.is_published {
             self.publish_and_save(state);
@@ -227,15 +216,38 @@ impl Check<'_> {
         Ok(())
     }
 
+    /// Returns the state after one attempt, or fails if `fall` attempts in a row have failed. Nothing is published
+    /// together with that failure, for the reason that [`Self::stop`] gives.
+    fn monitor_service(&self, before: &State, settings: &Settings) -> Result<State, Failure> {
+        let result = settings.attempt();
+        let fall = settings.limits.fall;
+        // Only a NodeCheck has the parameter `rise`. For a ServiceCheck, one pass is enough.
+        let state = before.after(&result, Limits { fall, rise: 1 });
+        if state.is_down
+            && let Err(reason) = &result
+        {
+            self.fail_unless_unmanaged(format!("the check failed ({fall} of {fall} in a row): {reason}"))?;
+        }
+        Ok(state)
+    }
+
+    /// Returns the state after one attempt. It is marked as unpublished once [`REPUBLISH_INTERVAL`] has passed.
+    fn monitor_node(&self, before: &State, settings: &Settings) -> State {
+        let mut state = before.after(&settings.attempt(), settings.limits);
+        state.is_published &= self.state_age().is_some_and(|age| age < REPUBLISH_INTERVAL);
+        state
+    }
+
     /// Clears a NodeCheck's failing result, so that a stopped check bans no node. A passing result stays, so that
     /// restarting the check moves no resource.
     ///
-    /// A ServiceCheck changes no attribute here. That would abort Pacemaker's transition between this stop and the
-    /// service's, and the next transition would only start the check again.
+    /// A ServiceCheck changes no attribute here. To recover a service, Pacemaker stops first the check and then the
+    /// service. A changed attribute would abort that transition between the two stops, and the next transition would
+    /// only start the check again, without restarting the service.
     fn stop(&self) {
         let state = self.load_state();
         if self.kind == Kind::Node && state.is_down {
-            self.publish_result("");
+            self.publish_result(None);
         }
         if self.kind == Kind::Node && (!state.notice.is_empty() || !state.is_published) {
             self.publish_notice("");

@@ -10,6 +10,7 @@ pub mod api;
 mod metadata;
 pub mod options;
 
+use std::fmt;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
@@ -20,6 +21,7 @@ use options::Options;
 const DEFAULT_SOCKET: &str = "/run/rhapsody-lab/supervisor.sock";
 const IO_TIMEOUT: Duration = Duration::from_secs(20);
 const RESPONSE_BYTES_MAX: u64 = 4096;
+/// A longer `delay` is cut to this.
 const DELAY_MAX_S: u64 = 3600;
 
 const HELP: &str = "\
@@ -47,7 +49,9 @@ fn run(options: &Options) -> Outcome {
             }
         }
         "status" => return print_status(&supervisor, options.plug()?),
-        action @ ("on" | "off" | "reboot") => change_power(&supervisor, options, action)?,
+        "on" => change_power(options, |plug| supervisor.set_power(plug, Power::On))?,
+        "off" => change_power(options, |plug| supervisor.set_power(plug, Power::Off))?,
+        "reboot" => change_power(options, |plug| supervisor.reboot(plug))?,
         other => {
             return Err(format!(
                 "there is no action {other}; there are on, off, reboot, status, list, list-status, \
@@ -59,37 +63,44 @@ fn run(options: &Options) -> Outcome {
 }
 
 fn print_status(supervisor: &Supervisor<'_>, plug: &str) -> Outcome {
-    match supervisor.power_state(plug)?.as_str() {
-        "on" => {
+    match supervisor.power_state(plug)? {
+        Power::On => {
             println!("Status: ON");
             Ok(OK)
         }
-        "off" => {
+        Power::Off => {
             println!("Status: OFF");
             Ok(OFF)
         }
-        other => Err(format!("the lab reports the state {other}, neither on nor off")),
     }
 }
 
-/// Performs `on`, `off` or `reboot`, after the configured `delay`.
-fn change_power(supervisor: &Supervisor<'_>, options: &Options, action: &str) -> Result<(), String> {
+/// Waits for the configured `delay`, calls `switch` with the target node, and prints the success.
+fn change_power(options: &Options, switch: impl FnOnce(&str) -> Result<(), String>) -> Result<(), String> {
     let plug = options.plug()?;
     if let Some(delay) = options.get("delay") {
         let seconds: u64 = delay.parse().map_err(|_| format!("delay={delay} is not a number of seconds"))?;
         std::thread::sleep(Duration::from_secs(seconds.min(DELAY_MAX_S)));
     }
-    if action == "reboot" {
-        supervisor.set_power(plug, "off")?;
-        // The node is fenced once it is off. Failing to power it on again is only a warning.
-        if let Err(reason) = supervisor.set_power(plug, "on") {
-            eprintln!("WARNING: {plug} is off, but did not come on again: {reason}");
-        }
-    } else {
-        supervisor.set_power(plug, action)?;
-    }
-    println!("Success: {plug} {action}");
+    switch(plug)?;
+    println!("Success: {plug} {}", options.action());
     Ok(())
+}
+
+/// The power state of a node. It is displayed as the word that the supervisor's protocol uses.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Power {
+    On,
+    Off,
+}
+
+impl fmt::Display for Power {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Power::On => "on",
+            Power::Off => "off",
+        })
+    }
 }
 
 /// A client of the lab's supervisor.
@@ -102,13 +113,25 @@ impl Supervisor<'_> {
         Ok(self.request("list")?.split_ascii_whitespace().map(str::to_owned).collect())
     }
 
-    /// `on` or `off`.
-    fn power_state(&self, plug: &str) -> Result<String, String> {
-        self.request(&format!("status {plug}"))
+    fn power_state(&self, plug: &str) -> Result<Power, String> {
+        match self.request(&format!("status {plug}"))?.as_str() {
+            "on" => Ok(Power::On),
+            "off" => Ok(Power::Off),
+            other => Err(format!("the lab reports the state {other}, neither on nor off")),
+        }
     }
 
-    /// Switches the power to `on` or `off`, and then confirms the new state with a separate request.
-    fn set_power(&self, plug: &str, new_state: &str) -> Result<(), String> {
+    /// Powers the node off and on. It is fenced once it is off, so failing to power it on again is only a warning.
+    fn reboot(&self, plug: &str) -> Result<(), String> {
+        self.set_power(plug, Power::Off)?;
+        if let Err(reason) = self.set_power(plug, Power::On) {
+            eprintln!("WARNING: {plug} is off, but did not come on again: {reason}");
+        }
+        Ok(())
+    }
+
+    /// Switches the power, and then confirms the new state with a separate request.
+    fn set_power(&self, plug: &str, new_state: Power) -> Result<(), String> {
         self.request(&format!("{new_state} {plug}"))?;
         match self.power_state(plug)? {
             state if state == new_state => Ok(()),
@@ -120,7 +143,7 @@ impl Supervisor<'_> {
     fn request(&self, line: &str) -> Result<String, String> {
         let path = self.socket;
         let io_error =
-            |error: std::io::Error| format!("no answer from the lab's supervisor at {path}: {error}");
+            |error: std::io::Error| format!("no response from the lab's supervisor at {path}: {error}");
         let mut stream = UnixStream::connect(path).map_err(|error| {
             format!("cannot reach the lab's supervisor at {path}: {error}; is this a node of a lab?")
         })?;
@@ -132,7 +155,7 @@ impl Supervisor<'_> {
         match response.trim_end().split_once(' ') {
             Some(("ok", rest)) => Ok(rest.to_owned()),
             Some(("error", text)) => Err(text.to_owned()),
-            _ => Err(format!("the lab's supervisor answered {response:?}")),
+            _ => Err(format!("the lab's supervisor responded with {response:?}")),
         }
     }
 }

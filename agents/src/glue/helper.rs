@@ -11,6 +11,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 const DEFAULT_STANDBY_WAIT_S: u64 = 15;
+/// A longer `standby_wait_time` is cut to this.
 const STANDBY_WAIT_MAX_S: u64 = 3600;
 /// The exit code of `ping` if there was no reply. Other errors, such as a local network failure, prove nothing.
 const PING_NO_REPLY: i32 = 1;
@@ -43,14 +44,16 @@ fn perform(action: &str, options: &Options) -> Outcome {
     }
 }
 
-/// Succeeds if the target answers at none of its addresses. Otherwise it fails, on a standby node after a wait.
+/// Succeeds if no address in `dead_check_target` replies to a ping. Fails if one may be alive, or if there is none to
+/// ping. Unless this node runs the main service, it waits `standby_wait_time` before it fails. That delays the next
+/// device, so the node with the service fences first.
 fn confirm_down(options: &Options) -> Outcome {
     let host = options.plug()?;
     let addresses = options.get("dead_check_target").unwrap_or_default();
     let addresses: Vec<&str> = addresses.split([' ', ',']).filter(|address| !address.is_empty()).collect();
     let reason = if addresses.is_empty() {
         "no dead_check_target is set".to_owned()
-    } else if let Some(address) = find_alive(&addresses)? {
+    } else if let Some(address) = first_possibly_alive(&addresses)? {
         format!("{address} answers")
     } else {
         return Ok(OK);
@@ -61,8 +64,9 @@ fn confirm_down(options: &Options) -> Outcome {
     Err(format!("{host} is not known to be down ({reason}); the next device must fence it"))
 }
 
-/// Pings all addresses in parallel, and returns the first that is not known to be down.
-fn find_alive<'a>(addresses: &[&'a str]) -> Result<Option<&'a str>, String> {
+/// Pings all addresses in parallel, and returns the first that is not known to be down: it has replied, or `ping` has
+/// failed for a reason other than a missing reply.
+fn first_possibly_alive<'a>(addresses: &[&'a str]) -> Result<Option<&'a str>, String> {
     let pings = addresses.iter().copied().map(spawn_ping).collect::<Result<Vec<_>, _>>()?;
     let mut alive = None;
     for (&address, mut ping) in addresses.iter().zip(pings) {

@@ -115,7 +115,9 @@ fn status(disks: &[String], node: &str) -> Outcome {
     Ok(if has_pill { OFF } else { OK })
 }
 
-/// Writes `command` to the target's slot. For a poison pill, it waits `delay` before and `msgwait` afterwards.
+/// Writes `command` to the target's slot. For a poison pill, it first waits `delay`. Afterwards it waits the longest
+/// `msgwait` of the disks that were written, which is the time within which the target has either read the pill or been
+/// reset by its watchdog.
 fn send(disks: &[String], options: &Options, command: Command) -> Outcome {
     let node = options.plug()?.to_owned();
     let delay_s: u32 =

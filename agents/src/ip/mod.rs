@@ -30,9 +30,6 @@ use packet::Announcer;
 use params::{AddressLocation, Params};
 use raw::Mac;
 
-/// The limit for `arp_count_refresh`.
-const REFRESH_COUNT_MAX: u32 = 100;
-
 pub fn run(action: &str, env: &Env) -> Outcome {
     match action {
         "meta-data" => {
@@ -131,12 +128,13 @@ fn monitor(env: &Env) -> Outcome {
             link.name
         )));
     }
-    let refresh_count = env.number("arp_count_refresh", 0)?;
+    let refresh_count = params::read_refresh_count(env)?;
     if refresh_count > 0
         && let Some(mac) = link.mac
     {
         let announcer = open_announcer(link, ip, mac)?;
-        for _ in 0..refresh_count.min(REFRESH_COUNT_MAX) {
+        for _ in 0..refresh_count {
+            // Sending fails without a carrier, which is not a failure of the address.
             let _ = announcer.announce();
         }
     }

@@ -38,6 +38,8 @@ const LABEL_CHARS_MAX: usize = 15;
 const BROADCAST_PREFIX_MAX: u8 = 30;
 const DEFAULT_ARP_INTERVAL_MS: u32 = 200;
 const DEFAULT_ARP_COUNT: u32 = 5;
+/// The most announcements that one monitor sends.
+const REFRESH_COUNT_MAX: u32 = 100;
 /// The values of `arp_sender` that are accepted. None of these programs is run.
 const ARP_SENDERS: &[&str] = &["send_arp", "ipoibarping", "iputils_arping", "libnet_arping"];
 
@@ -75,7 +77,8 @@ impl Broadcast {
     }
 }
 
-/// The validated parameters, which the metadata describe. A field names its parameter where the names differ.
+/// The validated parameters of a start; the metadata describe them. If a field is named differently from its
+/// parameter, its comment gives the parameter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Params {
     pub ip: IpAddr,
@@ -88,10 +91,8 @@ pub struct Params {
     pub lvs_support: bool,
     pub arp_interval_ms: u32,
     pub arp_count: u32,
-    pub arp_count_refresh: u32,
     /// `arp_bg`.
     pub arp_background: bool,
-    pub flush_routes: bool,
     /// `run_arping`.
     pub collision_check: bool,
     pub no_dad: bool,
@@ -145,6 +146,8 @@ impl Params {
             return Err(Failure::configured("arp_interval and arp_count must be greater than 0"));
         }
         let preferred_s = read_preferred_lifetime(env)?;
+        // Only the monitor uses this, but a start or a validation must refuse an invalid value.
+        read_refresh_count(env)?;
         Ok(Params {
             ip,
             nic,
@@ -154,15 +157,18 @@ impl Params {
             lvs_support: env.flag("lvs_support", false),
             arp_interval_ms,
             arp_count,
-            arp_count_refresh: env.number("arp_count_refresh", 0)?,
             arp_background: env.flag("arp_bg", true),
-            flush_routes: env.flag("flush_routes", false),
             collision_check: env.flag("run_arping", false),
             no_dad: env.flag("nodad", false),
             no_prefix_route: env.flag("noprefixroute", false),
             preferred_s,
         })
     }
+}
+
+/// Reads `arp_count_refresh`, the number of announcements that a monitor sends, and cuts it to [`REFRESH_COUNT_MAX`].
+pub fn read_refresh_count(env: &Env) -> Result<u32, Failure> {
+    Ok(env.number("arp_count_refresh", 0)?.min(REFRESH_COUNT_MAX))
 }
 
 /// Reads `preferred_lft` in seconds; `None` means forever.

@@ -9,12 +9,9 @@ use std::net::IpAddr;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+use rhapsody_host::Process;
 use rustix::fs::{FlockOperation, flock};
-use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
-
-// Fields of /proc/PID/stat, as proc(5) numbers them.
-const FIELD_AFTER_NAME: usize = 3;
-const FIELD_START_TIME: usize = 22;
+use rustix::process::Signal;
 
 pub fn path(tmp_dir: &Path, ip: IpAddr, nic: &str) -> PathBuf {
     tmp_dir.join(format!("rhapsody-announce-{ip}-{nic}"))
@@ -27,38 +24,27 @@ pub fn claim(path: &Path) -> io::Result<Option<File>> {
     if flock(&file, FlockOperation::NonBlockingLockExclusive).is_err() {
         return Ok(None);
     }
-    let pid = rustix::process::getpid();
-    let started = start_time(pid).ok_or_else(|| io::Error::other("no start time in /proc"))?;
+    let process =
+        Process::of(std::process::id()).ok_or_else(|| io::Error::other("no start time in /proc"))?;
     file.set_len(0)?;
-    writeln!(file, "{} {started}", pid.as_raw_nonzero())?;
+    writeln!(file, "{process}")?;
     Ok(Some(file))
 }
 
 /// Kills the sender that the file names, and removes the file. The sender sends nothing once the signal is pending. Its
 /// exit is not awaited, because that includes the slow close of a packet socket.
+///
+/// Does nothing if the file is missing or names no process, as when the sender has not written it yet.
 pub fn kill_sender(path: &Path) {
     let Ok(text) = fs::read_to_string(path) else {
         return;
     };
-    let mut words = text.split_ascii_whitespace();
-    let (Some(pid), Some(started)) = (words.next(), words.next()) else {
+    let Ok(sender) = text.parse::<Process>() else {
         return;
     };
-    if let Some(pid) = pid.parse().ok().and_then(Pid::from_raw)
-        && let Ok(process) = pidfd_open(pid, PidfdFlags::empty())
-        // Checked after opening the pidfd, so that the signal cannot reach a process that has reused the pid.
-        && start_time(pid).as_deref() == Some(started)
-    {
-        let _ = pidfd_send_signal(&process, Signal::KILL);
-    }
+    sender.signal(Signal::KILL);
+    // A file that stays behind is harmless, because the next sender overwrites it.
     let _ = fs::remove_file(path);
-}
-
-fn start_time(pid: Pid) -> Option<String> {
-    let stat = fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero())).ok()?;
-    // The process's name is in parentheses, and may itself contain spaces and parentheses.
-    let (_, after_name) = stat.rsplit_once(')')?;
-    after_name.split_ascii_whitespace().nth(FIELD_START_TIME - FIELD_AFTER_NAME).map(str::to_owned)
 }
 
 #[cfg(test)]
