@@ -64,6 +64,15 @@ fn responses_are_matched_to_their_requests() {
 }
 
 #[test]
+fn an_extended_timeout_is_reported_as_it_applied() {
+    let (stream, _silent_core) = UnixStream::pair().unwrap();
+    let hello = Hello { protocol: PROTOCOL, build: "0".into(), name: "n1".into() };
+    let mut client = Client { stream, hello, last_id: 0, timeout: Duration::from_millis(10) };
+    let error = client.request(Request::Wait { timeout_ms: 0 }).unwrap_err();
+    assert!(matches!(error, ClientError::Timeout(timeout) if timeout == WAIT_MARGIN), "{error}");
+}
+
+#[test]
 fn events_are_streamed() {
     let event = |number| {
         Response::Event(Event {
