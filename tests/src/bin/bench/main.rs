@@ -6,8 +6,9 @@
 //! `docs/internals/benchmarks.md` lists the parts. If a row's peer is not installed, the row shows only Rhapsody. The
 //! recorded scheduler cases are measured if DIR contains them.
 //!
-//! `--older PROGRAM,...` compares the part `files`, `api`, `start` or `scheduler` with older builds of `rhapsody` instead
-//! of the peer. `--sizes NODESxRESOURCES,...` sets the clusters of `start`.
+//! `--older PROGRAM,...` compares the part `files`, `api`, `start` or `scheduler` with older builds of `rhapsody`
+//! instead of the peer; without `--only`, the part is `scheduler`.
+//! `--sizes NODESxRESOURCES,...` sets the clusters of `start`.
 
 mod api;
 mod check;
@@ -25,6 +26,7 @@ mod large_input;
 mod live;
 mod machines;
 mod older;
+mod options;
 mod process;
 mod recovery;
 mod rolling;
@@ -35,96 +37,78 @@ mod table;
 mod temp;
 mod witness;
 
-use clusters::Size;
-use std::path::PathBuf;
+use options::{Options, Part};
+use std::process::ExitCode;
 use table::Table;
 
-const DEFAULT_RUNS: usize = 5;
 /// Commands on a file take only milliseconds, so they get this many times more runs.
 const FILE_RUNS_FACTOR: usize = 10;
-/// The parts that `measure_offline` handles.
-const OFFLINE_PARTS: [&str; 5] = ["files", "input", "scheduler", "check", "http"];
+/// The exit code for an invalid command line.
+const USAGE_ERROR: u8 = 2;
 
-struct Options {
-    runs: usize,
-    only: Option<String>,
-    shared: Option<PathBuf>,
-    older: Vec<PathBuf>,
-    sizes: Vec<Size>,
-}
-
-impl Options {
-    /// Reads the command line. Exits if `--sizes` is invalid.
-    fn parse() -> Options {
-        let value = |option: &str| std::env::args().skip_while(|argument| argument != option).nth(1);
-        let Some(sizes) = start::parse_sizes(value("--sizes").as_deref().unwrap_or(start::DEFAULT_SIZES))
-        else {
-            eprintln!("Error: --sizes takes nodes and resources, such as {}", start::DEFAULT_SIZES);
-            std::process::exit(2);
-        };
-        Options {
-            runs: value("--runs").and_then(|runs| runs.parse().ok()).unwrap_or(DEFAULT_RUNS),
-            only: value("--only"),
-            shared: value("--shared").map(PathBuf::from),
-            older: value("--older").iter().flat_map(|list| list.split(',')).map(PathBuf::from).collect(),
-            sizes,
+fn main() -> ExitCode {
+    match Options::parse(std::env::args().skip(1)).and_then(|options| measure(&options)) {
+        Ok(table) => {
+            println!("{table}");
+            ExitCode::SUCCESS
+        }
+        Err(error) => {
+            eprintln!("Error: {error}");
+            ExitCode::from(USAGE_ERROR)
         }
     }
-
-    fn selects(&self, part: &str) -> bool {
-        self.only.as_deref().is_none_or(|only| only == part)
-    }
-
-    fn selects_live_parts(&self) -> bool {
-        self.only.as_deref().is_none_or(|only| !OFFLINE_PARTS.contains(&only))
-    }
 }
 
-fn main() {
-    let options = Options::parse();
+/// Measures the selected parts. If no lab can run here, those that need one are skipped with a message.
+fn measure(options: &Options) -> Result<Table, String> {
     let mut table = Table::default();
-    if !options.older.is_empty() {
-        measure_beside_older(&mut table, &options);
-    } else {
-        measure_offline(&mut table, &options);
-        if options.selects_live_parts() && rhapsody_tests::can_run_live() {
-            measure_live(&mut table, &options);
+    if options.older.is_empty() {
+        measure_offline(&mut table, options);
+        if options.only.is_none_or(Part::needs_lab) && rhapsody_tests::can_run_live() {
+            measure_live(&mut table, options);
         }
+    } else {
+        measure_beside_older(&mut table, options)?;
     }
-    println!("{table}");
+    Ok(table)
 }
 
-fn measure_beside_older(table: &mut Table, options: &Options) {
+/// Fails if the selected part cannot be compared with older builds.
+fn measure_beside_older(table: &mut Table, options: &Options) -> Result<(), String> {
     let Options { runs, older, sizes, .. } = options;
-    match options.only.as_deref() {
-        Some("files") => older::measure_files(table, runs * FILE_RUNS_FACTOR, older),
-        Some("api") => api::measure_beside_older(table, *runs, older),
-        Some("start") => older.iter().for_each(|older| start::measure(table, *runs, sizes, Some(older))),
-        _ => older.iter().for_each(|older| scheduler::measure_beside_older(table, *runs, older)),
+    match options.only.unwrap_or(Part::Scheduler) {
+        Part::Files => older::measure_files(table, runs * FILE_RUNS_FACTOR, older),
+        Part::Api => api::measure_beside_older(table, *runs, older),
+        Part::Start => older.iter().for_each(|older| start::measure(table, *runs, sizes, Some(older))),
+        Part::Scheduler => {
+            older.iter().for_each(|older| scheduler::measure_beside_older(table, *runs, older))
+        }
+        _ => return Err("--older works only with the parts files, api, start and scheduler".to_owned()),
     }
+    Ok(())
 }
 
 /// Measures the parts that work without a lab. `check` has one more row if a lab can run.
 fn measure_offline(table: &mut Table, options: &Options) {
     let runs = options.runs;
-    if options.selects("files") {
+    if options.selects(Part::Files) {
         empty_cib::measure(table, runs * FILE_RUNS_FACTOR);
         crm::measure(table, runs * FILE_RUNS_FACTOR);
         commands::measure(table, runs * FILE_RUNS_FACTOR);
     }
-    if options.selects("input") {
+    if options.selects(Part::Input) {
         large_input::measure(table, runs);
     }
-    if options.selects("scheduler") {
+    if options.selects(Part::Scheduler) {
         scheduler::measure(table, runs, options.shared.as_deref());
     }
-    if options.selects("check") {
+    if options.selects(Part::Check) {
         check::measure(table, runs);
         if rhapsody_tests::can_run_live() {
             check::measure_round(table);
         }
     }
-    if options.selects("http") {
+    if options.selects(Part::Http) {
         http_check::measure(table, runs);
     }
 }
@@ -132,45 +116,45 @@ fn measure_offline(table: &mut Table, options: &Options) {
 /// Measures the parts that need a lab.
 fn measure_live(table: &mut Table, options: &Options) {
     let runs = options.runs;
-    let stacks = live::Stacks { ours: options.selects("ours"), peer: options.selects("peer") };
+    let stacks = live::Stacks { ours: options.selects(Part::Ours), peer: options.selects(Part::Peer) };
     live::measure(table, runs, stacks);
-    if options.selects("engines") {
+    if options.selects(Part::Engines) {
         engines::measure(table, runs);
     }
-    if options.selects("split") {
+    if options.selects(Part::Split) {
         witness::measure_split(table, runs);
     }
-    if options.selects("watchdog") {
+    if options.selects(Part::Watchdog) {
         witness::measure_watchdog(table, runs);
     }
-    if options.selects("recovery") {
+    if options.selects(Part::Recovery) {
         recovery::measure(table, runs);
     }
-    if options.selects("detection") {
+    if options.selects(Part::Detection) {
         detection::measure_failovers(table, runs);
     }
-    if options.selects("pauses") {
+    if options.selects(Part::Pauses) {
         detection::measure_pauses(table, runs);
     }
-    if options.selects("start") {
+    if options.selects(Part::Start) {
         start::measure(table, runs, &options.sizes, None);
     }
-    if options.selects("churn") {
+    if options.selects(Part::Churn) {
         churn::measure(table);
     }
-    if options.selects("rolling") {
+    if options.selects(Part::Rolling) {
         rolling::measure(table, runs);
     }
-    if options.selects("api") {
+    if options.selects(Part::Api) {
         api::measure(table, runs);
     }
-    if options.selects("console") {
+    if options.selects(Part::Console) {
         console::measure(table, runs);
     }
     // `machines` includes the reboots.
-    if options.selects("machines") {
+    if options.selects(Part::Machines) {
         machines::measure(table, runs);
-    } else if options.selects("reboots") {
+    } else if options.selects(Part::Reboots) {
         machines::measure_reboots(table, runs);
     }
 }
