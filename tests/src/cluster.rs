@@ -23,7 +23,7 @@ pub struct Cluster {
     /// The name of the lab, not that of the cluster.
     name: String,
     nodes: Vec<String>,
-    /// Keeps a second test run from replacing a lab of this name. The test harness runs one lab for each core.
+    /// Keeps a second test run from replacing a lab of this name.
     _lock: File,
 }
 
@@ -33,9 +33,10 @@ impl Cluster {
         Cluster::boot_with(name, count, &[])
     }
 
-    /// Like `boot`, with further options of `lab up`.
+    /// Like `boot`, with further options of `lab up`. Unless they include `--token` or `--bare`, the lab gets a `token`
+    /// timeout of one second.
     pub fn boot_with(name: &str, count: usize, options: &[&str]) -> Cluster {
-        // Tests wait for lost nodes, and the default of `cluster setup` would more than double that time.
+        // Many tests wait until a lost node is detected, which takes over twice as long with the default timeout.
         let has_token = options.iter().any(|option| ["--token", "--bare"].contains(option));
         let token: &[&str] = if has_token { &[] } else { &["--token", "1000"] };
         Cluster::boot_with_defaults(name, count, &[options, token].concat())
@@ -133,7 +134,8 @@ impl Cluster {
         })
     }
 
-    /// Waits until `node` reports `resource` as started on one node other than `not_on`, and returns that node.
+    /// Waits until `node` reports `resource` as started on one node other than `not_on`, and returns that node. An
+    /// empty `not_on` accepts any node.
     pub fn started_elsewhere(&self, node: &str, resource: &str, not_on: &str) -> String {
         let what = format!("{resource} runs, but not on {not_on}");
         let view = self.see(node, &what, START_TIMEOUT_S, |view| {

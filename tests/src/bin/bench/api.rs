@@ -22,6 +22,7 @@ const REQUESTS: f64 = 100_000.0;
 const WRK_RUNS_MAX: usize = 100;
 
 pub fn measure(table: &mut Table, runs: usize) {
+    // The result of the installation is ignored: `has` reports a missing wrk, and without pcsd the rows have no peer.
     let _ = Command::new(tree().join("tests/setup/packages")).args(["--only", "wrk", "curl", "pcs"]).status();
     if !has("wrk") {
         return;
@@ -38,6 +39,7 @@ pub fn measure(table: &mut Table, runs: usize) {
 pub fn measure_beside_older(table: &mut Table, runs: usize, older: &[PathBuf]) {
     const ROUTES: [&str; 3] = ["/remote/check_auth", "/v1/resources/r1", "/v1/cluster"];
     let programs = [&[bin_dir().join("rhapsody")], older].concat();
+    // The samples, by program and then by route. The first program is the current build.
     let mut rates = vec![ROUTES.map(|_| Vec::new()); programs.len()];
     for _ in 0..runs {
         for (program, rates) in programs.iter().zip(&mut rates) {
@@ -81,7 +83,8 @@ fn add_rates(table: &mut Table, runs: usize, ours: &Server, peer: PeerRates) {
 }
 
 fn add_latencies(table: &mut Table, runs: usize, ours: &Server) {
-    // The first requests wait while the other connections are set up, which decides the p99 of a short run.
+    // The first requests are slow, because they wait while the other connections are set up. In a short run they are
+    // numerous enough to determine the 99th percentile, so only the long run has a target.
     for (seconds, target) in [(30, "< 10 ms"), (3, "")] {
         let load = Load { seconds, ..HEAVY_LOAD };
         let p99_ms = (0..runs).map(|_| ours.run_wrk("/v1/cluster", load).p99_ms).collect();
@@ -119,7 +122,7 @@ impl Summary {
         Summary {
             requests: number(field("requests in", 0)),
             requests_per_second: number(field("Requests/sec", 1)),
-            p99_ms: p99_ms.unwrap_or(f64::NAN),
+            p99_ms: p99_ms.expect("wrk prints the latency in us, ms or s"),
         }
     }
 }

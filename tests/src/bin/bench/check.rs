@@ -9,10 +9,11 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// The DC runs its first round two minutes after its pcsd starts. By this time, all nodes have finished their
-/// predictions.
+/// The time from the boot of the lab until all nodes have finished the first round of pcsd's background check. The DC
+/// begins that round two minutes after its pcsd starts.
 const FIRST_ROUND_OVER: Duration = Duration::from_secs(170);
-/// The time for the prediction that follows a configuration change, which is not part of a round.
+/// pcsd also makes a prediction after each configuration change. The measurement begins this long after the setup, so
+/// that it does not include that work.
 const PREDICTION_WAIT: Duration = Duration::from_secs(15);
 
 pub fn measure(table: &mut Table, runs: usize) {
@@ -60,6 +61,7 @@ fn measure_growth(table: &mut Table, runs: usize, file: &Path) {
     table.add("cluster check, 300 unrelated resources on 3 nodes; 30 of them", "ms", "ratio 15", many, few);
 }
 
+/// Returns the processor time of each successful run of `cluster check` on `file`.
 fn check_processor_ms(file: &Path, runs: usize) -> Vec<f64> {
     let program = bin_dir().join("rhapsody");
     let path: &str = &file.to_string_lossy();
@@ -85,7 +87,8 @@ fn cib_of_unrelated_resources(count: usize) -> String {
     empty_cluster.replace("</resources>", &format!("{resources}</resources>"))
 }
 
-/// Measures one of pcsd's background rounds of probes, comparisons and predictions.
+/// Measures the first round of pcsd's background check: its probes, comparisons and predictions. Each node contributes
+/// one sample, which is the processor time that its pcsd uses between the setup and the end of the round.
 pub fn measure_round(table: &mut Table) {
     let began = Instant::now();
     let lab = Cluster::start("round", 3, &[]);
@@ -96,9 +99,10 @@ pub fn measure_round(table: &mut Table) {
     std::thread::sleep(PREDICTION_WAIT);
     assert!(!has_run_round(&lab), "the setup took so long that the round is over");
 
-    let before: Vec<f64> = lab.nodes().iter().map(|node| pcsd_ms(&lab, node)).collect();
+    let before: Vec<f64> = lab.nodes().iter().map(|node| pcsd_processor_ms(&lab, node)).collect();
     std::thread::sleep(FIRST_ROUND_OVER.saturating_sub(began.elapsed()));
-    let used = lab.nodes().iter().zip(before).map(|(node, before)| pcsd_ms(&lab, node) - before).collect();
+    let used =
+        lab.nodes().iter().zip(before).map(|(node, before)| pcsd_processor_ms(&lab, node) - before).collect();
     assert!(has_run_round(&lab), "no round has run");
     let label = "one background round of the check, 3 nodes with 30 resources, processor time on each node";
     table.add_without_peer(label, "ms", "1000 ms", used);
@@ -120,7 +124,7 @@ fn has_run_round(lab: &Cluster) -> bool {
 }
 
 /// The processor time that a node's pcsd and its children have used so far: fields 14 to 17 of its `stat` file.
-fn pcsd_ms(lab: &Cluster, node: &str) -> f64 {
+fn pcsd_processor_ms(lab: &Cluster, node: &str) -> f64 {
     let script = "awk -v hz=$(getconf CLK_TCK) '{ print ($14 + $15 + $16 + $17) * 1000 / hz }' \
                   /proc/$(pidof -s rhapsody-pcsd)/stat";
     lab.ok(node, script).trim().parse().expect("awk prints a number")

@@ -23,10 +23,14 @@ struct Memory {
 }
 
 pub fn measure(table: &mut Table) {
-    let changes = std::env::var("CHANGES").ok().and_then(|text| text.parse().ok()).unwrap_or(CHANGES);
+    let changes = match std::env::var("CHANGES") {
+        Ok(text) if !text.is_empty() => text.parse::<usize>().expect("CHANGES is a number"),
+        _ => CHANGES,
+    };
     let lab = start_cluster();
     let token = lab.ok("n1", "rhapsody token create bench scope=write").trim().to_owned();
-    // The memory after a fifth of the changes, which is shown in the peer's column.
+    // Each daemon is compared with itself after a fifth of the changes. That figure takes the peer's column, so a
+    // ratio above 1 means that the memory has grown since then.
     let mut baseline = None;
     for done in (0..changes).step_by(CHANGES_PER_CURL) {
         if baseline.is_none() && done >= changes / 5 {

@@ -62,7 +62,6 @@ fn times_ms(program: &Path, file: &Path, cib: &str, line: &str, runs: usize) -> 
     for run in 0..=runs {
         temp::write(file, cib);
         let Some(ms) = wall_ms(&mut command) else {
-            println!("{} -f FILE {line} does not succeed", program.display());
             return Vec::new();
         };
         // The first run fills caches and is not counted.

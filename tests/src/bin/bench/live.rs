@@ -71,7 +71,7 @@ fn measure_stack(stack: &dyn Stack, runs: usize) -> Figures {
         figures.start_ms.push(start_ms(stack));
         stack.settle();
         for _ in 0..STATUS_SAMPLES_PER_RUN {
-            figures.status_ms.extend(status_ms(stack));
+            figures.status_ms.push(status_ms(stack));
         }
         figures.memory_mib.push(memory_mib(stack));
     }
@@ -91,7 +91,7 @@ fn measure_native_moves(stack: &Ours, runs: usize) -> Vec<f64> {
     outages
 }
 
-/// Moves `address` by putting its holder into standby, and then ends the standby.
+/// Moves `address` by putting its holder into standby, and returns the longest outage. Ends the standby afterwards.
 fn move_outage_ms(stack: &dyn Stack, holder: &str, address: &str) -> Option<f64> {
     let probe = stack.lab().probe(address, MOVE_PROBE_SECONDS);
     stack.standby(holder);
@@ -100,7 +100,7 @@ fn move_outage_ms(stack: &dyn Stack, holder: &str, address: &str) -> Option<f64>
     outage
 }
 
-/// Cuts the power of the node that holds the address, and then boots it again.
+/// Cuts the power of the node that holds the address, and returns the longest outage. Boots the node afterwards.
 fn crash_outage_ms(stack: &dyn Stack) -> Option<f64> {
     let holder = stack.holder();
     let (address, seconds) = (VIP.to_string(), CRASH_PROBE_SECONDS.to_string());
@@ -110,6 +110,7 @@ fn crash_outage_ms(stack: &dyn Stack) -> Option<f64> {
 }
 
 /// Parses `longest outage N ms` from a probe's output. N is 0 if no gap exceeded the probe's threshold of 25 ms.
+/// Returns `None` if the probe printed no such line; the row then has one sample fewer.
 fn parse_longest_outage(output: &str) -> Option<f64> {
     let line = output.lines().rfind(|line| line.starts_with("longest outage"))?;
     line.split_whitespace().nth(2)?.parse().ok()
@@ -143,7 +144,7 @@ impl AddressWatcher {
     fn start(lab: &Cluster, node: &str, sender: Sender<Instant>) -> AddressWatcher {
         let mut lab_exec = lab.spawn(node, "echo $$; exec timeout 120 ip monitor address");
         let mut lines = lab_exec.stdout.take().map(BufReader::new).expect("its output is piped").lines();
-        let pid = lines.next().and_then(Result::ok).unwrap_or_default();
+        let pid = lines.next().and_then(Result::ok).expect("the shell prints its process id");
         let address = VIP.to_string();
         thread::spawn(move || {
             if lines.map_while(Result::ok).any(|line| line.contains(&address)) {
@@ -160,11 +161,11 @@ impl AddressWatcher {
 }
 
 /// Times the status command from inside n1, so that entering the node does not count.
-fn status_ms(stack: &dyn Stack) -> Option<f64> {
+fn status_ms(stack: &dyn Stack) -> f64 {
     let command = stack.status_command();
     let script = format!("s=$(date +%s%N); {command} >/dev/null 2>&1; e=$(date +%s%N); echo $((e-s))");
-    let ns: f64 = stack.lab().ok("n1", &script).trim().parse().ok()?;
-    Some(ns / 1e6)
+    let ns: f64 = stack.lab().ok("n1", &script).trim().parse().expect("the script prints nanoseconds");
+    ns / 1e6
 }
 
 /// The proportional set size of all daemons of a stack on n1.

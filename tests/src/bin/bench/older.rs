@@ -11,16 +11,9 @@ use std::process::{Command, Stdio};
 
 /// Adds a row for each command, beside the fastest of the `older` programs.
 pub fn measure_files(table: &mut Table, runs: usize, older: &[PathBuf]) {
-    let mut add_row = |name: &str, cib: &str, line: &str| {
-        let ours = bin_dir().join("rhapsody");
-        let programs: Vec<&Path> = [&ours].into_iter().chain(older).map(PathBuf::as_path).collect();
-        let mut times = times_ms(&programs, cib, line, runs).into_iter();
-        let ours = times.next().unwrap_or_default();
-        let by_median = |a: &Vec<f64>, b: &Vec<f64>| {
-            median(a).unwrap_or_default().total_cmp(&median(b).unwrap_or_default())
-        };
-        let fastest = times.filter(|times| !times.is_empty()).min_by(by_median).unwrap_or_default();
-        table.add(&format!("{line}, {name}"), "ms", "ratio 1", ours, fastest);
+    let mut add_row = |cib_name: &str, cib: &str, line: &str| {
+        let (ours, fastest_older) = compare(older, cib, line, runs);
+        table.add(&format!("{line}, {cib_name}"), "ms", "ratio 1", ours, fastest_older);
     };
     for line in empty_cib::COMMANDS {
         add_row("empty", empty_cib::EMPTY_CIB, line);
@@ -33,6 +26,18 @@ pub fn measure_files(table: &mut Table, runs: usize, older: &[PathBuf]) {
     for line in crm::COMMANDS {
         add_row("300 probed resources", &probed, &format!("crm {line}"));
     }
+}
+
+/// Returns our times for the command `line`, and those of the older program with the lowest median. An older program
+/// that never succeeds, as when it lacks the command, is left out.
+fn compare(older: &[PathBuf], cib: &str, line: &str, runs: usize) -> (Vec<f64>, Vec<f64>) {
+    let our_program = bin_dir().join("rhapsody");
+    let programs: Vec<&Path> = [&our_program].into_iter().chain(older).map(PathBuf::as_path).collect();
+    let mut times_by_program = times_ms(&programs, cib, line, runs);
+    let ours = times_by_program.remove(0);
+    let with_medians = times_by_program.into_iter().filter_map(|times| Some((median(&times)?, times)));
+    let fastest = with_medians.min_by(|(a, _), (b, _)| a.total_cmp(b));
+    (ours, fastest.map(|(_, times)| times).unwrap_or_default())
 }
 
 /// Returns, for each program, the times of its successful runs on a fresh copy of `cib`.

@@ -1,4 +1,7 @@
 //! Measures one run of a program on this machine: its wall time, or its processor time and peak memory.
+//!
+//! A run that fails is reported on stderr and yields no figure, so callers can leave it out of their row and continue. A
+//! program that cannot be started yields none either, without a message, because the peers need not be installed.
 
 use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
 use std::path::Path;
@@ -23,7 +26,12 @@ const SAMPLE_PAUSE_MIN: Duration = Duration::from_micros(500);
 pub fn wall_ms(command: &mut Command) -> Option<f64> {
     let began = Instant::now();
     let status = command.stdout(Stdio::null()).stderr(Stdio::null()).status().ok()?;
-    status.success().then(|| began.elapsed().as_secs_f64() * 1000.0)
+    let elapsed = began.elapsed();
+    if !status.success() {
+        eprintln!("not measured: {command:?} failed ({status})");
+        return None;
+    }
+    Some(elapsed.as_secs_f64() * 1000.0)
 }
 
 /// What one process has used, without its children.
@@ -62,7 +70,11 @@ pub fn usage(program: &Path, args: &[&str]) -> Option<Usage> {
         let has_exited = waitid(WaitId::Pid(pid), options).ok()?.is_some();
         usage.sample(child.id());
         if has_exited {
-            return child.wait().ok()?.success().then_some(usage);
+            let status = child.wait().ok()?;
+            if !status.success() {
+                eprintln!("not measured: {} {} failed ({status})", program.display(), args.join(" "));
+            }
+            return status.success().then_some(usage);
         }
         if usage.processor_ms >= CPU_LIMIT_MS || began.elapsed() > WALL_LIMIT {
             let _ = child.kill();

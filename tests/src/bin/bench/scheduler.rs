@@ -93,8 +93,10 @@ fn measure_sizes(table: &mut Table, runs: usize, programs: &Programs, mode: Mode
 }
 
 impl Programs {
-    /// Returns our runs and the peer's. `killed_peer` is a run on a smaller input that reached a limit. It counts as the
-    /// peer's first run, and so uses up its budget.
+    /// Returns our successful runs and the peer's. The peer runs only until it has used up `PEER_BUDGET_MS`.
+    ///
+    /// `killed_peer` is set if the peer was killed at a limit on a smaller input. It would reach the limit again, so
+    /// that run is reused as a lower bound. Its time counts against the budget, which keeps the peer from running.
     fn run_alternately(
         &self,
         runs: usize,
