@@ -1,7 +1,7 @@
 //! The codes of all messages, each with its class.
 //!
-//! A message can only be made with a constant of this table. The class belongs to the code and is not serialized,
-//! so it is also known for a report from an older node.
+//! The functions of [`crate::messages`] take their codes from this table. The class belongs to the code and is not
+//! serialized, so it is also known for a report from an older node.
 
 /// The kind of fault that a message describes when it is an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

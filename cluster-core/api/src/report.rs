@@ -62,7 +62,8 @@ impl Message {
         Message { code: code.as_str().to_owned(), message: text.into(), payload: Map::new() }
     }
 
-    /// The class of its code. A code that this version does not know can only come from another node.
+    /// The class of its code. A code that this version does not know can only come from another node, and therefore
+    /// counts as [`Class::PeerFailed`].
     pub fn class(&self) -> Class {
         code::ALL.iter().find(|(code, _)| *code == self.code).map_or(Class::PeerFailed, |(_, class)| *class)
     }

@@ -1,5 +1,9 @@
-//! Recognises the deliberate differences from Pacemaker, which `docs/compatibility.md` lists. Each deviation is
-//! recognised by a flaw in the judge's own transition, and excuses only the actions that follow from that flaw.
+//! Recognises the deliberate differences from Pacemaker, which `docs/compatibility.md` lists under the same names.
+//!
+//! In a few situations a judge (a version of `crm_simulate`) schedules something unsafe or impossible, and our
+//! scheduler does not. Such a case must not count as a failure, but it must not hide an unrelated difference either. So
+//! each check below first looks for the flaw in the judge's transition, and then requires that every differing action
+//! can be attributed to that flaw.
 
 use crate::cib::Cib;
 use crate::decision::{Decision, Label};
@@ -7,6 +11,7 @@ use crate::links::{self, Link};
 use crate::placement::{self, Instance};
 use std::collections::BTreeSet;
 
+/// A guarantee of our scheduler. Each variant describes how the judge violates it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Deviation {
     /// The judge stops or demotes a resource, although one that is ordered after it stays active.
@@ -57,12 +62,16 @@ struct Difference<'a> {
 }
 
 impl Difference<'_> {
+    /// Whether the judge stops or demotes a primitive that an active resource still needs, we do not, and only that
+    /// primitive and those ordered with it have differing actions.
     fn judge_breaks_order(&self) -> bool {
-        let by_judge = stopped_below_dependent(self.cib, &self.orders, self.theirs);
-        let by_us = stopped_below_dependent(self.cib, &self.orders, self.ours);
+        let by_judge = taken_down_while_needed(self.cib, &self.orders, self.theirs);
+        let by_us = taken_down_while_needed(self.cib, &self.orders, self.ours);
         self.is_confined_to(&by_judge - &by_us)
     }
 
+    /// Whether the judge leaves two primitives on one node against a `-INFINITY` colocation, and we avoid that merely by
+    /// omitting actions on them, or on those ordered with them.
     fn judge_breaks_anti_colocation(&self) -> bool {
         if !self.only_ours.is_empty() {
             return false;
@@ -73,12 +82,15 @@ impl Difference<'_> {
         self.is_confined_to(&by_judge - &by_us)
     }
 
+    /// Whether the only difference is that the judge announces changes to a clone that it does not schedule.
     fn judge_notifies_falsely(&self) -> bool {
         self.only_ours.is_empty()
             && !self.only_theirs.is_empty()
             && self.only_theirs.iter().all(|action| is_false_notification(action, self.theirs))
     }
 
+    /// Whether the only differing actions are starts and migrations of resources that we migrate during a demotion. A
+    /// migration also stops the resource on its old node, so both sides have that stop.
     fn judge_restarts_instead_of_migrating(&self) -> bool {
         !self.only_ours.is_empty()
             && self.all_differing(|action| {
@@ -87,12 +99,14 @@ impl Difference<'_> {
             })
     }
 
+    /// Whether we only run more actions than the judge, all on resources for which it has an action that can never run.
+    /// Our additional actions are not excused if we take down a primitive that an active resource needs.
     fn judge_is_stuck(&self) -> bool {
         let has_stuck_action =
             |resource: &str| self.theirs.stuck.iter().any(|stuck| stuck.resource == resource);
         self.only_theirs.is_empty()
             && !self.only_ours.is_empty()
-            && stopped_below_dependent(self.cib, &self.orders, self.ours).is_empty()
+            && taken_down_while_needed(self.cib, &self.orders, self.ours).is_empty()
             && self.only_ours.iter().all(|action| has_stuck_action(&action.resource))
     }
 
@@ -106,7 +120,8 @@ impl Difference<'_> {
             })
     }
 
-    /// Whether every differing action is on one of these primitives, or on one that orders connect to them.
+    /// Whether every differing action is on one of these primitives, or on one that orders connect to them. False
+    /// if `primitives` is empty, because there is then no flaw to explain the difference.
     fn is_confined_to(&self, primitives: BTreeSet<&str>) -> bool {
         let affected = links::connected(primitives, &self.orders);
         !affected.is_empty() && self.all_differing(|action| affected.contains(action.resource.as_str()))
@@ -128,8 +143,9 @@ fn is_false_notification(action: &Label, decision: &Decision) -> bool {
     change.is_some_and(|change| !decision.contains_on_any_node(&action.resource, change))
 }
 
-/// The primitives that go down on a node while one that is ordered after them stays there.
-fn stopped_below_dependent<'a>(cib: &Cib, orders: &'a [Link], decision: &Decision) -> BTreeSet<&'a str> {
+/// The primitives that `decision` stops on a node, although a resource that is ordered after them stays active there.
+/// If that resource is ordered after a promotion, the demotion counts instead of the stop.
+fn taken_down_while_needed<'a>(cib: &Cib, orders: &'a [Link], decision: &Decision) -> BTreeSet<&'a str> {
     let before = placement::before(cib);
     let is_broken = |order: &&Link| {
         let going_down = if order.needs_promoted { "demote" } else { "stop" };

@@ -67,7 +67,8 @@ pub fn case(seed: u64) -> Case {
         features.extend(apply_random_event(&mut cluster, dice));
     }
     features.extend(apply_second_event(&mut cluster, dice));
-    // Some recoveries take a second transition. The case is that transition only if it acts on a resource.
+    // Some recoveries take two transitions. To test the second, a third of the cases run the first one here. They use
+    // the resulting CIB only if a resource still needs an action, and otherwise the CIB from before.
     let mut cib = cluster.cib.clone();
     if dice.one_in(3) {
         cluster.run(&cluster::transition(&cib), None);
@@ -79,7 +80,9 @@ pub fn case(seed: u64) -> Case {
     Case { cib: cib.doc.to_xml(), features }
 }
 
-/// Applies a failure during the recovery, an event before it, an event after it, or nothing. Returns the event's name.
+/// Disturbs the cluster's response to the first event in one of three ways: an action of that transition fails, a second
+/// event occurs before it runs, or one occurs after the cluster has settled. A third of the cases are left alone.
+/// Returns the name of the event, if there was one.
 fn apply_second_event(cluster: &mut Cluster, dice: &Dice) -> Option<&'static str> {
     match dice.below(6) {
         0 | 1 => fail_action(cluster, dice),

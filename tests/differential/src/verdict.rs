@@ -55,7 +55,8 @@ pub enum Judging {
     UntilAgreement,
 }
 
-/// Schedules one CIB with our scheduler and the judges, and compares the results.
+/// Schedules one CIB with our scheduler and the judges, and compares the results. If a judge crashes, the case counts
+/// as disputed, and the remaining judges do not run.
 pub fn try_case(cib: &Cib, judges: &[Judge], judging: Judging) -> Result<Finding> {
     let ours = Decision::ours(cib);
     let mut theirs = Vec::new();
@@ -73,6 +74,10 @@ pub fn try_case(cib: &Cib, judges: &[Judge], judging: Judging) -> Result<Finding
 }
 
 /// Compares our decision with the judges'. `theirs` must not be empty.
+///
+/// If all decisions have the same actions, only their orders are compared. If the judges disagree with each other, the
+/// case is disputed, unless we leave a service down that all of them run. Otherwise the first judge stands for all: the
+/// difference is either a deliberate deviation, or is rated by its effect on the resources.
 pub fn compare(cib: &Cib, ours: &Decision, theirs: &[Decision]) -> Finding {
     let first = &theirs[0];
     let is_disputed = theirs.iter().any(|other| !other.has_same_actions(first));
@@ -118,19 +123,19 @@ fn compare_orders(ours: &Decision, theirs: &[Decision]) -> Finding {
 
 /// Whether every judge runs or promotes a resource that we do not.
 fn leaves_service_down(cib: &Cib, ours: &Decision, theirs: &[Decision]) -> bool {
-    let by_judge = theirs.iter().map(|judge| services(cib, judge));
+    let by_judge = theirs.iter().map(|judge| final_states(cib, judge));
     let common = by_judge.reduce(|common, next| &common & &next).unwrap_or_default();
-    !common.is_subset(&services(cib, ours))
+    !common.is_subset(&final_states(cib, ours))
 }
 
 /// The states that each resource has on some node after the transition. A promoted resource is also active.
-fn services(cib: &Cib, decision: &Decision) -> BTreeSet<(String, State)> {
-    let mut services = BTreeSet::new();
+fn final_states(cib: &Cib, decision: &Decision) -> BTreeSet<(String, State)> {
+    let mut states = BTreeSet::new();
     for (instance, state) in placement::after(cib, decision) {
-        services.insert((instance.resource.clone(), State::Active));
-        services.insert((instance.resource, state));
+        states.insert((instance.resource.clone(), State::Active));
+        states.insert((instance.resource, state));
     }
-    services
+    states
 }
 
 /// Lists the actions that `decision`, which is that of `side`, has more often than `other`.

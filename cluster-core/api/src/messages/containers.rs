@@ -92,7 +92,7 @@ pub fn cannot_remove_all_from_cloned_group(group: &str) -> Message {
 
 // Clones.
 
-/// `parent` is the type of the resource's parent.
+/// `parent` is the element that contains the resource: a `bundle`, a `group` that is already cloned, or else a clone.
 pub fn cannot_clone(id: &str, parent: &str) -> Message {
     let text = match parent {
         "bundle" => "cannot clone bundle resource".to_owned(),

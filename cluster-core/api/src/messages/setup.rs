@@ -5,7 +5,8 @@ use crate::Message;
 use crate::code;
 use std::fmt::Display;
 
-/// "Not there yet" is the phrase by which the compatibility tests recognize an unsupported option.
+/// `--no-keys-sync` is unsupported. The text must contain "not there yet", the phrase by which the compatibility tests
+/// recognize an unsupported option.
 pub fn not_there_yet_setup_without_keys() -> Message {
     Message::new(code::NOT_THERE_YET, "setup without keys is not there yet; leave --no-keys-sync out")
 }

@@ -4,7 +4,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// Fields that select a variant. An event matches a row only if the row names each of these that the event has.
+/// The fields that distinguish events with the same code. If a stored event has one of them, only a row that names that
+/// field as a tag can match. So a `fence` event with a `phase` from a later release becomes `EventData::Other`, and is
+/// not mistaken for the `fence` row that has no tags.
 const TAGS: [&str; 2] = ["phase", "result"];
 
 /// Declares `EventData` from rows that are grouped by topic.

@@ -88,7 +88,7 @@ declare::events! {
         /// The members have agreed on a new membership. `before` lists the previous members.
         ViewInstalled "view_installed" {
             view: Option<String>, members: Vec<String>, before: Option<Vec<String>>,
-            /// Members that restarted without a view in between.
+            /// Members of both views that have restarted in between, and so have a new incarnation.
             anew: Option<Vec<String>>,
             dc: Option<String>, version: Option<u16>,
         };
@@ -116,7 +116,7 @@ declare::events! {
         ExpectedVotes "quorum" if expected { expected: u32, needed: u32 };
         /// An administrator has ended the wait for absent nodes.
         QuorumForced "quorum" [forced = true] {};
-        /// The wait for the vote of the witness begins, or fails.
+        /// The node begins to wait for the vote of the witness, or stops waiting without it. Only the text says which.
         WitnessVote "quorum" {};
     }
     Link {
@@ -128,9 +128,11 @@ declare::events! {
         FenceStarted "fence" [phase = "start"] {
             node: String, action: String, wait_ms: Option<u64>, reason: Option<String>,
         };
+        /// `device` has fenced the node.
         FenceSucceeded "fence" [phase = "done"] [result = "ok"] {
             node: String, device: String, action: String, exec_ms: u64,
         };
+        /// An attempt to fence the node has failed as a whole.
         FenceFailed "fence" [phase = "done"] [result = "failed"] {
             node: String, action: Option<String>, attempt: Option<u32>, reason: Option<String>,
         };
@@ -156,6 +158,7 @@ declare::events! {
         FenceHistoryCleaned "fence_history_cleaned" { node: Option<String> as null };
     }
     Transition {
+        /// The transition with this number has begun. `actions` is the number of its actions.
         TransitionStarted "transition" [phase = "start"] { transition: Option<u32>, actions: Option<usize> };
         /// `left_over` counts the actions that were not carried out. An aborted transition has no such event.
         TransitionEnded "transition" [phase = "end"] { transition: Option<u32>, left_over: Option<usize> };
@@ -214,8 +217,8 @@ declare::events! {
         CallRefused "refused" if tool { resource: String, tool: String, reason: String };
         /// Packets of another node were dropped, because it has a different authkey.
         WrongAuthkey "refused" [dropped = "wrong_key"] {};
-        /// A node was refused membership. If the protocol versions are the reason, `speaks` has that node's and `own`
-        /// the local ones.
+        /// A node was refused membership. If incompatible protocols are the reason, `speaks` has the versions that the
+        /// refused node supports, and `own` those that this node supports.
         JoinRefused "refused" { node: String, speaks: Option<String>, own: Option<String> };
         /// Pacemaker has logged a change of the element with this id.
         ElementChanged "configuration" { resource: String };
@@ -251,7 +254,8 @@ impl Event {
         self.fields[ELSEWHERE] == true
     }
 
-    /// Marks the event as one that happened on another member.
+    /// Marks the event as one that happened on another member. The mark is a field, so an event whose `fields` are
+    /// neither an object nor null stays unmarked; no event of the table is like that.
     pub fn mark_elsewhere(&mut self) {
         if self.fields.is_object() || self.fields.is_null() {
             self.fields[ELSEWHERE] = true.into();

@@ -22,8 +22,8 @@ enum History {
 /// Where a primitive outside clones runs, if the history is `Running`.
 struct Placement {
     primitive: String,
-    /// One past the last node means stopped.
-    node_index: usize,
+    /// `None` if the primitive is stopped.
+    node_index: Option<usize>,
 }
 
 impl Builder {
@@ -46,11 +46,13 @@ impl Builder {
         let mut placements = Vec::new();
         let mut group_node: Option<usize> = None;
         for primitive in &self.uncloned {
+            // One more choice than there are nodes, which stands for no node.
             let mut node_index = self.dice.index(self.node_names.len() + 1);
             // A group runs as a whole, so its members share the node of the first.
             if primitive.starts_with(GROUP_MEMBER_PREFIX) {
                 node_index = *group_node.get_or_insert(node_index);
             }
+            let node_index = (node_index < self.node_names.len()).then_some(node_index);
             placements.push(Placement { primitive: primitive.clone(), node_index });
         }
         placements
@@ -122,7 +124,7 @@ impl Builder {
         }
         let node = self.node_names[index].clone();
         for Placement { primitive, node_index } in placements {
-            let is_running = history == History::Running && *node_index == index;
+            let is_running = history == History::Running && *node_index == Some(index);
             xml.push_str(&lrm_resource(primitive, Agent::Dummy, &node, self.operations(is_running)));
         }
         for (primitive, agent) in self.cloned.clone() {

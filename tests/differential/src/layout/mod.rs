@@ -14,22 +14,22 @@ use rhapsody_xml::Element;
 type Layout = (&'static str, fn(&mut Builder));
 
 const LAYOUTS: [Layout; 9] = [
-    ("group on promoted", |builder| builder.group_on_promoted()),
-    ("chain on promoted", |builder| builder.chain_on_promoted()),
-    ("promoted follows group", |builder| builder.promoted_follows_group()),
-    ("clones below group", |builder| builder.clones_below_group()),
-    ("machines on dual primary", |builder| builder.machines_on_dual_primary()),
-    ("pair apart", |builder| builder.pair_apart()),
-    ("sets", |builder| builder.sets()),
-    ("address with clone", |builder| builder.address_with_clone()),
-    ("replica address", |builder| builder.replica_address()),
+    ("group on promoted", |builder| builder.add_group_on_promoted()),
+    ("chain on promoted", |builder| builder.add_chain_on_promoted()),
+    ("promoted follows group", |builder| builder.add_promoted_following_group()),
+    ("clones below group", |builder| builder.add_clones_below_group()),
+    ("machines on dual primary", |builder| builder.add_machines_on_dual_primary()),
+    ("pair apart", |builder| builder.add_separated_services()),
+    ("sets", |builder| builder.add_exports_with_sets()),
+    ("address with clone", |builder| builder.add_address_with_clone()),
+    ("replica address", |builder| builder.add_replica_address()),
 ];
 
 /// Options that are added to the layouts at random.
 const ADDITIONS: [Layout; 3] = [
-    ("ping rule", |builder| builder.ping_rule()),
-    ("ticket", |builder| builder.ticket()),
-    ("utilization", |builder| builder.utilization()),
+    ("ping rule", |builder| builder.add_ping_rule()),
+    ("ticket", |builder| builder.add_ticket()),
+    ("utilization", |builder| builder.add_utilization()),
 ];
 
 const PROMOTED: &str = "Promoted";

@@ -12,15 +12,16 @@ struct SharedStorage {
 
 impl Builder<'_> {
     /// A group on replicated storage, as with DRBD.
-    pub(super) fn group_on_promoted(&mut self) {
+    pub(super) fn add_group_on_promoted(&mut self) {
         let group = self.add_group();
         self.stack_on_promoted(group);
     }
 
-    /// Like `group_on_promoted`, with constraints between primitives in place of the group.
-    pub(super) fn chain_on_promoted(&mut self) {
+    /// Like `add_group_on_promoted`, with constraints between primitives in place of the group.
+    pub(super) fn add_chain_on_promoted(&mut self) {
         let mut lower = self.add_primitive("fs");
         self.stack_on_promoted(lower);
+        // The chain is `fs`, `ip`, `app`, or only `fs`, `app`.
         for name in &["ip", "app"][self.dice.below(2)..] {
             let upper = self.add_primitive(name);
             self.stack(lower, upper);
@@ -43,7 +44,7 @@ impl Builder<'_> {
     }
 
     /// A clone that is promoted where a group runs.
-    pub(super) fn promoted_follows_group(&mut self) {
+    pub(super) fn add_promoted_following_group(&mut self) {
         let (data, group) = (self.add_promotable(), self.add_group());
         self.add_colocation(data, group, "INFINITY");
         if !self.dice.one_in(3) {
@@ -52,7 +53,7 @@ impl Builder<'_> {
     }
 
     /// One or two groups on a cluster file system.
-    pub(super) fn clones_below_group(&mut self) {
+    pub(super) fn add_clones_below_group(&mut self) {
         let storage = self.add_shared_storage();
         for _ in 0..=self.dice.below(2) {
             let group = self.add_group();
@@ -61,7 +62,7 @@ impl Builder<'_> {
     }
 
     /// Virtual machines that migrate between two promoted instances, sometimes with a cluster file system in between.
-    pub(super) fn machines_on_dual_primary(&mut self) {
+    pub(super) fn add_machines_on_dual_primary(&mut self) {
         let mut storage = self.add_promotable();
         self.cib.set_meta(storage.element, "promoted-max", "2");
         if self.dice.one_in(2) {
@@ -92,7 +93,7 @@ impl Builder<'_> {
     }
 
     /// Two services that avoid each other, each with a rule about one of two server rooms.
-    pub(super) fn pair_apart(&mut self) {
+    pub(super) fn add_separated_services(&mut self) {
         let (first, second) = (self.add_group_or_primitive(), self.add_group_or_primitive());
         let score = self.dice.pick(&["-INFINITY", "-INFINITY", "-5000", "-50"]);
         self.add_colocation(second, first, score);
@@ -105,7 +106,7 @@ impl Builder<'_> {
             let is_in_room = Expression { attribute: "room", operation: "eq", value: self.dice.pick(&rooms) };
             self.add_rule(service, &[("score", score)], &[is_in_room]);
         }
-        // As between SAP's enqueue server and its replica.
+        // Sometimes the second stops only after the first has started, as with SAP's enqueue server and its replica.
         if self.dice.one_in(3) {
             let order = self.add_order(first, second);
             self.cib
@@ -119,7 +120,7 @@ impl Builder<'_> {
     }
 
     /// Exports that run with their volume and start after it, written with resource sets.
-    pub(super) fn sets(&mut self) {
+    pub(super) fn add_exports_with_sets(&mut self) {
         let volume = if self.dice.one_in(2) { self.add_promotable() } else { self.add_primitive("volume") };
         let exports: Vec<Resource> =
             (0..2 + self.dice.below(2)).map(|_| self.add_primitive("export")).collect();
@@ -135,7 +136,7 @@ impl Builder<'_> {
     }
 
     /// One or two addresses that follow a cloned proxy.
-    pub(super) fn address_with_clone(&mut self) {
+    pub(super) fn add_address_with_clone(&mut self) {
         let proxy = self.add_clone(&["proxy"], "Dummy");
         if self.dice.one_in(3) {
             self.cib.set_meta(proxy.element, "clone-max", "2");
@@ -149,8 +150,9 @@ impl Builder<'_> {
         }
     }
 
-    /// As PostgreSQL is set up: the writers' address outlasts the demote, and another one serves readers.
-    pub(super) fn replica_address(&mut self) {
+    /// A replicated database, as PostgreSQL is set up. The address for writers starts after the promotion, and stops
+    /// only after the demotion. The address for readers runs with an unpromoted instance.
+    pub(super) fn add_replica_address(&mut self) {
         let data = self.add_promotable();
         let (writer, reader) = (self.add_primitive("vip"), self.add_primitive("vip"));
         self.add_colocation(writer, data, self.dice.pick(&["INFINITY", "INFINITY", "2000"]));
@@ -166,7 +168,7 @@ impl Builder<'_> {
     }
 
     /// A ping clone, and a service that prefers the best connectivity or is banned where there is none.
-    pub(super) fn ping_rule(&mut self) {
+    pub(super) fn add_ping_rule(&mut self) {
         self.add_clone(&["ping"], "ping");
         let service = self.dice.pick(&self.services);
         let pingd = |operation, value| Expression { attribute: "pingd", operation, value };
@@ -179,7 +181,7 @@ impl Builder<'_> {
     }
 
     /// Makes one service depend on the ticket.
-    pub(super) fn ticket(&mut self) {
+    pub(super) fn add_ticket(&mut self) {
         let Resource { element, role } = self.dice.pick(&self.services);
         let id = self.cib.id(element);
         let policy = self.dice.pick(&["stop", "demote", "fence", "freeze"]);
@@ -189,12 +191,13 @@ impl Builder<'_> {
     }
 
     /// Gives most nodes a capacity, and half of the OCF primitives a utilization.
-    pub(super) fn utilization(&mut self) {
+    pub(super) fn add_utilization(&mut self) {
         let Builder { cib, dice, nodes, .. } = self;
         cib.set_property(
             "placement-strategy",
             dice.pick(&["utilization", "balanced", "balanced", "minimal"]),
         );
+        // Half of the cases use both attributes, and the others only `memory`.
         for name in &["cpu", "memory"][dice.below(2)..] {
             for &node in nodes.iter() {
                 if !dice.one_in(6) {
