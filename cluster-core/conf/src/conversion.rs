@@ -19,50 +19,72 @@ const REPLACED_TOTEM_OPTIONS: [&str; 8] = [
 /// The top-level sections that are copied as they are.
 const COPIED_SECTIONS: [&str; 6] = ["quorum", "logging", "system", "resources", "uidgid", "qb"];
 
-/// Returns the effective corosync.conf. `found` is the text of the stored list of discovered nodes; they are added if
-/// the file uses discovery. The result is an ordinary file without the `found` marker, so the caller may write it to
-/// disk.
-pub fn in_force(text: String, found: Option<&str>) -> String {
-    let Some(found) = found.and_then(|found| Found::of(&Conf::parse(found).ok()?)) else { return text };
-    match Conf::parse(&text) {
-        Ok(conf) if conf.name_search().is_some() => conf.with_names(&found).canonical(),
-        Ok(conf) if !conf.searches().is_empty() => {
-            let mut conf = conf.with_found(&found);
-            conf.remove("nodelist", FOUND);
-            conf.canonical()
-        }
-        _ => text,
+/// Returns the effective corosync.conf: `text`, with the discovered nodes added if it uses discovery. The result does not
+/// mark its nodelist as generated, so the caller may write it to disk as an ordinary file.
+///
+/// `stored_list` is the text that [`Found::to_text`] wrote. If it is absent or malformed, no node counts as discovered
+/// and `text` is returned unchanged. So is a `text` with a syntax error, which the caller sees when it parses the result.
+pub fn in_force(text: String, stored_list: Option<&str>) -> String {
+    let Some(discovered) = stored_list.and_then(parse_stored_list) else { return text };
+    let Ok(conf) = Conf::parse(&text) else { return text };
+    if conf.name_search().is_some() {
+        // Unlike `with_found`, this keeps the entries that have no name yet, so that an edit cannot lose them.
+        return conf.with_names(&discovered).canonical();
     }
+    if conf.searches().is_empty() {
+        return text;
+    }
+    let mut converted = conf.with_found(&discovered);
+    converted.remove("nodelist", FOUND);
+    converted.canonical()
+}
+
+fn parse_stored_list(text: &str) -> Option<Found> {
+    Found::of(&Conf::parse(text).ok()?)
 }
 
 impl Conf {
-    /// Converts this file to the current format, with a nodelist of the discovered nodes.
-    pub fn with_found(&self, found: &Found) -> Conf {
+    /// The file with which a node runs once it knows the `discovered` nodes. Its nodelist has exactly those nodes, and
+    /// is marked as generated.
+    ///
+    /// A file that lists addresses without names keeps its form, and only loses the entries that are not discovered
+    /// yet. A file without a nodelist is rewritten in the format of Corosync 3.
+    pub fn with_found(&self, discovered: &Found) -> Conf {
         if self.name_search().is_some() {
-            return self.with_named_only(found);
+            return self.with_named_only(discovered);
         }
         let searches = self.searches();
         let mut converted = Conf::new();
         let root = converted.root_mut();
-        root.push_section(self.converted_totem(found, &searches));
-        root.push_section(found.to_section());
+        root.push_section(self.converted_totem(discovered, &searches));
+        root.push_section(discovered.to_section());
         for section in self.root().all_sections().filter(|section| COPIED_SECTIONS.contains(&section.name()))
         {
             root.push_section(section.clone());
         }
-        let expected_votes = self.expected_votes(found, &searches);
+        let expected_votes = self.expected_votes(discovered, &searches);
         converted.set("quorum", "provider", "corosync_votequorum");
+        // The nodelist implies the expected votes, so the option is needed only while some nodes are still missing.
         converted.remove("quorum", "expected_votes");
-        if expected_votes > found.nodes.len() {
+        if expected_votes > discovered.nodes.len() {
             converted.set("quorum", "expected_votes", &expected_votes.to_string());
         }
+        // `two_node` gives a single node quorum, which is wrong in a larger cluster whose list is still incomplete.
         if expected_votes != 2 {
             converted.remove("quorum", "two_node");
         }
         converted
     }
 
-    fn converted_totem(&self, found: &Found, searches: &[Search]) -> Section {
+    /// The `config_version` of a file that is generated from this one. Members adopt the file with the higher version,
+    /// so the sum is used: it rises both when this file is edited and when the list of nodes changes.
+    pub(crate) fn generated_version(&self, discovered: &Found) -> u64 {
+        self.config_version() + discovered.version
+    }
+
+    /// The section `totem` for the transport knet. Options of the token ring and of Corosync 1 are dropped. Of an
+    /// `interface` section only a port other than the default is kept, because the nodelist now has the addresses.
+    fn converted_totem(&self, discovered: &Found, searches: &[Search]) -> Section {
         let settings = self.settings();
         let mut totem = Section::new("totem");
         totem.set("version", "2");
@@ -77,8 +99,7 @@ impl Conf {
                 totem.set(key, value);
             }
         }
-        // A newer list of nodes makes a newer file.
-        totem.set("config_version", &(settings.config_version + found.version).to_string());
+        totem.set("config_version", &self.generated_version(discovered).to_string());
         for search in searches.iter().filter(|search| search.port != default_port(search.link)) {
             let interface = totem.add_section("interface");
             interface.set("linknumber", &search.link.to_string());
@@ -88,11 +109,11 @@ impl Conf {
     }
 
     /// The largest number of nodes that this file or the discovery indicates, so that the two halves of a split cannot
-    /// both have quorum.
-    fn expected_votes(&self, found: &Found, searches: &[Search]) -> usize {
+    /// both have quorum. An invalid `expected_votes` counts as absent; [`Conf::check`] reports it.
+    fn expected_votes(&self, discovered: &Found, searches: &[Search]) -> usize {
         let configured: usize =
             self.get("quorum", "expected_votes").and_then(|votes| votes.parse().ok()).unwrap_or(0);
-        let mut votes = configured.max(found.nodes.len());
+        let mut votes = configured.max(discovered.nodes.len());
         for search in searches {
             if let Callers::Members(members) = &search.callers {
                 votes = votes.max(members.len());

@@ -69,7 +69,8 @@ impl Conf {
     }
 }
 
-/// The discovery settings of an `interface` section; `None` without a valid link number and `bindnetaddr`.
+/// The discovery settings of an `interface` section; `None` without a valid link number and `bindnetaddr`. Any
+/// other invalid value counts as absent, as it does in [`Settings`](crate::Settings).
 fn read_search(interface: &Section) -> Option<Search> {
     let address = |text: &str| text.parse::<Ipv4Addr>().ok();
     let members: Vec<Ipv4Addr> =
@@ -131,15 +132,18 @@ impl Found {
         self.version += 1;
     }
 
-    /// Merges the list that the node `sender` has sent, and returns whether this list changed. If the sender has taken
-    /// the name or address of another node, its entry replaces that node's only if `is_silent` holds for that node's
-    /// id.
+    /// Merges the list that the node with the id `sender` has sent. Returns whether the nodes or the version changed.
+    ///
+    /// A received entry is added if it shares no id, name or address with a local one. If it does, the local entry is
+    /// kept, with two exceptions for the sender's entry about itself: it replaces the sender's earlier entry, and the
+    /// entry of a node for whose id `is_silent` holds. The latter lets a machine return with a new address, and hence a
+    /// new id, but not take the name of a running node. Entries beyond the limit of 32 nodes are dropped.
     pub fn hear(&mut self, received: &Found, sender: u32, is_silent: impl Fn(u32) -> bool) -> bool {
         let before = self.clone();
         for node in &received.nodes {
             let is_sender = node.id == sender;
-            let is_replaced = |old: &Node| is_sender && (old.id == sender || is_silent(old.id));
-            let is_rejected = self.nodes.iter().any(|old| conflicts(old, node) && !is_replaced(old));
+            let may_replace = |old: &Node| is_sender && (old.id == sender || is_silent(old.id));
+            let is_rejected = self.nodes.iter().any(|old| conflicts(old, node) && !may_replace(old));
             if is_rejected || self.nodes.contains(node) {
                 continue;
             }
@@ -148,24 +152,28 @@ impl Found {
                 self.insert(node.clone());
             }
         }
-        let has_changed = self.nodes != before.nodes;
-        let equals_received = self.nodes == received.nodes;
-        let newest = before.version.max(received.version);
-        self.version = match (has_changed, equals_received) {
-            // The received list was adopted. Its version is too, if that is higher than the local one.
-            (true, true) => received.version.max(before.version + 1),
-            // The merged list is newer than both inputs.
-            (true, false) => newest + 1,
-            // Equal lists converge on the same version.
-            (false, true) => newest,
-            (false, false) => before.version,
-        };
+        self.version = merged_version(&self.nodes, &before, received);
         *self != before
     }
 
     fn insert(&mut self, node: Node) {
         self.nodes.push(node);
         self.nodes.sort_by_key(|node| node.id);
+    }
+}
+
+/// The version of the list `merged`, which results from merging `received` into `local`. It rises whenever the local
+/// nodes change, and nodes that exchange equal lists end up with equal versions.
+fn merged_version(merged: &[Node], local: &Found, received: &Found) -> u64 {
+    let newest = local.version.max(received.version);
+    let (equals_local, equals_received) = (local.nodes == merged, received.nodes == merged);
+    match (equals_local, equals_received) {
+        (true, true) => newest,
+        (true, false) => local.version,
+        // The sender's list was adopted. Its version is adopted too, provided that the local version still rises.
+        (false, true) => received.version.max(local.version + 1),
+        // Neither node had this list before, so it must be newer than both of theirs.
+        (false, false) => newest + 1,
     }
 }
 

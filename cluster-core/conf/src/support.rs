@@ -71,8 +71,9 @@ impl Conf {
 
     fn is_unsafe_to_ignore(&self, settings: &Settings, setting: &Setting) -> bool {
         match setting.name {
-            // If fewer votes are expected than are listed, a restart without tracking would forget that the cluster has
-            // grown.
+            // Both options ask the node to remember, across a restart, the highest number of votes that it has expected.
+            // Ignoring them matters only if `expected_votes` is below the votes of the nodelist: a restarted node would
+            // fall back to that lower number, and could have quorum in a minority.
             "quorum.expected_votes_tracking" | "quorum.allow_downscale" => {
                 let listed_votes: u64 = settings.nodes.iter().map(|node| u64::from(node.votes)).sum();
                 u64::from(settings.quorum.expected_votes) < listed_votes

@@ -31,7 +31,7 @@ impl Conf {
                 node.set("nodeid", &discovered.id.to_string());
             }
         }
-        conf.set("totem", "config_version", &(settings.config_version + found.version).to_string());
+        conf.set("totem", "config_version", &self.generated_version(found).to_string());
         // Only knet can encrypt.
         if settings.crypto.encrypts() {
             conf.set("totem", "transport", Transport::Knet.as_str());
@@ -46,7 +46,8 @@ impl Conf {
     }
 
     /// Like [`with_names`](Self::with_names), but omits the other entries: a node cannot be a member before it has a
-    /// name.
+    /// name. While entries are omitted, the quorum options are adjusted so that the shorter list does not make quorum
+    /// easier to reach.
     pub(crate) fn with_named_only(&self, found: &Found) -> Conf {
         let settings = self.settings();
         let mut conf = self.with_names(found);
@@ -54,13 +55,14 @@ impl Conf {
             list.remove_sections("node", |node| self.discovered_node(found, node).is_none());
         }
         conf.set("nodelist", FOUND, &found.version.to_string());
-        // The missing entries still count, or each node would have quorum before it has met the others.
         if conf.settings().nodes.len() < settings.nodes.len() {
+            // Expect the votes of the whole list. Otherwise each node would have quorum before it has met the others.
             conf.set("quorum", "expected_votes", &settings.quorum.expected_votes.to_string());
             // The node that breaks a tie may be among the missing entries.
             conf.remove("quorum", "auto_tie_breaker_node");
             conf.remove("quorum", "auto_tie_breaker");
-            // `two_node` must not take effect only because entries or the tie breaker are missing.
+            // The full file ignores `two_node` if it has more than two nodes or a tie breaker. Both have just been
+            // removed, which must not bring the option into effect.
             if !settings.quorum.two_node || settings.quorum.auto_tie_breaker.is_some() {
                 conf.remove("quorum", "two_node");
             }

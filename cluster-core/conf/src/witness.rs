@@ -76,16 +76,24 @@ pub struct Heuristics {
 }
 
 impl Witness {
-    /// The longest that a node counts a vote after it is cut off from the witness.
+    /// The longest that a node counts a vote after it is cut off from the witness. It is 1.25 heartbeats, so the
+    /// vote expires before the witness drops the node after 1.5 heartbeats and may give the vote to another partition.
     pub fn lease_ms(&self) -> u64 {
         self.heartbeat_ms + self.heartbeat_ms / 4
     }
 
     /// The longest that a node keeps its resources while it waits for the vote, from when it notices that it needs one.
-    /// The other side may notice a `token` later; a restarted witness gets one lease to return and one to be trusted.
+    ///
+    /// The wait covers the longer of two delays:
+    /// - The other partition may notice the split up to `token_ms` later than this node.
+    /// - The witness may just have restarted. One lease is allowed for reconnecting, and a second one passes because a
+    ///   vote on a new connection counts only after a lease.
+    ///
+    /// The time for running the heuristics and for the decision itself is added to that.
     pub fn vote_wait_ms(&self, token_ms: u64) -> u64 {
-        let heuristics = self.heuristics.as_ref().map_or(0, |heuristics| heuristics.sync_timeout_ms);
-        token_ms.max(2 * self.lease_ms()).saturating_add(DECISION_MS + heuristics)
+        let restart_ms = 2 * self.lease_ms();
+        let heuristics_ms = self.heuristics.as_ref().map_or(0, |heuristics| heuristics.sync_timeout_ms);
+        token_ms.max(restart_ms).saturating_add(DECISION_MS + heuristics_ms)
     }
 }
 
@@ -139,7 +147,7 @@ fn read_witness(conf: &Conf, section: &Section) -> Result<Witness, String> {
     let settings = conf.settings();
     let device = Options::collect_from([section]);
     let net = Options::collect_from(section.sections("net"));
-    device.get("model", "`net`", |model| (model == "net").then_some(()))?.ok_or("`model` is missing")?;
+    check_model(&device)?;
     let host = net.0.get("host").ok_or("`host` is missing in its section `net`")?;
     check_cluster(&settings)?;
 
@@ -156,17 +164,12 @@ fn read_witness(conf: &Conf, section: &Section) -> Result<Witness, String> {
     let connect_timeout_ms = net.number("connect_timeout", HEARTBEAT_RANGE_MS)?;
     let heuristics = read_heuristics(section, timeout_ms.unwrap_or(QDEVICE_TIMEOUT_MS), sync_timeout_ms)?;
 
-    let votes_max = total_votes(&settings.nodes).saturating_sub(1);
-    let default_votes = match algorithm {
-        Algorithm::FiftyFiftySplit => 1,
-        Algorithm::LastManStanding => votes_max,
-    };
     Ok(Witness {
         host: (*host).to_owned(),
         port: port.map_or(DEFAULT_PORT, |port| port as u16),
         ip_version: ip_version.filter(|version| *version != 0),
         tls: tls.unwrap_or(Tls::On),
-        votes: votes.map_or(default_votes, |votes| votes as u32).min(votes_max),
+        votes: device_votes(votes.map(|votes| votes as u32), algorithm, total_votes(&settings.nodes)),
         algorithm,
         tie_breaker: tie_breaker.unwrap_or_default(),
         keep_active: keep_active.unwrap_or(true),
@@ -174,6 +177,23 @@ fn read_witness(conf: &Conf, section: &Section) -> Result<Witness, String> {
         connect_timeout_ms: connect_timeout_ms.unwrap_or(DEFAULT_CONNECT_TIMEOUT_MS),
         heuristics,
     })
+}
+
+/// Checks that `model` is `net`, the only one that is supported.
+fn check_model(device: &Options<'_>) -> Result<(), String> {
+    let model = device.get("model", "`net`", |model| (model == "net").then_some(()))?;
+    model.ok_or_else(|| "`model` is missing".to_owned())
+}
+
+/// The `configured` votes of the device, or the algorithm's default. A number that is too high is lowered without an
+/// error, for the reason given at [`Witness::votes`].
+fn device_votes(configured: Option<u32>, algorithm: Algorithm, node_votes: u32) -> u32 {
+    let votes_max = node_votes.saturating_sub(1);
+    let default_votes = match algorithm {
+        Algorithm::FiftyFiftySplit => 1,
+        Algorithm::LastManStanding => votes_max,
+    };
+    configured.unwrap_or(default_votes).min(votes_max)
 }
 
 /// Checks that the rest of the file allows a quorum device.
@@ -221,7 +241,8 @@ fn parse_ip_version(value: &str) -> Option<u8> {
     value.parse::<u8>().ok().filter(|version| matches!(version, 0 | 4 | 6))
 }
 
-/// The inverse of [`Witness::lease_ms`], as far as corosync-qnetd accepts the result.
+/// The heartbeat interval for which [`Witness::lease_ms`] is `lease_ms`, limited to the intervals that corosync-qnetd
+/// accepts. The device's `timeout` option is taken as the requested lease.
 fn heartbeat_for_lease(lease_ms: u64) -> u64 {
     (lease_ms * 4 / 5).clamp(*HEARTBEAT_RANGE_MS.start(), *HEARTBEAT_RANGE_MS.end())
 }

@@ -36,21 +36,24 @@ pub fn operations_since(cib: &Cib, history: Element, only_active: bool) -> Vec<E
 }
 
 /// The index of the record with which the resource last became active; `records.len()` if it has stopped since.
+///
+/// That record is the last start or incoming migration. A history may have neither, for example if a probe found the
+/// resource running. The last promotion or demotion is then used, or else the first successful monitor after the last
+/// stop, or else the first record.
 fn start_of_activity(cib: &Cib, records: &[Record]) -> usize {
     let last_of = |tasks: &[Task]| records.iter().rposition(|record| tasks.contains(&record.task));
-    let stop = records
+    let last_stop = records
         .iter()
         .rposition(|record| record.task == Task::Stop && record.execution(cib) == EXECUTION_DONE);
-    // Fall back to a successful monitor: the start may be missing from the history, or a probe found the resource
-    // running.
-    let first_running_monitor = || {
-        let is_running =
-            |record: &Record| record.task == Task::Monitor && matches!(record.rc, rc::OK | rc::PROMOTED);
-        (stop.unwrap_or(0)..records.len()).find(|&index| is_running(&records[index]))
-    };
     let start = last_of(&[Task::Start, Task::MigrateFrom])
         .or_else(|| last_of(&[Task::Promote, Task::Demote]))
-        .or_else(first_running_monitor)
+        .or_else(|| (last_stop.unwrap_or(0)..records.len()).find(|&index| finds_running(&records[index])))
         .unwrap_or(0);
-    if stop >= Some(start) { records.len() } else { start }
+    let has_stopped_since = last_stop.is_some_and(|stop| stop >= start);
+    if has_stopped_since { records.len() } else { start }
+}
+
+/// Whether the record is a monitor or probe that found the resource running.
+fn finds_running(record: &Record) -> bool {
+    record.task == Task::Monitor && matches!(record.rc, rc::OK | rc::PROMOTED)
 }

@@ -116,7 +116,8 @@ impl Status {
     pub fn pcs_cluster_text(&self, surroundings: &Surroundings) -> String {
         let crm_mon_text = self.text(&Show { inactive: true, ..self.pcs_show() });
         let mut text = String::from("Cluster Status:\n");
-        // Take the first two sections: the summary, and the node list if there is one.
+        // Take the first two paragraphs: the summary, and normally the node list. While resource management is disabled,
+        // the second paragraph is the banner that says so.
         for line in crm_mon_text.split("\n\n").take(2).flat_map(str::lines).filter(|line| !line.is_empty()) {
             let _ = writeln!(text, " {line}");
         }

@@ -11,10 +11,11 @@ use std::cell::LazyCell;
 pub fn warnings(cib: &Cib) -> Vec<Warning> {
     let nodes = online_nodes(cib);
     let mut warnings: Vec<Warning> = nodes.iter().flat_map(reported_problems).collect();
-    if sbd::watchdog_waits(cib).is_empty() {
-        warnings.extend(unused_watchdogs(cib, &nodes));
-    } else {
+    let has_watchdog_timeout = !sbd::watchdog_waits(cib).is_empty();
+    if has_watchdog_timeout {
         warnings.extend(nodes_without_watchdog(cib, &nodes));
+    } else {
+        warnings.extend(unused_watchdogs(cib, &nodes));
     }
     warnings
 }
@@ -88,8 +89,12 @@ pub fn diskless_timeouts(cib: &Cib) -> Vec<(&str, u32)> {
     nodes.filter_map(|node| Some((node.name, diskless_watchdog(&node)?.timeout_s))).collect()
 }
 
-/// The nodes whose watchdog would fire after a shutdown, each with an unmanaged resource that keeps it armed.
+/// The nodes that their watchdog would reset if the cluster were stopped on them, as pairs of node name and resource id.
+///
+/// A shutdown does not stop unmanaged resources, and a node with a diskless watchdog keeps it armed while a resource is
+/// still active. The first such resource of each node is named.
 pub fn reset_by_shutdown(cib: &Cib, now: i64) -> Vec<(String, String)> {
+    // Building the status is expensive, and unnecessary without a diskless watchdog.
     let status = LazyCell::new(|| Status::new(cib, now));
     let mut at_risk = Vec::new();
     for (node, _) in diskless_timeouts(cib) {
@@ -107,7 +112,8 @@ fn keeps_watchdog_armed(resource: &Resource, node: &str) -> bool {
     is_active_there && !resource.managed && !resource.agent.starts_with("stonith:")
 }
 
-/// The online nodes that can read too few of their sbd disks, so that only quorum keeps their watchdogs fed.
+/// The online nodes that have lost so many of their sbd disks that they could miss a poison pill. Such a node keeps
+/// feeding its watchdog only while it has quorum.
 pub fn without_disks(cib: &Cib) -> Vec<&str> {
     online_nodes(cib).into_iter().filter(has_too_few_disks).map(|node| node.name).collect()
 }

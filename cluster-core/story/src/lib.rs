@@ -85,7 +85,8 @@ impl Story {
             }
             data => Vec::from_iter(self.single_line(data, &event.text)),
         };
-        // A failover's end is logged only at the end of a transition, because only that event gives its true time.
+        // A failover's end is logged only at the end of a transition, because only that event gives its true time. One
+        // that has timed out is therefore discarded first, so that `observe` does not return it.
         self.failovers.expire(event.wall_ms);
         for failover in self.failovers.observe(event) {
             match failover.duration_ms {
@@ -184,7 +185,7 @@ impl Story {
         restarted: Vec<String>,
     ) -> Vec<Line> {
         let previous = std::mem::replace(&mut self.members, BTreeSet::from_iter(members));
-        // A reader that starts at this event has not seen the previous view.
+        // Prefer the event's list of previous members: a reader that starts at this event has seen no earlier view.
         let mut before = before.map_or(previous, BTreeSet::from_iter);
         let mut lines = Vec::new();
         for node in before.iter().filter(|node| restarted.contains(*node) || !self.members.contains(*node)) {
@@ -228,6 +229,7 @@ impl Story {
                 self.fenced.insert(node);
                 line(Notice, sentence(text))
             }
+            // The node's fencing already has a line, from `FenceSucceeded` or `FenceConfirmed`.
             EventData::Fenced { node } if self.fenced.remove(&node) => return None,
             EventData::Fenced { node } => line(Notice, format!("Node {node} was fenced.")),
             EventData::FenceHistoryCleaned { .. } => line(Notice, sentence(text)),

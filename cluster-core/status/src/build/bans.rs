@@ -6,6 +6,9 @@ use rhapsody_scheduler::Cluster;
 use rhapsody_scheduler::config::NodeIdx;
 
 /// One ban for each such constraint and each node that it applies to.
+///
+/// Only constraints that name a single resource in `rsc` are listed, not those with `rsc-pattern` or resource sets. Of
+/// several rules only the first is read, and a rule with `score-attribute` instead of `score` gives no ban.
 pub fn bans(cib: &Cib, cluster: &Cluster) -> Vec<Ban> {
     let Some(constraints) = cib.constraints() else { return Vec::new() };
     let mut bans = Vec::new();

@@ -53,6 +53,7 @@ fn node(cluster: &Cluster, index: NodeIdx, default_feature_set: &str) -> Node {
         online: state.online,
         standby: state.standby,
         standby_onfail: state.standby_on_fail,
+        // A guest node is shown in maintenance only while it is online.
         maintenance: state.maintenance && (state.online || kind != NodeKind::Guest),
         pending: state.pending,
         unclean: state.is_unclean(),

@@ -129,7 +129,8 @@ impl Walk<'_> {
         relations
     }
 
-    /// The walk leaves the first resource in both directions, and never turns round after that.
+    /// Whether to follow a resource's colocations in `direction`. The first resource is left in both directions. From the
+    /// others, a recursive walk continues only in the direction in which it `arrived`.
     fn follows(&self, direction: Direction, arrived: Option<Direction>) -> bool {
         arrived.is_none_or(|arrived| self.recursive && arrived == direction)
     }
@@ -137,8 +138,8 @@ impl Walk<'_> {
     fn locations(&self, rsc: ResourceIdx) -> Vec<Location> {
         let mut locations = Vec::new();
         for preference in self.facts.preferences.iter().rev() {
-            // A constraint on a collection also has preferences for the resources inside it, which are not listed.
-            // The exception is a constraint on promotion.
+            // Only constraints that name `rsc` are listed. One that names a group or clone is repeated as a preference of
+            // each resource inside it, and those repetitions are skipped unless they affect promotion.
             let is_listed = preference.stated_for == rsc
                 && (preference.resource == rsc || preference.effect == Effect::Promote);
             if !is_listed {
@@ -168,7 +169,7 @@ impl Walk<'_> {
                 Direction::ToDependent => (affinity.primary, affinity.dependent),
                 Direction::ToPrimary => (affinity.dependent, affinity.primary),
             };
-            // The facts also list the affinities that `rsc` shares with other resources, such as its collections.
+            // Skip the colocations that `rsc` only inherits, for example from the group or clone that contains it.
             if near_end == rsc {
                 colocations.extend(self.follow(affinity, far_end, direction));
             }

@@ -4,13 +4,19 @@ use super::{Failover, FailoverCause, without_instance};
 use rhapsody_protocol::EventData;
 use std::collections::BTreeSet;
 
-/// The cluster reacts to a cause within this time. Without a reaction, a later cause or change is unrelated.
+/// The time that the cluster is given to start its next step. If it stays idle for this long, it is taken to have
+/// finished with the failover; see [`OpenFailover::is_settled`].
 const REACTION_MS: u64 = 1_000;
-/// A failover ends after this long without events, if no transition runs.
+
+// A failover whose final event never arrives ends after a time without events. The time depends on what it waits for.
+
+/// The timeout while neither a transition nor an operation is running.
 pub(super) const IDLE_TIMEOUT_MS: u64 = 15_000;
-/// The idle limit during a transition. It is needed because only the DC logs an abort, and no end event follows it.
+/// The timeout during a transition. An aborted transition has no end event, and only the DC logs the abort, so the
+/// other nodes would otherwise wait forever.
 const TRANSITION_TIMEOUT_MS: u64 = 120_000;
-/// The idle limit during an operation or fencing, whose end event may have been lost with a node.
+/// The timeout during an operation or fencing. These may take very long, so it only guards against a result that was
+/// lost together with a node.
 const BUSY_TIMEOUT_MS: u64 = 3_600_000;
 
 /// A failover in progress, with the state that decides when it ends.
@@ -53,7 +59,8 @@ impl OpenFailover {
         }
     }
 
-    /// Merges a cause into this failover, which may be the cause that began it.
+    /// Records which resources and nodes a cause affects. It is called for the cause that began this failover, and for
+    /// each one that arises during it.
     pub fn add_cause(&mut self, cause: Failover, now_ms: u64) {
         self.last_event_ms = now_ms;
         if cause.cause == FailoverCause::NodeLost {
@@ -75,7 +82,7 @@ impl OpenFailover {
         self.affected.as_ref().is_none_or(|affected| affected.contains(without_instance(resource)))
     }
 
-    /// Whether the cluster has had time to react, and is idle.
+    /// Whether no transition or operation is running, and the last event was at least [`REACTION_MS`] ago.
     pub fn is_settled(&self, now_ms: u64) -> bool {
         !self.in_transition
             && self.operations.is_empty()
@@ -113,10 +120,12 @@ impl OpenFailover {
             EventData::Fenced { node } => {
                 self.failover.extend_phase("fencing", now_ms);
                 self.unclean.remove(&node);
+                // Whatever ran on the fenced node has to be recovered, even if the cause was a single resource.
                 self.affected = None;
             }
             EventData::ViewInstalled { members, .. } => {
-                // A node that has left reports no results. A new view does not count as progress.
+                // Stop waiting for the operations of nodes that have left. A new view is no progress of the failover,
+                // so it does not restart the timeout.
                 self.operations.retain(|(node, _)| members.contains(node));
                 return;
             }

@@ -5,7 +5,7 @@ use super::{Failover, FailoverCause};
 use rhapsody_protocol::{Detection, Event, EventData};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A transition that starts this long after an attribute has crossed a threshold is unrelated to it.
+/// A transition that starts more than this long after an attribute has crossed a threshold is unrelated to it.
 const THRESHOLD_REACTION_MS: u64 = 5_000;
 
 /// Follows one node's events in order, and reports the failovers that begin and end.
@@ -38,34 +38,47 @@ impl Tracker {
         self.open.as_ref().map(|open| &open.failover)
     }
 
-    /// Returns the failovers that end or begin with this event, in that order. Only one that ended has a duration.
+    /// Processes the next event. Returns the failovers that end or begin with it, in the order in which they do so. Only
+    /// one that has ended has a duration.
     pub fn observe(&mut self, event: &Event) -> Vec<Failover> {
         let (data, now_ms) = (event.data(), event.wall_ms);
-        let mut changes = Vec::from_iter(self.expire(now_ms));
+        let mut ended_or_begun = Vec::from_iter(self.expire(now_ms));
         let cause = self.track_cause(event, &data);
+        // Once the cluster has stopped working on a failover, the transitions that follow a new cause or a change of the
+        // configuration are not part of it. It is ended here, so that their starts do not count as its recovery.
         let is_settled = self.open.as_ref().is_some_and(|open| open.is_settled(now_ms));
         if is_settled && (cause.is_some() || changes_configuration(&data)) {
-            changes.extend(self.end());
+            ended_or_begun.extend(self.end());
         }
         if let Some(cause) = cause {
-            if self.open.is_none() {
-                changes.push(cause.clone());
-            }
-            self.open.get_or_insert_with(|| OpenFailover::new(cause.clone())).add_cause(cause, now_ms);
+            ended_or_begun.extend(self.begin_or_merge(cause, now_ms));
         }
-        match (&data, &mut self.open) {
+        ended_or_begun.extend(self.advance(data, now_ms));
+        ended_or_begun
+    }
+
+    /// Begins the failover `cause` and returns it. If one is in progress, merges `cause` into that and returns `None`.
+    fn begin_or_merge(&mut self, cause: Failover, now_ms: u64) -> Option<Failover> {
+        let begun = self.open.is_none().then(|| cause.clone());
+        self.open.get_or_insert_with(|| OpenFailover::new(cause.clone())).add_cause(cause, now_ms);
+        begun
+    }
+
+    /// Applies an event to the failover in progress. Returns that failover if the event ends it.
+    fn advance(&mut self, data: EventData, now_ms: u64) -> Option<Failover> {
+        if matches!(data, EventData::Started { .. }) {
             // The cluster has started again on this node, so the earlier state no longer applies.
-            (EventData::Started { .. }, _) => {
-                changes.extend(self.end());
-                *self = Tracker::default();
-            }
-            (EventData::TransitionEnded { .. }, Some(open)) if open.has_transition() => {
-                changes.extend(self.end())
-            }
-            (_, Some(open)) => open.advance(data, now_ms),
-            (_, None) => {}
+            let ended = self.end();
+            *self = Tracker::default();
+            return ended;
         }
-        changes
+        let open = self.open.as_mut()?;
+        // The end of a transition that was already running when the failover began does not complete it.
+        if matches!(data, EventData::TransitionEnded { .. }) && open.has_transition() {
+            return self.end();
+        }
+        open.advance(data, now_ms);
+        None
     }
 
     /// Ends and returns the failover in progress, if it has been idle for longer than its timeout.
@@ -116,7 +129,7 @@ impl Tracker {
     }
 
     /// Returns a failover for the first node of `before` that the new view has lost without an announced shutdown.
-    /// Also clears the suspicions.
+    /// A node that has rebooted counts as lost even if it is a member again. Also clears the suspicions.
     fn detect_loss(&mut self, event: &Event, before: &[String]) -> Option<Failover> {
         let (members, suspected) = (&self.members, std::mem::take(&mut self.suspected));
         let has_rebooted = |node: &str| {
@@ -134,8 +147,8 @@ impl Tracker {
         Some(failover)
     }
 
-    /// Keeps the announcement of a shutdown only for a node that has been a member throughout the change of view, so
-    /// that a later crash of the others counts as a loss.
+    /// Forgets the announced shutdown of each node that has left, joined or restarted with the new view. That shutdown is
+    /// over, so a later crash of the node must count as a loss.
     fn forget_departures(&mut self, before: &[String], restarted: &[String]) {
         let members = &self.members;
         self.leaving
@@ -143,7 +156,8 @@ impl Tracker {
     }
 }
 
-/// A `ConfigVersion` with `num_updates` comes from Pacemaker, where it may be a mere change of the status.
+/// Whether the event reports a change of the configuration. A `ConfigVersion` with `num_updates` does not count: it comes
+/// from Pacemaker, which also raises the version for a mere change of the status.
 fn changes_configuration(data: &EventData) -> bool {
     matches!(
         data,
