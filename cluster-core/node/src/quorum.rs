@@ -31,12 +31,13 @@ pub struct Memory {
     pub latest: ViewId,
     /// The members of that view. Only one of them can be the tie breaker.
     pub last_quorate: BTreeSet<NodeId>,
-    /// Later views that this node has promised but not installed, with their tie breakers. Other nodes may have
-    /// installed them.
+    /// Views after `latest` that this node has promised but not installed, each with the node that would be its tie
+    /// breaker. Other nodes may have installed them, so a half wins a tie only if it has all of these nodes too.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unseen: Vec<(ViewId, NodeId)>,
-    /// The tie breaker has moved away from an absent node, and not all members have persisted that. A member that
-    /// reboots could form a half with the old tie breaker, so no half is quorate yet.
+    /// The tie breaker has moved from an absent node to a member, and not all members have written that to disk. A
+    /// member that reboots would forget the move, and could form a quorate half with the old tie breaker. So while
+    /// this is set, the tie breaker gives no half quorum.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub tie_unnoted: bool,
     /// Nodes that shared a view with this one in this boot, directly or indirectly.
@@ -48,15 +49,15 @@ pub struct Memory {
     /// both.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub next_standing: BTreeSet<NodeId>,
-    /// A member's disk records a change of that set which no member remembers. A quorum may exist elsewhere, so all
-    /// nodes are awaited.
+    /// A member's disk records that `standing` has changed, but no member remembers the new set. The nodes of that
+    /// set may be quorate elsewhere, so this partition waits for all nodes, as with `wait_for_all`.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub standing_unknown: bool,
     /// The version of the corosync.conf that the last quorate view used.
     #[serde(rename = "layout")]
     pub corosync: u64,
-    /// Earlier versions of corosync.conf. They must give quorum too, until a quorum of theirs is known to have the new
-    /// one.
+    /// Earlier versions of corosync.conf, which absent nodes may still use. A partition must be quorate by each of
+    /// them too, until one quorate view has used the new file.
     pub before: Vec<CorosyncConf>,
     /// The files in `before` were replaced by a manual edit, perhaps only on this node, so their `wait_for_all` still
     /// applies.
@@ -170,6 +171,7 @@ pub fn judge_with(config: &Config, memory: &Memory, members: &BTreeSet<NodeId>, 
 }
 
 /// Whether the partition is quorate by `old`, one of [`Memory::before`]. `current` is the quorum section in force.
+/// The device's vote counts only if both files name the same witness.
 fn old_conf_gives_quorum(
     old: &CorosyncConf,
     current: &QuorumConfig,
@@ -177,7 +179,8 @@ fn old_conf_gives_quorum(
     members: &BTreeSet<NodeId>,
     vote: DeviceVote,
 ) -> bool {
-    // Added nodes have no data, and do not replace those that the old file waits for.
+    // `wait_for_all` of the old file still applies after nodes were added or the file was edited manually. Added
+    // nodes have none of the cluster's data, so they cannot stand in for the old nodes that are absent.
     let has_added_node = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
     let lacks_old_node = old.nodes.iter().any(|peer| !members.contains(&peer.id));
     let awaits_old_node =
@@ -239,7 +242,8 @@ pub fn moves_tie(options: &QuorumConfig, memory: &Memory, members: &BTreeSet<Nod
     options.auto_tie_breaker && tie_breaker(options, members) != tie_breaker(options, &memory.last_quorate)
 }
 
-/// Whether a node outside of a quorate view of these members may believe that it holds the tie breaker.
+/// Whether an absent node may still believe that it is the tie breaker, after these members have formed a quorate
+/// view. That is so if the last tie breaker is absent or unknown, or if its last move is not on all disks yet.
 pub fn leaves_holder_out(corosync: &CorosyncConf, memory: &Memory, members: &BTreeSet<NodeId>) -> bool {
     let holder = tie_breaker(&corosync.quorum, &memory.last_quorate);
     corosync.quorum.auto_tie_breaker
@@ -247,7 +251,8 @@ pub fn leaves_holder_out(corosync: &CorosyncConf, memory: &Memory, members: &BTr
         && (memory.tie_unnoted || holder.is_none_or(|holder| !members.contains(&holder)))
 }
 
-/// The memory after a view of these members is promised; `None` if it is unchanged.
+/// The memory after this node has promised a view of these members. If that view would be quorate and move the tie
+/// breaker, it is added to [`Memory::unseen`]. Otherwise nothing changes, and the result is `None`.
 pub fn promise(config: &Config, memory: &Memory, view: ViewId, members: &BTreeSet<NodeId>) -> Option<Memory> {
     let options = &config.corosync.quorum;
     let node = tie_breaker(options, members)?;
@@ -324,7 +329,8 @@ pub fn remember(
     corosync: u64,
 ) -> Memory {
     let mut next = memory.clone();
-    // The nodes of an edited file may not include all those that the previous file waits for.
+    // Seeing all nodes satisfies `wait_for_all`, but not by a manually edited file that no quorum has accepted yet:
+    // the edit may have removed nodes that the previous file waits for.
     let is_nodelist_trusted = verdict.quorate || !memory.edited || memory.before.is_empty();
     next.waited |= is_nodelist_trusted && verdict.total + verdict.device >= verdict.highest_expected;
     next.met.extend(members);

@@ -50,7 +50,7 @@ impl Context<'_> {
             let Some((_, value)) = state.dampened(name).filter(|(delay_ms, _)| *delay_ms != PRIVATE) else {
                 continue;
             };
-            for (name, value) in state.changes(name, value, 0) {
+            for (name, value) in state.updates_to_set(name, value, 0) {
                 self.sequence(Entry::Attribute { node, name, value });
             }
         }

@@ -100,7 +100,7 @@ impl Context<'_> {
         }
         let empty = NodeState::default();
         let state = self.state_of(target).unwrap_or(&empty);
-        for (name, value) in state.changes(name, value, dampen_ms) {
+        for (name, value) in state.updates_to_set(name, value, dampen_ms) {
             self.sequence(Entry::Attribute { node: target, name, value });
         }
         Ok(())

@@ -211,7 +211,7 @@ impl Controller {
     pub fn limit_actions(&mut self, cx: &Reads) {
         let Some(runner) = self.phase.runner_mut() else { return };
         let options = cx.options();
-        runner.limit(|node| cx.capacities.limit(&cx.config, node, &options));
+        runner.set_node_limits(|node| cx.capacities.limit(&cx.config, node, &options));
     }
 
     /// `actions` is the number of actions that have not been carried out.

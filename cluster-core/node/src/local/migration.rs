@@ -71,7 +71,7 @@ impl Reads<'_> {
                 if op.task == Task::MigrateTo
                     && let Some((source, target)) = &op.migration
                     && *target == own_name
-                    && self.sends(state, op)
+                    && self.may_be_sending(state, op)
                 {
                     arrivals.push(Arrival { resource: resource.clone(), source: source.clone() });
                 }

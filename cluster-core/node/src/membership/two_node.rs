@@ -15,7 +15,8 @@ impl Cluster<'_> {
         self.config.corosync.nodes.len() == 2 && self.last_view().is_some_and(|view| view.members.len() == 2)
     }
 
-    /// Whether the other of two nodes is the DC, and can commit a change without this node's disk.
+    /// Whether the other of two nodes is the DC, and can commit a change without this node's disk. It can if its own
+    /// votes and those of the quorum device are a quorum, or if the view has no quorum in the first place.
     pub fn peer_commits_alone(&self) -> bool {
         let view = self.last_view().filter(|_| self.has_both_nodes() && !self.is_dc());
         let Some(View { dc, quorum: verdict, .. }) = view else { return false };
@@ -23,7 +24,8 @@ impl Cluster<'_> {
         !verdict.quorate || dc_votes + verdict.device >= verdict.quorum
     }
 
-    /// The peer of a two-node cluster, if it has to be fenced and may act alone until then.
+    /// The peer of a two-node cluster, if this node has to fence it: fencing is enabled, the peer has left the view
+    /// but may still be running, and this node may act alone. The peer may then be trying to fence this node too.
     pub fn lost_peer(&self) -> Option<NodeId> {
         let (view, peer) = (self.last_view()?, self.two_node_peer()?);
         let may_act_alone = || view.quorum.quorate || self.ignores_quorum();
@@ -40,8 +42,9 @@ impl Cluster<'_> {
         }
     }
 
-    /// Until when no change is acknowledged, because it would be lost if this node loses the fence race; 0 if there is
-    /// no race.
+    /// The time on the monotonic clock until which no change is acknowledged, because the change would be lost if the
+    /// peer fences this node first. 0 if there is no such race: no peer is lost, a witness picks the side that acts,
+    /// or there is no fence device.
     pub fn fence_race_until(&self) -> u64 {
         let Some(peer) = self.lost_peer() else { return 0 };
         if self.witness_decides() || self.own_devices().is_empty() {

@@ -51,7 +51,7 @@ impl Membership {
         (ViewInstalled { previous, follows: install.since, stored, at_rest }, early)
     }
 
-    /// Takes over the members' joint quorum memory, and notes whether quorum was gained.
+    /// Takes over the members' joint quorum memory, and records whether quorum was gained.
     fn adopt_quorum(
         &mut self,
         cx: &Reads,

@@ -22,7 +22,8 @@ const DEFAULT_HEARTBEAT_MS: u64 = 1000;
 const QDEVICE_SILENT_HEARTBEATS: u64 = 2;
 
 impl Membership {
-    /// Begins to hold the resources, if the vote would give these nodes their quorum back. Returns whether they are held.
+    /// Begins to hold the resources if the witness's vote would give these nodes their quorum back, and otherwise
+    /// ends any hold. Returns whether the resources are held.
     pub(super) fn hold_for_vote(&mut self, cx: &mut Context, nodes: &BTreeSet<NodeId>) -> bool {
         let would_help = quorum::judge_with(&cx.config, &self.quorum, nodes, DeviceVote::Cast).quorate;
         let hold_ms = if would_help { self.hold_ms(cx) } else { 0 };
@@ -68,8 +69,14 @@ impl Membership {
         cx.emit(Effect::QuorumLost);
     }
 
-    /// How long the resources are held while the vote is awaited. Where it is safe, members outlast as much silence as
-    /// corosync-qdevice. With a watchdog, that extension ends before another node can have counted them as fenced.
+    /// For how long the resources are held while the vote is awaited. 0 without a quorum device, or if quorum is
+    /// ignored.
+    ///
+    /// Normally this is the device's `vote_wait_ms`, plus any time that the power check has saved. Where a longer
+    /// hold is safe ([`Self::may_outwait_silence`]), two heartbeats of corosync-qdevice are added instead, so that
+    /// the resources survive as long an outage of the witness as they do with that program. The shortest watchdog
+    /// timeout caps the longer hold, because it must end before another node can count this one as fenced by its
+    /// watchdog. The result is never below `vote_wait_ms`.
     pub(super) fn hold_ms(&self, cx: &Reads) -> u64 {
         let Some(device) = &cx.config.corosync.quorum.device else { return 0 };
         let usual_ms = device.vote_wait_ms;
@@ -87,15 +94,17 @@ impl Membership {
         timeouts_ms.fold(extended_ms, u64::min).max(usual_ms)
     }
 
-    /// How much longer the wait for a peer would last without the power check. The vote would not be needed before
-    /// then.
+    /// The time that remains until the peers that the power check has found off would have been declared lost by
+    /// their silence alone; 0 if there is none. The hold is extended by this time, so that detecting a loss early
+    /// does not make this node give up its resources earlier.
     fn power_check_lead_ms(&self, cx: &Reads) -> u64 {
         let last_heard = self.net.powered_off.keys().filter_map(|id| self.net.last_heard.get(id));
         last_heard.map(|at| (at + self.lost_after_ms(cx)).saturating_sub(cx.now.mono_ms)).max().unwrap_or(0)
     }
 
-    /// Whether the resources can be held while the witness is silent, because no other node can start them before it
-    /// has fenced this one.
+    /// Whether it is safe to hold the resources for longer while the witness does not respond. That requires that
+    /// this node was quorate until the wait began, and that no other node can start the resources without fencing
+    /// this one first.
     fn may_outwait_silence(&self, cx: &Reads) -> bool {
         self.witness.was_quorate
             && cx.options().fencing_enabled()
@@ -103,8 +112,9 @@ impl Membership {
             && (self.is_unopposed(cx) || is_powered_off_before_takeover(cx))
     }
 
-    /// Whether these members had the vote, and all other nodes are down. One that starts has to fence them before it
-    /// runs anything.
+    /// Whether no rival partition can exist: the last quorate view relied on the vote, all members are still
+    /// connected, and every other node is known to be down and not merely detached. If such a node starts, it has to
+    /// fence these members before it runs anything.
     fn is_unopposed(&self, cx: &Reads) -> bool {
         let Some(view) = self.view.as_ref().filter(|_| self.witness.relied_on_vote) else { return false };
         let connected = self.connected_peers(cx);
@@ -119,8 +129,8 @@ impl Membership {
     }
 }
 
-/// Whether fencing powers this node off, which fabric fencing does not, and every service waits for that before it
-/// starts elsewhere.
+/// Whether this node would be powered off before any of its services starts elsewhere. That is not so if a device
+/// unfences, because fabric fencing leaves the node running, or if a service does not require fencing.
 fn is_powered_off_before_takeover(cx: &Reads) -> bool {
     let cib = cx.cib();
     let is_safe = |(_, primitive): (&str, Element)| {

@@ -11,8 +11,8 @@ use std::collections::BTreeSet;
 
 /// The executor's key for [`SavedQuorum`].
 const KEY: &str = "boot";
-/// A restored stand-in counts as lost after this many times `token`. That stands for `token` plus `consensus`, which is
-/// not known yet, and by default a little longer than `token`.
+/// A restored stand-in counts as lost after this many times `token`. The proper timeout is `token` plus `consensus`,
+/// but `consensus` is not known this early. By default it is a little longer than `token`, so three cover the sum.
 const STAND_IN_SILENCE_TOKENS: u64 = 3;
 
 /// The state that is saved in the executor for the next process of this boot.
@@ -24,8 +24,8 @@ struct SavedQuorum {
 }
 
 impl Membership {
-    /// Takes over the state of the last process. `promised` is the highest view that the disk allows to have been
-    /// promised.
+    /// Takes over the quorum state that the previous node process has saved. `promised` is the highest view that an
+    /// earlier process may have promised, according to the disk.
     pub fn restore(&mut self, cx: &Reads, start: &Start, promised: ViewId) {
         self.await_peers(cx);
         self.promised = promised;

@@ -24,11 +24,11 @@ const FIRST_VERSION: u16 = 2;
 #[derive(Default)]
 pub(super) struct Witness {
     pub client: Client,
-    /// Until when resources are held without quorum.
+    /// Until when resources are held without quorum, on the monotonic clock.
     pub hold_until: Option<u64>,
     /// Since its last quorate view, this node has done nothing but wait for the vote.
     pub was_quorate: bool,
-    /// Its last quorate view needed the vote.
+    /// This node's last quorate view had its quorum only with the vote.
     pub relied_on_vote: bool,
     /// The vote that this node brought into the last view change.
     offered: Option<Grant>,
@@ -47,7 +47,8 @@ impl Witness {
         self.client.configure(corosync.quorum.device.as_ref(), identity);
     }
 
-    /// Whether the awaited vote would continue an earlier quorum, which means that no partition has healed.
+    /// Whether this node was quorate and has only been waiting for the vote since. A quorate view that follows then
+    /// continues the earlier quorum, and does not count as quorum gained.
     pub fn bridges_quorum(&self) -> bool {
         self.hold_until.is_some() && self.was_quorate
     }
@@ -57,7 +58,9 @@ impl Witness {
         self.client.force();
     }
 
-    /// A view that uses the vote must be numbered above all that used an earlier one.
+    /// The lowest counter that the next view may have; 0 unless this node holds a vote that its partition needs. The
+    /// witness grants its vote for a range of counters, so that a view that uses it is numbered above all views that
+    /// used an earlier vote.
     pub fn lowest_view(&self) -> u64 {
         let is_needed = self.client.partition().is_some_and(|partition| partition.need == Need::Decisive);
         self.client.grant().and_then(|grant| grant.views).filter(|_| is_needed).map_or(0, |(first, _)| first)
@@ -94,7 +97,11 @@ impl Membership {
         self.end_hopeless_hold(cx);
     }
 
-    /// Asks for a new view if the last one depends on the vote, and no longer reflects it.
+    /// Asks for a new view if the last one needs the vote and its quorum is out of date. That is so in three cases:
+    ///
+    /// - The view has no quorum, and the vote has changed since this node entered the view change.
+    /// - The view is quorate, and the vote is gone.
+    /// - The view has lost its quorum, although this node holds the vote.
     fn follow_vote(&mut self, cx: &mut Context) {
         let grant = self.witness.client.grant();
         if grant.is_none() {
@@ -139,7 +146,8 @@ impl Membership {
         self.witness.client.grant().filter(|grant| grant.covers(view.id.counter))
     }
 
-    /// Whether these nodes have quorum now. The vote is for the whole view, and not for a part of it.
+    /// Whether these nodes have quorum now. The witness's vote counts only if they are exactly the members of the
+    /// last view, because it was granted to that view as a whole.
     pub(super) fn have_quorum(&self, cx: &Env, nodes: &BTreeSet<NodeId>) -> bool {
         let vote = match &self.view {
             Some(view) if view.witness.is_none() && view.corosync == cx.config.corosync.version => {
@@ -151,7 +159,7 @@ impl Membership {
         quorum::judge_with(&cx.config, &self.quorum, nodes, vote).quorate
     }
 
-    /// This node's state with the witness, for a view change; `None` without a quorum device. The vote in it is noted
+    /// This node's state with the witness, for a view change; `None` without a quorum device. The vote in it is recorded
     /// as offered.
     pub(super) fn cast_ballot(&mut self, cx: &Reads) -> Option<Ballot> {
         cx.config.corosync.quorum.device.as_ref()?;
@@ -177,14 +185,16 @@ impl Membership {
         }
         self.witness.seen_down.retain(|id| !view.members.contains_key(id));
         if view.witness.is_none() && corosync.quorum.device.is_some() {
-            // Some members count without the device, so their majority must agree with any quorum by it.
             cover!(DeviceIgnoredByMember);
+            // A member does not count the quorum device, so this view counts without it. Later quorums must therefore
+            // hold by both counts: with the device, and without it.
             self.quorum.before.push(corosync.as_counted_in(view));
             self.witness.configure(&cx.config, corosync);
         }
         self.set_hold(cx, view.witness.map_or(0, |arbitration| arbitration.hold_ms));
         self.witness.was_quorate |= view.quorum.quorate;
-        // Only the previous corosync.conf needed the vote, and that no longer counts.
+        // The members may have needed the vote only by the rules of an earlier corosync.conf, which this quorate view has
+        // retired. If they now have quorum without the vote, a new view ends their dependence on the witness.
         if view.quorum.quorate
             && view.needs_vote()
             && quorum::judge(&cx.config, &self.quorum, &view.ids()).quorate
@@ -228,7 +238,8 @@ impl<'a> Cluster<'a> {
         self.last_view().is_some_and(|view| view.witness.is_some()) && !self.ignores_quorum()
     }
 
-    /// Whether these members are likely to have quorum when the others have left.
+    /// Predicts whether these members keep quorum once the others have left. They are assumed to get the witness's
+    /// vote if this node holds it now, and none of them reports a problem with the witness.
     pub fn would_have_quorum(&self, members: &BTreeSet<NodeId>) -> bool {
         let reports_witness_problem = |id: &NodeId| {
             self.state_of(*id)

@@ -146,7 +146,7 @@ impl Node {
                 self.clients(|c, cx| c.on_prepared(cx, origin, &next.stamp));
                 self.replica.stage(*next);
             }
-            Effect::RolledBack(stamp) => self.replica.note_rollback(stamp),
+            Effect::RolledBack(stamp) => self.replica.record_rollback(stamp),
             Effect::RecordAtWitness(revision) => self.membership(|m, cx| m.record_at_witness(cx, revision)),
             Effect::ChangeDecided => {
                 self.apply_log();

@@ -245,7 +245,8 @@ impl Node {
             Message::Has { view, number } => {
                 self.controller(|c, cx| c.handle_receipt(cx, from, view, number))
             }
-            // No watchdog lease is renewed once this node may have promised a view without the peer.
+            // Confirmations renew watchdog leases. They are ignored once this node may have promised a view without
+            // the sender, because that view will wait for the sender's lease to run out.
             Message::Confirm { view, .. } | Message::Confirmed { view, .. }
                 if !self.cluster().has_promised_only_with(from, view) => {}
             Message::Confirm { view, sent } => self.watchdog(|w, cx| w.handle_confirm(cx, from, view, sent)),

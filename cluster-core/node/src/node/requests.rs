@@ -52,7 +52,7 @@ impl Node {
     }
 
     fn set_own_attribute(&mut self, name: &str, value: Option<&str>, dampen_ms: u64) {
-        for (name, value) in self.local.own_state().changes(name, value, dampen_ms) {
+        for (name, value) in self.local.own_state().updates_to_set(name, value, dampen_ms) {
             self.local(|l, cx| l.set_attribute(cx, &name, value.as_deref()));
         }
     }

@@ -19,7 +19,9 @@ impl Node {
         while let Some((number, entry)) = self.log.next_unapplied() {
             let Some(installed) = self.membership.view() else { continue };
             let (view, dc) = (installed.id, installed.dc);
-            // Only the id of a view without quorum can have been used before.
+            // A DC whose disk was erased or restored can reuse the id of an earlier view, though only in a view
+            // without quorum. There, the marks that this entry makes are tied to the DC's incarnation, to keep them
+            // unique.
             let dc_without_quorum = installed.members.get(&dc).copied().filter(|_| !installed.quorum.quorate);
             self.counters.entries += 1;
             if let Some(event) = self.env.peer_event(view.counter, &entry) {

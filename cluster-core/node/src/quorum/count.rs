@@ -59,7 +59,9 @@ impl Count {
         let is_two_node = options.is_two_node() && is_two_node_sized(corosync, expected);
         let wins_tie = options.auto_tie_breaker && is_half() && has_tie_breaker(options, memory, members);
         let has_overall_majority = has_dropped_nodes && total * 2 > configured;
-        // The other half of the set can have neither a majority of it nor one of all nodes.
+        // Exactly half of the remaining set is enough if, together with dropped nodes that have returned, it is a
+        // majority of the whole cluster. The other half then has neither a majority of the set nor one of the
+        // cluster. With `auto_tie_breaker` it could still win the tie, so this rule does not apply there.
         let outnumbers_other_half = has_overall_majority && is_half() && !options.auto_tie_breaker;
         let is_enough = total > 0
             && (is_two_node || wins_tie || outnumbers_other_half || present_votes * 2 > counted_votes);
@@ -107,7 +109,8 @@ fn configured_votes(corosync: &CorosyncConf, memory: &Memory, device_votes: u32)
         // As in votequorum, expected votes never fall below the votes that were seen.
         options.expected_votes.max(votes_of(corosync, |id| memory.met.contains(id)))
     };
-    // `expected_votes` may or may not include the device.
+    // `expected_votes` may or may not include the device's votes, so they are not added to it. They only raise the
+    // minimum.
     if device_votes > 0 { votes.max(nodelist_votes(corosync) + device_votes) } else { votes }
 }
 

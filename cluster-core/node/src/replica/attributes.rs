@@ -9,7 +9,8 @@ use rhapsody_protocol::PRIVATE;
 /// The prefix of a dampened attribute. The value is the delay in milliseconds, then `=VALUE` unless it is a deletion.
 pub(crate) const DAMPENED: &str = "#held-";
 
-/// Splits the value of a dampened attribute into the delay and the pending value.
+/// Splits the value of a dampened attribute into the delay in milliseconds and the pending value. A malformed delay,
+/// which [`encode_dampened`] never writes, counts as 0.
 pub(crate) fn parse_dampened(encoded: &str) -> (u64, Option<&str>) {
     let (delay, value) =
         encoded.split_once('=').map_or((encoded, None), |(delay, value)| (delay, Some(value)));
@@ -35,8 +36,10 @@ impl NodeState {
         self.dampened(name).map_or(self.attributes.get(name).map(String::as_str), |(_, value)| value)
     }
 
-    /// The attributes that change when one is set with this delay, each with its new value. `None` is a deletion.
-    pub(crate) fn changes(
+    /// Computes the updates that set the attribute `name` with this delay, without applying them. They concern the
+    /// attribute itself and its [`DAMPENED`] companion, and omit whichever has the right value already. `None` is a
+    /// deletion.
+    pub(crate) fn updates_to_set(
         &self,
         name: &str,
         value: Option<&str>,

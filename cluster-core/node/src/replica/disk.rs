@@ -52,9 +52,9 @@ impl PersistentState {
         self.since == ViewId::default() && self.holders.is_empty() && !self.lost && !self.added
     }
 
-    /// Whether a write is needed although the configuration is the same. `since` alone needs none, because it is
-    /// written with every change.
-    fn differs(&self, stored: &PersistentState) -> bool {
+    /// Whether this state differs from `stored` in a way that needs a write of its own. A change of `since` alone
+    /// does not, because it is written with the next change of the configuration.
+    fn needs_write_over(&self, stored: &PersistentState) -> bool {
         let version =
             |persistent: &PersistentState| persistent.corosync.as_ref().map(|corosync| corosync.version);
         self.lost != stored.lost
@@ -254,15 +254,15 @@ impl Disk {
 
     /// Whether this configuration, with the current persistent state, is neither on disk nor being written.
     fn needs_write(&self, stamp: &Stamp) -> bool {
-        let is_stored = self.stored.as_ref() == Some(stamp) && !self.persistent.differs(&self.persisted);
-        let is_being_written = self
-            .writing
-            .as_ref()
-            .is_some_and(|writing| writing.stamp == *stamp && !self.persistent.differs(&writing.persistent));
+        let is_stored =
+            self.stored.as_ref() == Some(stamp) && !self.persistent.needs_write_over(&self.persisted);
+        let is_being_written = self.writing.as_ref().is_some_and(|writing| {
+            writing.stamp == *stamp && !self.persistent.needs_write_over(&writing.persistent)
+        });
         !is_stored && !is_being_written
     }
 
-    /// Notes a write, which replaces any unfinished one. Returns its sequence number.
+    /// Records a write, which replaces any unfinished one. Returns its sequence number.
     fn begin_write(&mut self, stamp: Stamp, now: u64) -> u64 {
         self.last_seq += 1;
         let began_at = self.writing.as_ref().map_or(now, |writing| writing.began_at);

@@ -12,12 +12,14 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
-/// Identifies a version of a state: a view, and the number of an entry in it. A node marks its local changes with
-/// `u64::MAX` minus its id instead.
+/// Identifies a version of a node's state. For a change that the DC has sequenced, it is the view and the number of
+/// the entry. For a change that a node has made on its own, the second field is `u64::MAX` minus that node's id,
+/// which no entry reaches.
 pub type Mark = (ViewId, u64);
 
-/// Makes a mark specific to one incarnation. A node whose disk was erased or restored uses view ids again until it
-/// meets the others, and must not give a different state the mark of one that they still hold.
+/// Mixes an incarnation into a mark. A node whose disk was erased or restored reuses old view ids until it meets the
+/// other nodes. Without the incarnation, its new state could get the same mark as an old state that they still hold,
+/// and they would take the two for equal.
 pub(crate) fn of_incarnation((view, number): Mark, incarnation: Incarnation) -> Mark {
     // Only bits 32 to 62 change. The top bit distinguishes local marks from the numbers of entries, and the low half
     // holds the node's id or the number.
@@ -141,7 +143,9 @@ impl DerefMut for NodeState {
 }
 
 impl NodeState {
-    /// Applies a change that all members make at the position `at`, so that the new version has a common mark.
+    /// Applies a change that all members make at the position `at`. If the change alters the facts and they had a
+    /// mark, `at` becomes their new mark. Facts without a mark stay so, because they still differ from the other
+    /// members' copies.
     pub fn change(&mut self, at: Mark, change: impl FnOnce(&mut NodeState)) {
         let was_common = self.facts.mark.is_some();
         change(self);

@@ -56,7 +56,8 @@ impl Deleted {
         remaining
     }
 
-    /// Takes a resource that has stopped everywhere out of the order, and keeps the order of the others.
+    /// Takes a resource that has stopped everywhere out of the stop order. Those that waited for it now wait for its
+    /// predecessors, so the order of the remaining resources is kept.
     fn bypass(&mut self, id: &str) {
         let predecessors = self.order.remove(id).unwrap_or_default();
         for earlier in self.order.values_mut() {

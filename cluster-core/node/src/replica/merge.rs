@@ -1,6 +1,11 @@
 //! Merges the members' configurations and statuses for a new view, as pure functions.
 //!
 //! A copy outranks another only by what a quorum has acknowledged (`docs/internals/protocol.md`, "Which copy wins").
+//!
+//! Copies that descend from the same first quorum form one *history*. Normally there is only one, but nodes with
+//! erased disks can begin a second, whose view numbers cannot be compared with those of the first. So the winner is
+//! chosen in three steps: the best history (`HistoryRank`), the best copy of that history (`CopyRank`), which is
+//! called the *leader*, and finally any copy that contains all of the leader's changes and more.
 
 use super::config::{Configuration, Stamp};
 use super::status::Status;
@@ -37,7 +42,9 @@ pub enum Rule {
 /// The member whose configuration wins. `None` only if there are no members.
 pub fn winner(rule: Rule, flushes: &BTreeMap<NodeId, FlushState>) -> Option<NodeId> {
     let (leader_id, leader) = highest_ranked(rule, flushes)?;
-    // A node that was forced to work alone may know less than those that return.
+    // A copy that extends the leader's replaces it, since no change is lost that way. This happens when an
+    // administrator has let a node continue alone: it has the latest quorate view, but the returning nodes have newer
+    // changes.
     let descendants =
         flushes.iter().filter(|(_, flush)| extends(flush, leader) && !is_withdrawn(flush, flushes));
     Some(best_of_history(rule, descendants).map_or(*leader_id, |(descendant, _)| *descendant))
@@ -85,7 +92,7 @@ struct HistoryRank {
 impl HistoryRank {
     fn new(rule: Rule, flush: &FlushState, flushes: &BTreeMap<NodeId, FlushState>) -> HistoryRank {
         let quorate_view = flush.persistent.since;
-        let is_in_use = has_rank(flush) && has_resources(flush, flushes);
+        let is_in_use = was_used_by_quorum(flush) && has_resources(flush, flushes);
         HistoryRank {
             is_in_use,
             is_active: is_in_use && flush.was_active && rule != Rule::LatestQuorum,
@@ -101,7 +108,8 @@ impl HistoryRank {
 struct CopyRank {
     was_active: bool,
     quorate_view: ViewId,
-    /// The version in that view, so that a version which a merge without quorum has raised gains nothing.
+    /// The version that the copy had in `quorate_view`. Its current version is not used, because a merge without
+    /// quorum may have raised that.
     quorate_version: Option<(u64, u64)>,
 }
 
@@ -128,7 +136,7 @@ fn best_of_history<'a>(rule: Rule, members: impl Iterator<Item = Member<'a>>) ->
 }
 
 /// Whether a quorum has used this copy, or one of its ancestors.
-fn has_rank(flush: &FlushState) -> bool {
+fn was_used_by_quorum(flush: &FlushState) -> bool {
     flush.persistent.since != ViewId::default()
 }
 
@@ -138,7 +146,7 @@ fn has_same_history(one: &FlushState, other: &FlushState) -> bool {
     planted!(ComparesViewsOfAnyHistory)
         || match (one.lineage.origin(), other.lineage.origin()) {
             (Some(one), Some(other)) => one == other,
-            (None, None) => has_rank(one) == has_rank(other),
+            (None, None) => was_used_by_quorum(one) == was_used_by_quorum(other),
             // A member of version 0.2.0 may have missed the origin.
             _ => one.lineage.is_related_to(&other.lineage),
         }
@@ -158,14 +166,21 @@ fn is_withdrawn(flush: &FlushState, flushes: &BTreeMap<NodeId, FlushState>) -> b
     flush.persistent.since <= stamp.made_in && flushes.values().any(rolled_back)
 }
 
-/// The members that may have acknowledged changes which their disks have lost. They do not vote before they have caught
-/// up. Neither do added nodes that have met no older member.
+/// The members that may have acknowledged changes which their disks no longer have. They do not vote until they have
+/// caught up. These are:
+///
+/// - a member whose disk is marked as having lost its configuration;
+/// - a member that remembers no quorum although another member does, unless it was just added to the cluster;
+/// - a member whose different configuration belongs to a losing history.
+///
+/// If all members were just added, all are returned, because such nodes must not form a quorum by themselves.
 pub fn doubtful(flushes: &BTreeMap<NodeId, FlushState>) -> BTreeSet<NodeId> {
     if flushes.values().all(|flush| flush.persistent.added) {
         cover!(AddedNodesDoNotVote);
         return flushes.keys().copied().collect();
     }
-    // A member that was absent cannot know whether this node has been in a quorum meanwhile.
+    // Any member's memory of a quorum counts, even of one that did not include the empty node. That member may have
+    // been absent while the node took part in a later quorum.
     let had_quorum = flushes.values().any(|flush| !flush.persistent.holders.is_empty());
     let leader = highest_ranked(Rule::LatestQuorum, flushes).map(|(_, leader)| leader);
     let has_lost_data = |flush: &FlushState| {

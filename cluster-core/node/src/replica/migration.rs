@@ -24,7 +24,7 @@ pub(super) const MIGRATE_FROM_SLOT: &str = "migrate_from_0";
 impl Replicated<'_> {
     /// Whether this `migrate_to` may still be running: it is pending on a member, or on a lost node that is not fenced
     /// yet.
-    pub fn sends(&self, source: &NodeState, migrate_to: &OpRecord) -> bool {
+    pub fn may_be_sending(&self, source: &NodeState, migrate_to: &OpRecord) -> bool {
         migrate_to.is_pending() && (source.member || (source.expected && self.options().fencing_enabled()))
     }
 
@@ -34,11 +34,13 @@ impl Replicated<'_> {
         let source_id = target.arrives_from(resource).and_then(|name| self.id_of(name));
         let Some(source) = source_id.and_then(|id| self.state_of(id)) else { return false };
         let migrate_to = source.resources.get(resource).and_then(|history| history.ops.get(MIGRATE_TO_SLOT));
-        migrate_to.is_some_and(|migrate_to| self.sends(source, migrate_to))
+        migrate_to.is_some_and(|migrate_to| self.may_be_sending(source, migrate_to))
     }
 
-    /// Whether a migration to `target` is running, or has left a source for which `keeps_history` is true. Without the
-    /// target's history, the scheduler would assume that the resource is still on that source.
+    /// Whether the resource's history on `target` is still needed for a migration. That is so while a member runs
+    /// `migrate_to` towards it. It is also so after a successful `migrate_to`, if the target still awaits the
+    /// resource and `keeps_history` is true for the source: from the source's history alone, the scheduler would
+    /// conclude that the resource is still there.
     pub fn is_migrating_to(
         &self,
         target: NodeId,

@@ -167,8 +167,8 @@ impl Replica {
         self.update_deleted(cx, &previous);
     }
 
-    /// Notes that this node has rolled back the change that it prepared as DC.
-    pub fn note_rollback(&mut self, stamp: Stamp) {
+    /// Records that this node has rolled back the change that it prepared as DC.
+    pub fn record_rollback(&mut self, stamp: Stamp) {
         self.rolled_back = Some(stamp);
     }
 

@@ -1,7 +1,9 @@
-//! Finds nodes that a member reports as down, but that may not be.
+//! Finds absent nodes that a member reports as down, but that may be running again.
 //!
-//! A fenced or stopped node may have rejoined and had quorum with others. Every later quorum contains one of those
-//! others, but the status is in memory only, and that member may have rebooted.
+//! A node that was fenced or shut down may have rejoined later, and formed a quorum with other nodes while the
+//! reporting member was absent. Every later quorum includes one of those other nodes, which would normally correct
+//! the report. But the status is kept in memory only, so that node has forgotten the rejoin if it has rebooted. A
+//! node whose report cannot be trusted is treated like one that was never seen, and is fenced.
 
 use super::status::NodeState;
 use crate::NodeId;
@@ -20,8 +22,12 @@ struct DownReport<'a> {
     reporter: &'a FlushState,
 }
 
-/// Nodes that were fenced or stopped without quorum, and of which some member knows nothing. A shutdown is trusted from
-/// a member that remembers a quorum; [`outdated`] checks for a later one.
+/// The nodes that are reported as down, although no quorum is known to have seen that. A report is trusted if any of
+/// these holds:
+///
+/// - The node went down no later than the reporter's last quorate view.
+/// - The node shut down cleanly, and the reporter remembers some quorate view. [`outdated`] covers a later rejoin.
+/// - Every member has a state of the node, so none has forgotten it in a reboot.
 pub fn unwitnessed(flushes: &States) -> BTreeSet<NodeId> {
     unconfirmed_down(flushes, |report| {
         let (down_in, _) = report.state.touched;
@@ -32,8 +38,14 @@ pub fn unwitnessed(flushes: &States) -> BTreeSet<NodeId> {
     })
 }
 
-/// Nodes that were down before a join that only a disk records. Fencing all members that missed that join is not
-/// enough, because they can pass the outdated report to each other in between.
+/// The nodes whose report may be older than the last time that a node joined a quorate view, as the members' disks
+/// record it. The node that joined then may be the reported one. A report is trusted if either of these holds:
+///
+/// - The reporter's own disk records that join.
+/// - Some member remembers a quorate view from that join or later, and has a state of the node.
+///
+/// It would not be enough to fence the members that missed the join, because they can pass the outdated report on to
+/// each other between the fencings.
 pub fn outdated(flushes: &States) -> BTreeSet<NodeId> {
     let last_join = flushes.values().map(|flush| flush.persistent.came_in).max().unwrap_or_default();
     unconfirmed_down(flushes, |report| {

@@ -8,8 +8,12 @@ use crate::resources::base;
 use rhapsody_transition::{Action, ActionKind, Transition};
 use std::collections::BTreeSet;
 
-/// Delays a stop until the pending start or unfencing that its resource's move depends on has finished. That way, an
-/// address is not removed from one node a minute before the other has its database.
+/// Delays the stop of a moving resource while its start on the new node would have to wait anyway: for an unfencing,
+/// or for a start or promotion that an earlier transition has begun. For example, an address stays on the old node
+/// while its database is still starting on the new one.
+///
+/// For each such slow action, this finds the actions that depend on it, and then the stops and demotes that those
+/// need. The slow action becomes an input of these stops, unless they depend on it already.
 pub(super) fn delay_stops(transition: &mut Transition, is_under_way: impl Fn(&Action) -> bool) {
     let actions = &mut transition.actions;
     let starts = ids_where(actions, |action| {

@@ -98,7 +98,7 @@ pub struct Runner {
     /// Pseudo actions whose inputs are confirmed.
     ready_pseudo: Vec<usize>,
     in_flight: BTreeSet<usize>,
-    /// Actions that wait only for a time, with that time.
+    /// Actions that wait only for a time, each after that time in milliseconds on the monotonic clock.
     deferred: BTreeSet<(u64, usize)>,
     /// The reason of the abort, if there was one.
     pub(crate) aborted: Option<String>,
@@ -129,7 +129,7 @@ impl Runner {
     }
 
     /// Sets the number of operations that may run at once, for each node name.
-    pub(crate) fn limit(&mut self, limit_of: impl Fn(&str) -> u32) {
+    pub(crate) fn set_node_limits(&mut self, limit_of: impl Fn(&str) -> u32) {
         self.lanes.iter_mut().for_each(|lane| lane.limit = Some(limit_of(&lane.node)));
     }
 
@@ -299,7 +299,8 @@ impl Runner {
         false
     }
 
-    /// Whether no action is in flight, deferred or ready.
+    /// Whether no action is in flight, deferred or ready. To find that out, it confirms the pseudo actions that are
+    /// ready.
     pub(crate) fn is_over(&mut self) -> bool {
         self.in_flight() == 0 && self.deferred.is_empty() && self.ready_ids().is_empty()
     }

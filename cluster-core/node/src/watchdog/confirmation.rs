@@ -1,5 +1,5 @@
-//! Confirms quorum by round trips among the members of the last installed view. They go on during a view change, between
-//! nodes that have promised no view without each other.
+//! Confirms quorum by round trips among the members of the last installed view. The round trips continue during a
+//! view change, as long as neither of the two nodes has promised a view that excludes the other.
 //!
 //! A response counts from the time at which its request was sent, so neither a delayed packet nor a stall can make it
 //! look newer.
@@ -110,7 +110,7 @@ impl Watchdog {
         if cx.last_view().is_none_or(|last| last.id != view) || cx.local.is_declared_fenced() {
             return;
         }
-        // Only an installed view waits for absent nodes.
+        // The records are needed to wait for the watchdogs of absent nodes, which is not done during a view change.
         if cx.view().is_some() {
             cx.emit(Effect::RecordsReceived(absent));
         }
@@ -124,7 +124,8 @@ impl Watchdog {
         }
     }
 
-    /// For how long the installed view is known to have had quorum. No node outside of it has renewed its lease since.
+    /// The time from the installation of the view to the latest confirmation of its quorum; 0 without quorum. A node
+    /// outside of the view has been unable to renew its lease for at least this long.
     pub fn quorate_for_ms(&self, cx: &Cluster) -> u64 {
         let confirmed_at = self.confirmation.by_quorum_at.filter(|_| cx.quorate());
         confirmed_at.map_or(0, |at| at.saturating_sub(cx.installed_at()))

@@ -1,7 +1,9 @@
 //! Grants the lease on which this node's watchdog is fed, and determines when a lost node's watchdog has fired.
 //!
-//! Both rest on [`confirmation`]: a node renews its lease only from a time at which a quorum was still in its view. Any
-//! quorate view without that node is installed later, so its members can count the wait from there.
+//! A separate feeder feeds the watchdog only while its lease is valid. A node renews the lease from the last time at
+//! which a quorum confirmed that it was still in the node's view ([`confirmation`]). A quorate view without that node
+//! can only be installed after that time. So the members of such a view know that the lost node's lease began before
+//! their view did, and can count the wait for its reset from the installation.
 
 mod advice;
 mod confirmation;
@@ -39,11 +41,13 @@ const LEFT_ACTIVE_KEY: &str = "kept/watchdog-engaged";
 pub(crate) struct Watchdog {
     /// This node's watchdog, if the feeder has armed one.
     armed: Option<Announcement>,
-    /// The node may run resources, so the others rely on its reset.
+    /// The node may run resources, so the others rely on the watchdog to reset it. Otherwise the lease is idle, and
+    /// the watchdog is fed even without quorum.
     engaged: bool,
     /// This node was ordered to reset itself.
     must_reset: bool,
-    /// The view has no quorum only because nodes have shut down, and no resource was active when it began.
+    /// The cluster is shutting down in order: this node's watchdog is diskless, the view has no quorum, all absent
+    /// nodes are known to be down, and no node had an active service when the view began.
     is_wound_down: bool,
     confirmation: Confirmation,
     /// When quorum is confirmed next, on the monotonic clock.
@@ -114,7 +118,8 @@ impl Watchdog {
         }
     }
 
-    /// A node without a watchdog confirms its quorum too, because it may have to wait for another's.
+    /// When quorum is confirmed next, on the monotonic clock; `None` if no node has an armed watchdog. A node without
+    /// one confirms its quorum too, because it may have to wait for another node's watchdog.
     pub fn deadline(&self, cx: &Reads) -> Option<u64> {
         let is_in_use =
             self.armed.is_some() || cx.replica.watchdogs().values().any(|record| record.armed.is_some());
@@ -141,7 +146,9 @@ impl Watchdog {
     /// Until when the feeder may feed the watchdog; `None` if none is armed.
     fn lease(&self, cx: &Reads) -> Option<Lease> {
         let lease_ms = timing::lease_ms(self.armed.as_ref()?.timeout_s);
-        // Where both sides of a split may act, any node could be fencing this one.
+        // Normally a quorum's confirmation is enough. But where both sides of a split may act, as with `two_node`,
+        // this node is a quorum by itself while another may be fencing it through the sbd disks. Then all nodes must
+        // confirm.
         let confirmed = if self.is_diskless() || cx.shared_quorum(cx.cib()).is_none() {
             self.confirmation.by_quorum_at()
         } else {
@@ -211,7 +218,9 @@ impl Watchdog {
         Some(format!("the watchdog could reset this node while the core is away, because {why}"))
     }
 
-    /// The long lease of a detached node is safe once every later quorum will know of it, even after power cuts.
+    /// Whether this node may detach now. A detached node cannot confirm quorum, so an engaged diskless watchdog gets
+    /// a long lease. That is safe only if every later quorum knows to wait for it, even after a power cut. So all
+    /// other members must first have written the detach to their disks.
     pub fn allows_detach(&self, cx: &Reads) -> bool {
         !self.needs_long_lease()
             || (self.detach_refusal(cx).is_none() && self.confirmation.all_stored_detach(cx))

@@ -19,7 +19,8 @@ impl<'a> Cluster<'a> {
         self.watchdog_of(id).is_some_and(Announcement::is_diskless)
     }
 
-    /// Whether the node's watchdog may be fed only because all other nodes answer it.
+    /// Whether the node's watchdog is fed only as long as all other nodes confirm its view. That is so if it has lost
+    /// sbd disks, in a cluster where both sides of a split may act.
     pub(super) fn needs_all_nodes(&self, id: NodeId) -> bool {
         self.state_of(id).is_some_and(|state| state.attributes.contains_key(LOST_DISKS_ATTRIBUTE))
             && self.shared_quorum(self.cib()).is_some()
@@ -58,13 +59,15 @@ impl<'a> Cluster<'a> {
             && self.would_have_quorum(members)
     }
 
-    /// Whether every later quorum has a member of this quorate view.
+    /// Whether every later quorum must include a member of this quorate view. Majorities always overlap, but with a
+    /// quorum device the absent nodes could become quorate by its vote.
     pub(super) fn meets_every_quorum(&self) -> bool {
         self.config.corosync.quorum.device.is_none()
             || self.member_ids().count() == self.config.corosync.nodes.len()
     }
 
-    /// Why both sides of a split may act, if they may.
+    /// The reason why both sides of a split may keep running resources with this CIB, as text for the user. `None` if
+    /// only a quorate side does.
     pub fn shared_quorum(&self, cib: &Cib) -> Option<&'static str> {
         let options = &self.config.corosync.quorum;
         let policies = ClusterOptions::possible_values(cib, "no-quorum-policy");

@@ -7,8 +7,9 @@ use crate::replica::status::Status;
 use rhapsody_cib::sbd;
 
 impl Cluster<'_> {
-    /// Whether the members that are shutting down take quorum from others, whose watchdogs would then fire while they
-    /// stop their resources.
+    /// Whether the remaining members lose quorum once those that are shutting down have left, and some member has a
+    /// diskless watchdog. That watchdog would fire while its node is still stopping resources for lack of quorum, so
+    /// all resources have to be stopped before the shutdown.
     pub fn shutdown_starves_watchdogs(&self) -> bool {
         let stays = |id: &NodeId| {
             self.state_of(*id)
@@ -34,7 +35,8 @@ impl Cluster<'_> {
                 && self.watchdog_of(*id).is_none()
                 && self.is_waited_for(*id, self.cib());
             cover!(UnarmedNodeGetsNothing, is_unarmed);
-            // An idle node's watchdog may be fed without quorum.
+            // Without quorum, a diskless watchdog is fed only while its node runs nothing, so nothing may start
+            // there.
             let is_idle = !self.quorate() && self.resets_without_quorum(*id) && !state.has_active_service();
             if must_stop_all || is_unarmed || is_idle {
                 state.set_attribute("standby", Some("on"));

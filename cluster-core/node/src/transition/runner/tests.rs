@@ -77,7 +77,7 @@ fn actions_fire_by_priority_within_the_limits() {
     let mut transition = graph("1 2 3 4!").transition;
     transition.actions[1].node = Some("n2".into());
     let mut runner = Runner::new(transition);
-    runner.limit(|_| 1);
+    runner.set_node_limits(|_| 1);
     assert_eq!(fire(&mut runner), "4 2");
     runner.confirm(ActionId(4));
     assert_eq!(fire(&mut runner), "1");
