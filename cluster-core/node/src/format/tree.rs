@@ -40,7 +40,9 @@ impl<'de> Tree<'de> {
     fn into_i64(self) -> Result<i64, Error> {
         match &self {
             Tree::Signed(number) => Ok(*number),
-            Tree::Unsigned(number) => i64::try_from(*number).or_else(|_| self.mismatch("number so small")),
+            Tree::Unsigned(number) => {
+                i64::try_from(*number).or_else(|_| self.mismatch("signed 64-bit number"))
+            }
             Tree::Text(text) => text.parse().or_else(|_| self.mismatch("number")),
             _ => self.mismatch("number"),
         }
@@ -108,7 +110,7 @@ impl<'de> Deserializer<'de> for Tree<'de> {
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self {
             Tree::Bool(value) => visitor.visit_bool(value),
-            other => other.mismatch("truth"),
+            other => other.mismatch("boolean"),
         }
     }
 
