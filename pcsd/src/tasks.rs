@@ -141,8 +141,8 @@ impl Tasks {
         Some(ident)
     }
 
-    /// If a limit is reached, evicts the finished task that was requested least recently. Returns whether `user` may
-    /// start another task.
+    /// If a limit is reached, evicts the finished task that was requested least recently. A user at
+    /// [`PER_USER_MAX`] can only replace one of their own. Returns whether `user` may start another task.
     fn make_room(&self, tasks: &mut HashMap<String, Task>, user: &User) -> bool {
         let is_full = tasks.len() >= self.max;
         let user_count = tasks.values().filter(|task| task.belongs_to(user)).count();
@@ -150,8 +150,9 @@ impl Tasks {
         if !is_full && !is_user_at_limit {
             return true;
         }
-        let evictable =
-            tasks.iter().filter(|(_, task)| task.handle.is_finished() && (is_full || task.belongs_to(user)));
+        let evictable = tasks
+            .iter()
+            .filter(|(_, task)| task.handle.is_finished() && (!is_user_at_limit || task.belongs_to(user)));
         let oldest = evictable.min_by_key(|(_, task)| task.last_request).map(|(ident, _)| ident.clone());
         oldest.and_then(|ident| tasks.remove(&ident)).is_some()
     }
@@ -212,4 +213,29 @@ fn expire(tasks: &mut HashMap<String, Task>) {
     }
     // Drop only finished tasks, so that a running change continues.
     tasks.retain(|_, task| !task.handle.is_finished() || task.unused_since().elapsed() < task.retention);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn spawn(tasks: &Tasks, user: &User, work: Work) -> Option<String> {
+        let command =
+            Command { command_name: "test".to_owned(), params: Value::Null, options: Default::default() };
+        tasks.spawn(user, command, Sink::default(), DEFAULT_RETENTION, work)
+    }
+
+    #[tokio::test]
+    async fn the_limit_of_a_user_also_holds_when_the_store_is_full() {
+        let tasks = Tasks::new(PER_USER_MAX + 1);
+        let [ann, joe] = ["ann", "joe"].map(|name| User::in_groups(name, Some(Vec::new())));
+        let succeed: Work = Box::pin(std::future::ready((TaskFinish::Success, Arc::<str>::from("null"))));
+        let finished = spawn(&tasks, &ann, succeed).unwrap();
+        tasks.ended(&ann, &finished).await;
+        for _ in 0..PER_USER_MAX {
+            assert!(spawn(&tasks, &joe, Box::pin(std::future::pending())).is_some());
+        }
+        assert_eq!(spawn(&tasks, &joe, Box::pin(std::future::pending())), None);
+        assert!(tasks.result(&ann, &finished).is_some());
+    }
 }
