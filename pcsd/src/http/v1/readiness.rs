@@ -5,15 +5,17 @@ use super::events::{ClusterEvent, EventKind, Hub};
 use super::execute;
 use crate::app::App;
 use crate::http::JSON;
+use rhapsody_api::messages;
 use rhapsody_readiness::{Readiness, Verdict, text, unknowns};
 use rhapsody_rest::readiness::ReadinessAnswer;
 use serde_json::json;
 use std::sync::Arc;
 
+/// Runs `cluster check`, and responds with its result and verdict.
 pub async fn get(call: Call) -> HandlerResult {
     let command = rhapsody_rest::CLUSTER_CHECK.name;
     let result = execute::result_of(call.app.clone(), call.user.clone(), command).await?;
-    let readiness: Readiness = serde_json::from_value(result).unwrap_or_default();
+    let readiness: Readiness = serde_json::from_value(result).map_err(|_| messages::internal_error())?;
     let response = ReadinessAnswer::new(&readiness, Verdict::of(&readiness).as_str(), unknowns(&readiness));
     Ok(call.reply(200, JSON, json!(response).to_string().into()))
 }
