@@ -188,7 +188,7 @@ impl Backup {
         for (name, value) in &self.secrets {
             match scope {
                 Scope::Cluster => app.secrets.store().put(name, Some(value.clone()))?,
-                Scope::Node => app.secrets.store().put_old(name, value)?,
+                Scope::Node => app.secrets.store().restore_from_backup(name, value)?,
             }
         }
         for (name, bytes) in &self.uidgid {

@@ -64,6 +64,7 @@ pub fn mask_attribute(event: &mut Event) -> bool {
         return false;
     }
     event.text = format!("{name} of {node} is {shown} now");
+    // The threshold is dropped, because its rule expression may give the value away.
     event.set_data(EventData::Attribute { node, name, value: Some(shown), threshold: None });
     true
 }

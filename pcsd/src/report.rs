@@ -144,18 +144,21 @@ fn without_key(conf: String) -> String {
     conf.split_inclusive('\n').map(|line| if holds_key(line) { hidden.as_str() } else { line }).collect()
 }
 
-/// Returns the CIB with its secrets hidden, and adds them to `known_secrets`.
+/// Returns the CIB with its secrets hidden, and adds them to `known_secrets`. The secrets of a CIB that cannot be parsed
+/// cannot be found, so such a CIB is replaced by a line that says so.
 fn without_secrets(xml: &str, known_secrets: &mut BTreeSet<String>) -> String {
     let Ok(mut cib) = Cib::parse(xml) else { return "the CIB cannot be read\n".to_owned() };
     known_secrets.extend(secrets::hide(&mut cib));
     cib.to_xml()
 }
 
-/// Collects the secrets of earlier configurations and the hosts' tokens, which no file may contain.
+/// Collects the secrets of earlier configurations and the hosts' tokens, which no file may contain. A checkpoint or a
+/// known-hosts file that cannot be read is skipped, so its secrets are not masked.
 fn secrets_of_host(app: &App) -> BTreeSet<String> {
     let mut collected = BTreeSet::new();
     for checkpoint in app.engine().checkpoints().unwrap_or_default() {
         if let Ok(Some(xml)) = app.engine().checkpoint(checkpoint.number) {
+            // Only the secrets are needed, not the redacted CIB.
             without_secrets(&xml, &mut collected);
         }
     }

@@ -1,21 +1,25 @@
 //! Estimates the memory that a request needs, from its text and before it is parsed.
+//!
+//! A limit on the length of a body does not bound the memory: one that consists only of tiny XML elements or JSON values
+//! takes about fifty times its length once it is parsed. The "cost" of a body is the estimate of that memory, in bytes.
 
-/// The cost that any body may have, in addition to 3.5 times its length.
+/// The cost that any body may have, however short it is.
 const ALLOWANCE_BYTES: usize = 2 << 20;
 
 // The estimated bytes of memory that each construct takes once it is parsed.
 const JSON_VALUE_COST: usize = 40;
 const XML_ELEMENT_COST: usize = 48;
-/// A character that takes up to six once it is escaped, in every copy of the XML. Two quotes also make an attribute.
+/// A character that XML escapes, such as `&` or a quote. Its escape takes up to six bytes in every copy of the XML. The
+/// cost of the quotes also covers the attribute that they enclose.
 const XML_SPECIAL_COST: usize = 12;
 
-/// Whether parsing would take far more memory than the body's length. A body of only the smallest elements, attributes
-/// or values would take fifty times its length, unlike any real CIB.
+/// Whether the cost exceeds [`ALLOWANCE_BYTES`] plus 3.5 times the body's length, which no real CIB does.
 pub fn is_too_costly(body: &[u8]) -> bool {
     cost(body) > ALLOWANCE_BYTES + body.len() / 2 * 7
 }
 
-/// Roughly the bytes of the parsed request. The body is JSON, and any of its strings may hold XML.
+/// Estimates the bytes that a body takes once it is parsed. The body is JSON, and any of its strings may hold XML, so
+/// this counts JSON's punctuation outside of strings, and XML's inside them.
 pub fn cost(body: &[u8]) -> usize {
     let (mut cost, mut in_string, mut escaped) = (0, false, false);
     for byte in body {
@@ -23,6 +27,7 @@ pub fn cost(body: &[u8]) -> usize {
             (false, b'{' | b'[' | b',' | b':') => JSON_VALUE_COST,
             (true, b'<') => XML_ELEMENT_COST,
             (true, b'&' | b'>' | b'\'') => XML_SPECIAL_COST,
+            // A quote, line break or tab, as JSON escapes it.
             (true, b'"' | b'n' | b'r' | b't') if escaped => XML_SPECIAL_COST,
             // An escape such as `\u003c` may stand for any character.
             (true, b'u') if escaped => XML_ELEMENT_COST + XML_SPECIAL_COST,

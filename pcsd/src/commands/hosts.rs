@@ -125,8 +125,8 @@ async fn log_in(
         let result =
             peers::log_in(&app, &name, &destination, pin.as_deref(), &username, &password, timeout).await;
         match result {
-            Ok((token, _)) if token.is_empty() => return Ok(None),
-            Ok((token, fingerprint)) => {
+            Ok(None) => return Ok(None),
+            Ok(Some(peers::Grant { token, fingerprint })) => {
                 let dest_list = host.destinations(&name);
                 return Ok(Some(Host { dest_list, token, cert_sha256: Some(fingerprint) }));
             }

@@ -23,8 +23,10 @@ const CREATE_REQUEST: &str = "-r";
 const IMPORT_SIGNED_AND_EXPORT: &str = "-M";
 const IMPORT_PKCS12: &str = "-m";
 
-/// Whether the core is the client. A host that is in no cluster yet may get either engine, so it uses a database if it
-/// can, which both engines read.
+/// Whether the embedded core is the client of the quorum device, so that the certificates are stored as PEM files.
+///
+/// A host that is in no cluster yet may later run either engine. If it has the script for the NSS database, this returns
+/// false, because both engines can use that database, but only the core can use the PEM files.
 pub fn is_built_in(app: &App) -> bool {
     let is_undecided = !app.paths.corosync_conf().exists() && tool::find(&app.paths, DATABASE.script).is_ok();
     !app.engine().capabilities().external_daemons && !is_undecided
@@ -39,7 +41,8 @@ pub fn is_initialized(paths: &Paths) -> bool {
     has_database(paths) || paths.qdevice_ca().exists()
 }
 
-/// Initializes the certificate store to trust this certificate authority.
+/// Initializes the certificate store to trust this certificate authority, and removes the other form of storage. If
+/// the core is the client and trusts the authority already, nothing changes.
 pub async fn initialize(app: &App, ca_certificate: &[u8]) -> Result<()> {
     let paths = &app.paths;
     let database = DATABASE.lock(paths).await;
@@ -86,7 +89,7 @@ async fn certutil(paths: &Paths, arguments: &[&str]) -> Result<String> {
     tool::run(paths, "certutil", &[&["-d", DATABASE.directory], arguments].concat()).await
 }
 
-/// Whether the database has this certificate (PEM) as its authority.
+/// Whether the database has this certificate (PEM) as its authority. False if the database cannot be read.
 pub async fn trusts(paths: &Paths, ca_certificate: &[u8]) -> bool {
     let stored = certutil(paths, &["-L", "-a", "-n", AUTHORITY_NICKNAME]).await.unwrap_or_default();
     let [stored, given] =
@@ -94,7 +97,7 @@ pub async fn trusts(paths: &Paths, ca_certificate: &[u8]) -> bool {
     stored.is_some() && stored == given
 }
 
-/// Whether the database has a valid client certificate with the cluster's name.
+/// Whether the database has a valid client certificate with the cluster's name. False if it cannot be read.
 pub async fn has_certificate(paths: &Paths, cluster: &str) -> bool {
     let shown = certutil(paths, &["-L", "-n", CLUSTER_NICKNAME]).await.unwrap_or_default();
     shown.contains(&format!("Subject: \"CN={cluster}\""))

@@ -38,12 +38,15 @@ pub(super) fn export(paths: &Paths, engine: &dyn Engine) -> anyhow::Result<()> {
         .with_context(|| format!("cannot copy the configuration to {}", directory.display()))
 }
 
+/// Makes `directory` hold `checkpoints`, of which the last is the newest, and `cib.xml`. A checkpoint that cannot be read
+/// is skipped, and tried again in the next pass.
 fn copy(engine: &dyn Engine, checkpoints: &[Checkpoint], directory: &Path) -> anyhow::Result<()> {
     let names: Vec<String> = checkpoints.iter().map(|stored| format!("cib-{}.raw", stored.number)).collect();
     let Some(newest_name) = names.last() else { return Ok(()) };
     let has_pruned = prune(directory, |name| name == CURRENT || names.iter().any(|other| other == name))?;
     let current = directory.join(CURRENT);
-    // Pruning counts too, because a change that was withdrawn makes an earlier checkpoint the newest again.
+    // A checkpoint without a copy means that the CIB has changed. So may a pruned copy: when a change is rolled back, its
+    // checkpoint disappears, and the newest is again one that was copied earlier.
     let is_outdated = has_pruned || !current.exists() || !directory.join(newest_name).exists();
     if is_outdated && let Some(xml) = engine.stored_cib()? {
         files::write_whole(&current, xml.as_bytes(), 0o600)?;
@@ -68,7 +71,8 @@ pub fn remove(paths: &Paths) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Removes the copies that `keep` rejects, and sets Pacemaker's own files aside. Returns whether there were any.
+/// Removes the copies that `keep` rejects. If the files are still Pacemaker's own, it instead moves all of them to
+/// [`SAVED`], whatever `keep` says. Returns whether any file was removed or moved.
 fn prune(directory: &Path, keep: impl Fn(&str) -> bool) -> std::io::Result<bool> {
     let is_pacemakers = directory.join(PACEMAKER_SIGNATURE).exists();
     let mut names: Vec<String> = fs::read_dir(directory)?
@@ -76,7 +80,8 @@ fn prune(directory: &Path, keep: impl Fn(&str) -> bool) -> std::io::Result<bool>
         .filter_map(|entry| entry.file_name().into_string().ok())
         .filter(|name| is_cib_file(name) && (is_pacemakers || !keep(name)))
         .collect();
-    // The signature of cib.xml comes last, so that an interrupted move is continued.
+    // `cib.xml.sig` sorts last, and so is moved last. After an interruption, the next pass therefore still recognizes the
+    // remaining files as Pacemaker's, and does not delete them.
     names.sort();
     for name in &names {
         if is_pacemakers {

@@ -1,7 +1,10 @@
 //! `/var/lib/pcsd`, where pcs and configuration management read and write permissions, known hosts and the certificate.
 //!
-//! The side that has changed since the last pass is copied to the other. A file that was imported is not rewritten
-//! until ours changes, so that a second run of a playbook finds nothing to do.
+//! Each file exists twice: "ours" in Rhapsody's directory, and "theirs" in `/var/lib/pcsd`. Each pass compares both with
+//! their digests from the last pass, and copies the side that has changed to the other.
+//!
+//! An import may store a file in another format or with another version. Their file is nevertheless left as it was
+//! written until ours changes again, so that a tool such as Ansible finds nothing to do on its second run.
 
 use crate::app::App;
 use crate::known_hosts::HostsFile;
@@ -56,9 +59,10 @@ struct Digests {
 pub struct PcsFiles {
     /// The digests of each group, by its first file name.
     last_digests: BTreeMap<String, Digests>,
-    /// Whether a certificate was served before. One that was generated and never served is replaced by one that pcs has
-    /// left.
+    /// Whether pcsd had served a certificate of its own before this start. If not, no client knows ours yet, and a
+    /// certificate that pcs has left behind replaces it, however old that is.
     had_certificate: bool,
+    /// The directory belongs to the original pcsd, so nothing is copied. See [`is_foreign()`].
     is_foreign: bool,
 }
 
@@ -71,7 +75,7 @@ pub fn is_foreign(paths: &Paths, port: u16) -> bool {
 impl PcsFiles {
     /// Loads the state. Call this before the first certificate is generated.
     pub fn load(paths: &Paths, port: u16) -> PcsFiles {
-        // Without the state, the newer side wins.
+        // A missing or damaged state counts as empty. Both sides then count as changed, and the newer one wins.
         let state = files::read_optional(&paths.pcsd(STATE)).ok().flatten().unwrap_or_default();
         PcsFiles {
             last_digests: serde_json::from_slice(&state).unwrap_or_default(),
@@ -123,6 +127,7 @@ impl PcsFiles {
             .with_context(|| format!("cannot write {}", state.display()))
     }
 
+    /// Decides in which direction to copy the group whose first file is `name`.
     fn choose_step(&self, name: &str, current: &Digests, ours: &Snapshot, theirs: &Snapshot) -> Step {
         if current.ours == current.theirs {
             return Step::Nothing;
@@ -133,6 +138,8 @@ impl PcsFiles {
             theirs.modified.is_some() && last.is_none_or(|last| last.theirs != current.theirs);
         let ours_changed = match last {
             Some(last) => last.ours != current.ours,
+            // In the first pass our side counts as changed, so that the newer side wins. The exception is a certificate
+            // that was only just generated: it is always the newer one, but the clients know theirs.
             None => name != CERTIFICATE_FILE || self.had_certificate,
         };
         if theirs_changed && (!ours_changed || theirs.modified >= ours.modified) {

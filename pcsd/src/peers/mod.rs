@@ -8,7 +8,7 @@ mod single;
 pub use client::Peers;
 pub use error::PeerError;
 pub use request::{COMMAND_REQUEST_TIMEOUT, PeerRequest, REQUEST_TIMEOUT, STATUS_TIMEOUT};
-pub use single::{log_in, post_unverified, send};
+pub use single::{Grant, log_in, post_unverified, send};
 
 use crate::app::App;
 use crate::auth::User;
@@ -66,8 +66,11 @@ pub async fn send_all(app: &Arc<App>, names: &[String], request: &PeerRequest) -
     send_each(app, names, |_| request.clone()).await
 }
 
-/// Sends each host its own request, in parallel. The responses are in the order of `names`. A repeated name gets one
-/// request; otherwise any reader could exhaust the file descriptors.
+/// Sends each host its own request, in parallel. The responses are in the order of `names`. A name that is not among
+/// the known hosts gets [`PeerError::Unknown`], and so does every name if their file cannot be read.
+///
+/// A repeated name gets one request and one response. The names may come from a user, who could otherwise exhaust the
+/// file descriptors by repeating one.
 pub async fn send_each(
     app: &Arc<App>,
     names: &[String],
@@ -75,7 +78,8 @@ pub async fn send_each(
 ) -> Responses<String> {
     let names: IndexSet<&String> = names.iter().collect();
     let known_hosts = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
-    // A nodelist without names has addresses in their place until the nodes have met.
+    // If corosync.conf gives no names, a node goes by its address until it has been connected. The known hosts are stored
+    // by name, so such an address has to be traced back to the name that resolves to it.
     let needs_addresses =
         names.iter().any(|name| !known_hosts.contains_key(*name) && name.parse::<IpAddr>().is_ok());
     let by_address = if needs_addresses { names_by_address(&known_hosts).await } else { HashMap::new() };

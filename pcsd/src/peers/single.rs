@@ -23,7 +23,8 @@ pub async fn send(app: &App, name: &str, host: &Host, request: &PeerRequest) -> 
             break;
         }
         let mut response = send_to(app, name, host, &destination, request, timeout).await;
-        // With a wrong certificate nothing was sent. A node of this cluster can prove that the new one is its own.
+        // The handshake has failed, so the request was not sent and may be repeated. If the host proves with the cluster's
+        // key that its new certificate is genuine, pin that one and try again.
         if response == Err(PeerError::WrongCertificate)
             && let Some(proof) = cluster_key::call(app, name, &destination, Vec::new(), remaining()).await
         {
@@ -94,8 +95,15 @@ fn cookie(app: &App, host: &Host, user: &User) -> String {
     cookie
 }
 
-/// Logs in at a host. Returns the token and the fingerprint of the host's certificate. An empty token means wrong
-/// credentials. With a `pin`, the password is sent only to that certificate.
+/// The result of a successful login at another host.
+pub struct Grant {
+    pub token: String,
+    /// The fingerprint of the certificate that the host presented.
+    pub fingerprint: String,
+}
+
+/// Logs in at a host. Returns `None` if the credentials are wrong. With a `pin`, the password is sent only to a host that
+/// presents the certificate with that fingerprint.
 pub async fn log_in(
     app: &App,
     name: &str,
@@ -104,7 +112,7 @@ pub async fn log_in(
     user: &str,
     password: &str,
     timeout: Duration,
-) -> Result<(String, String), PeerError> {
+) -> Result<Option<Grant>, PeerError> {
     // Use a new connection, so that the recorded certificate is the one that received the password.
     let (client, seen) = new_client(&Trust::new(pin, app.paths.site_authorities(), name, &destination.addr))?;
     // `host` requests a host's token instead of a user's.
@@ -123,7 +131,9 @@ pub async fn log_in(
     let status = response.status().as_u16();
     let text = read_body(response, timeout).await?;
     match (status, seen.take()) {
-        (200, Some(fingerprint)) => Ok((text.trim().to_owned(), fingerprint)),
+        // pcs's protocol reports wrong credentials with an empty body.
+        (200, Some(_)) if text.trim().is_empty() => Ok(None),
+        (200, Some(fingerprint)) => Ok(Some(Grant { token: text.trim().to_owned(), fingerprint })),
         // The text says why the login is refused or throttled.
         (400 | 429, _) => Err(PeerError::Refused(text)),
         (status, _) => Err(PeerError::UnexpectedStatus(status)),

@@ -19,8 +19,11 @@ pub struct List {
 }
 
 impl List {
-    /// Chooses among the nodes' lists. The newest wins. If several are equally new, the result is their intersection,
-    /// so that no revoked permission survives.
+    /// Returns the list that all nodes should adopt, which is the one with the highest `data_version`, or `None` if
+    /// `lists` is empty.
+    ///
+    /// Different lists with that version mean that nodes were changed independently. The result then has only the levels
+    /// that all of them give, so that a permission that was revoked on any node stays revoked.
     pub fn agreed(lists: Vec<List>) -> Option<List> {
         let newest = lists.iter().map(|list| list.data_version).max()?;
         let mut lists = lists.into_iter().filter(|list| list.data_version == newest);
@@ -68,11 +71,14 @@ pub fn list(paths: &Paths) -> anyhow::Result<List> {
     Ok(parse(&bytes))
 }
 
+/// Refuses a file in a newer format. A damaged file passes.
 fn check_format(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
     let checked = rhapsody_host::format::check_json(bytes, FORMAT);
     checked.map(drop).with_context(|| format!("cannot use {}", path(paths).display()))
 }
 
+/// Never fails, so that damage can only take permissions away. An invalid entry is skipped, and a file that is not JSON
+/// gives an empty list with version 0.
 fn parse(bytes: &[u8]) -> List {
     let value: Value = serde_json::from_slice(bytes).unwrap_or(Value::Null);
     let entries = value["permissions"]["local_cluster"].as_array().cloned().unwrap_or_default();
@@ -80,8 +86,9 @@ fn parse(bytes: &[u8]) -> List {
     List { permissions, data_version: value["data_version"].as_u64().unwrap_or(0) }
 }
 
-/// Applies a file that another program has written. Such programs do not maintain `data_version`, so it is raised:
-/// otherwise the other nodes would bring the previous list back.
+/// Applies a file that another program has written. Such programs do not maintain `data_version`, so if the
+/// permissions differ from the current ones, it is raised above the current version. Otherwise the other nodes would
+/// bring the previous list back.
 pub fn import(paths: &Paths, bytes: &[u8]) -> anyhow::Result<()> {
     let text = input::stream(bytes, Kind::Settings)?;
     rhapsody_host::format::check_json(text.as_bytes(), FORMAT)?;

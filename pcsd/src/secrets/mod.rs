@@ -46,13 +46,14 @@ impl Secrets {
         Ok(SecretRecords { records: store.records()?, present: store.names() })
     }
 
-    /// Whether this node has any secret, or the record of a deleted one.
+    /// Whether this node has any secret, or the record of a deleted one. False if the index cannot be read.
     pub fn are_used(&self) -> bool {
         self.offer().is_ok_and(|local| !local.records.is_empty() || !local.present.is_empty())
     }
 
-    /// Merges the records that a peer has sent. If the names change, the other nodes' lists are forgotten, because they
-    /// have probably changed too.
+    /// Merges the records that a peer has sent. If that adds or removes a secret here, the peer has probably sent the same
+    /// change to the other nodes. `names_by_peer` is then cleared until the next exchange, so that the status does not
+    /// warn about missing secrets on the basis of outdated lists.
     pub fn receive(&self, received: SecretRecords) -> anyhow::Result<()> {
         let mut store = self.store();
         let before = store.names();
@@ -94,8 +95,11 @@ pub async fn exchange(app: &Arc<App>, timeout: Duration) -> anyhow::Result<Vec<(
     Ok(missed)
 }
 
-/// Whether this node was removed while it was off: it has no quorum, and every peer that responds has a newer
-/// corosync.conf without it. If that is wrong, the peers restore the secrets as soon as they list it again.
+/// Whether this node was removed from the cluster while it was off. That is assumed if it has no quorum, at least one
+/// peer responds, and every peer that responds has a newer corosync.conf that does not list this node.
+///
+/// A wrong `true` loses nothing for good: the peers still have the secrets, and send them again once their corosync.conf
+/// lists this node.
 async fn was_removed(app: &Arc<App>, nodes: &[String], timeout: Duration) -> bool {
     if app.engine().quorum().await.is_ok_and(|quorum| quorum.quorate) {
         return false;

@@ -1,4 +1,12 @@
 //! This node's secrets, in Pacemaker's files, and the version of each that pcsd distributes.
+//!
+//! When nodes disagree about a secret, the higher version wins. There are three ranges of versions, so that a less
+//! trustworthy value never replaces a more trustworthy one:
+//!
+//! - A change with quorum has the time in microseconds since 1970.
+//! - A change without quorum has the time in milliseconds. That number is a thousand times smaller, so it loses against
+//!   every change with quorum, however old.
+//! - A value that was restored from a backup on one node has version 0, and loses against both.
 
 use anyhow::{Context, Result, ensure};
 use rhapsody_cib::digest::md5_hex;
@@ -17,7 +25,7 @@ const CHECKSUM_SUFFIX: &str = ".sign";
 const NAME_BYTES_MAX: usize = 200;
 /// Pacemaker 2.1 cannot load a longer value.
 const VALUE_BYTES_MAX: usize = 254;
-/// Versions are microseconds since 1970. One from a node without quorum is in milliseconds, and so below this value.
+/// Separates the versions of changes with quorum from those without. In microseconds it is a time in the year 2001.
 const QUORATE_VERSION_MIN: u64 = 1_000_000_000_000_000;
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -124,7 +132,8 @@ impl Store {
     }
 
     /// Returns the records to offer to other nodes. Files that pcsd did not write are left out, because they may differ
-    /// between nodes on purpose.
+    /// between nodes on purpose. So is a secret whose files are missing or fail their checksum, so that the damage does
+    /// not spread.
     pub fn records(&self) -> Result<Vec<SecretRecord>> {
         let record = |(name, version): (SecretName, Version)| {
             let value = if version.deleted { None } else { Some(self.verified(&name).ok()?) };
@@ -133,13 +142,15 @@ impl Store {
         Ok(self.versions()?.into_iter().filter_map(record).collect())
     }
 
-    /// Sets or deletes a secret. The clock orders changes on nodes that have not seen each other's.
+    /// Sets a secret, or deletes it if `value` is `None`, on a node with quorum. If two nodes change the same secret
+    /// before they exchange their records, the later change by their clocks wins.
     pub fn put(&mut self, name: &SecretName, value: Option<String>) -> Result<()> {
         self.put_at(now_us(), name, value)
     }
 
-    /// Sets or deletes a secret without quorum, as on the first node of a new cluster. It never replaces a value that
-    /// was set with quorum, not even when the nodes meet.
+    /// Sets or deletes a secret without quorum, as on the first node of a new cluster. Fails if this node has a value
+    /// that was set with quorum, or that pcsd did not write. If only another node has a value that was set with quorum,
+    /// that value wins at the next exchange.
     pub fn put_without_quorum(&mut self, name: &SecretName, value: Option<String>) -> Result<()> {
         let is_replaceable = match self.versions()?.get(name) {
             Some(version) => version.number < QUORATE_VERSION_MIN,
@@ -150,7 +161,7 @@ impl Store {
     }
 
     /// Restores a secret from a backup on one node. It gets the lowest version, so any other node's value replaces it.
-    pub fn put_old(&mut self, name: &SecretName, value: &str) -> Result<()> {
+    pub fn restore_from_backup(&mut self, name: &SecretName, value: &str) -> Result<()> {
         let mut versions = self.versions()?;
         self.write(name, Some(value))?;
         versions.insert(name.clone(), Version { number: 0, deleted: false });
@@ -170,7 +181,8 @@ impl Store {
         self.merge(vec![SecretRecord { name: name.clone(), version, value }])
     }
 
-    /// Adopts the newer records, and those whose files were lost.
+    /// Stores each record that is unknown here or has a higher version. A record with the same version is stored only if
+    /// this node has lost its files, which it thereby restores.
     pub fn merge(&mut self, records: Vec<SecretRecord>) -> Result<()> {
         let mut versions = self.versions()?;
         for SecretRecord { name, version, value } in records {
@@ -255,7 +267,7 @@ mod tests {
         let password = name("db", "password");
         store.put(&password, Some("autumn".into())).unwrap();
         let of_others = store.records().unwrap();
-        store.put_old(&password, "spring").unwrap();
+        store.restore_from_backup(&password, "spring").unwrap();
         assert_eq!(store.verified(&password).unwrap(), "spring");
         store.merge(of_others).unwrap();
         assert_eq!(store.verified(&password).unwrap(), "autumn");

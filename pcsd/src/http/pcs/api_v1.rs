@@ -40,11 +40,21 @@ fn commands_by_path() -> HashMap<String, &'static str> {
     regular.chain(IRREGULAR.map(|(path, name)| (path.to_owned(), name))).collect()
 }
 
+/// The outcome of a request.
+#[derive(serde::Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Status {
+    Success,
+    Error,
+    NotAuthorized,
+    UnknownCmd,
+    InputError,
+}
+
 /// The body of every response.
-#[derive(Default, serde::Serialize)]
+#[derive(serde::Serialize)]
 struct Envelope {
-    /// `success`, `error`, `not_authorized`, `unknown_cmd` or `input_error`.
-    status: &'static str,
+    status: Status,
     status_msg: Option<String>,
     report_list: Vec<Report>,
     data: Value,
@@ -52,13 +62,14 @@ struct Envelope {
 
 /// Runs a command. Every outcome has status 200, and the body is parsed as JSON whatever its content type.
 pub async fn run(call: Call) -> Reply {
-    let refusal =
-        |status, text| Reply::json(&Envelope { status, status_msg: Some(text), ..Envelope::default() });
+    let refusal = |status, text| {
+        Reply::json(&Envelope { status, status_msg: Some(text), report_list: Vec::new(), data: Value::Null })
+    };
     let Some(name) = command_at(&call.path) else {
-        return refusal("unknown_cmd", format!("There is no command at '{}'", call.path));
+        return refusal(Status::UnknownCmd, format!("There is no command at '{}'", call.path));
     };
     let Some(params) = serde_json::from_slice(&call.body).ok().filter(Value::is_object) else {
-        return refusal("input_error", "The request body is not a JSON object".to_owned());
+        return refusal(Status::InputError, "The request body is not a JSON object".to_owned());
     };
     let include_metadata = params["describe"] != false;
     let mut envelope = execute(&call, name, params).await;
@@ -111,14 +122,15 @@ async fn execute(call: &Call, name: &str, params: Value) -> Envelope {
     let report_list = reports.list();
     let denial = report_list.iter().find(|report| report.message.code == "NOT_AUTHORIZED");
     let status = match (finish, denial) {
-        (TaskFinish::Success, _) => "success",
-        (_, Some(_)) => "not_authorized",
-        _ => "error",
+        (TaskFinish::Success, _) => Status::Success,
+        (_, Some(_)) => Status::NotAuthorized,
+        _ => Status::Error,
     };
     Envelope { status, status_msg: denial.map(|report| report.message.message.clone()), report_list, data }
 }
 
-/// Replaces an agent, or each of a list, by its description in this API's shape.
+/// Replaces an agent, or each of a list, by its description in this API's shape. An entry without a valid
+/// name is left out of a list, and becomes `null` on its own.
 async fn describe_agents(call: &Call, listed: Value, include_metadata: bool) -> Value {
     let installed = call.app.agents.clone();
     let describing = tokio::task::spawn_blocking(move || {
@@ -131,7 +143,8 @@ async fn describe_agents(call: &Call, listed: Value, include_metadata: bool) -> 
     describing.await.unwrap_or_default()
 }
 
-/// Blocks, because it may run the agent to get its metadata.
+/// Describes one agent. If its metadata cannot be read, it is described without that, so that one broken agent does not
+/// fail a whole list. Blocks, because it may run the agent.
 fn describe_agent(installed: &dyn Agents, agent: &Value, include_metadata: bool) -> Option<Value> {
     let full_name = agent["name"].as_str()?;
     let name = match full_name.strip_prefix("stonith:") {

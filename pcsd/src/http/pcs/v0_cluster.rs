@@ -24,7 +24,8 @@ pub async fn destroy(call: Call) -> Result<Reply, Reply> {
     Ok(Reply::text("Successfully destroyed cluster"))
 }
 
-/// Applies the parameters `engine` and `added`, which describe the cluster that the host joins next.
+/// Prepares the host for the cluster that it joins next. The parameter `engine` names the engine of that cluster, and
+/// `added` is present if the cluster exists already.
 async fn prepare_for_next_cluster(app: &App, form: &Form) -> Result<(), String> {
     if let Some(engine) = form.get("engine") {
         local_node::select_engine(app, engine)?;
@@ -32,8 +33,8 @@ async fn prepare_for_next_cluster(app: &App, form: &Form) -> Result<(), String> 
     if form.get("added").is_some() {
         local_node::mark_as_added(app)?;
     }
-    // The destruction has done this for the former engine. The new one may need it too: Debian enables sbd on
-    // installation, and Corosync then needs a watchdog.
+    // `local_node::destroy` has disabled sbd and the quorum device only as the former engine runs them, so repeat that for
+    // the selected one. Debian enables the sbd service on installation, and Corosync would then need a watchdog.
     crate::daemons::leave_cluster(app).await.map_err(|error| format!("{error:#}"))
 }
 
@@ -66,8 +67,11 @@ pub async fn start(call: Call) -> Reply {
 
 /// Stops the cluster on this node, or only its `component`. Clients stop `pacemaker` on all nodes, and then `corosync`.
 ///
-/// A repeated request has `first_asked`, the seconds since the first one. An engine that was started in that time keeps
-/// running.
+/// Without a `component`, or with any other value, both are stopped.
+///
+/// A client repeats the request after a timeout, and then sends in `first_asked` the seconds since its first attempt. If
+/// the engine was started within that time, the first attempt has succeeded and the node has been started again since. The
+/// request then succeeds without stopping it. A `first_asked` that is not a number counts as a first attempt.
 pub async fn stop(call: Call) -> Result<Reply, Reply> {
     let form = call.form();
     let seconds_since_first = form.get("first_asked").and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);

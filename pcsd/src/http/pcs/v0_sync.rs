@@ -1,10 +1,11 @@
 //! v0: the known hosts and the permissions, which the nodes synchronize with each other.
 
 use crate::app::App;
-use crate::cluster_files::{self, Overwrite, Target};
+use crate::cluster_files::{self, Outcome, Overwrite, Target};
 use crate::http::{Call, Reply};
 use crate::known_hosts::{Host, HostsFile};
 use crate::permissions;
+use serde::Serialize;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
@@ -97,34 +98,45 @@ pub async fn set_configs(call: Call) -> Result<Reply, Reply> {
         let outcome = match name.as_str() {
             KNOWN_HOSTS => store_known_hosts(&call.app, text, force),
             SETTINGS => store_settings(&call.app, text, force),
-            _ => "not_supported",
+            _ => SyncResult::NotSupported,
         };
-        outcomes.insert(name.clone(), Value::from(outcome));
+        outcomes.insert(name.clone(), json!(outcome));
     }
     Ok(Reply::v0(&json!({"status": "ok", "result": outcomes})))
 }
 
-/// Returns pcs's word for the outcome.
-fn store_known_hosts(app: &App, text: &str, force: bool) -> &'static str {
-    let Ok(file) = HostsFile::parse(text) else { return "error" };
+/// What [`set_configs`] did with one file. pcs's protocol has no place for the reason of an error.
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum SyncResult {
+    /// This host now has the file, or had it already.
+    Accepted,
+    /// The file is not newer than this host's.
+    Rejected,
+    /// The file is invalid, or could not be stored.
+    Error,
+    /// The name is not that of a synchronized file.
+    NotSupported,
+}
+
+fn store_known_hosts(app: &App, text: &str, force: bool) -> SyncResult {
+    let Ok(file) = HostsFile::parse(text) else { return SyncResult::Error };
     match app.known_hosts.accept(file, force) {
-        Ok(true) => "accepted",
-        Ok(false) => "rejected",
-        Err(_) => "error",
+        Ok(true) => SyncResult::Accepted,
+        Ok(false) => SyncResult::Rejected,
+        Err(_) => SyncResult::Error,
     }
 }
 
-/// Returns pcs's word for the outcome.
-fn store_settings(app: &App, text: &str, force: bool) -> &'static str {
+fn store_settings(app: &App, text: &str, force: bool) -> SyncResult {
     if serde_json::from_str::<Map<String, Value>>(text).is_err() {
-        return "error";
+        return SyncResult::Error;
     }
     let overwrite = if force { Overwrite::Anything } else { Overwrite::Older };
-    let (code, _message) = Target::Settings.put(app, text.as_bytes(), overwrite);
-    match code {
-        "conflict" => "rejected",
-        "unexpected" => "error",
-        _ => "accepted",
+    match Target::Settings.write(app, text.as_bytes(), overwrite) {
+        Ok(Outcome::Created | Outcome::Replaced | Outcome::Unchanged) => SyncResult::Accepted,
+        Ok(Outcome::Conflict) => SyncResult::Rejected,
+        Err(_) => SyncResult::Error,
     }
 }
 

@@ -16,6 +16,7 @@ use rhapsody_ops::objects::Kind;
 use rhapsody_ops::resource::tree;
 use serde_json::{Value, json};
 
+/// Validates the request and runs its command. With `?async=true`, it starts a task and responds at once.
 pub async fn handle(call: Call, route: &Route, run: Run, stream: axum::body::Body) -> HandlerResult {
     let received = admission::read_body(&call.app, Some(&call.user), &call.headers, stream).await;
     let (bytes, memory_permit) = received.map_err(|(status, reason)| Problem::refused(status, &reason))?;
@@ -27,13 +28,13 @@ pub async fn handle(call: Call, route: &Route, run: Run, stream: axum::body::Bod
     let options = Options {
         dry_run: call.query.is_set(DRY_RUN),
         if_match: conditions.required_versions(),
-        wait: call.query.wait(),
+        wait_s: call.query.wait_s(),
     };
     // The sender is dropped with this future, when the client disconnects.
     let (_connected, client) = tokio::sync::watch::channel(());
     let is_async = call.query.is_set(ASYNC);
     let sink = if is_async { Sink::default() } else { Sink::for_client(client) };
-    conditions.guard(&call, route, &sink).await?;
+    conditions.enforce_for_write(&call, route, &sink).await?;
 
     let guarded_sink = sink.clone();
     let work = execute::run(call.app.clone(), call.user.clone(), run.command, params, options, sink.clone())

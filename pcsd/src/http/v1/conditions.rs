@@ -1,7 +1,8 @@
 //! Conditional requests (RFC 9110, section 13): `If-Match`, `If-None-Match`, and the entity tags that they name.
 //!
-//! A tag is the configuration's version. If the representation includes status, `-HASH` follows, so that no 304
-//! hides a change of the status. A write changes only the configuration, and so compares only the version.
+//! An entity tag is the version of the configuration, such as `"0.5"`. If the response also contains status, a hash of
+//! its body is appended, as in `"0.5-HASH"`, so that a change of the status alone changes the tag too. A read compares
+//! whole tags. A write changes only the configuration, and so ignores the hash.
 
 use super::dispatch::{Call, HandlerResult};
 use super::problem::Problem;
@@ -52,6 +53,7 @@ pub fn with_etag(mut response: Response, etag: Option<HeaderValue>) -> Response 
 }
 
 impl Tag {
+    /// The version of the configuration, without the hash.
     fn version(&self) -> &str {
         self.opaque.split('-').next().unwrap_or_default()
     }
@@ -134,24 +136,34 @@ impl Conditions {
         }
     }
 
-    /// The versions of which `If-Match` requires one. A weak tag never matches.
+    /// The versions that `If-Match` lists, of which the configuration must have one. Weak tags are left out, because they
+    /// never match. Returns `None` if the header is missing or `*`.
     pub fn required_versions(&self) -> Option<Vec<String>> {
         let Some(Tags::List(tags)) = &self.if_match else { return None };
         Some(tags.iter().filter(|tag| !tag.is_weak).map(|tag| tag.version().to_owned()).collect())
     }
 
-    /// Checks `If-Match: *` and `If-None-Match` for a write now, and has `sink` check them again atomically with the
-    /// change. The versions in `If-Match` are left to [`Conditions::required_versions`].
-    pub async fn guard(&self, call: &Call, route: &Route, sink: &Sink) -> Result<(), Problem> {
+    /// Enforces `If-Match: *` (the target must exist) and `If-None-Match` for a write. Versions in `If-Match` are not
+    /// checked here; see [`Conditions::required_versions`].
+    ///
+    /// A condition that depends on the CIB is checked twice. The first check is made now, so that the request fails
+    /// before the command has any effect. The condition is then stored in `sink`, and checked again atomically with the
+    /// change. [`take_unmet`] returns the failure of that second check.
+    pub async fn enforce_for_write(&self, call: &Call, route: &Route, sink: &Sink) -> Result<(), Problem> {
         if self.if_match != Some(Tags::Any) && self.if_none_match.is_none() {
             return Ok(());
         }
+        // The target of a write is what a GET of the same path returns.
         let get_action = action_of_get(&route.path);
-        let is_object = matches!(get_action, Some(Action::Get(_) | Action::GetItem(_)));
-        if !is_object && !matches!(self.if_none_match, Some(Tags::List(_))) {
-            // Any other target exists if it has a GET route. That needs no CIB, and so works on a stopped cluster.
+        let is_cib_object = matches!(get_action, Some(Action::Get(_) | Action::GetItem(_)));
+        let compares_versions = matches!(self.if_none_match, Some(Tags::List(_)));
+        if !is_cib_object && !compares_versions {
+            // Only the existence of the target matters, and the route table decides that. The CIB is not read, so this
+            // also works on a stopped cluster.
             return match get_action {
+                // A target such as `/v1/config` always exists, so only `If-None-Match: *` can fail.
                 Some(_) => Conditions { if_match: None, ..self.clone() }.check_untagged_write(),
+                // An action such as `/v1/cluster/start` has no target to check.
                 None => Ok(()),
             };
         }
@@ -193,7 +205,8 @@ fn missing_object(get_action: Option<Action>, cib: &Cib, id: &str) -> Option<Mes
     }
 }
 
-/// Takes the 412 problem out of `sink`, if the [guard](Conditions::guard) has refused the command's change.
+/// Takes the 412 problem out of `sink`, if the condition that [`Conditions::enforce_for_write`] stored there has
+/// refused the command's change.
 pub fn take_unmet(sink: &Sink) -> Option<Problem> {
     sink.versions().unmet.take().map(|message| Problem::new(412, message))
 }

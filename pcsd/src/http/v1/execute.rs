@@ -25,7 +25,7 @@ pub struct Options {
     /// The configuration must have one of these versions.
     pub if_match: Option<Vec<String>>,
     /// Seconds to wait until the cluster has acted on the change.
-    pub wait: Option<u64>,
+    pub wait_s: Option<u64>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
@@ -59,7 +59,8 @@ pub async fn run(
         return Err(messages::not_authorized(&user.name, name).into());
     }
     if options.if_match.is_some() {
-        // The version is checked atomically with the change, but a command may stop resources before that.
+        // The sink checks the version again, atomically with the change. That alone would be too late, because a command
+        // may stop resources before it makes its change.
         let view = view::get(&app, &user).await?;
         let mut versions = sink.versions();
         versions.required = options.if_match;
@@ -69,7 +70,7 @@ pub async fn run(
     if options.dry_run {
         execution.dry_run(params).await
     } else {
-        execution.run_and_wait(params, options.wait).await
+        execution.run_and_wait(params, options.wait_s).await
     }
 }
 
@@ -93,18 +94,23 @@ impl Execution<'_> {
         Ok(self.outcome(changed, Some(preview), result))
     }
 
-    async fn run_and_wait(&self, mut params: Value, mut wait: Option<u64>) -> Result<Outcome, Problem> {
-        // An operation of `rhapsody_ops` waits by itself, and also checks that its resources reached their state.
+    /// Runs the command. With `wait_s`, it then waits at most that long until the cluster has acted on the change.
+    async fn run_and_wait(&self, mut params: Value, mut wait_s: Option<u64>) -> Result<Outcome, Problem> {
+        // An operation of `rhapsody_ops` waits by itself, and also checks that its resources reached their state. It
+        // gets the timeout as its parameter `wait`, which leaves nothing to wait for here.
         if rhapsody_ops::declaration(self.name).is_some()
             && let Some(fields) = params.as_object_mut()
         {
-            fields.extend(wait.take().map(|seconds| ("wait".to_owned(), seconds.into())));
+            fields.extend(wait_s.take().map(|seconds| ("wait".to_owned(), seconds.into())));
         }
+        // A change of corosync.conf is detected by comparing the file. An unreadable one counts as a state of its own.
         let read_conf = || crate::corosync::text(&self.app.paths).ok();
         let conf_before = (self.command.effect == Effect::Conf).then(read_conf);
-        *self.sink.expectation() = wait.map(|_| Expectation::nothing());
+        // An expectation in the sink signals to the command that its caller will wait. The command then replaces this
+        // empty one with the states that its resources should reach.
+        *self.sink.expectation() = wait_s.map(|_| Expectation::nothing());
         let result = self.run_command(params).await.ok_or_else(|| self.problem())?;
-        if let Some(seconds) = wait {
+        if let Some(seconds) = wait_s {
             let expectation = self.sink.expectation().take().unwrap_or_else(Expectation::nothing);
             let ctx = self.context();
             Box::pin(expectation.wait(&ctx, Wait::seconds(seconds))).await.map_err(|_| self.problem())?;
@@ -113,7 +119,7 @@ impl Execution<'_> {
             Effect::Read => false,
             Effect::Cib => self.sink.versions().changed,
             Effect::Conf => conf_before != Some(read_conf()),
-            // Other effects cannot be compared.
+            // Other effects leave nothing to compare, so they are assumed to change something.
             _ => true,
         };
         Ok(self.outcome(changed, None, result))

@@ -110,7 +110,7 @@ impl Query {
     }
 
     /// The seconds of [`WAIT`] or [`TASK_WAIT`], which have the same name.
-    pub fn wait(&self) -> Option<u64> {
+    pub fn wait_s(&self) -> Option<u64> {
         self.text(WAIT.name)?.parse().ok()
     }
 

@@ -21,9 +21,13 @@ use std::sync::LazyLock;
 
 /// All routes, in the order of the OpenAPI document.
 pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
-    [objects(), items(), changes(), other_routes(), commands()].into_iter().flatten().collect()
+    [object_routes(), item_routes(), dedicated_command_routes(), other_routes(), generic_command_routes()]
+        .into_iter()
+        .flatten()
+        .collect()
 });
 
+/// The action that runs `command`. [`Run`] describes the other arguments.
 fn run(command: &'static str, subject: Subject, body: Body, path_fields: fn(&str) -> Value) -> Action {
     Action::Run(Run { command, subject, path_fields, body })
 }
@@ -40,8 +44,9 @@ fn object_route(method: Method, path: &str, verb: &str, noun: &str, action: Acti
     Route::new(method, path, &name, &format!("{verb} the {noun}"), action)
 }
 
-/// GET, PUT and PATCH for each kind of object. DELETE runs a different command for each, and is in [`changes`].
-fn objects() -> Vec<Route> {
+/// GET, PUT and PATCH for each kind of object. DELETE runs a different command for each, and is in
+/// [`dedicated_command_routes`].
+fn object_routes() -> Vec<Route> {
     let paths = [
         ("/v1/resources/{id}", Kind::Resource),
         ("/v1/groups/{id}", Kind::Group),
@@ -79,7 +84,7 @@ fn routes_of_object(path: &str, kind: Kind) -> Vec<Route> {
 }
 
 /// The routes of alerts and fencing levels.
-fn items() -> Vec<Route> {
+fn item_routes() -> Vec<Route> {
     let alerts =
         routes_of_item("/v1/alerts", ItemKind::Alert, |id| json!({"kind": ItemKind::Alert, "id": id}));
     let levels = routes_of_item(
@@ -109,7 +114,7 @@ fn id_field(id: &str) -> Value {
 }
 
 /// Builds routes from rows of the form `METHOD "path" name "summary": command, subject, body, fields from the path;`.
-macro_rules! changes {
+macro_rules! command_routes {
     ($(
         $method:ident $path:literal $name:ident $summary:literal:
             $command:path, $subject:expr, $body:ident, $path_fields:expr;
@@ -122,9 +127,9 @@ macro_rules! changes {
 }
 
 /// The commands that have a route of their own.
-fn changes() -> Vec<Route> {
+fn dedicated_command_routes() -> Vec<Route> {
     use Subject::{AnyResource, Object, Unchecked};
-    changes! {
+    command_routes! {
         PUT "/v1/config" put_config
             "Apply a whole configuration, as JSON or as a cluster file in application/toml":
             rest::CONFIG_PUT, Unchecked, Configuration, |_| json!({});
@@ -266,7 +271,7 @@ fn other_routes() -> Vec<Route> {
 }
 
 /// `POST /v1/commands/NAME` for every command that pcsd can run.
-fn commands() -> Vec<Route> {
+fn generic_command_routes() -> Vec<Route> {
     let names: BTreeSet<&str> = all_commands().map(|command| command.name).collect();
     let route = |command: &'static str| {
         let (path, name) = (format!("/v1/commands/{command}"), command.replace('.', "_"));

@@ -105,7 +105,7 @@ pub async fn list(call: Call) -> HandlerResult {
 
 /// Shows a task, after waiting for its end if the query has `wait`.
 pub async fn get(call: Call) -> HandlerResult {
-    let deadline = Instant::now() + Duration::from_secs(call.query.wait().unwrap_or(0));
+    let deadline = Instant::now() + Duration::from_secs(call.query.wait_s().unwrap_or(0));
     let (owner, mut task) = find(&call).await?;
     while task.task_finish_type == TaskFinish::Unfinished && Instant::now() < deadline {
         match owner {

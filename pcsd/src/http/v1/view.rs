@@ -29,6 +29,7 @@ pub const STALE: &str = "Rhapsody-Stale";
 /// A response body and its ETag.
 type Rendered = (Bytes, Option<HeaderValue>);
 
+/// The state of the cluster at one moment, without what ACLs and the rules for secrets hide from its user.
 pub struct View {
     pub cib: Cib,
     pub status: Status,
@@ -42,7 +43,9 @@ pub struct View {
     pub hidden_secrets: Arc<BTreeSet<String>>,
     /// The state of the CIB that the view was computed from, if the engine has a key for it.
     key: Option<VersionKey>,
+    /// The time just before the engine was queried, so the view has every change that is older than this.
     computed_at: Instant,
+    /// Whether the view is for users who may see secrets.
     with_secrets: bool,
     /// Set while ACLs are enabled, because each user then has a different view.
     only_for: Option<User>,
@@ -76,10 +79,14 @@ impl View {
 
     /// Whether the view is recent enough for a request that began at `requested_at`, when the CIB had the state `key`.
     fn is_current(&self, key: Option<VersionKey>, requested_at: Instant) -> bool {
-        self.computed_at >= requested_at
-            || (key.is_some() && self.key == key && self.computed_at + AGE_MAX > requested_at)
+        let is_newer_than_request = self.computed_at >= requested_at;
+        // Without a key, there is no way to know that the CIB is unchanged.
+        let is_cib_unchanged = key.is_some() && self.key == key;
+        let is_expired = self.computed_at + AGE_MAX <= requested_at;
+        is_newer_than_request || (is_cib_unchanged && !is_expired)
     }
 
+    /// Whether the view shows exactly what `user` may see, even if it was computed for another user.
     fn is_for(&self, user: &User, with_secrets: bool) -> bool {
         self.with_secrets == with_secrets && self.only_for.as_ref().is_none_or(|only| only == user)
     }
@@ -88,7 +95,8 @@ impl View {
 /// The most recent views.
 #[derive(Default)]
 pub struct Cache {
-    /// Coalesces the requests for the version, because finding the engine reads files and asking it is a round trip.
+    /// Lets concurrent requests share one query for the state of the CIB. Each query reads files to find the engine, and
+    /// then makes a request to it.
     version: Coalesced<Result<Option<VersionKey>, EngineError>>,
     views: Mutex<Vec<Arc<View>>>,
     /// One request computes a view; the others wait for it.
@@ -118,6 +126,7 @@ pub async fn get(app: &Arc<App>, user: &User) -> Result<Arc<View>, Problem> {
     Ok(view)
 }
 
+/// Queries the engine, and builds the user's view on a blocking thread. Fails if the ACLs let the user see nothing.
 async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, Problem> {
     let (engine, computed_at) = (app.engine(), Instant::now());
     let (snapshot, fencing, quorum, members) =
@@ -126,13 +135,17 @@ async fn compute(app: Arc<App>, user: User, with_secrets: bool) -> Result<View, 
         let whole = Cib::parse(&snapshot.cib).map_err(messages::cib_load_error)?;
         let element_count = acl_filter::count_elements(&whole);
         let only_for = acl::enabled(&whole).then(|| user.clone());
+        // Collect the secrets of the whole CIB, so that they can also be masked in events and in the output of agents.
         let hidden_secrets = if with_secrets { BTreeSet::new() } else { secrets::hide(&mut whole.clone()) };
+
         let mut cib = acl_filter::for_user(&app, &user, whole)
             .ok_or_else(|| messages::not_authorized_to_see(&user.name))?;
         if !with_secrets {
-            // Other readers share this view, even if this user has just been given more permissions.
+            // `for_user` checks the permissions again, and leaves the secrets in if the user has gained the right to see
+            // them in the meantime. The view is cached for users without that right, so it must never contain any.
             secrets::hide(&mut cib);
         }
+
         let mut status = Status { fencing, ..Status::new(&cib, rhapsody_host::unix_seconds() as i64) };
         status.warnings.extend(crate::commands::rolling::records::warnings(&cib));
         let is_partial = acl_filter::count_elements(&cib) < element_count;

@@ -17,6 +17,8 @@ use rustix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
+/// Responds with the status. `operations=1` adds the history of each resource, and `brief` leaves out everything but the
+/// state of the services.
 pub async fn status(call: Call) -> Reply {
     let form = call.form();
     let version = form.get("version").unwrap_or("1");
@@ -42,6 +44,9 @@ fn services(app: &App) -> Value {
 }
 
 /// Builds the response, and also returns the status that it is based on.
+///
+/// The route must also describe a node on which the cluster is stopped. So if the CIB cannot be read, for that or any
+/// other reason, an empty one is described instead.
 async fn describe(call: &Call, operations: Operations) -> Result<(Value, Status), Reply> {
     let app = &call.app;
     let mut node = services(app);
@@ -79,7 +84,8 @@ async fn local_node_fields(app: &Arc<App>, status: &Status, is_running: bool) ->
     })
 }
 
-/// The cluster's name and id, and its nodes by state.
+/// The cluster's name and id, and its nodes by state. If the engine does not respond, all nodes are in `corosync_offline`.
+/// Without a readable corosync.conf, as on a host outside of a cluster, the id is empty.
 async fn cluster_fields(call: &Call, status: &Status) -> Value {
     let app = &call.app;
     let node_names = cluster_files::node_names(app);

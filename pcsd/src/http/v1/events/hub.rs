@@ -34,7 +34,8 @@ impl From<&Event> for Position {
 /// The recent events and failovers of the cluster.
 pub struct Hub {
     pub(super) log: Mutex<Log>,
-    /// Wakes the listeners for each new event. Its value is true once the journal has been read.
+    /// Has two uses. Its receivers, the listeners, are notified of each new event. Its value becomes true once the
+    /// journal has been read for the first time, which [`Hub::get`] waits for.
     pub(super) published: watch::Sender<bool>,
     failovers: Mutex<Failovers>,
     start: Once,
@@ -83,19 +84,22 @@ impl Hub {
         self.published.send_modify(|_| {});
     }
 
-    /// Runs a step of the tracker, and returns an event for each failover that begins or ends in it.
+    /// Runs a step of the tracker, and records the failovers that end in it. Returns an event for each one that begins or
+    /// ends.
     fn track(&self, time_ms: u64, step: impl FnOnce(&mut Tracker) -> Vec<Failover>) -> Vec<ClusterEvent> {
         let mut failovers = lock(&self.failovers);
-        let changes = step(&mut failovers.tracker);
-        for change in &changes {
-            if change.duration_ms.is_some() {
-                failovers.ended.push_front(change.clone());
-            } else if let Some(last) = failovers.ended.front_mut() {
-                last.note_relapse(change);
+        let begun_or_ended = step(&mut failovers.tracker);
+        for failover in &begun_or_ended {
+            let has_ended = failover.duration_ms.is_some();
+            if has_ended {
+                failovers.ended.push_front(failover.clone());
+            } else if let Some(previous) = failovers.ended.front_mut() {
+                // If a resource fails again soon after the previous failover, it no longer counts as recovered there.
+                previous.note_relapse(failover);
             }
         }
         failovers.ended.truncate(FAILOVERS_MAX);
-        changes.into_iter().map(|failover| ClusterEvent::from_failover(failover, time_ms)).collect()
+        begun_or_ended.into_iter().map(|failover| ClusterEvent::from_failover(failover, time_ms)).collect()
     }
 
     /// Ends the current failover if it is overdue.
@@ -113,19 +117,22 @@ impl Hub {
         failovers.into_iter().for_each(|event| self.push(event));
     }
 
-    /// Publishes until the subscription ends, and returns the position of its last event.
+    /// Publishes the subscription's events until it ends. `last` is the position of the last event that was replayed from
+    /// the journal. Returns the position of the last event that was published.
     async fn follow(&self, mut subscription: Subscription, mut last: Position) -> Position {
         let replayed = last;
         loop {
             match tokio::time::timeout(TICK, subscription.recv()).await {
-                // The subscription began before the journal was read, and so repeats the end of the journal.
+                // The subscription began before the journal was read, so its first events may be published already. An
+                // event is skipped only if neither its time nor its number is new: a restart resets the numbers, and the
+                // clock may be set back.
                 Ok(Some(event)) if event.wall_ms <= replayed.wall_ms && event.number <= replayed.number => {}
                 Ok(Some(event)) => {
                     last = Position::from(&event);
                     self.publish(event);
                 }
                 Ok(None) => return last,
-                Err(_) => self.expire_failover(now_ms()),
+                Err(_idle) => self.expire_failover(now_ms()),
             }
         }
     }
@@ -159,8 +166,10 @@ async fn feed(app: Arc<App>) {
 /// Publishes the journal's events that follow `after`, and returns the position of the last one.
 fn replay_journal(app: &App, after: Position) -> Position {
     let last = Cell::new(after);
-    // The filter consumes the events, so that the journal is never in memory as a list.
-    app.engine().journal(&(after.wall_ms / 1000..=u64::MAX), &|event| {
+    let period_s = after.wall_ms / 1000..=u64::MAX;
+    // `journal` collects the events that its filter accepts. This filter publishes each event and then rejects it, so
+    // that the whole journal is never in memory at once.
+    app.engine().journal(&period_s, &|event| {
         let position = Position::from(event);
         if position > after {
             last.set(position);
