@@ -16,7 +16,7 @@ from programs import HERE, original, run
 from synopsis import values_for
 
 REFUSAL = re.compile(
-    r"^Usage:|not supported|[Uu]nknown (option|command)|no such option|No such command|not there yet|Expected |not recognized"
+    r"^Usage:|not supported|[Uu]nknown (option|command)|no such option|No such command|not there yet|not implemented|Expected |not recognized"
     r"|Missing argument|takes no argument|only prints|change them there",
     re.MULTILINE,
 )
@@ -67,7 +67,7 @@ def judge(line: str, args: argparse.Namespace) -> tuple[str, str]:
         return "FAILED", f"crashed or hung: {said}"
     if mode != "file" or args.ours:
         return ("refused" if ours.code and REFUSAL.search(ours.output) else "accepted"), said if ours.code else ""
-    if ours.code and re.search("No such command|no such option|not there yet|Unknown option", ours.output):
+    if ours.code and re.search("No such command|no such option|not there yet|not implemented|Unknown option", ours.output):
         return "refused", said
     theirs = original(words, args.cache)
     detail = f"{ours.code} {said if ours.code else ''} / original: {theirs.code} {' '.join(theirs.output.split())[:110] if theirs.code else ''}"
