@@ -22,7 +22,7 @@ const HELP: &str = "Usage: cibsecret [-C] set RESOURCE PARAMETER [VALUE]
        cibsecret sync
 
 Keeps a parameter's value in a file on every node, and lrm:// in the CIB.
-Without VALUE, 'set' prompts for it or reads a line of standard input.
+Without VALUE, 'set' prompts for it or reads all of standard input.
 -C changes only the files, not the CIB.";
 
 pub fn run(words: &[String]) -> Outcome {
@@ -90,6 +90,7 @@ fn send<R: Serialize, T: DeserializeOwned>(call: Call<R, T>, request: &R) -> Res
     let task = task.map_err(|error| Problem::new(Exit::Disconnect, error.to_string()))?;
     reports::print(&task.reports, false);
     if task.task_finish_type != TaskFinish::Success {
+        // The printed reports have the reason.
         return Err(Problem::new(Exit::Error, ""));
     }
     call.answer(task.result).map_err(|text| Problem::new(Exit::Protocol, text))

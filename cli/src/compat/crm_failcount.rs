@@ -117,7 +117,8 @@ impl Selection<'_> {
         };
         let counts =
             attributes::find(cib, &Location::Transient { node: self.node.clone() }, None, &is_selected);
-        let sum: i64 = counts.iter().filter_map(|count| count.value.parse::<i64>().ok()).sum();
+        let sum: i64 =
+            counts.iter().filter_map(|count| count.value.parse::<i64>().ok()).fold(0, i64::saturating_add);
         let is_infinite = sum >= i64::from(Score::INFINITY.0)
             || counts.iter().any(|count| count.value.contains("INFINITY"));
         Ok(if is_infinite { "INFINITY".to_owned() } else { sum.to_string() })

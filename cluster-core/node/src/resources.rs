@@ -1,6 +1,6 @@
 //! Maps the names in the operation history to configured resources.
 //!
-//! A `history` parameter is such a name: a primitive's id, with an instance number for a unique clone (`web:3`).
+//! Such a name is a primitive's id, with an instance number for a unique clone (`web:3`).
 
 pub(crate) mod relations;
 mod selection;
@@ -27,29 +27,53 @@ pub(crate) fn primitives(cib: &Cib) -> impl Iterator<Item = (&str, Element)> {
     elements.filter(|e| cib.name(*e) == "primitive").filter_map(|e| Some((cib.attr(e, "id")?, e)))
 }
 
-/// The primitive that a history belongs to.
-pub(crate) fn primitive(cib: &Cib, history: &str) -> Option<Element> {
-    primitives(cib).find(|(id, _)| *id == base(history)).map(|(_, element)| element)
+/// The primitive with this name.
+pub(crate) fn primitive(cib: &Cib, name: &str) -> Option<Element> {
+    primitives(cib).find(|(id, _)| *id == base(name)).map(|(_, element)| element)
 }
 
-/// Whether this history belongs to a configured resource.
-pub(crate) fn is_configured(cib: &Cib, history: &str) -> bool {
+/// Whether this name belongs to a configured resource.
+pub(crate) fn is_configured(cib: &Cib, name: &str) -> bool {
     // Fast path: most resources are top-level primitives, so the list of all resources is not needed.
-    top_level(cib).any(|e| cib.name(e) == "primitive" && cib.attr(e, "id") == Some(history))
-        || Selection::everything(cib).matches_history(history)
+    top_level(cib).any(|e| cib.name(e) == "primitive" && cib.attr(e, "id") == Some(name))
+        || Selection::everything(cib).matches_history(name)
 }
 
-/// Whether the scheduler would probe this instance of a unique clone (`web:3`). A name without a number always counts.
-pub(crate) fn has_instance(cib: &Cib, history: &str) -> bool {
-    let Some((id, number)) = history.split_once(':') else { return true };
+/// Whether the configuration has this instance of a unique clone (`web:3`). A name without a number always counts.
+///
+/// The node does not link the scheduler, so this reads the meta-attributes itself, and evaluates no rules. The result
+/// only decides whether an extra probe runs. The scheduler alone decides what is stopped.
+pub(crate) fn has_instance(cib: &Cib, name: &str) -> bool {
+    let Some((id, number)) = name.split_once(':') else { return true };
     let contains_id = |top: &Element| cib.descendants(*top).any(|e| cib.attr(e, "id") == Some(id));
     let Some(clone) = top_level(cib).find(contains_id) else { return false };
-    let meta = |name| nvpair::value(cib, clone, "meta_attributes", name);
-    let meta_number = |name| meta(name)?.parse::<usize>().ok();
+    let owners = [Some(clone), cib.rsc_defaults()];
+    let meta = |key| owners.iter().find_map(|owner| nvpair::value(cib, (*owner)?, "meta_attributes", key));
+    let meta_number = |key| meta(key)?.parse::<usize>().ok();
     // By default, a clone is unique if a node may run several instances, and has one instance for each node.
     let is_unique =
         meta("globally-unique").and_then(boolean::parse).unwrap_or(meta_number("clone-node-max") > Some(1));
     let clone_max = meta_number("clone-max")
         .unwrap_or_else(|| cib.nodes().map_or(0, |nodes| cib.children(nodes).count()));
     is_unique && number.parse().is_ok_and(|number: usize| number < clone_max)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_clone_has_the_instances_of_its_own_settings_or_else_of_the_defaults() {
+        let cib = Cib::parse(
+            "<cib><configuration><resources><clone id='c'><meta_attributes id='m'>\
+             <nvpair id='max' name='clone-max' value='2'/></meta_attributes><primitive id='web'/></clone></resources>\
+             <rsc_defaults><meta_attributes id='d'><nvpair id='unique' name='globally-unique' value='true'/>\
+             <nvpair id='many' name='clone-max' value='9'/></meta_attributes></rsc_defaults></configuration></cib>",
+        )
+        .unwrap();
+        assert_eq!(
+            ["web", "web:1", "web:2", "gone:0"].map(|name| has_instance(&cib, name)),
+            [true, true, false, false]
+        );
+    }
 }

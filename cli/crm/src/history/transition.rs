@@ -23,7 +23,7 @@ pub fn run(shell: &mut Shell, words: &[String]) -> CommandResult {
         (Some("showdot"), []) => print_graph(shell, input),
         (Some("log"), []) => print_log(shell, input),
         (Some("save"), [] | [_]) => save_as_shadow(shell, input, rest.first().copied()),
-        (Some("tags"), []) => Err("tags are not there yet; 'transition log' shows what happened".into()),
+        (Some("tags"), []) => Err("tags are not implemented; 'transition log' shows what happened".into()),
         (Some(subcommand), _) => Err(format!("history.transition: Expected {subcommand} [<input>]").into()),
     }
 }

@@ -54,8 +54,10 @@ impl World {
             Effect::LeftAlone(resource) => self.log_line(m, || format!("leaves {} alone", resource.id)),
             Effect::Fence(request) => self.run_fence_agent(m, &request),
             Effect::Watchdog(lease) => self.grant_lease(m, lease),
-            Effect::Remember(key, Some(value)) => _ = self.machines[m].remembered.insert(key, value),
-            Effect::Remember(key, None) => _ = self.machines[m].remembered.remove(&key),
+            Effect::Remember(key, value) => match value {
+                Some(value) => _ = self.machines[m].remembered.insert(key, value),
+                None => _ = self.machines[m].remembered.remove(&key),
+            },
             Effect::RememberText(key, text) => _ = self.machines[m].remembered.insert(key, text.into_bytes()),
             Effect::Reply(id, response) => self.handle_response(m, id, response),
             // The node on which such an event has happened reports it too.

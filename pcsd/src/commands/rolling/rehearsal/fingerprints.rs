@@ -31,7 +31,7 @@ const PACKAGE_DATABASES: [&str; 4] = [
 const FILES_MAX: usize = 500;
 
 /// The fingerprint of each primitive, by its id.
-type Fingerprints = BTreeMap<String, String>;
+pub type Fingerprints = BTreeMap<String, String>;
 
 /// Gets the fingerprints of a node. Returns `None` if its pcsd does not provide them.
 pub(super) async fn fetch(ctx: &Ctx, node: &str) -> Option<Fingerprints> {

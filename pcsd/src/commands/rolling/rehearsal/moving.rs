@@ -52,7 +52,12 @@ pub async fn there_and_back(
             .filter(|arrival| arrival.node == node)
             .map(|arrival| arrival.resource)
             .collect();
-        let why_unrecorded = proofs::record(ctx, node, &resources, is_proved).await?;
+        let why_unrecorded = if is_proved {
+            proofs::record(ctx, node, &resources).await?
+        } else {
+            proofs::withdraw(ctx, node, &resources).await?;
+            None
+        };
         outward_report.reason = outward_report.reason.or(why_unrecorded);
     }
     Ok(vec![outward_report, back_report])

@@ -1,7 +1,7 @@
 //! The proofs of rehearsals. Each is a node attribute with the time at which a primitive ran on that node, and its
 //! fingerprint at that time.
 
-use super::fingerprints;
+use super::fingerprints::{self, Fingerprints};
 use crate::commands::rolling::view::View;
 use crate::commands::rolling::{now, own_name, records, update_cib};
 use crate::commands::{Ctx, Done, cib};
@@ -9,42 +9,55 @@ use rhapsody_cib::{Cib, Element};
 use rhapsody_readiness::{Evidence, proofs};
 use std::collections::BTreeSet;
 
-/// The end of the name of a start's fail count.
+/// The attribute that counts the failed starts of a resource is `fail-count-ID#start_0`.
 const FAILED_START_SUFFIX: &str = "#start_0";
 
-/// Records that these top-level resources have run on the node or, if `is_proved` is false, removes their proofs.
+/// Records that these top-level resources have run on the node.
 ///
-/// A proof needs the node's fingerprints. If those cannot be fetched, the earlier proofs are removed too, and the
-/// result is an explanation for the user.
-pub(super) async fn record(
+/// A proof needs the node's fingerprints. If those cannot be fetched, the earlier proofs are removed, and the result is
+/// an explanation for the user.
+pub(super) async fn record(ctx: &Ctx, node: &str, resources: &BTreeSet<String>) -> Done<Option<String>> {
+    let Some(fingerprints) = fingerprints::fetch(ctx, node).await else {
+        withdraw(ctx, node, resources).await?;
+        return Ok(Some(format!(
+            "not recorded for 'cluster check': rhapsody-pcsd on {node} has not provided the state of its files; \
+             it may be stopped or older than this one"
+        )));
+    };
+    replace_proofs(ctx, node, resources, &fingerprints).await?;
+    Ok(None)
+}
+
+/// Removes the node's proofs of these top-level resources.
+pub(super) async fn withdraw(ctx: &Ctx, node: &str, resources: &BTreeSet<String>) -> Done {
+    replace_proofs(ctx, node, resources, &Fingerprints::new()).await
+}
+
+/// Gives each primitive of these top-level resources a new proof, or none if it has no fingerprint.
+async fn replace_proofs(
     ctx: &Ctx,
     node: &str,
     resources: &BTreeSet<String>,
-    is_proved: bool,
-) -> Done<Option<String>> {
+    fingerprints: &Fingerprints,
+) -> Done {
     let view = View::read(ctx).await?;
     let config = &view.cluster.config;
     let services = view.services().filter(|&primitive| resources.contains(view.top_level_id(primitive)));
     let primitives: BTreeSet<&str> = services.map(|primitive| config[primitive].name.as_str()).collect();
-    let fingerprints = if is_proved { fingerprints::fetch(ctx, node).await } else { None };
     let edit = |cib: &mut Cib| {
-        for id in &primitives {
-            let fingerprint = fingerprints.as_ref().and_then(|by_id| by_id.get(*id));
-            // Without a fingerprint, the empty value removes an earlier proof.
-            let proof = fingerprint.map(|fingerprint| proofs::value(now(), fingerprint)).unwrap_or_default();
+        for &id in &primitives {
+            // An empty value removes the attribute.
+            let proof =
+                fingerprints.get(id).map(|fingerprint| proofs::value(now(), fingerprint)).unwrap_or_default();
             records::set(cib, node, &proof_attribute(id), &proof);
         }
         Ok(())
     };
-    update_cib(ctx, edit).await?;
-    let reason = format!(
-        "not recorded for 'cluster check': rhapsody-pcsd on {node} is stopped or older than this one"
-    );
-    Ok((is_proved && fingerprints.is_none()).then_some(reason))
+    update_cib(ctx, edit).await
 }
 
-/// Withdraws this node's proofs for the resources whose start has failed here. The failure itself is gone after a
-/// cleanup.
+/// Withdraws this node's proofs for the resources whose start has failed here. Otherwise they would count again as soon
+/// as a cleanup has erased the failure.
 pub async fn withdraw_refuted(ctx: &Ctx) -> Done {
     // Search the text first, to avoid parsing a CIB without a failed start.
     if !cib::snapshot(ctx).await?.cib.contains(FAILED_START_SUFFIX) {
