@@ -69,6 +69,7 @@ mod tests {
         "VI_",
         "DATE_EXPRESSION",
         "HA_",
+        "ID_LIKE",
         "IN_EFFECT",
         "KEEP_MEMBERSHIP",
         "LC_ALL",
@@ -97,13 +98,18 @@ mod tests {
                                  SBD_MOVE_TO_ROOT_CGROUP SBD_SYNC_RESOURCE_STARTUP \
                                  SBD_TIMEOUT_ACTION SBD_WATCHDOG_DEV SBD_WATCHDOG_TIMEOUT";
 
+    /// The upper-case strings in this file are the names of constants.
+    const LIMITS_PAGE: &str = "text/src/limits_page.rs";
+
     /// Adds the text of every Rust file below `directory` to `sources`.
     fn read_sources(directory: &Path, sources: &mut Vec<String>) {
         for entry in fs::read_dir(directory).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() {
                 read_sources(&path, sources);
-            } else if path.extension().is_some_and(|extension| extension == "rs") {
+            } else if path.extension().is_some_and(|extension| extension == "rs")
+                && !path.ends_with(LIMITS_PAGE)
+            {
                 sources.push(fs::read_to_string(path).unwrap());
             }
         }

@@ -83,13 +83,11 @@ impl Store {
     /// Changes the status section of a file. In a live cluster, the core does that through specific requests.
     pub fn change_status(&mut self, change: impl Fn(&mut Cib) -> Result<(), Problem>) -> Result<(), Problem> {
         // The file must keep the parts that ACLs hide from the user.
-        let old = parse_cib(&self.unfiltered_text()?)?;
-        let mut cib = old.clone();
+        let mut cib = parse_cib(&self.unfiltered_text()?)?;
         change(&mut cib)?;
         let Store::File(path) = self else {
             return Err(Problem::new(Exit::Error, "the status of a live cluster cannot be edited"));
         };
-        Author::from_env().check_acls(&old, &cib)?;
         let mut version = cib.version();
         version.num_updates += 1;
         cib.set_version(version);

@@ -109,7 +109,9 @@ pub(super) fn check_network(work: &mut Work<'_>, request: &Request, existing: Op
     let empty_values = EmptyValues::for_element(existing);
     NETWORK.check(work, options, empty_values, request.force_options);
     if let Some(port) = options.get("control-port").filter(|value| empty_values.should_check(value)) {
-        CIB_PORT.check("control-port", port, &mut work.reports);
+        // As in pcs, the error offers --force, but that does not override it.
+        let is_forced = false;
+        CIB_PORT.check_forceable("control-port", port, is_forced, &mut work.reports);
     }
     if let Some(netmask) = options.get("host-netmask").filter(|value| empty_values.should_check(value)) {
         NETMASK.check_forceable("host-netmask", netmask, request.force_options, &mut work.reports);

@@ -128,8 +128,9 @@ fn expiry_time(count: &FailCount, timeout_s: i64) -> Option<i64> {
 
 /// Strips the instance number: `db:1` becomes `db`.
 pub fn without_instance(id: &str) -> &str {
-    match id.rsplit_once(':') {
-        Some((name, number)) if !number.is_empty() && number.bytes().all(|c| c.is_ascii_digit()) => name,
+    let before_digits = id.trim_end_matches(|c: char| c.is_ascii_digit());
+    match before_digits.strip_suffix(':') {
+        Some(name) if before_digits.len() < id.len() => name,
         _ => id,
     }
 }

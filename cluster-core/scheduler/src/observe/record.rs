@@ -152,7 +152,8 @@ fn transition_in(key: &str) -> Option<(i64, &str)> {
 
 /// The expected exit code, from the transition key `ACTION:TRANSITION:RC:DC`.
 fn expected_rc_in(key: &str) -> Option<i32> {
-    key.split(':').nth(2)?.parse().ok()
+    // This runs for every entry, and the search for bytes is faster than `str::split` on short fields.
+    std::str::from_utf8(key.as_bytes().split(|byte| *byte == b':').nth(2)?).ok()?.parse().ok()
 }
 
 impl Record {

@@ -31,7 +31,8 @@ impl Parser<'_> {
     /// Parses the text up to the next `<`, and returns it joined to `preceding`.
     fn character_data(&mut self, preceding: Span) -> Result<Span, Failure> {
         let from = self.pos;
-        let Some(len) = self.rest().find('<') else {
+        // The text is mostly empty or an indentation, for which a loop is faster than `find`.
+        let Some(len) = self.rest().bytes().position(|byte| byte == b'<') else {
             self.pos = self.src.len();
             return self.fail("the document ends inside of an element");
         };

@@ -122,7 +122,7 @@ mod tests {
             ("NODE_COMMUNICATION_ERROR_TIMED_OUT", 424),
             ("BOOTH_CONFIG_WRITE_ERROR", 500),
             ("NO_QUORUM", 503),
-            ("CODE_OF_A_LATER_VERSION", 424),
+            ("a code of a later version", 424),
         ] {
             assert_eq!(status(code), expected, "{code}");
         }
