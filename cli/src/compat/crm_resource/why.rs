@@ -12,6 +12,8 @@ use rhapsody_status::{Entry, Status};
 struct Verdict<'a> {
     id: String,
     is_running: bool,
+    /// The top-level resource that contains it, which the text names as the source of its limits.
+    top_level_id: String,
     /// The node to which `is_running` refers, or `None` for the whole cluster.
     node: Option<&'a str>,
     /// `None` if the settings were not examined.
@@ -58,18 +60,27 @@ fn resource_verdict<'a>(cib: &Cib, status: &Status, id: &str, node: Option<&'a s
         .into_iter()
         .flat_map(|instance| &instance.nodes)
         .any(|active| node.is_none_or(|node| active.name == node));
-    let limits = status.part(None, Some(id)).resources.first().map(limits);
+    let part = status.part(None, Some(id));
+    let top_level = part.resources.first();
+    let top_level_id = top_level.map_or(id, Entry::id).to_owned();
     let id = match instance_number(cib, id) {
         Some(number) if !id.contains(':') => format!("{id}:{number}"),
         _ => id.to_owned(),
     };
-    Verdict { id, is_running, node, limits }
+    Verdict { id, is_running, top_level_id, node, limits: top_level.map(limits) }
 }
 
 /// Lists the resources that run on `node`.
 fn node_verdicts<'a>(status: &Status, node: &'a str) -> Vec<Verdict<'a>> {
     let ids = status.nodes.iter().filter(|candidate| candidate.name == node).flat_map(|node| &node.resources);
-    ids.map(|id| Verdict { id: id.clone(), is_running: true, node: Some(node), limits: None }).collect()
+    ids.map(|id| Verdict {
+        id: id.clone(),
+        is_running: true,
+        top_level_id: id.clone(),
+        node: Some(node),
+        limits: None,
+    })
+    .collect()
 }
 
 /// Lists all top-level resources, except those that have been removed from the configuration.
@@ -81,6 +92,7 @@ fn cluster_verdicts(status: &Status) -> Vec<Verdict<'static>> {
         .map(|entry| Verdict {
             id: entry.id().to_owned(),
             is_running: entry.primitives().iter().any(|primitive| !primitive.nodes.is_empty()),
+            top_level_id: entry.id().to_owned(),
             node: None,
             limits: Some(limits(entry)),
         })
@@ -112,10 +124,10 @@ impl Verdict<'_> {
         say!("Resource {id} is {state}{host}");
         let limits = self.limits.unwrap_or_default();
         if limits.must_stay_stopped {
-            say!("Configuration specifies '{id}' should remain stopped");
+            say!("Configuration specifies '{}' should remain stopped", self.top_level_id);
         }
         if limits.must_stay_unpromoted {
-            say!("Configuration specifies '{id}' should not be promoted");
+            say!("Configuration specifies '{}' should not be promoted", self.top_level_id);
         }
     }
 

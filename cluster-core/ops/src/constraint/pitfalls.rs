@@ -39,7 +39,8 @@ pub(super) fn check_ordered_sets(work: &mut Work<'_>, sets: &[Set]) {
     let all_but_last = &sets[..sets.len().saturating_sub(1)];
     let requires_only_one =
         |set: &&Set| set.options.get("require-all").is_some_and(|value| boolean::parse(value) == Some(false));
-    for id in all_but_last.iter().filter(requires_only_one).flat_map(|set| &set.ids) {
+    let orders_starts = |set: &&Set| set.options.get("action").is_none_or(|action| action == "start");
+    for id in all_but_last.iter().filter(requires_only_one).filter(orders_starts).flat_map(|set| &set.ids) {
         if find_clone(&work.cib, id).is_some() {
             work.warning(messages::order_does_not_await_clone(id));
         }
@@ -54,14 +55,21 @@ mod tests {
     use rhapsody_cib::Cib;
 
     #[test]
-    fn each_spelling_of_require_all_false_warns_of_a_clone() {
+    fn each_spelling_of_require_all_false_warns_of_the_start_of_a_clone() {
         let text = "<cib><configuration><resources><clone id='c'><primitive id='a'/></clone>\
                     <primitive id='b'/></resources></configuration></cib>";
-        for (require_all, warnings) in [("false", 1), ("0", 1), ("true", 0), ("1", 0)] {
+        for (require_all, action, warnings) in [
+            ("false", "start", 1),
+            ("0", "start", 1),
+            ("0", "stop", 0),
+            ("true", "start", 0),
+            ("1", "start", 0),
+        ] {
             let env = Env { agents: &NoAgents, now: 0, live: true, nodes: Vec::new() };
             let mut work = Work::new(Cib::parse(text).unwrap(), &env);
             let mut first = Set { ids: vec!["c".to_owned()], ..Set::default() };
             first.options.insert("require-all".to_owned(), require_all.to_owned());
+            first.options.insert("action".to_owned(), action.to_owned());
             let then = Set { ids: vec!["b".to_owned()], ..Set::default() };
             check_ordered_sets(&mut work, &[first, then]);
             assert_eq!(work.into_reports().len(), warnings, "require-all={require_all}");
