@@ -62,7 +62,7 @@ struct LocalHost {
     agents: Box<dyn Agents>,
 }
 
-/// What remains to be done after a change of the CIB has been stored.
+/// The work that remains after a change of the CIB has been stored.
 #[derive(Default)]
 struct FollowUp {
     warning: Option<String>,

@@ -7,11 +7,11 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Explanation {
     pub code: &'static str,
-    /// What happened.
+    /// The event that the code stands for.
     pub what: &'static str,
     /// Why it happened.
     pub why: &'static str,
-    /// What the user can do about it.
+    /// The user's next step.
     pub remedy: &'static str,
 }
 

@@ -186,7 +186,7 @@ fn open_announcer(netlink: &mut Netlink, config: &SenderConfig) -> io::Result<Op
     Ok(Some((link, announcer)))
 }
 
-/// What a netlink event means for the sender's address.
+/// The meaning of a netlink event for the sender's address.
 enum LinkEvent {
     Unrelated,
     /// The address or the interface is gone.

@@ -81,7 +81,7 @@ impl<'a> Predictor<'a> {
     }
 }
 
-/// What the faults break, apart from the effect of failed links.
+/// The damage of the faults, apart from the effect of failed links.
 fn directly_broken(faults: &[Fault]) -> Broken {
     let mut broken = Broken::default();
     for fault in faults {

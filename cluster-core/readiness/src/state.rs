@@ -42,7 +42,7 @@ pub struct State {
     pub events: Events,
 }
 
-/// What has happened during a simulation.
+/// The events of a simulation so far.
 #[derive(Default)]
 pub struct Events {
     /// The causes that concern all services: quorum, watchdogs, fencing and failed stops.

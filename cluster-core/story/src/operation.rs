@@ -76,7 +76,7 @@ fn success_line(data: &EventData) -> Option<Line> {
     })
 }
 
-/// What happened to the resource, such as "could not start".
+/// The outcome for the resource, such as "could not start".
 fn failure_phrase(operation: &str, interval_ms: Option<u64>) -> String {
     match verb(operation) {
         Some(Verb { infinitive, .. }) => format!("could not {infinitive}"),

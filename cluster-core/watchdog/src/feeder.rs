@@ -42,7 +42,7 @@ impl Lease {
     pub const RELEASED: Lease = Lease { alive_until: u64::MAX, quorate_until: 0, idle: true, reset: false };
 }
 
-/// What the caller must do with the watchdog device.
+/// The action that the caller must take on the watchdog device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
     Feed,

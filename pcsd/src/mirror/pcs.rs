@@ -150,7 +150,7 @@ impl PcsFiles {
     }
 }
 
-/// What a pass does with one group.
+/// The action of a pass on one group.
 enum Step {
     /// Both sides are equal.
     Nothing,

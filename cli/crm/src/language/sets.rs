@@ -11,7 +11,7 @@ use rhapsody_xml::{Document, Element};
 const ROLES: [&str; 6] = ["Stopped", "Started", "Promoted", "Unpromoted", "Master", "Slave"];
 const ACTIONS: [&str; 4] = ["start", "stop", "promote", "demote"];
 
-/// What the suffix in `RSC:SUFFIX` means. That depends on the kind of constraint.
+/// The meaning of the suffix in `RSC:SUFFIX`, which depends on the kind of constraint.
 #[derive(Clone, Copy)]
 pub enum QualifierKind {
     Role,

@@ -137,7 +137,7 @@ impl Drop for Probe {
     }
 }
 
-/// What a probe prints on stdout.
+/// The output of a probe on stdout.
 #[derive(Clone, Copy)]
 pub enum Mode {
     Quiet,

@@ -120,7 +120,7 @@ pub struct Config {
     pub watch_fencing: bool,
 }
 
-/// What the command line requests.
+/// The request on the command line.
 pub enum Action {
     Help,
     Status(Box<Config>),

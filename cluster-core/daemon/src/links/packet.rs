@@ -22,7 +22,7 @@ pub const TAG_BYTES: usize = 16;
 pub const VERSION: u8 = 1;
 const MAGIC: [u8; 4] = *b"RHAP";
 
-/// What the body of a packet is. The discriminant is the byte in the header.
+/// The kind of a packet's body. The discriminant is the byte in the header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {

@@ -146,7 +146,7 @@ impl FeederLink {
         }
     }
 
-    /// What the other nodes must know about this node's watchdog.
+    /// The facts about this node's watchdog that the other nodes need.
     pub fn announcement(&self) -> Option<Announcement> {
         self.state.armed.as_ref().map(|(_, armed)| armed.clone())
     }

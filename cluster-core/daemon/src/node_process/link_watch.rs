@@ -25,7 +25,7 @@ const WRONG_KEY_PACKETS_MIN: u64 = 3;
 /// For each peer, whether each of its links is up. `None` stands for a link that is not configured.
 type PeerLinkStates = BTreeMap<NodeId, Vec<Option<bool>>>;
 
-/// What has been reported about the links so far. All times are on the monotonic clock.
+/// The state of the links as last reported. All times are on the monotonic clock.
 #[derive(Default)]
 pub struct LinkWatch {
     /// The time of the next check.

@@ -15,7 +15,7 @@ const EFFECTIVE_SERVICE_KEYS: &[&str] = &[
     "TimeoutStartSec",
 ];
 
-/// What corosync.service or pacemaker.service is on this host.
+/// The nature of corosync.service or pacemaker.service on this host.
 #[derive(Clone, Copy)]
 enum UnitKind {
     /// A unit from our replacement packages. The core starts after it, so its dependencies and hooks take effect, but

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 /// How long the witness may take to store a change, which is put in force afterwards in any case.
 const RECORD_TIMEOUT_MS: u64 = 15_000;
 
-/// What the members' reports mean for a prepared change.
+/// The meaning of the members' reports for a prepared change.
 enum Decision {
     Wait,
     Commit {

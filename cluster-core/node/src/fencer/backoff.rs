@@ -21,7 +21,7 @@ const DOUBLINGS_MAX: u32 = 5;
 /// The loss that a reboot causes is noticed within this many `token` periods plus one `consensus`.
 const LOSS_DETECTION_TOKENS: u64 = 3;
 
-/// What is needed to detect a reboot loop of one node, and the delay that results from it.
+/// The data for detecting a reboot loop of one node, and the delay that results from it.
 #[derive(Default)]
 pub(super) struct RebootLoop {
     /// The latest incarnation that a transition was to fence.

@@ -26,7 +26,7 @@ pub(crate) struct Delegation {
     pub deadline: u64,
 }
 
-/// What speaks against a member as the delegate, most important first. The member with the least is chosen.
+/// A member's drawbacks as the delegate, most important first. The member with the least is chosen.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Drawbacks {
     /// With the parameters that it has on this member, the device does not cover the target.

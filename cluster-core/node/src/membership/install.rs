@@ -139,7 +139,7 @@ struct DcRank {
     stays: bool,
     is_incumbent: bool,
     was_quorate: bool,
-    /// Of several incumbents, the one from the later view wins.
+    /// If there are several incumbents, the one from the later view wins.
     dc_of: ViewId,
     lowest_id: Reverse<NodeId>,
 }

@@ -28,7 +28,7 @@ pub struct Order {
     pub source: Element,
 }
 
-/// What an order demands besides the sequence of its two changes.
+/// The demands of an order besides the sequence of its two changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Strength {
     /// `kind=Optional` or `Serialize`: the order holds only if both changes happen anyway.

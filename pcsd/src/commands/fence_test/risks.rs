@@ -20,7 +20,7 @@ const DELAY_MARGIN_S: u64 = 10;
 /// device cuts the power within this time, before the other node's slot begins.
 const SLOT_MS: u64 = 1000;
 
-/// What a warning is about. Clients receive it as the `kind` of the report.
+/// The subject of a warning. Clients receive it as the `kind` of the report.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Kind {
     Device,

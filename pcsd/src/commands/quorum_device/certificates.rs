@@ -16,7 +16,7 @@ use std::time::Duration;
 const CA_PATH: &str = "remote/qdevice_net_get_ca_certificate";
 const CA_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What a node needs for TLS with the server. All nodes of a cluster have the same.
+/// The files that a node needs for TLS with the server. All nodes of a cluster have the same.
 pub(super) struct Certificates {
     /// The certificate of the server's authority.
     pub ca: Vec<u8>,

@@ -77,7 +77,7 @@ impl Trial {
     }
 }
 
-/// What the cluster would do after a [`Trial`]'s change.
+/// The cluster's predicted actions after a [`Trial`]'s change.
 struct Consequences {
     /// The actions that the change causes, by resource. Those that are pending anyway are left out.
     affected: BTreeMap<String, Touch>,

@@ -56,7 +56,7 @@ async fn view_for(app: &Arc<App>, user: &User) -> Result<Arc<view::View>, Error>
     view::get(app, user).await.map_err(console_error)
 }
 
-/// What the pages need to know about the session.
+/// The facts about the session that the pages need.
 fn page_session(app: &App, session: &Session) -> rhapsody_console::Session {
     let has = |permission| Access::Needs(permission).allows(&session.user, &app.paths);
     rhapsody_console::Session {

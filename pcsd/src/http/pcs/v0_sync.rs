@@ -105,7 +105,7 @@ pub async fn set_configs(call: Call) -> Result<Reply, Reply> {
     Ok(Reply::v0(&json!({"status": "ok", "result": outcomes})))
 }
 
-/// What [`set_configs`] did with one file. pcs's protocol has no place for the reason of an error.
+/// The result of [`set_configs`] for one file. pcs's protocol has no place for the reason of an error.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 enum SyncResult {

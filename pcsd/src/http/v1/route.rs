@@ -32,7 +32,7 @@ pub struct Route {
     pub action: Action,
 }
 
-/// What a route does.
+/// The action of a route.
 #[derive(Clone, Copy)]
 pub enum Action {
     /// Lists the objects of a kind.
@@ -71,7 +71,7 @@ pub enum Subject {
     AnyResource,
 }
 
-/// What the body of a request holds.
+/// The content of a request's body.
 #[derive(Clone, Copy)]
 pub enum Body {
     None,

@@ -27,7 +27,7 @@ const COMMANDS: [(&str, &str); 4] = [
     ("apply a.toml", "a.toml"),
 ];
 
-/// What one run of a command took.
+/// The cost of one run of a command.
 struct Sample {
     seconds: f64,
     megabytes: f64,

@@ -34,7 +34,7 @@ pub fn wall_ms(command: &mut Command) -> Option<f64> {
     Some(elapsed.as_secs_f64() * 1000.0)
 }
 
-/// What one process has used, without its children.
+/// The resources that one process has used, without its children.
 #[derive(Clone, Copy, Default)]
 pub struct Usage {
     /// For a program that never waits, this equals wall time on an idle machine and stays valid on a busy one.

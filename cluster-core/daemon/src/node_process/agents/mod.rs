@@ -32,7 +32,7 @@ pub struct Agents {
     fence_agents: BTreeSet<String>,
 }
 
-/// What a run is for, with the data that is needed to interpret its result.
+/// The purpose of a run, with the data that is needed to interpret its result.
 enum Running {
     Operation(Tag),
     Fence {

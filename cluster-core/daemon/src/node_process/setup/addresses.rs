@@ -9,7 +9,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket}
 /// IP addresses or host names, by node and link number. `None` stands for a link that the node does not have.
 pub type WrittenAddresses = BTreeMap<NodeId, Vec<Option<String>>>;
 
-/// What [`resolve`] does with a host name.
+/// The way in which [`resolve`] treats a host name.
 #[derive(Clone, Copy)]
 pub enum HostNames<'a> {
     /// Leaves it without an address, and so never blocks.

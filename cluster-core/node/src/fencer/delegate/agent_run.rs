@@ -26,7 +26,7 @@ pub(super) struct AgentRun {
     pub deadline: u64,
 }
 
-/// What an agent is run for.
+/// The purpose of an agent's run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Query {
     List,

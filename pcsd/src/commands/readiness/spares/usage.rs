@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-/// What one service uses on its active node.
+/// The things that one service uses on its active node.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Usage {
@@ -29,7 +29,7 @@ pub struct Usage {
     pub packages: BTreeMap<String, String>,
 }
 
-/// What a path refers to.
+/// The kind of object that a path refers to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Kind {
     File,

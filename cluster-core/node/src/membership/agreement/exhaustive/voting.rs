@@ -12,7 +12,7 @@ const STEP_MS: u64 = 450;
 /// Long enough for the reservation of a restarted server, and for the first lease of a connection.
 const STEPS: u64 = 8;
 
-/// What one node reports to the witness.
+/// One node's report to the witness.
 pub struct Report {
     pub partition: Partition,
     pub position: Position,
