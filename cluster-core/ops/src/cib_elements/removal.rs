@@ -162,7 +162,7 @@ fn has_watchdog_fencing(cib: &Cib) -> bool {
     !sbd::watchdog_waits(cib).is_empty()
 }
 
-fn is_fencing_disabled(doc: &Document) -> bool {
+pub(crate) fn is_fencing_disabled(doc: &Document) -> bool {
     let Some(section) = sections::get(doc, "crm_config") else { return false };
     ["stonith-enabled", "fencing-enabled"].iter().any(|name| {
         nvset::value(doc, section, "cluster_property_set", name).and_then(boolean::parse) == Some(false)

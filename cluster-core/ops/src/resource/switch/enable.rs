@@ -1,6 +1,7 @@
 //! `resource enable` and `disable`: remove and set `target-role`.
 
 use super::find;
+use crate::cib_elements::is_fencing_disabled;
 use crate::nvset;
 use crate::resource::{bundle, meta_attributes, tree};
 use crate::work::{ForceFlags, Stop, Work};
@@ -74,30 +75,28 @@ fn check_bundles_accessible(work: &mut Work<'_>, resources: &[Element]) {
 }
 
 /// Refuses, unless forced, to disable the last enabled fence devices of a cluster without watchdog fencing.
-/// The check applies only if `resources` has a fence device itself, not just a group that contains one.
 fn check_fencing_remains(work: &mut Work<'_>, resources: &[Element], force: bool) {
     let cib = &work.cib;
-    if !resources.iter().any(|resource| tree::is_stonith(cib, *resource)) {
+    // As in pcs, a device that is named itself is checked even if fencing is off.
+    if !resources.iter().any(|resource| tree::is_stonith(cib, *resource)) && is_fencing_disabled(cib) {
         return;
     }
-    let device_remains = tree::primitives(cib)
+    let (lost, remaining): (Vec<Element>, Vec<Element>) = tree::primitives(cib)
         .into_iter()
-        .any(|primitive| is_enabled_device(cib, primitive) && !resources.contains(&primitive));
-    // Disabling devices that are already disabled loses nothing.
-    let loses_device = resources
-        .iter()
-        .flat_map(|resource| tree::primitives_in(cib, *resource))
-        .any(|primitive| is_enabled_device(cib, primitive));
-    if loses_device && !device_remains && sbd::watchdog_waits(cib).is_empty() {
+        .filter(|primitive| is_enabled_device(cib, *primitive))
+        .partition(|device| tree::with_ancestors(cib, *device).any(|element| resources.contains(&element)));
+    if !lost.is_empty() && remaining.is_empty() && sbd::watchdog_waits(cib).is_empty() {
         work.forceable(force, messages::no_stonith_means_would_be_left());
     }
 }
 
-/// Whether the primitive is a fence device that does not itself have `target-role=Stopped`.
+/// Whether the primitive is a fence device, and neither it nor an ancestor has `target-role=Stopped`.
 fn is_enabled_device(doc: &Document, primitive: Element) -> bool {
     tree::is_stonith(doc, primitive)
-        && nvset::value(doc, primitive, "meta_attributes", "target-role")
-            .is_none_or(|role| !role.eq_ignore_ascii_case("Stopped"))
+        && tree::with_ancestors(doc, primitive).all(|element| {
+            nvset::value(doc, element, "meta_attributes", "target-role")
+                .is_none_or(|role| !role.eq_ignore_ascii_case("Stopped"))
+        })
 }
 
 /// Warns if the resource or one of its ancestors has `is-managed=false`.
@@ -108,5 +107,44 @@ fn warn_if_unmanaged(work: &mut Work<'_>, resource: Element) {
     });
     if is_unmanaged {
         work.reports.warning(messages::resource_is_unmanaged(&tree::id(doc, resource)));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Env;
+    use rhapsody_agents_catalog::NoAgents;
+    use rhapsody_cib::Cib;
+
+    /// Disables the resources one after the other, and returns whether the last one is refused.
+    fn is_refused(fencing_enabled: bool, ids: &[&str]) -> bool {
+        let text = format!(
+            "<cib><configuration><crm_config><cluster_property_set id='p'>\
+             <nvpair id='e' name='stonith-enabled' value='{fencing_enabled}'/>\
+             </cluster_property_set></crm_config><resources>\
+             <group id='group'><primitive id='a' class='stonith' type='fence_a'/></group>\
+             <clone id='clone'><primitive id='b' class='stonith' type='fence_b'/></clone>\
+             </resources></configuration></cib>"
+        );
+        let env = Env { agents: &NoAgents, now: 0, live: true, nodes: Vec::new() };
+        let mut work = Work::new(Cib::parse(&text).unwrap(), &env);
+        let mut run = |id: &str| {
+            disable(&mut work, Request { resource_or_tag_ids: vec![id.to_owned()], ..Request::default() })
+        };
+        let (last, earlier) = ids.split_last().unwrap();
+        for id in earlier {
+            assert_eq!(run(id), Ok(()));
+        }
+        run(last).is_err()
+    }
+
+    #[test]
+    fn a_device_is_disabled_with_its_group_or_clone() {
+        assert!(is_refused(true, &["group", "clone"]));
+        assert!(is_refused(true, &["clone", "group"]));
+        assert!(is_refused(true, &["group", "b"]));
+        assert!(!is_refused(true, &["group", "a"]));
+        assert!(!is_refused(false, &["group", "clone"]));
     }
 }
