@@ -5,12 +5,13 @@ use crate::cluster_files::Target;
 use crate::commands::conf::reload::{self, ReloadError};
 use crate::commands::conf::{self, push, version};
 use crate::commands::setup::{check_hosts, put_files};
-use crate::commands::{Ctx, Done, Stop, lifecycle, quorum_device, sbd};
+use crate::commands::{Ctx, Done, Stop, lifecycle, quorum_device, quorum_view, sbd};
 use crate::known_hosts::Host;
 use crate::peers::{self, PeerRequest};
 use crate::permissions;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rhapsody_api::{Report, messages};
+use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_conf::Conf;
 use rhapsody_host::{files, unix_seconds};
 use rhapsody_ops::cluster::nodes;
@@ -38,7 +39,8 @@ pub async fn add(ctx: &Ctx, params: AddNodes) -> Done {
     quorum_device::check_installed(ctx, &after, &new).await?;
     let sbd_plan = sbd::setup::plan_new_nodes(ctx, &params.nodes, !params.no_watchdog_validation).await?;
     let after = sbd::safety::guard_conf_change(ctx, &before, after, &members.running).await?;
-    if !forced && lacks_quorum(&after, &members.running) && has_services_to_lose(ctx).await {
+    if !forced && lacks_quorum(&after, &members.running) && has_services_to_lose(ctx, &members.running).await
+    {
         let report = Report::error(messages::corosync_quorum_will_be_lost_by_adding(&new));
         return Err(ctx.fail(report.forceable("FORCE")));
     }
@@ -90,16 +92,27 @@ fn lacks_quorum(conf: &Conf, running: &[String]) -> bool {
     if half_is_enough { 2 * present_votes < expected_votes } else { 2 * present_votes <= expected_votes }
 }
 
-/// Whether a loss of quorum would stop a resource other than a fence device. Returns false if the quorum state or the
-/// CIB cannot be read, as when the cluster is stopped on this node.
-async fn has_services_to_lose(ctx: &Ctx) -> bool {
+/// Whether the cluster has quorum, and would stop a resource without it. If the cluster is stopped on this node, the
+/// `running` nodes are asked for their quorum.
+async fn has_services_to_lose(ctx: &Ctx, running: &[String]) -> bool {
     let engine = ctx.app.engine();
-    let Ok((quorum, snapshot)) = tokio::try_join!(engine.quorum(), engine.snapshot()) else { return false };
-    let Ok(cib) = rhapsody_cib::Cib::parse(&snapshot.cib) else { return false };
-    let options = rhapsody_cib::ClusterOptions::at(&cib, unix_seconds() as i64);
+    let is_quorate = match engine.quorum().await {
+        Ok(quorum) => quorum.quorate,
+        Err(_) => quorum_view::query(ctx, running).await.iter().any(|view| view.is_quorate),
+    };
+    if !is_quorate {
+        return false;
+    }
+    let cib = engine.snapshot().await.ok().and_then(|snapshot| Cib::parse(&snapshot.cib).ok());
+    services_need_quorum(cib.as_ref())
+}
+
+/// Whether a loss of quorum would stop a resource other than a fence device. That is assumed if the CIB is unknown.
+fn services_need_quorum(cib: Option<&Cib>) -> bool {
+    let Some(cib) = cib else { return true };
+    let options = ClusterOptions::at(cib, unix_seconds() as i64);
     let mut resources = cib.resources().into_iter().flat_map(|section| cib.descendants(section));
-    quorum.quorate
-        && options.choice("no-quorum-policy") != "ignore"
+    options.choice("no-quorum-policy") != "ignore"
         && resources
             .any(|element| cib.name(element) == "primitive" && cib.attr(element, "class") != Some("stonith"))
 }
@@ -202,5 +215,11 @@ mod tests {
         assert!(!lacks_quorum(&conf_with_nodes(4, ""), &running(3)));
         assert!(lacks_quorum(&conf_with_nodes(4, ""), &running(2)));
         assert!(!lacks_quorum(&conf_with_nodes(2, "two_node: 1"), &running(1)));
+    }
+
+    #[test]
+    fn an_unknown_cib_is_assumed_to_have_services() {
+        assert!(services_need_quorum(None));
+        assert!(!services_need_quorum(Some(&Cib::empty())));
     }
 }
