@@ -5,6 +5,9 @@ use crate::Done;
 use crate::commands::usage;
 use crate::context::Context;
 use crate::failure::Failure;
+use rhapsody_api::core::Request;
+use rhapsody_client::ClientError;
+use rhapsody_engine::session::Session;
 use rhapsody_ops::booth::{FOLDER, config_path};
 use std::path::{Path, PathBuf};
 
@@ -17,7 +20,8 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if !Path::new(&path).exists() {
         return Err(Failure::Message(format!("there is no booth configuration '{path}'")));
     }
-    if resource::is_used(context, &name) {
+    let is_used = resource::is_used(context, &name);
+    if is_used.or_else(|failure| assume_unused(failure, context.options.force() || !cluster_runs_here()))? {
         return Err(Failure::Message(format!(
             "booth instance '{name}' is used in a cluster resource, \
              remove it first with 'rhapsody booth remove'"
@@ -36,4 +40,34 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
             .map_err(|error| Failure::Message(format!("Unable to remove '{}': {error}", path.display())))?;
     }
     Ok(())
+}
+
+/// Decides about an instance whose use is unknown, because reading the configuration has ended in `failure`.
+fn assume_unused(failure: Failure, is_allowed: bool) -> Result<bool, Failure> {
+    match failure {
+        _ if is_allowed => Ok(false),
+        Failure::Message(reason) => Err(Failure::Message(format!(
+            "cannot tell whether a cluster resource uses the booth instance: {reason}; use --force to override"
+        ))),
+        other => Err(other),
+    }
+}
+
+/// Asks the engine itself, because pcsd can be down while the cluster runs. Booth is also set up on hosts without a
+/// cluster, such as an arbitrator. A user who may not connect cannot tell, and is left to the files' permissions.
+fn cluster_runs_here() -> bool {
+    let response = Session::connect("rhapsody").and_then(|mut session| session.request(Request::Snapshot));
+    !matches!(response, Err(ClientError::NotRunning { .. } | ClientError::Connect { .. }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unreadable_configuration_does_not_count_as_unused() {
+        let refusal = assume_unused(Failure::message("timed out"), false);
+        assert!(matches!(refusal, Err(Failure::Message(text)) if text.contains("timed out; use --force")));
+        assert!(!assume_unused(Failure::message("timed out"), true).unwrap());
+    }
 }

@@ -62,15 +62,15 @@ pub fn site_address(context: &mut Context) -> Result<String, Failure> {
     address.ok_or_else(|| Failure::message("cannot determine local site ip, please specify site parameter"))
 }
 
-/// Returns whether a cluster resource uses the instance.
-///
-/// Any failure to read the configuration counts as "not used", because booth is also set up on hosts that have no
-/// cluster to query, such as an arbitrator.
-pub fn is_used(context: &mut Context, name: &str) -> bool {
-    let response = context.run_raw(table::CONFIGURATION_GET, &Default::default());
-    let config = response.ok().and_then(|response| table::CONFIGURATION_GET.answer(response.result).ok());
-    let resources = config.and_then(|config| config.resources).unwrap_or_default();
-    daemons(&resources, name).next().is_some()
+/// Returns whether a cluster resource uses the instance, or the reason why the configuration cannot be read.
+pub fn is_used(context: &mut Context, name: &str) -> Result<bool, Failure> {
+    let response = context.run_raw(table::CONFIGURATION_GET, &Default::default())?;
+    if let Some(error) = response.reports.into_iter().find(|report| report.is_error()) {
+        return Err(Failure::Message(error.message.message));
+    }
+    let config = table::CONFIGURATION_GET.answer(response.result).map_err(Failure::Message)?;
+    let resources = config.resources.unwrap_or_default();
+    Ok(daemons(&resources, name).next().is_some())
 }
 
 /// Returns the `booth-site` resources that use the instance's configuration.
@@ -136,8 +136,8 @@ mod tests {
     #[test]
     fn only_the_instance_that_the_daemon_reads_is_used() {
         let mut context = site_context();
-        assert!(is_used(&mut context, "booth"));
-        assert!(!is_used(&mut context, "other"));
+        assert!(is_used(&mut context, "booth").unwrap());
+        assert!(!is_used(&mut context, "other").unwrap());
     }
 
     #[test]
