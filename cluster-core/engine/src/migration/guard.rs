@@ -28,12 +28,13 @@ fn path(paths: &Paths) -> PathBuf {
 }
 
 impl Guard {
-    /// Reads this node's guard. A file with unknown content counts as the strictest one. A file that is missing, as it
-    /// is whenever no switch runs, or that cannot be read counts as [`Guard::Off`].
+    /// Reads this node's guard. A file that has unknown content or cannot be read counts as the strictest one. The file
+    /// is missing whenever no switch runs.
     pub fn load(paths: &Paths) -> Guard {
         match std::fs::read(path(paths)).as_deref() {
             Ok(b"maintenance") => Guard::Maintenance,
             Ok(_) => Guard::All,
+            Err(_) if path(paths).exists() => Guard::All,
             Err(_) => Guard::Off,
         }
     }
@@ -146,5 +147,14 @@ mod tests {
     fn fencing_stays_possible() {
         let request = Request::ConfirmFenced { node: "n1".to_owned() };
         assert_eq!(guards_that_allow(|guard| guard.check_request(&request)), EVERY_GUARD);
+    }
+
+    #[test]
+    fn an_unreadable_guard_is_the_strictest() {
+        let temp = tempfile::tempdir().unwrap();
+        let paths = Paths::below(temp.path());
+        // Even root cannot read a directory as a file.
+        std::fs::create_dir_all(path(&paths)).unwrap();
+        assert_eq!(Guard::load(&paths), Guard::All);
     }
 }
