@@ -114,6 +114,18 @@ fn a_lifetime_becomes_part_of_the_rule() {
 }
 
 #[test]
+fn one_passing_rule_of_a_lifetime_is_enough() {
+    let cib = upgraded(
+        "pacemaker-3.7",
+        "<constraints><rsc_location id='l' rsc='a' node='n' score='5'>\
+         <lifetime><rule id='t'/><rule id='u'/></lifetime></rsc_location></constraints>",
+    );
+    let constraints = section(&cib, "constraints");
+    let any = "<rule id='l-lifetime-any' boolean-op='or'><rule id='t'/><rule id='u'/></rule></rule>";
+    assert!(constraints.contains(any), "{constraints}");
+}
+
+#[test]
 fn other_constraints_lose_their_lifetime_with_a_warning() {
     let text = format!(
         "<cib validate-with='pacemaker-3.7'><configuration><constraints>\

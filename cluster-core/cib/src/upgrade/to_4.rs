@@ -78,7 +78,7 @@ fn split_location(cib: &mut Cib, location: Element) {
 /// Replaces the location's first `<lifetime>` with a new `and` rule, which also takes over the score and the role.
 ///
 /// Its first condition is the location's previous rule or, if the location named a node, an expression for that node.
-/// The lifetime's rules follow, so all of them must pass.
+/// The lifetime's rules follow. As in Pacemaker, it is enough that one of them passes.
 fn merge_lifetime(cib: &mut Cib, location: Element) {
     let Some(lifetime) = cib.child(location, "lifetime") else { return };
     let location_rule = cib.child(location, "rule");
@@ -100,8 +100,16 @@ fn merge_lifetime(cib: &mut Cib, location: Element) {
         }
     }
     let lifetime_rules: Vec<Element> = cib.children_named(lifetime, "rule").collect();
+    let parent = if lifetime_rules.len() > 1 {
+        let id = ids::free(cib, &format!("{id}-any"));
+        let any = cib.append(combined, "rule");
+        set_attributes(cib, any, &[("id", id.as_str()), ("boolean-op", "or")]);
+        any
+    } else {
+        combined
+    };
     for rule in lifetime_rules {
-        cib.move_to(rule, combined, LAST);
+        cib.move_to(rule, parent, LAST);
     }
     cib.remove(lifetime);
 }
