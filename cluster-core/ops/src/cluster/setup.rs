@@ -68,10 +68,14 @@ pub fn run(work: &mut ConfWork<'_>, request: Request) -> Result<(), Stop> {
         work.reports.check()?;
     }
     let conf = plan(request, work.env, &mut work.reports)?.build();
-    // Parse the canonical text, so that the result has the same structure as the written file.
-    work.conf = Conf::parse(&conf.canonical())
-        .or_else(|error| work.reports.stop(messages::parse_error_corosync_conf(&error.to_string())))?;
+    work.conf = as_written(&conf, &mut work.reports)?;
     Ok(())
+}
+
+/// Parses the canonical text, so that the result has the same structure as the written file.
+fn as_written(conf: &Conf, reports: &mut Reports) -> Result<Conf, Stop> {
+    Conf::parse(&conf.canonical())
+        .or_else(|error| reports.stop(messages::parse_error_corosync_conf(&error.to_string())))
 }
 
 /// Runs all checks that need no request to a host, and returns the settings of the new cluster.
@@ -167,4 +171,18 @@ fn check_quorum_options(options: &Options, reports: &mut Reports) {
 
 fn check_options(kind: &str, table: &Table, options: &Options, reports: &mut Reports) {
     Check::new(kind, table).run(options, reports);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_file_that_does_not_parse_is_an_error() {
+        let mut conf = Conf::default();
+        conf.set("", "key", "in a section without a name");
+        let mut reports = Reports::default();
+        assert!(as_written(&conf, &mut reports).is_err());
+        assert_eq!(reports.list()[0].message.code, "PARSE_ERROR_COROSYNC_CONF");
+    }
 }
