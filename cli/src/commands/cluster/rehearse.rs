@@ -6,6 +6,7 @@ use crate::commands::node::drain::configure_timeouts;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
+use crate::target::Response;
 use crate::target_file::now;
 use rhapsody_cib::Cib;
 use rhapsody_cib::time::format_utc;
@@ -153,6 +154,11 @@ fn move_and_return(
         Failure::Message(text) => text,
         _ => REQUEST_FAILED.to_owned(),
     })?;
+    moves_of(response)
+}
+
+/// Returns the moves in pcsd's response, or the reason for its refusal.
+fn moves_of(response: Response) -> Result<Vec<RehearsedMove>, String> {
     if response.succeeded {
         return rest::CLUSTER_REHEARSE.answer(response.result);
     }
@@ -204,4 +210,15 @@ fn table_row(step: &RehearsedMove) -> [String; 5] {
         step.outage_ms.map_or_else(|| "-".to_owned(), |ms| format!("{:.1} s", ms as f64 / 1000.0)),
         step.reason.as_ref().map_or_else(|| result.to_owned(), |reason| format!("{result}: {reason}")),
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_move_that_is_refused_without_a_report_has_failed() {
+        let response = Response { succeeded: false, reports: Vec::new(), result: serde_json::Value::Null };
+        assert_eq!(moves_of(response).err().as_deref(), Some(REQUEST_FAILED));
+    }
 }
