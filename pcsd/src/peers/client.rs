@@ -74,8 +74,10 @@ pub(super) fn classify(error: &reqwest::Error, timeout: Duration) -> PeerError {
         PeerError::Unreachable(format!("no answer within {} s", CONNECT_TIMEOUT.min(timeout).as_secs()))
     } else if error.is_timeout() && !is_os_error(error) {
         PeerError::TimedOut(timeout)
-    } else {
+    } else if error.is_connect() || error.is_builder() {
         PeerError::Unreachable(rhapsody_tls::cause(error))
+    } else {
+        PeerError::ConnectionLost(rhapsody_tls::cause(error))
     }
 }
 
@@ -109,5 +111,21 @@ mod tests {
         let at = |addr: &str| url(&Destination { addr: addr.into(), port: 7 }, "remote/auth");
         assert_eq!(at("n1"), "https://n1:7/remote/auth");
         assert_eq!(at("fe80::1"), "https://[fe80::1]:7/remote/auth");
+    }
+
+    #[tokio::test]
+    async fn a_host_that_has_received_the_request_is_not_unreachable() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/", listener.local_addr().unwrap());
+        let server = std::thread::spawn(move || {
+            let (mut connection, _) = listener.accept().unwrap();
+            std::io::Read::read_exact(&mut connection, &mut [0]).unwrap();
+        });
+        let (client, _) = new_client(&Trust::default()).unwrap();
+        let lost = classify(&client.get(&url).send().await.unwrap_err(), CONNECT_TIMEOUT);
+        assert!(matches!(lost, PeerError::ConnectionLost(_)), "{lost:?}");
+        server.join().unwrap();
+        let refused = classify(&client.get(&url).send().await.unwrap_err(), CONNECT_TIMEOUT);
+        assert!(matches!(refused, PeerError::Unreachable(_)), "{refused:?}");
     }
 }

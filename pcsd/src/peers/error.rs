@@ -8,8 +8,10 @@ use std::time::Duration;
 pub enum PeerError {
     /// The host is not among the known hosts.
     Unknown(String),
-    /// The connection failed, for this reason.
+    /// No connection was established, for this reason, so the request was not sent.
     Unreachable(String),
+    /// The connection was lost, for this reason. The host may have carried out the request.
+    ConnectionLost(String),
     /// The host accepted the connection, but did not respond within this time.
     TimedOut(Duration),
     /// The host's certificate is not the pinned one.
@@ -31,14 +33,16 @@ pub enum PeerError {
 impl PeerError {
     /// Whether the host did not respond at all, as opposed to one that is up and refuses.
     pub fn is_silence(&self) -> bool {
-        matches!(self, PeerError::Unreachable(_) | PeerError::TimedOut(_))
+        matches!(self, PeerError::Unreachable(_) | PeerError::ConnectionLost(_) | PeerError::TimedOut(_))
     }
 
     /// Builds the report's message. `request` names the request that failed.
     pub fn message(&self, request: &str) -> Message {
         match self {
             PeerError::Unknown(host) => messages::host_not_found_to_ask(host),
-            PeerError::Unreachable(reason) | PeerError::Untrusted(reason) => {
+            PeerError::Unreachable(reason)
+            | PeerError::ConnectionLost(reason)
+            | PeerError::Untrusted(reason) => {
                 messages::node_communication_error_unable_to_connect(request, reason)
             }
             PeerError::TimedOut(timeout) => {

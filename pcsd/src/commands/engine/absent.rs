@@ -84,6 +84,8 @@ fn shows_host_is_up(error: &PeerError) -> bool {
     match error {
         // Only a running host can refuse a connection.
         PeerError::Unreachable(reason) => reason.to_lowercase().contains("refused"),
+        // A host that has died also loses its connections.
+        PeerError::ConnectionLost(_) => false,
         _ => true,
     }
 }
