@@ -43,6 +43,24 @@ impl KnownHosts {
         }
     }
 
+    /// Fails if the hosts were lost with a damaged file, and no new file has replaced it. [`Self::load`] cannot tell,
+    /// because whichever task reads the damaged file first sets it aside.
+    pub fn check_not_lost(&self) -> anyhow::Result<()> {
+        if self.path.exists() {
+            let read = HostsFile::read(&self.path);
+            return read.map(drop).with_context(|| format!("cannot read {}", self.path.display()));
+        }
+        let prefix = format!("{}.bad-", self.path.display());
+        let directory = self.path.parent().and_then(|directory| directory.read_dir().ok());
+        let mut paths = directory.into_iter().flatten().flatten().map(|entry| entry.path());
+        match paths.find(|path| path.to_string_lossy().starts_with(&prefix)) {
+            Some(aside) => {
+                bail!("{} is damaged; repair it and rename it to known-hosts, or remove it", aside.display())
+            }
+            None => Ok(()),
+        }
+    }
+
     #[cfg(test)]
     pub fn get(&self, name: &str) -> Option<Host> {
         self.load().ok()?.known_hosts.remove(name)
@@ -172,5 +190,18 @@ mod tests {
         assert_eq!(hosts.get("n2").unwrap().cert_sha256, None);
         hosts.pin("n2", "b", "q");
         assert_eq!(hosts.get("n2").unwrap().cert_sha256.as_deref(), Some("q"));
+    }
+
+    #[test]
+    fn the_hosts_of_a_damaged_file_are_lost_until_it_is_replaced() {
+        let temp = tempfile::tempdir().unwrap();
+        let hosts = KnownHosts::new(temp.path().join("known-hosts"));
+        assert!(hosts.check_not_lost().is_ok());
+        std::fs::write(&hosts.path, "damaged").unwrap();
+        assert!(hosts.check_not_lost().is_err());
+        assert_eq!(hosts.load().unwrap(), HostsFile::default());
+        assert!(hosts.check_not_lost().is_err());
+        hosts.change(|hosts| drop(hosts.insert("n1".into(), host("a", None)))).unwrap();
+        assert!(hosts.check_not_lost().is_ok());
     }
 }

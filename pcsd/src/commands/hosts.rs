@@ -30,6 +30,12 @@ pub async fn auth(ctx: &Ctx, params: Auth) -> Done {
     let timeout = ctx.request_timeout(LOGIN_TIMEOUT);
     // Read the file before any password is sent, because without its pins any certificate would be accepted.
     let known_hosts = load(ctx)?.known_hosts;
+    if !params.force_flags.force()
+        && let Err(error) = ctx.app.known_hosts.check_not_lost()
+    {
+        let report = Report::error(messages::unable_to_read_known_hosts(format!("{error:#}")));
+        return Err(ctx.fail(report.forceable("FORCE")));
+    }
     // `--force` ignores the pins, and so accepts a host whose certificate has changed.
     let pinned_hosts = if params.force_flags.force() { BTreeMap::new() } else { known_hosts };
     let mut logins = Vec::new();
