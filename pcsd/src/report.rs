@@ -9,7 +9,7 @@ use crate::{host_info, status};
 use period::Period;
 use rhapsody_cib::{Cib, secrets};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The file that says why others are missing.
@@ -28,7 +28,9 @@ pub async fn collect(app: &Arc<App>, period: Period) -> Files {
     let cib = live_cib.map_or_else(|| stored_cib(app), Ok);
 
     let task_app = app.clone();
-    let Ok(mut known_secrets) = tokio::task::spawn_blocking(move || secrets_of_host(&task_app)).await else {
+    let Ok((mut known_secrets, unreadable)) =
+        tokio::task::spawn_blocking(move || secrets_of_host(&task_app)).await
+    else {
         // Return no files rather than ones with secrets in them.
         return Files::from([(ERRORS_FILE.to_owned(), b"the secrets to redact could not be read".to_vec())]);
     };
@@ -37,7 +39,11 @@ pub async fn collect(app: &Arc<App>, period: Period) -> Files {
     if is_running {
         report.add_cluster_state(app).await;
     }
-    report.add_period_and_scrub(app, period, known_secrets).await;
+    for error in &unreadable {
+        report.add("logs", Err(format!("left out, because they may contain unknown secrets: {error:#}")));
+    }
+    let log_directories = if unreadable.is_empty() { app.engine().log_directories() } else { Vec::new() };
+    report.add_period_and_scrub(app, period, log_directories, known_secrets).await;
     report.into_files()
 }
 
@@ -70,8 +76,13 @@ impl Collection {
 
     /// Adds the logs and the scheduler's inputs, and removes the secrets from all text files. That comes last, because
     /// the inputs may reveal further secrets.
-    async fn add_period_and_scrub(&mut self, app: &App, period: Period, mut known_secrets: BTreeSet<String>) {
-        let log_directories = app.engine().log_directories();
+    async fn add_period_and_scrub(
+        &mut self,
+        app: &App,
+        period: Period,
+        log_directories: Vec<PathBuf>,
+        mut known_secrets: BTreeSet<String>,
+    ) {
         let transitions = app.engine().transitions_directory();
         let reading = tokio::task::spawn_blocking(move || {
             let mut files: Files =
@@ -152,19 +163,33 @@ fn without_secrets(xml: &str, known_secrets: &mut BTreeSet<String>) -> String {
     cib.to_xml()
 }
 
-/// Collects the secrets of earlier configurations and the hosts' tokens, which no file may contain. A checkpoint or a
-/// known-hosts file that cannot be read is skipped, so its secrets are not masked.
-fn secrets_of_host(app: &App) -> BTreeSet<String> {
-    let mut collected = BTreeSet::new();
-    for checkpoint in app.engine().checkpoints().unwrap_or_default() {
-        if let Ok(Some(xml)) = app.engine().checkpoint(checkpoint.number) {
-            // Only the secrets are needed, not the redacted CIB.
-            without_secrets(&xml, &mut collected);
+/// Collects the secrets of earlier configurations and the hosts' tokens, which no file may contain. Also returns an error
+/// for each file whose secrets are unknown, because it cannot be read.
+fn secrets_of_host(app: &App) -> (BTreeSet<String>, Vec<anyhow::Error>) {
+    let (mut collected, mut errors) = (BTreeSet::new(), Vec::new());
+    match app.engine().checkpoints() {
+        Ok(checkpoints) => {
+            for checkpoint in checkpoints {
+                match secrets_of_checkpoint(app, checkpoint.number) {
+                    Ok(found) => collected.extend(found),
+                    Err(error) => errors.push(error),
+                }
+            }
         }
+        Err(error) => errors.push(error),
     }
-    let known_hosts = app.known_hosts.load().map(|file| file.known_hosts).unwrap_or_default();
-    collected.extend(known_hosts.into_values().map(|host| host.token));
-    collected
+    match app.known_hosts.check_not_lost().and_then(|()| app.known_hosts.load()) {
+        Ok(file) => collected.extend(file.known_hosts.into_values().map(|host| host.token)),
+        Err(error) => errors.push(error),
+    }
+    (collected, errors)
+}
+
+fn secrets_of_checkpoint(app: &App, number: u64) -> anyhow::Result<BTreeSet<String>> {
+    let Some(xml) = app.engine().checkpoint(number)? else { return Ok(BTreeSet::new()) };
+    // The parser's error is not passed on, because it may quote a secret.
+    let Ok(mut cib) = Cib::parse(&xml) else { anyhow::bail!("checkpoint {number} is damaged") };
+    Ok(secrets::hide(&mut cib))
 }
 
 fn scrub_files(files: &mut Files, secrets: &BTreeSet<String>) {
@@ -205,5 +230,21 @@ mod tests {
         known.insert("a".to_owned());
         let log = br#"login with se"cret failed {"text":"se\"cret"} at all"#.to_vec();
         assert_eq!(scrub(log, &known), br#"login with **** failed {"text":"****"} at all"#);
+    }
+
+    #[tokio::test]
+    async fn logs_are_left_out_if_a_file_with_secrets_cannot_be_read() {
+        let temp = tempfile::tempdir().unwrap();
+        let app = App::new(rhapsody_host::Paths::below(temp.path()), Default::default()).unwrap();
+        std::fs::write(app.paths.log().join("core.log"), "text\n").unwrap();
+        std::fs::create_dir_all(app.paths.cib()).unwrap();
+        for path in [app.paths.cib().join("1.xml"), app.paths.known_hosts()] {
+            assert!(collect(&app, 0..=u64::MAX).await.contains_key("core.log"));
+            std::fs::write(&path, "damaged").unwrap();
+            let files = collect(&app, 0..=u64::MAX).await;
+            assert!(!files.contains_key("core.log"));
+            assert!(String::from_utf8_lossy(&files[ERRORS_FILE]).contains("logs: left out"));
+            std::fs::remove_file(path).unwrap();
+        }
     }
 }
