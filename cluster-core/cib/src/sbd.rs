@@ -7,7 +7,8 @@
 use crate::{Cib, ClusterOptions, duration, nvpair};
 use rhapsody_xml::Element;
 
-/// Node attribute with every path of the disks that sbd reads on that node, separated by `;`.
+/// Node attribute with every path of the disks that sbd reads on that node, separated by `;`. An embedded watchdog
+/// also separates the disks by `;;`, and begins each with its configured path.
 pub const DISKS_ATTRIBUTE: &str = "#sbd-disks";
 /// Advice for a node on which sbd reads no disk.
 pub const ADVICE: &str = "Run 'rhapsody stonith sbd enable' with the same disks, and restart the cluster";

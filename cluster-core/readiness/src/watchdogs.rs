@@ -17,18 +17,26 @@ const PROGRAM_ATTRIBUTE: &str = "#program";
 pub struct Watchdog {
     /// The settings with which it is armed.
     pub armed: Announcement,
-    /// The paths of the disks that the node can read. One disk may be listed under several paths, such as its symbolic
-    /// links, so there can be more entries than `armed.disks`.
-    pub disks: Vec<String>,
+    /// The paths of each disk that the node can read. A node of an older version lists each symbolic link as a disk, so
+    /// there can be more entries than `armed.disks`.
+    disks: Vec<Vec<String>>,
     /// The node resets itself if it loses its disks, even while it has quorum, as with `SBD_PACEMAKER=no`.
     needs_disks: bool,
 }
 
 impl Watchdog {
-    /// The number of disks that the node can still read when those in `failed` are gone. Paths are counted, up to the
-    /// number of disks that the node has.
+    /// The number of disks that the node can still read when those in `failed` are gone.
     pub fn readable_disks(&self, failed: &Names) -> usize {
-        self.disks.iter().filter(|disk| !failed.contains(*disk)).count().min(self.armed.disks)
+        self.remaining_disks(failed).count().min(self.armed.disks)
+    }
+
+    /// Whether the node can still read the disk with this path when those in `failed` are gone.
+    pub fn can_read(&self, path: &str, failed: &Names) -> bool {
+        self.remaining_disks(failed).flatten().any(|readable| readable == path)
+    }
+
+    fn remaining_disks(&self, failed: &Names) -> impl Iterator<Item = &Vec<String>> {
+        self.disks.iter().filter(move |paths| !paths.iter().any(|path| failed.contains(path)))
     }
 
     /// Whether the node can read fewer than half of its disks, so that it could miss a poison pill.
@@ -40,14 +48,15 @@ impl Watchdog {
     fn read(state: &NodeState, probed: Option<&NodeEvidence>) -> Option<Watchdog> {
         let needs_disks = probed.is_some_and(|probed| probed.needs_sbd_disks);
         if let Some(armed) = state.attr(ATTRIBUTE).and_then(Announcement::parse) {
-            let paths = |attribute: &str| sysconfig::disks(state.attr(attribute).unwrap_or_default());
-            let (mut disks, lost) = (paths(sbd::DISKS_ATTRIBUTE), paths(LOST_DISKS_ATTRIBUTE));
-            disks.retain(|disk| !lost.contains(disk));
+            let paths = state.attr(sbd::DISKS_ATTRIBUTE).unwrap_or_default();
+            let lost = state.attr(LOST_DISKS_ATTRIBUTE).unwrap_or_default();
+            let disks = sysconfig::readable_disks(paths, lost, armed.disks);
             return Some(Watchdog { armed, disks, needs_disks });
         }
         let probed = probed?;
         let armed = Announcement::parse(probed.watchdog.as_deref()?)?;
-        Some(Watchdog { armed, disks: probed.sbd_disks.clone(), needs_disks })
+        let disks = probed.sbd_disks.iter().map(|path| vec![path.clone()]).collect();
+        Some(Watchdog { armed, disks, needs_disks })
     }
 
     /// A diskless watchdog with the default timeout.
@@ -115,7 +124,7 @@ impl Watchdogs {
         let best_connected =
             self.by_node.values().max_by_key(|watchdog| watchdog.readable_disks(&Names::new()));
         let Some(watchdog) = best_connected else { return Names::new() };
-        watchdog.disks.iter().take(watchdog.armed.disks).cloned().collect()
+        watchdog.disks.iter().take(watchdog.armed.disks).filter_map(|paths| paths.first()).cloned().collect()
     }
 
     /// The reason why the node resets itself, if it does.

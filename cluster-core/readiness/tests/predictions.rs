@@ -416,7 +416,7 @@ fn a_lost_sbd_disk_stops_nothing_until_a_node_fails() {
             ("n1", "#watchdog", "timeout=5 disks=1 slot=n1"),
             ("n2", "#watchdog", "timeout=5 disks=1 slot=n2"),
         ];
-        c.attributes.extend(["n1", "n2"].map(|node| (node, "#sbd-disks", "/dev/a")));
+        c.attributes.extend(["n1", "n2"].map(|node| (node, "#sbd-disks", "/dev/a;/dev/link-to-a")));
     });
     cluster.is_ready();
     assert_eq!(cluster.fail("/dev/a").notes, ["n1, n2 cannot be fenced until it is repaired"]);

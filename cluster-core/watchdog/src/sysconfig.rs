@@ -141,6 +141,15 @@ pub fn disks(value: &str) -> Vec<String> {
     value.split(';').map(str::trim).filter(|disk| !disk.is_empty()).map(str::to_owned).collect()
 }
 
+/// The paths of each disk that a node can read, from its attributes: `paths` lists its `count` disks, and `lost` those
+/// that it cannot read. Older versions do not separate the disks by `;;`, so each of their paths counts as one disk.
+pub fn readable_disks(paths: &str, lost: &str, count: usize) -> Vec<Vec<String>> {
+    let separator = if count == 1 || paths.contains(";;") { ";;" } else { ";" };
+    let lost = disks(lost);
+    let is_readable = |disk: &Vec<String>| !disk.is_empty() && !disk.iter().any(|path| lost.contains(path));
+    paths.split(separator).map(disks).filter(is_readable).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -198,5 +207,12 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[test]
+    fn a_disk_is_lost_with_all_its_paths() {
+        assert_eq!(readable_disks("/a;/a2;;/b;/b2", "/a", 2), [["/b", "/b2"]]);
+        assert_eq!(readable_disks("/a;/a2", "", 1), [["/a", "/a2"]]);
+        assert_eq!(readable_disks("/a;/b", "/a", 2), [["/b"]]);
     }
 }

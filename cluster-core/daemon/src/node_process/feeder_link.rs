@@ -154,10 +154,15 @@ impl FeederLink {
     /// The value of [`rhapsody_cib::sbd::DISKS_ATTRIBUTE`].
     pub fn disks(&self) -> Option<String> {
         let (settings, _) = self.state.armed.as_ref()?;
-        let mut paths: Vec<String> = settings.disks.iter().flat_map(|disk| sbd::aliases(disk)).collect();
-        paths.sort();
-        paths.dedup();
-        join_or_none(&paths)
+        let paths_of = |disk: &String| {
+            let mut paths = sbd::aliases(disk);
+            paths.retain(|path| path != disk);
+            paths.sort();
+            paths.insert(0, disk.clone());
+            paths.join(";")
+        };
+        let disks: Vec<String> = settings.disks.iter().map(paths_of).collect();
+        (!disks.is_empty()).then(|| disks.join(";;"))
     }
 
     /// Whether the feeder has read a poison pill.

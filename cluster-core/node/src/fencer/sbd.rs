@@ -86,7 +86,8 @@ impl Cluster<'_> {
             return !armed.is_diskless();
         }
         let written: BTreeSet<&str> = device.disks.iter().map(String::as_str).collect();
-        let shared = paths.unwrap_or_default().split(';').filter(|path| written.contains(path)).count();
+        let read: BTreeSet<&str> = paths.unwrap_or_default().split(';').collect();
+        let shared = written.intersection(&read).count();
         armed.receives(written.len(), shared)
     }
 

@@ -90,7 +90,7 @@ impl Attempt<'_> {
         if device_disks.is_empty() {
             return watchdog.readable_disks(failed) >= majority(target.disks);
         }
-        let is_usable = |disk: &&String| watchdog.disks.contains(disk) && !failed.contains(*disk);
+        let is_usable = |disk: &&String| watchdog.can_read(disk, failed);
         device_disks.iter().filter(is_usable).count() >= majority(device_disks.len())
     }
 }

@@ -68,9 +68,9 @@ pub async fn watchdogs(ctx: &Ctx, facts: &Facts) -> Done<BTreeMap<String, Watchd
 /// The watchdog that a node has announced in its attributes.
 fn announced_watchdog(facts: &Facts, node: &str) -> Option<Watchdog> {
     let armed = Announcement::parse(attribute(facts, node, ATTRIBUTE)?)?;
-    let mut disks = sysconfig::disks(attribute(facts, node, DISKS_ATTRIBUTE).unwrap_or_default());
-    let lost = sysconfig::disks(attribute(facts, node, LOST_DISKS_ATTRIBUTE).unwrap_or_default());
-    disks.retain(|disk| !lost.contains(disk));
+    let paths = attribute(facts, node, DISKS_ATTRIBUTE).unwrap_or_default();
+    let lost = attribute(facts, node, LOST_DISKS_ATTRIBUTE).unwrap_or_default();
+    let disks = sysconfig::readable_disks(paths, lost, armed.disks).concat();
     Some(Watchdog { armed, disks })
 }
 
