@@ -55,14 +55,32 @@ pub fn describe_services(host: &Host) -> Usages {
 }
 
 /// Adds the packages of the programs and libraries. The package manager is queried for all services at once.
-/// If it does not respond, no packages are recorded, and the spares compare only the files.
 fn add_packages(usages: &mut Usages) {
     let owners = packages::owners(&usages.values().flat_map(required_code).collect());
-    let versions = packages::versions(&owners.values().cloned().collect()).unwrap_or_default();
+    let names = owners.iter().flat_map(BTreeMap::values).cloned().collect();
+    let versions = packages::versions(&names).unwrap_or_default();
     for usage in usages.values_mut() {
-        let names =
-            required_code(usage).into_iter().filter_map(|path| owners.get(packages::without_usr(&path)));
-        usage.packages = names.filter_map(|name| Some((name.clone(), versions.get(name)?.clone()))).collect();
+        record_packages(usage, owners.as_ref(), &versions);
+    }
+}
+
+/// Records the packages of one service. If a query for them has failed, the usage is partial, so that no spare counts as
+/// alike.
+pub fn record_packages(
+    usage: &mut Usage,
+    owners: Option<&BTreeMap<String, String>>,
+    versions: &BTreeMap<String, String>,
+) {
+    let code = required_code(usage);
+    let Some(owners) = owners else {
+        usage.is_partial |= !code.is_empty();
+        return;
+    };
+    for name in code.iter().filter_map(|path| owners.get(packages::without_usr(path))) {
+        match versions.get(name) {
+            Some(version) => _ = usage.packages.insert(name.clone(), version.clone()),
+            None => usage.is_partial = true,
+        }
     }
 }
 

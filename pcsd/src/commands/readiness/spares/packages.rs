@@ -13,32 +13,39 @@ pub fn without_usr(path: &str) -> &str {
     path.strip_prefix("/usr").unwrap_or(path)
 }
 
-/// Returns the package that owns each path, keyed by the path [`without_usr`].
-pub fn owners(paths: &BTreeSet<String>) -> BTreeMap<String, String> {
-    if has_dpkg() { dpkg_owners(paths) } else { rpm_owners(paths) }
+/// Returns the package that owns each path, keyed by the path [`without_usr`]. Returns `None` if `paths` is empty, or the
+/// package manager does not respond. A host without one has no packages.
+pub fn owners(paths: &BTreeSet<String>) -> Option<BTreeMap<String, String>> {
+    if has_dpkg() {
+        dpkg_owners(paths)
+    } else if Path::new("/usr/bin/rpm").exists() {
+        rpm_owners(paths)
+    } else {
+        Some(BTreeMap::new())
+    }
 }
 
-fn dpkg_owners(paths: &BTreeSet<String>) -> BTreeMap<String, String> {
+fn dpkg_owners(paths: &BTreeSet<String>) -> Option<BTreeMap<String, String>> {
     let spellings: BTreeSet<String> =
         paths.iter().flat_map(|path| [path.clone(), without_usr(path).to_owned()]).collect();
-    let listing = output("dpkg-query", &["-S"], &spellings).unwrap_or_default();
-    listing
+    let listing = output("dpkg-query", &["-S"], &spellings)?;
+    let owners = listing
         .lines()
         .filter_map(|line| line.split_once(": "))
         // Skip the lines about diversions, and those that list several packages.
         .filter(|(package, _)| !package.contains(' '))
-        .map(|(package, path)| (without_usr(path).to_owned(), package.to_owned()))
-        .collect()
+        .map(|(package, path)| (without_usr(path).to_owned(), package.to_owned()));
+    Some(owners.collect())
 }
 
 /// The result has all files of the packages that own the paths.
-fn rpm_owners(paths: &BTreeSet<String>) -> BTreeMap<String, String> {
-    let listing = output("rpm", &["-qf", "--qf", "[%{FILENAMES}\t%{=NAME}\n]"], paths).unwrap_or_default();
-    listing
+fn rpm_owners(paths: &BTreeSet<String>) -> Option<BTreeMap<String, String>> {
+    let listing = output("rpm", &["-qf", "--qf", "[%{FILENAMES}\t%{=NAME}\n]"], paths)?;
+    let owners = listing
         .lines()
         .filter_map(|line| line.split_once('\t'))
-        .map(|(path, package)| (without_usr(path).to_owned(), package.to_owned()))
-        .collect()
+        .map(|(path, package)| (without_usr(path).to_owned(), package.to_owned()));
+    Some(owners.collect())
 }
 
 /// Returns the versions of those packages that are installed. Returns `None` if `packages` is empty, or the package

@@ -2,7 +2,7 @@
 
 use super::super::network;
 use super::super::processes::Processes;
-use super::super::usage::{Account, Port};
+use super::super::usage::{Account, Kind, Port};
 use super::*;
 use rhapsody_scheduler::config::Agent;
 
@@ -40,6 +40,19 @@ fn listening_usage(number: u16) -> Usage {
 #[test]
 fn a_spare_with_the_same_files_is_alike() {
     assert!(compare_on(&host("n2"), &shell_usage(&host("n1"))).is_alike());
+}
+
+#[test]
+fn no_spare_is_alike_if_a_package_query_fails_on_the_active_node() {
+    let is_alike = |owners: Option<BTreeMap<String, String>>| {
+        let mut usage = shell_usage(&host("n1"));
+        usage.paths[0].kind = Kind::Program;
+        collect::record_packages(&mut usage, owners.as_ref(), &Versions::new());
+        compare_on(&host("n2"), &usage).is_alike()
+    };
+    assert!(is_alike(Some(BTreeMap::new())), "the program belongs to no package");
+    assert!(!is_alike(None));
+    assert!(!is_alike(Some([("/bin/sh".to_owned(), "dash".to_owned())].into())));
 }
 
 #[test]
