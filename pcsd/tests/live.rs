@@ -251,6 +251,8 @@ async fn a_stale_stop_request_does_not_stop_a_restarted_core() {
         assert_eq!(pcsd.post(&token, "/remote/cluster_stop", form).await, (200, String::new()));
         assert!(!was_asked(), "{form:?}");
     }
+    assert_eq!(pcsd.post(&token, "/remote/cluster_stop", &[("component", "qdevice")]).await.0, 400);
+    assert!(!was_asked(), "an unknown component stops nothing");
     // The fake core never exits, so only check that it receives the request.
     let form = [("component", "pacemaker"), ("first_asked", "0")];
     let stopping = pcsd.post(&token, "/remote/cluster_stop", &form);

@@ -67,20 +67,23 @@ pub async fn start(call: Call) -> Reply {
 
 /// Stops the cluster on this node, or only its `component`. Clients stop `pacemaker` on all nodes, and then `corosync`.
 ///
-/// Without a `component`, or with any other value, both are stopped.
+/// Without a `component`, both are stopped. Any other component is refused.
 ///
 /// A client repeats the request after a timeout, and then sends in `first_asked` the seconds since its first attempt. If
 /// the engine was started within that time, the first attempt has succeeded and the node has been started again since. The
 /// request then succeeds without stopping it. A `first_asked` that is not a number counts as a first attempt.
 pub async fn stop(call: Call) -> Result<Reply, Reply> {
     let form = call.form();
+    let component = form.get("component");
+    if !matches!(component, None | Some("" | "pacemaker" | "corosync")) {
+        return Err(Reply::refused("the component must be 'pacemaker' or 'corosync'".to_owned()));
+    }
     let seconds_since_first = form.get("first_asked").and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
     if seconds_since_first > 0
         && was_started_within(&call.app, Duration::from_secs(seconds_since_first)).await
     {
         return Ok(Reply::text(""));
     }
-    let component = form.get("component");
     if component != Some("corosync") {
         local_node::stop(&call.app).await.map_err(Reply::refused)?;
     }
