@@ -89,6 +89,15 @@ fn the_overview_lists_a_failure_with_a_cleanup_button() {
 }
 
 #[test]
+fn the_cleanup_of_an_orphan_names_it() {
+    let console = Console::new();
+    let web = rhapsody_ops::resource::tree::find(&console.cib.borrow(), "web").unwrap();
+    console.cib.borrow_mut().remove(web);
+    let html = console.request("/ui/resource", "id=web").html;
+    assert!(html.contains(r#"data-dialog="cleanup" data-fields="id=web""#), "{html}");
+}
+
+#[test]
 fn a_read_only_user_gets_no_buttons_and_no_dialogs() {
     let console = Console { may_write: false, ..Console::new() };
     for path in PAGES {

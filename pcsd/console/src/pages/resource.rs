@@ -33,8 +33,8 @@ pub fn page(context: &Context, id: &str) -> Result<Page, Error> {
             @if is_active { span { "on " (lists::nodes_of(&instances)) } }
             div.buttons id="actions" {
                 @if let Some(element) = element { (buttons(context, cluster, element, &instances)) }
-                // Without an element, the only action is a cleanup of all resources.
-                @else { (button(context, "Clean up", "cleanup", &[])) }
+                // Without an element, the only action is a cleanup.
+                @else { (button(context, "Clean up", "cleanup", &[("id", base_id(id))])) }
             }
         }
         @if let Some(text) = description { p.muted { (text) } }

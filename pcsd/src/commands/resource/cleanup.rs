@@ -92,7 +92,7 @@ pub(super) fn covered_primitives(cib: &Cib, resource: Option<&str>, strict: bool
 /// The dry run of a cleanup.
 pub async fn preview(ctx: &Ctx, old: &Cib, params: Cleanup) -> Done<Scenario> {
     let interval_ms = interval_ms(ctx, &params)?;
-    if let Some(id) = params.resource.as_deref().filter(|id| tree::find(old, id).is_none()) {
+    if let Some(id) = params.resource.as_deref().filter(|id| !can_be_cleaned(old, id)) {
         return Err(ctx.stop(Kind::Resource.not_found(id)));
     }
     if let Some(node) = params.node.as_deref().filter(|node| old.node_state(node).is_none()) {
@@ -104,6 +104,16 @@ pub async fn preview(ctx: &Ctx, old: &Cib, params: Cleanup) -> Done<Scenario> {
     Ok(Scenario::new(new))
 }
 
+/// Whether the resource is configured or has a history. Orphans and the implicit resources of a bundle have only that.
+fn can_be_cleaned(cib: &Cib, id: &str) -> bool {
+    let is_its_history = |element: Element| {
+        cib.name(element) == "lrm_resource"
+            && cib.attr(element, "id").and_then(|instance| instance.split(':').next()) == Some(id)
+    };
+    tree::find(cib, id).is_some()
+        || cib.status().into_iter().flat_map(|status| cib.descendants(status)).any(is_its_history)
+}
+
 fn interval_ms(ctx: &Ctx, params: &Cleanup) -> Done<Option<u64>> {
     let parse = |text| {
         duration::parse_exact_ms(text).ok_or_else(|| ctx.stop(messages::invalid_option_value_interval(text)))
@@ -113,7 +123,10 @@ fn interval_ms(ctx: &Ctx, params: &Cleanup) -> Done<Option<u64>> {
 
 /// Removes the fail counts and failure records that a cleanup covers.
 fn forget_failures(cib: &mut Cib, cleanup: &Cleanup, interval_ms: Option<u64>) {
-    let ids = covered_primitives(cib, cleanup.resource.as_deref(), cleanup.strict);
+    let ids = match cleanup.resource.as_deref() {
+        Some(orphan) if tree::find(cib, orphan).is_none() => vec![orphan.to_owned()],
+        resource => covered_primitives(cib, resource, cleanup.strict),
+    };
     let is_covered = |failure: FailedOperation<'_>| {
         ids.iter().any(|id| failure.instance.split(':').next() == Some(id.as_str()))
             && cleanup.operation.as_deref().is_none_or(|operation| operation == failure.operation)
@@ -152,5 +165,24 @@ impl<'a> FailedOperation<'a> {
             operation: cib.attr(record, "operation")?,
             interval_ms: cib.attr(record, "interval").unwrap_or("0"),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_dry_run_for_an_orphan_forgets_only_its_failures() {
+        let xml = "<cib><configuration><resources><primitive id='db'/></resources></configuration><status>\
+            <node_state id='1' uname='n1'><lrm><lrm_resources>\
+            <lrm_resource id='db'><lrm_rsc_op id='db_last_failure_0' operation='start'/></lrm_resource>\
+            <lrm_resource id='old'><lrm_rsc_op id='old_last_failure_0' operation='stop'/></lrm_resource>\
+            </lrm_resources></lrm></node_state></status></cib>";
+        let mut cib = Cib::parse(xml).unwrap();
+        assert!(can_be_cleaned(&cib, "old") && !can_be_cleaned(&cib, "absent"));
+        forget_failures(&mut cib, &Cleanup { resource: Some("old".to_owned()), ..Default::default() }, None);
+        let xml = cib.to_xml();
+        assert!(xml.contains("db_last_failure_0") && !xml.contains("old_last_failure_0"), "{xml}");
     }
 }
