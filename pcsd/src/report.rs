@@ -9,11 +9,13 @@ use crate::{host_info, status};
 use period::Period;
 use rhapsody_cib::{Cib, secrets};
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 /// The file that says why others are missing.
 const ERRORS_FILE: &str = "errors.txt";
+/// The file that names the unreadable files whose secrets may therefore remain in the logs.
+pub const UNKNOWN_SECRETS_FILE: &str = "unknown-secrets.txt";
 
 /// The contents of files, by name.
 type Files = BTreeMap<String, Vec<u8>>;
@@ -39,11 +41,12 @@ pub async fn collect(app: &Arc<App>, period: Period) -> Files {
     if is_running {
         report.add_cluster_state(app).await;
     }
-    for error in &unreadable {
-        report.add("logs", Err(format!("left out, because they may contain unknown secrets: {error:#}")));
+    // The logs are kept, because they are needed most when a node's files are damaged.
+    if !unreadable.is_empty() {
+        let reasons = unreadable.iter().map(|error| format!("{error:#}\n")).collect();
+        report.add(UNKNOWN_SECRETS_FILE, Ok(reasons));
     }
-    let log_directories = if unreadable.is_empty() { app.engine().log_directories() } else { Vec::new() };
-    report.add_period_and_scrub(app, period, log_directories, known_secrets).await;
+    report.add_period_and_scrub(app, period, known_secrets).await;
     report.into_files()
 }
 
@@ -76,13 +79,8 @@ impl Collection {
 
     /// Adds the logs and the scheduler's inputs, and removes the secrets from all text files. That comes last, because
     /// the inputs may reveal further secrets.
-    async fn add_period_and_scrub(
-        &mut self,
-        app: &App,
-        period: Period,
-        log_directories: Vec<PathBuf>,
-        mut known_secrets: BTreeSet<String>,
-    ) {
+    async fn add_period_and_scrub(&mut self, app: &App, period: Period, mut known_secrets: BTreeSet<String>) {
+        let log_directories = app.engine().log_directories();
         let transitions = app.engine().transitions_directory();
         let reading = tokio::task::spawn_blocking(move || {
             let mut files: Files =
@@ -233,17 +231,16 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn logs_are_left_out_if_a_file_with_secrets_cannot_be_read() {
+    async fn a_file_with_secrets_that_cannot_be_read_is_named() {
         let temp = tempfile::tempdir().unwrap();
         let app = App::new(rhapsody_host::Paths::below(temp.path()), Default::default()).unwrap();
         std::fs::write(app.paths.log().join("core.log"), "text\n").unwrap();
         std::fs::create_dir_all(app.paths.cib()).unwrap();
         for path in [app.paths.cib().join("1.xml"), app.paths.known_hosts()] {
-            assert!(collect(&app, 0..=u64::MAX).await.contains_key("core.log"));
+            assert!(!collect(&app, 0..=u64::MAX).await.contains_key(UNKNOWN_SECRETS_FILE));
             std::fs::write(&path, "damaged").unwrap();
             let files = collect(&app, 0..=u64::MAX).await;
-            assert!(!files.contains_key("core.log"));
-            assert!(String::from_utf8_lossy(&files[ERRORS_FILE]).contains("logs: left out"));
+            assert!(files.contains_key("core.log") && files.contains_key(UNKNOWN_SECRETS_FILE));
             std::fs::remove_file(path).unwrap();
         }
     }

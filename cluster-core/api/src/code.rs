@@ -337,6 +337,7 @@ codes! {
     READ_WITHOUT_QUORUM: Notice,
     REHEARSAL_REFUSED: Conflict,
     REPORT_FAILED: PeerFailed,
+    REPORT_MAY_CONTAIN_SECRETS: Invalid,
     REPORT_WITHOUT_NODE: Invalid,
     REQUEST_REFUSED: Invalid,
     REQUIRED_OPTIONS_ARE_MISSING: Invalid,

@@ -25,6 +25,10 @@ pub async fn run(ctx: &Ctx, params: ReportOf) -> Done<String> {
         return Err(ctx.stop(messages::command_invalid_payload_report()));
     }
     let by_node = collect(ctx, Period { from, to }).await?;
+    for (node, _) in by_node.iter().filter(|(_, files)| files.contains_key(report::UNKNOWN_SECRETS_FILE)) {
+        let message = messages::report_may_contain_secrets(report::UNKNOWN_SECRETS_FILE);
+        ctx.report(Report::warning(message).on_node(node.clone()));
+    }
     let bytes = pack(&directory, &by_node).map_err(|error| ctx.stop(messages::report_failed(error)))?;
     Ok(BASE64_STANDARD.encode(bytes))
 }

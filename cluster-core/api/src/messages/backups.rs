@@ -53,6 +53,11 @@ pub fn report_without_node(reason: impl Display) -> Message {
     prefixed_reason(code::REPORT_WITHOUT_NODE, "this node is missing in the report: ", reason)
 }
 
+pub fn report_may_contain_secrets(file: &str) -> Message {
+    let text = format!("this node's logs may still contain passwords or tokens; see {file} in the report");
+    Message::new(code::REPORT_MAY_CONTAIN_SECRETS, text)
+}
+
 pub fn report_failed(reason: impl Display) -> Message {
     reason_only(code::REPORT_FAILED, reason)
 }
