@@ -1,8 +1,11 @@
 //! Kills the command, and a node, at each step of an engine switch.
 
-use rhapsody_tests::{Cluster, can_run_live, has};
+use rhapsody_tests::{Cluster, can_run_live, has, until};
+use std::time::Duration;
 
 const SWITCH: &str = "rhapsody cluster engine switch";
+/// The step that leaves maintenance mode.
+const LAST_STEP: usize = 6;
 
 fn cluster(name: &str, nodes: usize) -> Option<Cluster> {
     if !(can_run_live() && has("pacemakerd")) {
@@ -48,7 +51,7 @@ fn nothing_is_lost(c: &Cluster, engine: &str) {
 }
 
 fn steps() -> impl Iterator<Item = (usize, &'static str)> {
-    (1..=6).zip(["pacemaker", "embedded"].into_iter().cycle())
+    (1..=LAST_STEP).zip(["pacemaker", "embedded"].into_iter().cycle())
 }
 
 #[test]
@@ -98,8 +101,13 @@ fn changes_and_leased_tickets_do_not_meet_a_switch() {
 fn lose_a_node(c: &Cluster, step: usize, engine: &str, final_engine: &str) {
     interrupt(c, engine, step);
     c.must(&["crash", "n2"]);
-    // Until the node has left the membership, it does not count as dead.
-    c.shows("n1", &format!("{SWITCH} {final_engine} --dry-run 2>&1"), &["will be fenced"]);
+    // Until the node has left the membership, it does not count as dead. If the kill came after the end of maintenance
+    // mode, the new engine fences the node itself.
+    until("n2 counts as dead, or is back", Duration::from_secs(60), || {
+        let plan = c.on("n1", &format!("{SWITCH} {final_engine} --dry-run")).all();
+        let is_back = || c.on("n1", "rhapsody pcsd status").all().contains("n2: Online");
+        if plan.contains("will be fenced") || (step == LAST_STEP && is_back()) { Ok(()) } else { Err(plan) }
+    });
     c.ok("n1", &format!("{SWITCH} {final_engine}"));
     c.see("n1", "the service is back", 120, |v| v.running("app").len() == 1);
     c.ok("n1", &format!("rhapsody resource meta app after={step}-{final_engine}"));
