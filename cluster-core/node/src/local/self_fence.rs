@@ -3,11 +3,14 @@
 //! Its resources may run elsewhere by now, and those copies are the healthy ones. So it stays out of all views, stops
 //! everything, and restarts as a new incarnation.
 //!
+//! With a device that unfences, the restart waits until the node reaches a peer. Alone, the new incarnation would
+//! unfence itself, and so regain the storage that the others rely on it not having.
+//!
 //! Resources outlive the node process. A node therefore reports the first incarnation of its boot (`born`), and counts
 //! as fenced if any incarnation since then was.
 
 use super::no_quorum::LocalStop;
-use super::{Context, Effect, LocalOperations, Mode, Purpose};
+use super::{Context, Effect, LocalOperations, Mode, Purpose, Reads};
 use crate::bugs::planted;
 use crate::coverage::cover;
 use crate::fencing::UNFENCED;
@@ -35,7 +38,8 @@ impl LocalOperations {
         if self.is_declared_fenced() {
             return;
         }
-        let text = format!("{reason}: everything here is stopped");
+        let wait = if cx.would_unfence_itself() { ", and it stays out until it reaches a peer" } else { "" };
+        let text = format!("{reason}: everything here is stopped{wait}");
         cx.event(text, EventData::FencedWhileRunning { node: cx.name(cx.me()) });
         cx.remember(REASON_KEY, Some(reason.clone().into_bytes()));
         cx.emit(Effect::LeaveView);
@@ -55,7 +59,7 @@ impl LocalOperations {
         }
     }
 
-    /// Decides what follows a finished pass of stops: a later retry, another pass, or the restart.
+    /// Decides what follows a finished pass of stops: a later retry, another pass, or the exit.
     pub fn tick_self_fence(&mut self, cx: &mut Context) {
         let now = cx.now.mono_ms;
         let Mode::DeclaredFenced { reason, stop, retry_at } = &mut self.mode else { return };
@@ -75,19 +79,22 @@ impl LocalOperations {
             // Another pass catches resources that were starting during this one.
             cover!(FencedNodeStopsEverything);
             *stop = LocalStop::default();
-        } else {
-            let reason = std::mem::take(reason);
-            self.exit_for_restart(cx, &reason);
+        } else if !cx.would_unfence_itself() {
+            let reason = format!("{reason}: nothing runs here any more");
+            self.exit_as_stopped(cx, Exit::Restart { reason });
+        } else if self.leaving {
+            // No DC can dismiss this node, and it has nothing left to stop.
+            self.exit_as_stopped(cx, Exit::Left);
         }
     }
 
     /// Ends this process. The next one counts as the first of its boot, and so as not fenced.
-    fn exit_for_restart(&mut self, cx: &mut Context, reason: &str) {
+    fn exit_as_stopped(&mut self, cx: &mut Context, exit: Exit) {
         self.clear_unfenced(cx);
         for key in [REASON_KEY, BORN_KEY] {
             cx.remember(key, None);
         }
-        cx.output(Output::Exit(Exit::Restart { reason: format!("{reason}: nothing runs here any more") }));
+        cx.output(Output::Exit(exit));
     }
 
     /// A fabric-fenced node needs unfencing again. Erasing the history causes probes, for which the scheduler unfences.
@@ -115,6 +122,15 @@ impl LocalOperations {
 
     pub(super) fn self_fence_deadline(&self) -> Option<u64> {
         if let Mode::DeclaredFenced { retry_at, .. } = self.mode { retry_at } else { None }
+    }
+}
+
+impl Reads<'_> {
+    /// Whether a new incarnation of this node would be alone, and unfence itself as its own DC.
+    fn would_unfence_itself(&self) -> bool {
+        self.config.corosync.nodes.len() > 1
+            && !self.membership.is_linked_to_a_peer(self)
+            && self.own_devices().iter().any(|device| device.unfences)
     }
 }
 

@@ -38,6 +38,13 @@ impl Membership {
         self.net.rows.get(&cx.me()).map(|row| row.hears.clone()).unwrap_or_default()
     }
 
+    /// Whether this node and some peer receive each other's heartbeats.
+    pub fn is_linked_to_a_peer(&self, cx: &Env) -> bool {
+        let hears_me =
+            |peer: &NodeId| self.net.rows.get(peer).is_some_and(|row| row.hears.contains(&cx.me()));
+        self.connected_peers(cx).iter().any(hears_me)
+    }
+
     /// After this much silence a peer is lost.
     pub(super) fn lost_after_ms(&self, cx: &Env) -> u64 {
         lost_after_ms(cx.token_ms(), self.net.consensus_ms)

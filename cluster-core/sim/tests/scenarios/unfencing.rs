@@ -65,6 +65,37 @@ fn fabric_fenced_node_does_not_fence_its_peer() {
 }
 
 #[test]
+fn loser_of_a_fence_race_is_unfenced_only_when_it_reaches_its_peer() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::storage());
+        cut_off(&mut plan, 8000, 18_000);
+        let report = run(seed, plan, true);
+        let unfencings = after(&report, 8.0, "STORAGE on");
+        must(&report, unfencings.first().is_some_and(|at| *at >= 26.0), "the link is back first")
+    }
+    check(scenario, Cover::FabricFencedNodeYieldsRace);
+}
+
+#[test]
+fn loser_of_a_fence_race_shuts_down_without_unfencing_itself() {
+    fn scenario(seed: u64) -> Result<(), String> {
+        let mut plan = quiet(seed, 2, Rack::storage());
+        cut_off(&mut plan, 8000, 21_000);
+        plan.inject(20_000, "both are stopped", |world| {
+            (0..2).for_each(|m| _ = world.request(m, Request::Stop));
+            world.later(8000, |world| {
+                if world.machines.iter().any(|machine| machine.process.is_some()) {
+                    Checks::fail(world, "a node has not shut down".to_owned());
+                }
+            });
+        });
+        let report = run(seed, plan, true);
+        must(&report, after(&report, 8.0, "STORAGE on").is_empty(), "it stays fenced")
+    }
+    check(scenario, Cover::FabricFencedNodeYieldsRace);
+}
+
+#[test]
 fn node_fabric_fenced_for_a_failed_stop_stops_the_rest() {
     for seed in 1..=10 {
         let mut plan = quiet(seed, 3, Rack::storage());
