@@ -32,7 +32,7 @@ fn a_power_cut_ends_the_wait_and_a_hung_query_yields_to_fencing() {
 
     c.must(&["crash", "n3"]);
     c.shows("n1", "rhapsody status failover", &["reports it as off", "the power is off", "fenced"]);
-    c.shows("n2", "rhapsody log", &["n3 does not answer, and its power is off"]);
+    c.shows("n2", "rhapsody log", &["n3 does not answer, and its power is off", "n3 was fenced"]);
     // A node queries the power only if it could fence without the silent node, so n3 must rejoin first.
     c.must(&["boot", "n3"]);
     c.ok("n3", "rhapsody cluster start --wait=60");
