@@ -2,10 +2,13 @@
 
 use rhapsody_tests::{Cluster, can_run_live};
 
-/// The lab's agent, with a `status` that hangs on demand.
+/// The lab's agent, with a `status` that hangs or waits on demand.
 const AGENT: &str = r#"#!/bin/sh
 input=$(cat)
-case $input in *action=status*) test ! -e /run/hang || exec sleep 987 ;; esac
+case $input in *action=status*)
+    test ! -e /run/hang || exec sleep 987
+    for _ in $(seq 150); do test -e /run/wait || break; sleep 0.1; done ;;
+esac
 echo "$input" | rhapsody-agent fence_rhapsody_lab "$@"
 "#;
 
@@ -30,7 +33,16 @@ fn a_power_cut_ends_the_wait_and_a_hung_query_yields_to_fencing() {
     c.ok("n1", "rhapsody constraint location power prefers n1 && rhapsody stonith enable power");
     c.shows("n1", "grep power_device /var/log/rhapsody/journal.jsonl", &["n2 as on", "n3 as on"]);
 
+    // The lab cuts the link first, and reports the node as on until its last process has ended. On a busy machine that
+    // can take longer than the peers wait before their one query, so the answer waits for the end of the crash.
+    let survivors = ["n1", "n2"];
+    for node in survivors {
+        c.ok(node, "touch /run/wait");
+    }
     c.must(&["crash", "n3"]);
+    for node in survivors {
+        c.ok(node, "rm /run/wait");
+    }
     c.shows("n1", "rhapsody status failover", &["reports it as off", "the power is off", "fenced"]);
     c.shows("n2", "rhapsody log", &["n3 does not answer, and its power is off", "n3 was fenced"]);
     // A node queries the power only if it could fence without the silent node, so n3 must rejoin first.
