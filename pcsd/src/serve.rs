@@ -31,6 +31,8 @@ use tower::ServiceExt;
 /// The limit for a request's line and headers together.
 const HEAD_BYTES_MAX: usize = 64 << 10;
 const HEADERS_MAX: usize = 100;
+/// How long a client may go on sending after the last response.
+const LINGER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The other end of a connection.
 #[derive(Clone)]
@@ -44,6 +46,8 @@ pub struct Peer {
 
 /// Why a connection that is still open takes no more requests.
 enum Interruption {
+    /// The last response is sent, but the client may still be sending the body of its request.
+    LastResponse,
     /// The daemon is stopping.
     Shutdown,
     /// A handler has responded with an event stream, which is sent without hyper.
@@ -69,12 +73,20 @@ where
         .max_buf_size(HEAD_BYTES_MAX)
         .serve_connection(TokioIo::new(stream), service);
     let interruption = tokio::select! {
-        _ = &mut serving => None,
+        served = &mut serving => served.is_ok().then_some(Interruption::LastResponse),
         _ = slot.close.notified() => None,
         stopping = stop.wait_for(|stop| *stop) => stopping.is_ok().then_some(Interruption::Shutdown),
         response = handed_over.recv() => response.map(Interruption::EventStream),
     };
     match interruption {
+        Some(Interruption::LastResponse) => {
+            let stream = serving.into_parts().io.into_inner();
+            tokio::select! {
+                _ = Box::pin(linger(stream)) => {}
+                _ = slot.close.notified() => {}
+                _ = stop.wait_for(|stop| *stop) => {}
+            }
+        }
         Some(Interruption::EventStream(response)) => {
             let stream = serving.into_parts().io.into_inner();
             let sending = Box::pin(event_stream::send(Box::new(stream), *response));
@@ -92,6 +104,12 @@ where
         }
         None => {}
     }
+}
+
+/// Discards the client's input until it closes the connection too. A socket that is closed earlier answers further
+/// input with a reset, so a client that reads only after it has sent its whole body would never see a refusal.
+async fn linger(mut stream: impl AsyncRead + Unpin) {
+    let _ = tokio::time::timeout(LINGER_TIMEOUT, tokio::io::copy(&mut stream, &mut tokio::io::sink())).await;
 }
 
 /// Responds to one request. If the response is an event stream, it goes to `hand_over` and this never returns.

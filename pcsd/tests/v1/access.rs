@@ -77,12 +77,50 @@ async fn tokens_outlive_their_node_and_a_node_that_was_off_learns_of_revocations
     assert_eq!(new.call("GET /v1/tokens").await.0, 200);
 }
 
+fn connect(pcsd: &Pcsd) -> impl Read + Write + use<> {
+    let socket = std::net::TcpStream::connect(("127.0.0.1", pcsd.port)).unwrap();
+    socket.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
+    socket.set_write_timeout(Some(Duration::from_secs(60))).unwrap();
+    let tls = Arc::new(rhapsody_tls::tls_config(None).unwrap().0);
+    let connection = rustls::ClientConnection::new(tls, "localhost".try_into().unwrap()).unwrap();
+    rustls::StreamOwned::new(connection, socket)
+}
+
+/// Sends the head of a request with a long body and a wrong token, and reads the refusal.
+fn refused_before_its_body(pcsd: &Pcsd, path: &str) -> impl Write + use<> {
+    let mut socket = connect(pcsd);
+    let headers = "host: n\r\nauthorization: Bearer wrong\r\ncontent-length: 4000000\r\n";
+    socket.write_all(format!("POST {path} HTTP/1.1\r\n{headers}\r\n").as_bytes()).unwrap();
+    let mut response = String::new();
+    socket.read_to_string(&mut response).unwrap();
+    assert!(response.starts_with("HTTP/1.1 401"), "{path}: {response}");
+    socket
+}
+
+#[test]
+fn a_refused_client_can_finish_sending_its_body() {
+    let pcsd = Pcsd::start();
+    for path in ["/v1/tokens", "/remote/put_file", "/api/v2/task/run"] {
+        refused_before_its_body(&pcsd, path).write_all(&vec![b' '; 4_000_000]).expect(path);
+    }
+}
+
+#[test]
+fn a_refused_client_that_keeps_sending_is_disconnected() {
+    let pcsd = Pcsd::start();
+    let mut socket = refused_before_its_body(&pcsd, "/v1/tokens");
+    let is_disconnected = (0..600).any(|_| {
+        std::thread::sleep(Duration::from_millis(100));
+        socket.write_all(b" ").and_then(|()| socket.flush()).is_err()
+    });
+    assert!(is_disconnected);
+}
+
 #[tokio::test]
 async fn oversized_and_slow_requests_change_nothing() {
     let pcsd = Pcsd::start_with("[limits]\nbody_bytes = 1000\nbody_seconds = 1\nheader_seconds = 2\n");
     let core = FakeCore::start(&pcsd.root);
     let (before, token) = (core.cib(), pcsd.token().await);
-    let tls = Arc::new(rhapsody_tls::tls_config(None).unwrap().0);
     let chunk = format!("transfer-encoding: chunked\r\n\r\n800\r\n{}", " ".repeat(2048));
     for (rest, status) in [
         ("content-length: 1001\r\n\r\n", Some("413")),
@@ -91,10 +129,7 @@ async fn oversized_and_slow_requests_change_nothing() {
         (&format!("{}\r\n", "x: y\r\n".repeat(200)), Some("431")),
         ("content-len", None),
     ] {
-        let socket = std::net::TcpStream::connect(("127.0.0.1", pcsd.port)).unwrap();
-        socket.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
-        let connection = rustls::ClientConnection::new(tls.clone(), "localhost".try_into().unwrap()).unwrap();
-        let mut socket = rustls::StreamOwned::new(connection, socket);
+        let mut socket = connect(&pcsd);
         let head = "PUT /v1/properties HTTP/1.1\r\nhost: n\r\ncontent-type: application/json\r\n";
         socket.write_all(format!("{head}authorization: Bearer {token}\r\n{rest}").as_bytes()).unwrap();
         let mut response = String::new();
