@@ -15,7 +15,7 @@ SHARED  ?= $(RHAPSODY_RECORDED)
 PROGRAM_NAMES := rhapsody rhapsody-pcsd rhapsody-core rhapsody-agent
 
 .DEFAULT_GOAL := help
-.PHONY: help build programs demo quick test test-all format lint lint-scripts test-unit test-live setup bench conformance differential recipes daemons witness clients engines soak fuzz completions rest reference man docs install install-files deb clean
+.PHONY: help build programs demo quick test format lint lint-scripts test-unit test-live setup bench conformance differential recipes daemons witness clients engines soak fuzz completions rest reference man docs install install-files deb clean
 
 help: ## this list
 	@awk -F':.*## ' '/^[a-z-]+:.*## /{printf "  make %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -43,7 +43,7 @@ quick: ## format, lints and unit tests of the changed crates and their dependent
 	@tests/quick
 
 test: setup ## format, lints, unit tests, simulation and live clusters, within 25 minutes (root)
-	@tests/run $(MAKE) --no-print-directory format lint-scripts test-twin test-all test-browser
+	@tests/run $(MAKE) --no-print-directory --jobs=2 test-build format lint-scripts test-twin test-simulated test-browser
 
 .PHONY: test-long test-packages public-items dist
 test-long: ## every other suite, and one table of results; it takes hours (root; SUITES='twin machines')
@@ -77,16 +77,16 @@ ALL_TESTS = MAKEFLAGS= CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
   RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
 SIMULATED := random:: scenarios::
 
-# Labs run one for each core, and mostly wait. The simulation has its own clock, so it can take the idle processor time.
-.PHONY: test-simulated test-in-real-time
-test-all:
+.PHONY: test-build test-simulated test-in-real-time
+test-build:
 	$(ALL_TESTS) --no-run
-	@$(MAKE) --no-print-directory --jobs=2 --keep-going test-simulated test-in-real-time
 
-test-simulated:
+# The simulation has its own clock, so it can take the processor time that the other tests leave.
+test-simulated: test-build
 	nice -n 19 env $(ALL_TESTS) --tests -- $(SIMULATED)
 
-test-in-real-time:
+# Labs run one for each core. With two, they stall each other long enough to fail the tests of `lab probe`.
+test-in-real-time: test-build
 	$(ALL_TESTS) -- $(SIMULATED:%=--skip %)
 
 test-unit:
@@ -96,8 +96,8 @@ test-live: programs
 	$(CARGO) test -q -p rhapsody-tests
 
 .PHONY: test-browser test-console screenshots
-# With the programs of test-all, which `programs` would build again.
-test-browser: test-all
+# With the programs of test-build, which `programs` would build again.
+test-browser: test-in-real-time
 	@tests/console/run test $(BIN)
 
 test-console: programs
