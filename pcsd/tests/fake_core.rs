@@ -37,6 +37,8 @@ pub struct State {
     pub dies: bool,
     /// The error to return for a reload of corosync.conf.
     pub reload_fails: Option<CoreError>,
+    /// This many reloads are refused because no view is installed.
+    pub reloads_without_view: usize,
     pub asked: Vec<Request>,
     pub fence_history: Vec<FenceEvent>,
 }
@@ -58,6 +60,7 @@ impl FakeCore {
             busy: false,
             dies: false,
             reload_fails: None,
+            reloads_without_view: 0,
             asked: Vec::new(),
             fence_history: Vec::new(),
         }));
@@ -155,6 +158,10 @@ fn answers(request: &Request, state: &mut State) -> Vec<Response> {
         }
         Request::Cleanup { resource: Some(resource), .. } if resource == "nothing" => {
             Response::Error(CoreError::UnknownResource { resource: resource.clone() })
+        }
+        Request::Reload if state.reloads_without_view > 0 => {
+            state.reloads_without_view -= 1;
+            Response::Error(CoreError::NotReady { text: "no view is installed; try again".into() })
         }
         Request::Reload => state.reload_fails.clone().map_or(Response::Done, Response::Error),
         Request::Statistics => Response::Error(CoreError::Unsupported),

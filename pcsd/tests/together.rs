@@ -203,6 +203,18 @@ async fn a_file_that_the_cluster_refuses_is_not_there_at_the_next_start() {
 }
 
 #[tokio::test]
+async fn the_removal_of_a_node_waits_for_the_view_without_it() {
+    let (hosts, tokens) = cluster().await;
+    let core = FakeCore::start(&hosts[0].root);
+    core.state.lock().unwrap().reloads_without_view = 3;
+    let remove = json!({"node_list": ["n3"], "force_flags": ["FORCE"]});
+    let removed = hosts[0].run_command(&tokens[0], "cluster.remove_nodes", remove).await;
+    assert_eq!(removed["task_finish_type"], "SUCCESS", "{removed:#}");
+    assert_eq!(core.state.lock().unwrap().reloads_without_view, 0);
+    assert!(hosts[..2].iter().all(|host| !read(host, CONF).contains("name: n3")));
+}
+
+#[tokio::test]
 async fn one_of_three_changes_corosync_conf_only_with_quorum() {
     let (mut hosts, tokens) = cluster().await;
     hosts.truncate(1);

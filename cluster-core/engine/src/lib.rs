@@ -18,6 +18,7 @@ pub mod node_state;
 mod pacemaker;
 pub mod programs;
 pub mod protocol;
+mod reload_retries;
 mod resources;
 mod selection;
 pub mod session;

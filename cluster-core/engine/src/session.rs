@@ -1,6 +1,7 @@
 //! Blocking access to this node's engine, for the low-level tools, `crm` and completion.
 
 use crate::pacemaker::Pacemaker;
+use crate::reload_retries::ReloadRetries;
 use crate::{
     Engine, EngineError, EngineKind, Pending, Subscription, protocol, selection, with_request_timeout,
 };
@@ -68,6 +69,7 @@ impl Session {
     /// Sends a request of the core's protocol, and waits for the response.
     pub fn request(&mut self, request: Request) -> Result<Response> {
         match &mut self.0 {
+            Backend::Socket(client) if request == Request::Reload => reload(client),
             Backend::Socket(client) => client.request(request),
             Backend::Blocking(blocking) => {
                 blocking.run(Box::pin(protocol::dispatch(&*blocking.engine, request)))
@@ -83,6 +85,18 @@ impl Session {
                 Source::Blocking(blocking.run(blocking.engine.subscribe(since))?, blocking)
             }
         }))
+    }
+}
+
+fn reload(client: &mut Client) -> Result<Response> {
+    let retries = ReloadRetries::start();
+    loop {
+        match client.request(Request::Reload) {
+            Err(ClientError::Core(error)) => {
+                std::thread::sleep(retries.delay_after(&error).ok_or(ClientError::Core(error))?)
+            }
+            result => return result,
+        }
     }
 }
 
@@ -127,5 +141,35 @@ impl BlockingEngine {
             EngineError::Lost(reason) => ClientError::Io(io::Error::other(reason)),
             other => ClientError::Core(CoreError::Refused { text: other.to_string() }),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rhapsody_api::core::{Hello, PROTOCOL, RequestFrame, ResponseFrame};
+    use rhapsody_client::frame;
+    use std::os::unix::net::UnixListener;
+
+    #[test]
+    fn a_reload_is_repeated_until_a_view_is_installed() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("socket");
+        let listener = UnixListener::bind(&path).unwrap();
+        let core = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            let hello = Hello { protocol: PROTOCOL, build: "0".into(), name: "n1".into() };
+            frame::write(&mut stream, &hello).unwrap();
+            frame::read::<Hello>(&mut stream).unwrap();
+            let not_ready = CoreError::NotReady { text: "no view is installed; try again".into() };
+            for response in [Response::Error(not_ready), Response::Done] {
+                let RequestFrame { id, request, .. } = frame::read(&mut stream).unwrap();
+                assert_eq!(request, Request::Reload);
+                frame::write(&mut stream, &ResponseFrame { id, response }).unwrap();
+            }
+        });
+        let mut session = Session(Backend::Socket(Client::connect_to(&path, "test").unwrap()));
+        assert_eq!(session.request(Request::Reload).unwrap(), Response::Done);
+        core.join().unwrap();
     }
 }

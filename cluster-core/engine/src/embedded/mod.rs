@@ -15,6 +15,7 @@ mod subscription;
 mod supervisor;
 mod unit;
 
+use crate::reload_retries::ReloadRetries;
 use crate::timeout::{self, FENCE_TIMEOUT};
 use crate::{
     AttributeUpdate, Capabilities, Change, Coalesced, Engine, EngineError, EngineKind, LinkState,
@@ -299,7 +300,17 @@ impl Engine for Embedded {
     }
 
     fn reload(&self, timeout: Duration) -> Pending<'_, ()> {
-        self.perform(Request::Reload, timeout)
+        Box::pin(async move {
+            let retries = ReloadRetries::start();
+            loop {
+                match self.perform(Request::Reload, timeout).await {
+                    Err(EngineError::Core(error)) => {
+                        tokio::time::sleep(retries.delay_after(&error).ok_or(EngineError::Core(error))?).await
+                    }
+                    result => return result,
+                }
+            }
+        })
     }
 
     fn set_expected_votes(&self, votes: u32) -> Pending<'_, ()> {
