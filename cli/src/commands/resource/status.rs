@@ -71,7 +71,7 @@ fn overview_text(mut model: Status, kind: ResourceKind, filter: &Filter) -> Stri
     if is_filtered && filtered_text(&model, None, filter).is_none() {
         return NO_ACTIVE_RESOURCES.to_owned();
     }
-    model.resources.retain(|entry| kind_of(entry) == kind);
+    model.resources.retain(|entry| is_listed_as(entry, kind));
     filtered_text(&model, None, filter).unwrap_or_else(|| match kind {
         ResourceKind::Ordinary => NO_RESOURCES.to_owned(),
         ResourceKind::FenceDevice => NO_FENCE_DEVICES.to_owned(),
@@ -112,10 +112,12 @@ fn filtered_text(model: &Status, id: Option<&str>, filter: &Filter) -> Option<St
     if is_placeholder { None } else { Some(text) }
 }
 
-fn kind_of(entry: &Entry) -> ResourceKind {
-    match entry {
-        Entry::Resource(resource) if resource.agent.starts_with("stonith:") => ResourceKind::FenceDevice,
-        _ => ResourceKind::Ordinary,
+/// A group or clone that contains a fence device is listed with both kinds.
+fn is_listed_as(entry: &Entry, kind: ResourceKind) -> bool {
+    let has_device = entry.primitives().iter().any(|resource| resource.agent.starts_with("stonith:"));
+    match kind {
+        ResourceKind::FenceDevice => has_device,
+        ResourceKind::Ordinary => !has_device || !matches!(entry, Entry::Resource(_)),
     }
 }
 
