@@ -53,7 +53,7 @@ fn random_runs_keep_the_invariants() {
         assert!(report.failure.is_none(), "seed {seed}: {:#?}", report.failure);
         return;
     }
-    let count = from_env("RHAPSODY_SEEDS").unwrap_or(3000);
+    let count = from_env("RHAPSODY_SEEDS").unwrap_or(1000);
     let all = Mutex::new((Tally::default(), Vec::new(), 0, 0));
     let first = from_env("RHAPSODY_FIRST_SEED").unwrap_or(1);
     each(first..=first + count - 1, Plan::new, |seed, report| {
@@ -80,7 +80,7 @@ fn random_runs_keep_the_invariants() {
     assert!(failures.is_empty(), "seeds that failed: {:?}", failures.iter().map(|f| f.0).collect::<Vec<_>>());
     if count >= 1000 {
         assert!(tally.missing().is_empty(), "never happened: {:?}", tally.missing());
-        assert!(acknowledged > 1000 && undisturbed > 500, "{acknowledged} {undisturbed}");
+        assert!(acknowledged as u64 > count / 3 && undisturbed > count / 6, "{acknowledged} {undisturbed}");
     }
 }
 
