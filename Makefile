@@ -172,6 +172,10 @@ watchdog: programs
 recovery: setup programs
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: permits:: readiness:: secrets::
 
+.PHONY: outages
+outages: setup programs
+	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live package:: -- --ignored
+
 .PHONY: services
 services: setup programs
 	@tests/setup/packages --only keepalived python3

@@ -169,6 +169,7 @@ fn eventually(c: &Cluster, node: &str, command: &str) {
 }
 
 #[test]
+#[ignore = "takes two minutes: make outages"]
 fn three_machines_are_upgraded_and_back_rebooted_in_turn_and_lose_power() {
     if !can_run_live() || !has("dpkg-shlibdeps") || !has("nginx") {
         return;
