@@ -72,8 +72,8 @@ lint: format lint-scripts
 	$(CARGO) clippy -q --workspace --all-targets -- -D warnings
 
 # One build for all of them: other selections of packages would build many crates again.
-# Incremental state and line tables are left out, because they lengthen a build from a fresh clone.
-ALL_TESTS = MAKEFLAGS= CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
+# Incremental state, line tables and link-time optimisation are left out, because they lengthen a build from a fresh clone.
+ALL_TESTS = MAKEFLAGS= CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_PROFILE_DEV_LTO=off \
   RUSTC_WORKSPACE_WRAPPER=$(CURDIR)/tests/rustc $(CARGO) test -q --workspace --no-fail-fast
 SIMULATED := random:: scenarios::
 
@@ -172,8 +172,8 @@ watchdog: programs
 recovery: setup programs
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live -- --ignored service_events:: fence_test:: permits:: readiness:: secrets::
 
-.PHONY: outages
-outages: setup programs
+.PHONY: installed
+installed: setup programs
 	RHAPSODY_REQUIRE_ALL=1 $(CARGO) test -q -p rhapsody-tests --test live package:: -- --ignored
 
 .PHONY: services
@@ -187,9 +187,11 @@ witness: programs
 soak:
 	RHAPSODY_SEEDS=$(SEEDS) $(FIRST:%=RHAPSODY_FIRST_SEED=%) $(CARGO) test --release -p rhapsody-sim -- --nocapture
 
+# Planted bugs exist only in debug builds.
 .PHONY: exhaustive
 exhaustive:
-	RHAPSODY_DEPTH=$(or $(DEPTH),7) $(CARGO) test --release -p rhapsody-node --lib -- --nocapture exhaustive::
+	RHAPSODY_DEPTH=$(or $(DEPTH),7) $(CARGO) test --release -p rhapsody-node --lib -- --nocapture --include-ignored exhaustive::
+	$(CARGO) test -p rhapsody-node --lib -- --nocapture --ignored exhaustive::a_planted_bug
 
 fuzz:
 	RHAPSODY_FUZZ_SECONDS=$(SECONDS_EACH) $(CARGO) test --release --no-fail-fast -p rhapsody-xml -p rhapsody-cib -p rhapsody-conf -p rhapsody-witness --test main -- --nocapture fuzz::

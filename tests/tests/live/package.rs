@@ -16,6 +16,7 @@ fn lines(page: &str, name: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "takes two minutes: make installed"]
 fn from_bare_machines_to_an_address_that_moves_and_back() {
     if !can_run_live() || !has("dpkg-shlibdeps") || !has("nginx") {
         return;
@@ -169,7 +170,7 @@ fn eventually(c: &Cluster, node: &str, command: &str) {
 }
 
 #[test]
-#[ignore = "takes two minutes: make outages"]
+#[ignore = "takes two minutes: make installed"]
 fn three_machines_are_upgraded_and_back_rebooted_in_turn_and_lose_power() {
     if !can_run_live() || !has("dpkg-shlibdeps") || !has("nginx") {
         return;
