@@ -82,8 +82,10 @@ test-build:
 	$(ALL_TESTS) --no-run
 
 # The simulation has its own clock, so it can take the processor time that the other tests leave.
+# It allocates so much that larger caches in malloc save a tenth of its time.
 test-simulated: test-build
-	nice -n 19 env $(ALL_TESTS) --tests -- $(SIMULATED)
+	nice -n 19 env GLIBC_TUNABLES=glibc.malloc.tcache_count=4096:glibc.malloc.trim_threshold=1000000000 \
+	  $(ALL_TESTS) --tests -- $(SIMULATED)
 
 # Labs run one for each core. With two, they stall each other long enough to fail the tests of `lab probe`.
 test-in-real-time: test-build
