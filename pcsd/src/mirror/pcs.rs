@@ -17,13 +17,16 @@ use rhapsody_host::{Paths, files};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 pub const DIRECTORY: &str = "/var/lib/pcsd";
 /// The file in our directory that stores the [`Digests`].
 const STATE: &str = "mirror.json";
 /// The suffix of the backup of a file that had changed on both sides.
 const REPLACED: &str = ".replaced";
+/// Deleted files are restored once their directory has been unchanged for this long. A purge of pcs removes the
+/// directory with `rm -r`, which fails if a file reappears meanwhile.
+const RESTORE_DELAY: Duration = Duration::from_secs(1);
 
 /// Files that only make sense together.
 struct Group {
@@ -99,7 +102,9 @@ impl PcsFiles {
         let theirs = Snapshot::read(&their_directory, group)?;
         let name = group.names[0];
         let mut current = Digests { ours: ours.digest(), theirs: theirs.digest() };
-        if self.last_digests.get(name) == Some(&current) {
+        let last = self.last_digests.get(name);
+        let is_deleted = theirs.modified.is_none() && last.is_some_and(|last| last.ours == current.ours);
+        if last == Some(&current) || (is_deleted && has_just_changed(&their_directory)) {
             return Ok(());
         }
         match self.choose_step(name, &current, &ours, &theirs) {
@@ -148,6 +153,12 @@ impl PcsFiles {
             Step::Export { back_up: theirs_changed }
         }
     }
+}
+
+/// Whether the directory was modified within [`RESTORE_DELAY`].
+fn has_just_changed(directory: &Path) -> bool {
+    let modified = directory.metadata().and_then(|metadata| metadata.modified());
+    modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age < RESTORE_DELAY))
 }
 
 /// The action of a pass on one group.
@@ -261,6 +272,23 @@ mod tests {
         fs::remove_file(&file).unwrap();
         mirror.synchronize(&app);
         assert_eq!(levels(&paths), ["read"], "purging pcs must not widen access");
+    }
+
+    #[tokio::test]
+    async fn a_deleted_file_is_not_restored_while_its_directory_may_be_removed() {
+        let (_root, paths) = host();
+        let (mut mirror, app) = start(&paths);
+        let files = [CERTIFICATE_FILE, KEY_FILE].map(|name| paths.at(DIRECTORY).join(name));
+        files.iter().for_each(|file| fs::remove_file(file).unwrap());
+        let deleted_at = std::time::Instant::now();
+        assert!(mirror.synchronize(&app).is_empty());
+        // A test that has stalled may rightly see the files again.
+        assert!(!files[0].exists() || deleted_at.elapsed() > RESTORE_DELAY / 2);
+
+        let directory = fs::File::open(paths.at(DIRECTORY)).unwrap();
+        directory.set_modified(SystemTime::now() - RESTORE_DELAY).unwrap();
+        assert!(mirror.synchronize(&app).is_empty());
+        assert!(files.iter().all(|file| file.exists()));
     }
 
     #[tokio::test]
