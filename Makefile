@@ -42,7 +42,7 @@ setup:
 quick: ## format, lints and unit tests of the changed crates and their dependents (BASE=REV)
 	@tests/quick
 
-test: setup ## format, lints, unit tests, simulation and live clusters, within 25 minutes (root)
+test: setup ## format, lints, unit tests, simulation and live clusters, in about 25 minutes (root)
 	@tests/run $(MAKE) --no-print-directory --jobs=2 test-build format lint-scripts test-twin test-simulated test-browser
 
 .PHONY: test-long test-packages public-items dist
