@@ -29,6 +29,13 @@ pub const PRIVATE: u64 = u64::MAX;
 /// that resource, and then delete the attribute.
 pub const REPORT_FAILURE: &str = "#report-failure-";
 
+/// The prefix of a transient attribute whose name ends in a resource id. The node sets it when an early monitor of that
+/// resource fails, and deletes it with the next regular monitor. Its value is the time, in milliseconds since 1970.
+pub const CRASHED: &str = "#crashed-";
+
+/// The beginning of the exit reason of a failure that is recorded after the resource has been restarted in place.
+pub const RESTARTED_IN_PLACE: &str = "restarted in place";
+
 /// The first frame that each side sends.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Hello {

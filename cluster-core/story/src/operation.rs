@@ -41,6 +41,12 @@ pub fn summary(data: &EventData) -> Option<Line> {
             let text = format!("Resource {resource} runs degraded on {node}. ({operation}, rc={rc})");
             Some(line(Priority::Warning, text))
         }
+        EventData::OperationDone { node, resource, operation, rc, .. } if data.is_restarted_in_place() => {
+            let text = format!(
+                "The crash of {resource} on {node} is counted; it was restarted in place. ({operation}, rc={rc})"
+            );
+            Some(line(Priority::Warning, text))
+        }
         EventData::OperationDone { node, resource, operation, interval_ms, rc, reason, .. } => {
             let outcome = failure_phrase(operation, *interval_ms);
             let reason = match reason.as_deref() {

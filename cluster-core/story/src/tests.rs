@@ -278,6 +278,16 @@ fn a_degraded_resource_has_not_failed() {
 }
 
 #[test]
+fn a_crash_that_is_counted_after_its_restart_begins_no_failover() {
+    let counted =
+        with_field(failed("monitor", MONITOR_INTERVAL_MS, ERROR), "reason", "restarted in place: gone");
+    assert_eq!(
+        logged(&[counted]),
+        ["warning The crash of web on n3 is counted; it was restarted in place. (monitor, rc=1)"]
+    );
+}
+
+#[test]
 fn newlines_and_escape_sequences_in_values_are_escaped() {
     assert_eq!(
         logged(&[attribute("a", Some("x\nforged\u{1b}[2J"))]),

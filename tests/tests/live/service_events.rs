@@ -1,4 +1,5 @@
-//! Failures are detected by events. The monitors' interval is longer than any test, so they cannot be the cause.
+//! Failures are detected by events. With `create`, the monitors' interval is longer than any test, so they cannot be
+//! the cause.
 
 use rhapsody_tests::{Cluster, can_run_live, has};
 
@@ -63,8 +64,9 @@ fn watches_follow_probes_restarts_and_maintenance() {
     c.ok("n1", "kill -KILL $(pgrep -f 'rhapsody-core [n]ode')");
     c.shows("n1", "rhapsody log", &["ran early", "The cluster starts on this node", "is the DC"]);
     c.ok("n1", "rhapsody status wait 60");
-    // The new node process has no record of the earlier restart in this interval, so it runs the monitor early again.
-    recovers_from_a_kill(&c, "web", "nginx");
+    // The new node process watches the service too, and knows of the earlier restart in this interval.
+    c.ok("n1", "pid=$(pgrep -ox nginx) && kill -KILL $pid $(pgrep -P $pid)");
+    c.shows("n1", "rhapsody log", &["it was restarted in this interval already"]);
     // The unit's name is an alias.
     recovers(&c, "db", "systemctl daemon-reexec && systemctl kill -s KILL redis", "redis.service changed");
 
@@ -78,6 +80,36 @@ fn watches_follow_probes_restarts_and_maintenance() {
     c.ok("n1", "rhapsody resource restart web && rhapsody property set maintenance-mode=true");
     c.ok("n1", "rhapsody status wait 60 && nginx -s stop && systemctl stop redis && sleep 1");
     assert_eq!(c.ok("n1", "rhapsody log").matches("ran early").count(), 3);
+}
+
+#[test]
+#[ignore = "make recovery"]
+fn the_regular_monitor_counts_a_crash_and_ends_a_restart_that_hangs() {
+    if !can_run_live() {
+        return;
+    }
+    let c = node_with("events-count", &[]);
+    let unit =
+        "[Service]\nExecStartPre=/bin/sh -c '! rm /run/hang || sleep 300'\nExecStart=/bin/sleep infinity";
+    c.ok("n1", &format!("echo \"{unit}\" >/etc/systemd/system/app.service && systemctl daemon-reload"));
+    c.ok(
+        "n1",
+        "rhapsody resource create app systemd:app op monitor interval=15s start timeout=200s --wait=60",
+    );
+
+    c.ok("n1", "sleep 2 && systemctl kill -s KILL app");
+    c.shows("n1", "cibadmin -Q", &["#crashed-app"]);
+    c.shows("n1", "rhapsody log", &["it is restarted in place", "Resource app started"]);
+    let pid = c.ok("n1", "systemctl show -P MainPID app");
+    c.shows("n1", "crm_mon -1 -f", &["fail-count=1", "Failed Resource Actions", "restarted in place"]);
+    c.ok("n1", "rhapsody status wait 60");
+    assert_eq!(c.ok("n1", "systemctl show -P MainPID app"), pid, "it was restarted again");
+    let log = c.ok("n1", "rhapsody log");
+    assert!(!log.contains("fail-over"), "{log}");
+
+    c.ok("n1", "touch /run/hang && systemctl kill -s KILL app");
+    c.shows("n1", "crm_mon -1 -f", &["fail-count=2"]);
+    c.ok("n1", "rhapsody status wait 60 && systemctl is-active app && ! cibadmin -Q | grep crashed-app");
 }
 
 #[test]

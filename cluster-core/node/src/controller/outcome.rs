@@ -12,6 +12,7 @@ use crate::replica::provisional::PROVISIONAL;
 use crate::resources::is_configured;
 use crate::transition::op_key;
 use crate::{Incarnation, NodeId};
+use rhapsody_protocol::CRASHED;
 use rhapsody_transition::{Action, ActionId};
 
 impl Controller {
@@ -57,6 +58,8 @@ impl Controller {
             }
             // The mark of a provisional recovery affects only how failures are counted.
             Entry::Attribute { name, .. } if name.starts_with(PROVISIONAL) => {}
+            // The mark of a crash only informs.
+            Entry::Attribute { name, .. } if name.starts_with(CRASHED) => {}
             Entry::Attribute { name, .. } => {
                 self.abort_transition(cx, &format!("attribute {name} was changed"));
             }

@@ -1,7 +1,8 @@
 //! Runs a recurring monitor ahead of its interval when the daemon reports an event of its service.
 //!
 //! The outcome must never be worse than waiting for the regular monitor, so an early failure is not reported to the
-//! cluster. It causes at most one [restart in place](super::restart) before the regular monitor, which keeps its time.
+//! cluster yet. It causes at most one [restart in place](super::restart). The regular monitor keeps its time, and
+//! [counts the crash](super::crash).
 
 use super::{Context, LocalOperations, Reads};
 use crate::ocf::Task;
@@ -58,7 +59,9 @@ impl LocalOperations {
         });
         // The most frequent monitor is usually the cheapest. One with a `start-delay` may not have begun yet.
         let monitor = monitors.min_by_key(|monitor| (monitor.intent.delay_ms(), monitor.intent.interval_ms));
-        if let Some(monitor) = monitor.filter(|monitor| monitor.trigger.is_none())
+        // The monitor of a half started service may hang, and would then delay the report of its crash.
+        if let Some(monitor) =
+            monitor.filter(|monitor| monitor.trigger.is_none() && !monitor.has_incomplete_restart())
             && let Some(at) = self.early_monitors.take_token(resource, cx.now.mono_ms, monitor.due)
         {
             // A running monitor may have checked before the event, so another run follows it.

@@ -4,6 +4,7 @@
 //! the executor *before* it is acted on.
 
 pub(crate) mod agents;
+mod crash;
 mod early_monitor;
 mod failed_unfencing;
 pub(crate) mod inspect;
@@ -42,7 +43,7 @@ use crate::{Config, NodeId, OperationId};
 use job::{Job, Purpose};
 use no_quorum::LocalStop;
 use recurring::{Recurring, RecurringKey};
-use rhapsody_protocol::{EventData, REPORT_FAILURE};
+use rhapsody_protocol::{CRASHED, EventData, REPORT_FAILURE};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The timeout of a probe after a [failed unfencing](failed_unfencing). It is short, because starts on all nodes wait
@@ -153,6 +154,8 @@ impl LocalOperations {
             Entry::Attribute { name, .. } if name.starts_with(ARRIVING) => {
                 self.run_queue(cx, name[ARRIVING.len()..].to_owned())
             }
+            // Neither is the mark of a crash.
+            Entry::Attribute { name, .. } if name.starts_with(CRASHED) => {}
             Entry::Attribute { node, name, value } if *node == me => {
                 self.set_attribute(cx, name, value.as_deref());
                 if let Some(resource) = name.strip_prefix(REPORT_FAILURE).filter(|_| value.is_some()) {
@@ -185,6 +188,9 @@ impl LocalOperations {
         }
         if intent.interval_ms > 0 {
             self.add_recurring(cx, intent);
+        }
+        if intent.task == Task::Stop {
+            self.cancel_restart(cx, &intent.resource.id);
         }
         self.enqueue_saved(cx, job);
     }
@@ -239,6 +245,7 @@ impl LocalOperations {
 
     /// Runs the timers that are due.
     pub fn tick(&mut self, cx: &mut Context) {
+        self.report_incomplete_restarts(cx);
         self.queue_due_recurring(cx);
         self.resume_delayed_queues(cx);
         self.tick_strays(cx);

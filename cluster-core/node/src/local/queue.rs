@@ -83,7 +83,8 @@ impl LocalOperations {
 
     /// Whether the job belongs to a monitor that has ended, or to a restart in place that is no longer allowed.
     fn is_obsolete_repetition(&self, cx: &Reads, job: &Job) -> bool {
-        let is_restart_forbidden = job.is_restart() && !self.may_activate(cx, &job.intent.resource.id);
+        let is_restart_forbidden =
+            job.is_restart() && !(self.is_restarting(job) && self.may_activate(cx, &job.intent.resource.id));
         job.purpose == Purpose::Repeat && (is_restart_forbidden || !self.is_current_monitor(job))
     }
 

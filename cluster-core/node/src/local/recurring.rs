@@ -1,7 +1,8 @@
 //! Recurring monitors. Only a changed result is reported to the cluster.
 
+use super::crash::Crash;
 use super::early_monitor::Trigger;
-use super::restart::{self, Restart};
+use super::restart;
 use super::{Context, Job, LocalOperations, Purpose, Reads};
 use crate::bugs::planted;
 use crate::ocf::{ExecStatus, OcfCode, Task};
@@ -51,8 +52,9 @@ pub(crate) struct Recurring {
     /// Set while the current run is an early one.
     #[serde(skip)]
     early_run: Option<EarlyRun>,
-    #[serde(skip)]
-    pub restart: Option<Restart>,
+    /// The crash since the last regular run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crash: Option<Box<Crash>>,
     /// Before this time, no result is recorded only for its exit reason.
     #[serde(skip)]
     next_reason_at: u64,
@@ -76,13 +78,15 @@ impl Recurring {
 impl LocalOperations {
     pub(super) fn add_recurring(&mut self, cx: &mut Context, intent: &Intent) {
         let key = RecurringKey::for_intent(intent);
+        // A monitor is replaced when its timeout changes or a failure expires. The new one counts the crash.
+        let replaced = self.recurring.remove(&key).filter(|replaced| !replaced.has_incomplete_restart());
         let recurring = Recurring {
             intent: intent.clone(),
             due: None,
             last: None,
             trigger: None,
             early_run: None,
-            restart: None,
+            crash: replaced.and_then(|replaced| replaced.crash),
             next_reason_at: 0,
         };
         self.recurring.insert(key.clone(), recurring);
@@ -93,6 +97,13 @@ impl LocalOperations {
         if self.recurring.remove(key).is_some() && !planted!(cx.config, KeepsMonitors) {
             self.remember_recurring(cx, key);
         }
+        self.unmark_crashed(cx, &key.resource);
+    }
+
+    /// The recurring operations of the resource.
+    pub(super) fn recurring_of(&self, resource: &str) -> impl Iterator<Item = &Recurring> {
+        let from = self.recurring.range(RecurringKey::new(resource, "")..);
+        from.take_while(move |(key, _)| key.resource == resource).map(|(_, recurring)| recurring)
     }
 
     /// Ends all recurring operations of the resource.
@@ -129,7 +140,7 @@ impl LocalOperations {
         recurring.is_some_and(|recurring| recurring.intent.transition_key == job.intent.transition_key)
     }
 
-    /// Schedules the next run, and reports the result if it differs from the last one.
+    /// Schedules the next run, and handles the result.
     pub(super) fn on_recurring_result(&mut self, cx: &mut Context, job: &Job, executed: &Executed) {
         let now = cx.now.mono_ms;
         let key = RecurringKey::for_intent(&job.intent);
@@ -137,18 +148,34 @@ impl LocalOperations {
             return;
         }
         let Some(recurring) = self.recurring.get_mut(&key) else { return };
-        let (last_result, early_run) = (recurring.last, recurring.early_run.take());
+        let early_run = recurring.early_run.take();
         recurring.due = Some(early_run.as_ref().map_or(now + job.intent.interval_ms, |run| run.regular_at));
         if matches!(executed.status, OpStatus::NotExecuted | OpStatus::Lost | OpStatus::Cancelled) {
             return;
         }
-        // A regular run ends a restart in place. If that is incomplete, a success may come from a half started resource,
-        // so the early monitor's failure is reported instead.
-        let restart = if early_run.is_none() { recurring.restart.take() } else { None };
-        let executed = match &restart {
-            Some(Restart::Incomplete(failure)) if executed.code() == Some(OcfCode::Success) => failure,
-            _ => executed,
-        };
+        if early_run.is_some() {
+            return self.report_change(cx, job, executed, early_run);
+        }
+        if recurring.crash.is_some() && is_running(executed) {
+            self.count_crash(cx, &key);
+        } else if recurring.crash.take().is_some() {
+            // This run's own failure is the one of the interval.
+            self.remember_recurring(cx, &key);
+        }
+        self.report_change(cx, job, executed, None);
+        self.unmark_crashed(cx, &key.resource);
+    }
+
+    /// Reports the result if it differs from the last one, except for the failure of an early run.
+    fn report_change(
+        &mut self,
+        cx: &mut Context,
+        job: &Job,
+        executed: &Executed,
+        early_run: Option<EarlyRun>,
+    ) {
+        let key = RecurringKey::for_intent(&job.intent);
+        let last_result = self.recurring.get(&key).and_then(|recurring| recurring.last);
         let outcome = self.new_outcome(cx, job, executed);
         let result = Some((outcome.record.status, outcome.record.rc));
         // Events without an effect, such as the exit of an agent's helper process, are not logged.
@@ -157,7 +184,10 @@ impl LocalOperations {
         }
         if let Some(EarlyRun { reason, .. }) = early_run {
             if outcome.failed {
-                return self.on_early_failure(cx, job, executed, &outcome, &reason);
+                if !is_running(executed) {
+                    self.mark_crashed(cx, &key.resource);
+                }
+                return self.on_early_failure(cx, job, outcome.record, &reason);
             }
             let text = format!("the monitor of {} ran early: {reason}", key.resource);
             restart::log_early_monitor(cx, job, &reason, &text);
@@ -248,6 +278,11 @@ impl LocalOperations {
             self.enqueue(cx, job);
         }
     }
+}
+
+/// Whether a monitor has found the resource running, even if degraded.
+fn is_running(monitor: &Executed) -> bool {
+    matches!(monitor.code(), Some(OcfCode::Success | OcfCode::Degraded | OcfCode::DegradedPromoted))
 }
 
 /// The time from the first result of a recurring operation to its next run.

@@ -122,6 +122,10 @@ impl LocalOperations {
     /// Logs the outcome, records and saves it here, and submits it.
     pub(super) fn publish_outcome(&mut self, cx: &mut Context, outcome: Outcome) {
         cx.output(cx.operation_event(&outcome));
+        self.record_and_submit(cx, outcome);
+    }
+
+    pub(super) fn record_and_submit(&mut self, cx: &mut Context, outcome: Outcome) {
         if outcome.recorded {
             record_outcome(&mut self.state, &outcome);
             // Saved first, so that a crash cannot cause a call id to be reused.

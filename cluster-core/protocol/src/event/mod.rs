@@ -296,4 +296,13 @@ impl EventData {
                 }
         )
     }
+
+    /// Whether this is the failure of a resource that has since been restarted in place, so that no recovery follows.
+    pub fn is_restarted_in_place(&self) -> bool {
+        matches!(
+            self,
+            EventData::OperationDone { failed: true, reason: Some(reason), .. }
+                if reason.starts_with(crate::RESTARTED_IN_PLACE)
+        )
+    }
 }

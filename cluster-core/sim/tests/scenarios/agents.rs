@@ -1,5 +1,6 @@
 //! Scenarios for which operations agents are asked to run, and when.
 
+mod crashing;
 mod failing;
 
 use super::*;

@@ -1,8 +1,10 @@
 //! Finds failovers in a node's events, and times their phases. The log, the CLI, the API and the console all use it.
 //!
 //! A failover begins when a node is lost, when a recurring monitor fails, or when a transition follows an attribute
-//! that bans resources from its node. A cause that arises during a failover is a part of it. A failover ends with the
-//! transition that completes it. If there is none, it ends when the cluster has stopped working on it.
+//! that bans resources from its node. A crash that was already repaired by a restart in place begins none.
+//!
+//! A cause that arises during a failover is a part of it. A failover ends with the transition that completes it. If
+//! there is none, it ends when the cluster has stopped working on it.
 
 mod open;
 mod relapse;

@@ -108,7 +108,7 @@ impl Tracker {
                 return failover;
             }
             EventData::OperationDone { node, resource, interval_ms: Some(1..), failed: true, .. }
-                if !data.is_degraded() =>
+                if !data.is_degraded() && !data.is_restarted_in_place() =>
             {
                 let failover = Failover::new(event, FailoverCause::ResourceFailed, node);
                 return Some(Failover { resource: Some(resource.clone()), ..failover });
