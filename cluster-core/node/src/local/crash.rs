@@ -71,7 +71,7 @@ impl LocalOperations {
         {
             monitor.due = monitor.due.map(|_| cx.now.mono_ms + monitor.intent.interval_ms);
         }
-        let outcome = self.renumbered(cx, &resource, failure);
+        let outcome = self.renumbered(cx, &resource, OpRecord { last_rc_change: cx.wall_s(), ..failure });
         self.publish_outcome(cx, outcome);
         self.remember_recurring(cx, key);
         self.unmark_crashed(cx, &key.resource);

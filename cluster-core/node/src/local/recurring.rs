@@ -5,8 +5,9 @@ use super::early_monitor::Trigger;
 use super::restart;
 use super::{Context, Job, LocalOperations, Purpose, Reads};
 use crate::bugs::planted;
-use crate::ocf::{ExecStatus, OcfCode, Task};
+use crate::ocf::{ExecStatus, LAST_FAILURE_SLOT, OcfCode, Task};
 use crate::replica::entry::{Entry, Intent, Outcome};
+use crate::replica::status::OpRecord;
 use crate::{Executed, OpStatus};
 use serde::{Deserialize, Serialize};
 
@@ -119,11 +120,35 @@ impl LocalOperations {
     pub(super) fn on_first_result(&mut self, cx: &mut Context, intent: &Intent, outcome: &Outcome) {
         let now = cx.now.mono_ms;
         let key = RecurringKey::for_intent(intent);
+        let interval_ms = self.first_interval_ms(cx, intent);
         if let Some(recurring) = self.recurring.get_mut(&key) {
             recurring.last = Some((outcome.record.status, outcome.record.rc));
-            recurring.due = Some(now.saturating_add(first_interval_ms(intent)));
+            recurring.due = Some(now.saturating_add(interval_ms));
             self.remember_recurring(cx, &key);
         }
+    }
+
+    /// The time from the first result of a recurring operation to its next run.
+    fn first_interval_ms(&self, cx: &Reads, intent: &Intent) -> u64 {
+        if intent.delay_ms() > 0 {
+            // The first result was only the confirmation of a delayed monitor.
+            intent.delay_ms()
+        } else if intent.resource.class == "systemd" && !self.was_watched_by_start(cx, intent) {
+            intent.interval_ms.min(RECHECK_MS)
+        } else {
+            intent.interval_ms
+        }
+    }
+
+    /// Whether the unit has failed within the monitor's last interval, and its start has watched it for that reason. A
+    /// further check would count a second failure in this interval.
+    fn was_watched_by_start(&self, cx: &Reads, monitor: &Intent) -> bool {
+        let id = &monitor.resource.id;
+        let failure = self.state.resources.get(id).and_then(|history| history.ops.get(LAST_FAILURE_SLOT));
+        let is_recent = |failure: &OpRecord| {
+            failure.has_failed() && cx.wall_s().abs_diff(failure.last_rc_change) <= monitor.interval_ms / 1000
+        };
+        failure.is_some_and(is_recent) && self.last_start_ms(id) >= RECHECK_MS
     }
 
     /// A monitor with a `start-delay` is confirmed at once, so that neither a transition nor a stop waits for it.
@@ -283,16 +308,4 @@ impl LocalOperations {
 /// Whether a monitor has found the resource running, even if degraded.
 fn is_running(monitor: &Executed) -> bool {
     matches!(monitor.code(), Some(OcfCode::Success | OcfCode::Degraded | OcfCode::DegradedPromoted))
-}
-
-/// The time from the first result of a recurring operation to its next run.
-fn first_interval_ms(intent: &Intent) -> u64 {
-    if intent.delay_ms() > 0 {
-        // The first result was only the confirmation of a delayed monitor.
-        intent.delay_ms()
-    } else if intent.resource.class == "systemd" {
-        intent.interval_ms.min(RECHECK_MS)
-    } else {
-        intent.interval_ms
-    }
 }

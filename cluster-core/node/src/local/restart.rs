@@ -167,7 +167,7 @@ impl LocalOperations {
     }
 
     /// How long the resource's last start here took; 0 if the history has none.
-    fn last_start_ms(&self, resource: &str) -> u64 {
+    pub(super) fn last_start_ms(&self, resource: &str) -> u64 {
         let last = self.state.resources.get(resource).and_then(|history| history.last_op());
         last.filter(|op| op.task == Task::Start).map_or(0, |op| op.exec_ms)
     }

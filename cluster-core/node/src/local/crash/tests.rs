@@ -243,6 +243,30 @@ fn a_restart_begins_only_if_it_can_end_in_time() {
 }
 
 #[test]
+fn a_unit_that_its_recovery_has_watched_is_not_checked_again_in_that_interval() {
+    let mut single = running(PLAIN, &[]);
+    let run = |single: &mut SingleNode, task: &str| {
+        let mut action = action(1, task, "a", "");
+        action.resource.as_mut().unwrap().class = "systemd".to_owned();
+        single.run_transition(vec![action]);
+        let done = Executed::synthetic(single.executing.remove(0).id, OpStatus::Done, SUCCESS.into(), "");
+        single.handle(Input::Executed(Executed { exec_ms: 2000, ..done }));
+    };
+    for task in ["start", "monitor 20000"] {
+        run(&mut single, task);
+    }
+    single.advance(2000);
+    single.finish_last(NOT_RUNNING);
+    for task in ["stop", "start", "monitor 20000"] {
+        run(&mut single, task);
+    }
+    single.advance(INTERVAL_MS - 1);
+    assert!(single.executing.is_empty());
+    single.advance(1);
+    assert_eq!(single.executing.len(), 1);
+}
+
+#[test]
 fn an_ordered_stop_prevents_the_start() {
     let mut single = after_crash(PLAIN, NOT_RUNNING);
     single.run_transition(vec![action(1, "stop", "a", "")]);

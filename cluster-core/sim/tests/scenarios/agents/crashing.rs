@@ -55,16 +55,16 @@ fn counting_a_crash_never_restarts_the_service_again() {
         |world| (0..3).for_each(|m| restart(world, m)),
     ];
     fn scenario(seed: u64) -> Result<(), String> {
-        let mut plan = crashing(seed, &[9000]);
+        let mut plan = crashing(seed, &[6500]);
         // The history then has a probe in place of the start.
         if seed.is_multiple_of(2) {
-            plan.inject(7000, "refresh", refresh);
+            plan.inject(4000, "refresh", refresh);
         }
         plan.inject(20_000, "the sequel", SEQUELS[seed as usize % SEQUELS.len()]);
         let report = run(seed, plan, true);
         let counts = seen(&report, COUNTED);
-        let holds = after(&report, 9.0, "EXEC start r1").len() == 1
-            && after(&report, 9.0, "EXEC stop r1").len() == 1
+        let holds = after(&report, 6.5, "EXEC start r1").len() == 1
+            && after(&report, 6.5, "EXEC stop r1").len() == 1
             && counts.first().is_some_and(|(at, _)| *at > 10.0)
             && seen(&report, " is 2 now").is_empty();
         must(&report, holds, "r1 is restarted once, and its regular monitor counts one failure")
