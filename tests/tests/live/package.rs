@@ -57,6 +57,10 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     let file = c.ok("n1", "cat /var/log/corosync/corosync.log");
     assert!(file.contains(" n1 info: Resource nginx started on n1. (rc=0"), "{file}");
 
+    // A role that installs the original packages gets ours.
+    let output = c.ok("n1", "apt-get install -y corosync pacemaker pcs");
+    assert!(output.contains("0 newly installed, 0 to remove"), "{output}");
+
     let log = c.ok("n2", "rhapsody log --all --resource nginx");
     assert_eq!(log.matches(" n1 info: Resource nginx started on n1. (rc=0").count(), 1, "{log}");
 
@@ -106,7 +110,7 @@ fn from_bare_machines_to_an_address_that_moves_and_back() {
     // /etc/corosync itself stays where corosync-qnetd or corosync-qdevice is installed.
     let left = "find /etc/corosync -maxdepth 1 -type f 2> /dev/null; \
                 ls -d /etc/rhapsody /etc/pam.d/rhapsody /var/lib/rhapsody /var/log/rhapsody /run/rhapsody \
-                /usr/lib/rhapsody /run/systemd/system/*.d/*rhapsody* \
+                /usr/lib/rhapsody /etc/apt/preferences.d/rhapsody* /run/systemd/system/*.d/*rhapsody* \
                 /etc/systemd/system/*/*rhapsody* /var/cache/rhapsody 2> /dev/null; pgrep -l rhapsody";
     assert_eq!(c.on("n1", left).stdout, "");
     assert_eq!(glue_checksums(), glue, "cluster-glue has its program back");
