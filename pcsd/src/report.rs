@@ -68,8 +68,8 @@ impl Collection {
     }
 
     async fn add_cluster_state(&mut self, app: &Arc<App>) {
-        let (full, hide_inactive) = (true, false);
-        let text = status::text(app, &User::superuser(), full, hide_inactive).await;
+        let options = status::Options { full: true, ..status::Options::default() };
+        let text = status::text(app, &User::superuser(), options).await;
         self.add("status.txt", text.map_err(|error| error.to_string()));
         let quorum = app.engine().quorum().await.map_err(|error| error.to_string());
         self.add("quorum.txt", quorum.map(|quorum| status::quorum_text(&quorum)));

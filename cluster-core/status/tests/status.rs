@@ -348,3 +348,17 @@ fn full_status_shows_stderr_below_the_failure() {
     assert_eq!(lines[1..3], ["    * stderr: one", "    * stderr: two"], "{full}");
     assert!(!text(false).contains("stderr"));
 }
+
+#[test]
+fn under_the_name_of_pcs_our_warnings_name_no_resource_or_node() {
+    let clone = r#"<clone id="copies"><group id="pair"><primitive id="redis" class="ocf" provider="heartbeat"
+                   type="Dummy"/></group></clone>"#;
+    let mut status = status("", &format!("{VIP}{clone}"), &started("vip", "IPaddr2"), ONLINE);
+    let added =
+        ["VIP is lost", "n2 is drained", "copies lag", "'pair' moves", "redis:0 fails", "A disk is full"];
+    status.warnings.extend(added.map(|text| rhapsody_status::Warning { code: "LATER", text: text.into() }));
+    status.hide_names_in_warnings();
+    let text = text(&status);
+    assert!(text.contains("No stonith devices"), "{text}");
+    assert!(text.contains("\nA disk is full\n5 more in 'rhapsody status'\n"), "{text}");
+}

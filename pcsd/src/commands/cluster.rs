@@ -121,7 +121,11 @@ pub async fn quorum_text(ctx: &Ctx, nothing: Nothing) -> Done<String> {
 
 /// `status`. With `--full` it includes the state of each node's pcsd.
 pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Arc<status::Rendered>> {
-    let options = Options { full: params.full, hide_inactive: params.hide_inactive };
+    render_status(ctx, Options { full: params.full, hide_inactive: params.hide_inactive, as_pcs: false })
+        .await
+}
+
+async fn render_status(ctx: &Ctx, options: Options) -> Done<Arc<status::Rendered>> {
     let pcsd = if options.full { pcsd_states(ctx).await } else { Vec::new() };
     status::get(&ctx.app, &ctx.user, options, pcsd).await.map_err(|error| {
         // An unfinished engine switch may be the reason why the engine does not respond.
@@ -141,9 +145,11 @@ pub async fn status_xml(ctx: &Ctx, _: Nothing) -> Done<String> {
     status::xml(&ctx.app, &ctx.user).await.map_err(|error| refused(ctx, &error))
 }
 
+/// The text of `pcs status`.
 pub async fn status_text(ctx: &Ctx, params: Plaintext) -> Done<String> {
-    let text = status::text(&ctx.app, &ctx.user, params.verbose, params.hide_inactive_resources).await;
-    text.map_err(|error| refused(ctx, &error))
+    let options =
+        Options { full: params.verbose, hide_inactive: params.hide_inactive_resources, as_pcs: true };
+    Ok(render_status(ctx, options).await?.text.clone())
 }
 
 /// The text of this node's corosync.conf.

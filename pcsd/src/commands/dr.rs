@@ -117,10 +117,10 @@ fn file_report(response: &str, success_message: fn() -> Message, success_codes: 
 pub async fn status(ctx: &Ctx, params: StatusOf) -> Done<Statuses> {
     let sites = load_required(ctx)?;
     // An error is reported, but the other site's status is still wanted.
-    let local_text = status::text(&ctx.app, &ctx.user, params.full, params.hide_inactive)
-        .await
-        .map_err(|error| cluster::refused(ctx, &error))
-        .ok();
+    // The other sites respond with pcs's text, so this one does too.
+    let options = status::Options { full: params.full, hide_inactive: params.hide_inactive, as_pcs: true };
+    let local_text =
+        status::text(&ctx.app, &ctx.user, options).await.map_err(|error| cluster::refused(ctx, &error)).ok();
     let options =
         json!({"hide_inactive_resources": params.hide_inactive, "verbose": params.full}).to_string();
     let request = PeerRequest::post("remote/cluster_status_plaintext", &ctx.user, &[("data_json", &options)]);

@@ -16,6 +16,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 pub struct Options {
     pub full: bool,
     pub hide_inactive: bool,
+    /// The text stands in for that of pcs, so our additions put no name of a resource or a node into it.
+    pub as_pcs: bool,
 }
 
 /// Everything that must be equal for a cached status to be used again.
@@ -106,13 +108,8 @@ pub async fn get(
 }
 
 /// Returns the text of `pcs status`, without the states of the other nodes' pcsd.
-pub async fn text(
-    app: &Arc<App>,
-    user: &User,
-    full: bool,
-    hide_inactive: bool,
-) -> Result<String, EngineError> {
-    Ok(get(app, user, Options { full, hide_inactive }, Vec::new()).await?.text.clone())
+pub async fn text(app: &Arc<App>, user: &User, options: Options) -> Result<String, EngineError> {
+    Ok(get(app, user, options, Vec::new()).await?.text.clone())
 }
 
 /// Returns the status in crm_mon's XML format.

@@ -42,7 +42,8 @@ impl Inputs {
         let supports_all_settings = app.engine().capabilities().all_settings;
         let (snapshot, fencing) = tokio::try_join!(app.engine().snapshot(), app.engine().fence_history())?;
         let quorum = if options.full { app.engine().quorum().await.ok() } else { None };
-        let silences = if options.full { link_silence::all(app).await } else { Vec::new() };
+        let silences =
+            if options.full && !options.as_pcs { link_silence::all(app).await } else { Vec::new() };
         let surroundings = Surroundings {
             cluster_name: cluster_files::cluster_name(app),
             local_node: app.engine().local_node().await.ok(),
@@ -79,6 +80,9 @@ impl Inputs {
         } else {
             status.warnings.extend(self.readiness_warning.take());
         }
+        if self.options.as_pcs {
+            status.hide_names_in_warnings();
+        }
         let shown = Shown { text: self.format_text(&cib, &status), status };
         let json = serde_json::to_string(&shown)
             .map_err(|error| EngineError::Failed(format!("the status cannot be written: {error}")))?;
@@ -108,8 +112,8 @@ impl Inputs {
     }
 
     fn format_text(&mut self, cib: &Cib, status: &Status) -> String {
-        let Options { full, hide_inactive } = self.options;
-        if full {
+        let Options { full, hide_inactive, as_pcs } = self.options;
+        if full && !as_pcs {
             self.surroundings.agent_stderr = AgentStderr::all(cib);
         }
         let mut text = status.pcs_text(&self.surroundings, PcsOptions { full, hide_inactive });

@@ -5,6 +5,7 @@ use crate::commands::cluster;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::target_conf;
+use crate::version::is_called_pcs;
 use rhapsody_cib::{Cib, Element};
 use rhapsody_ops::nvset;
 use rhapsody_ops::resource::tree;
@@ -20,12 +21,17 @@ pub fn status(context: &mut Context, options: PcsOptions) -> Result<Shown<Value>
     status.warnings.retain(|warning| warning.code == "SETTING_MISREAD");
     let warnings = fence_option_warnings(&cib).into_iter().chain(verify_warnings(&cib));
     status.warnings.extend(warnings.map(|text| Warning { code: "VERIFY", text }));
-    let surroundings = Surroundings {
+    let json = serde_json::json!(status);
+    let mut surroundings = Surroundings {
         cluster_name: membership.map(|membership| membership.cluster_name),
-        agent_stderr: AgentStderr::all(&cib),
         ..Surroundings::default()
     };
-    Ok(Shown { text: status.pcs_text(&surroundings, options), status: serde_json::json!(status) })
+    if is_called_pcs() {
+        status.hide_names_in_warnings();
+    } else {
+        surroundings.agent_stderr = AgentStderr::all(&cib);
+    }
+    Ok(Shown { text: status.pcs_text(&surroundings, options), status: json })
 }
 
 /// Returns the findings of `cluster verify`, followed by its verdict.

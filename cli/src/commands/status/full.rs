@@ -8,9 +8,10 @@ use crate::commands::resource::unit_failures;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::json;
+use crate::version::is_called_pcs;
 use rhapsody_rest as rest;
 use rhapsody_rest::Nothing;
-use rhapsody_rest::state::{Shown, StatusOf};
+use rhapsody_rest::state::{Plaintext, Shown, StatusOf};
 use rhapsody_status::{PcsOptions, Sections, Show};
 use serde_json::Value;
 
@@ -24,6 +25,12 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     if context.options.has("--follow") {
         return follow::run(context, format);
     }
+    if format == "text" && is_called_pcs() && !context.options.has("-f") {
+        let verbose = context.options.has("--full");
+        let request = Plaintext { verbose, hide_inactive_resources: context.options.has("--hide-inactive") };
+        let text = context.run(rest::STATUS_FULL_CLUSTER_STATUS_PLAINTEXT, &request)?;
+        return colour::print_status(context, text.trim_end());
+    }
     let shown = fetch(context)?;
     if format == "json" {
         context.line(json::pretty(&shown.status));
@@ -31,7 +38,7 @@ pub fn run(context: &mut Context, words: &[String]) -> Done {
     }
     let mut lines = vec![shown.text.trim_end().to_owned()];
     let has_failures = shown.status["failures"].as_array().is_some_and(|failures| !failures.is_empty());
-    if context.options.has("--full") && has_failures {
+    if context.options.has("--full") && has_failures && !is_called_pcs() {
         lines.extend(unit_failures::lines(context, None));
     }
     colour::print_status(context, &lines.join("\n"))

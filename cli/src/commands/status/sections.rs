@@ -75,7 +75,10 @@ fn name_list(names: impl IntoIterator<Item = impl Display>) -> String {
 pub fn cluster(context: &mut Context, words: &[String]) -> Done {
     no_arguments(words)?;
     let cib = model::cib(context)?;
-    let status = Status::new(&cib, model::now());
+    let mut status = Status::new(&cib, model::now());
+    if crate::version::is_called_pcs() {
+        status.hide_names_in_warnings();
+    }
     let mut surroundings = Surroundings::default();
     if context.options.value("-f").is_none() {
         surroundings.pcsd = context.run(rest::PCSD_STATUS, &PcsdStatus::default())?.into_iter().collect();

@@ -14,7 +14,7 @@ mod warnings;
 
 pub(crate) use nodes::nodes;
 pub(crate) use resources::resources;
-pub(crate) use warnings::FENCING_OFF;
+pub(crate) use warnings::{FENCING_OFF, NO_STONITH};
 
 use crate::types::Status;
 use rhapsody_cib::Cib;

@@ -9,7 +9,7 @@ use rhapsody_scheduler::config::{NoQuorum, NodeKind};
 use rhapsody_story::notice::Notice;
 use rhapsody_text::printable;
 
-const NO_STONITH: &str = "NO_STONITH";
+pub const NO_STONITH: &str = "NO_STONITH";
 const NOTHING_STARTS: &str = "NOTHING_STARTS";
 pub const FENCING_OFF: &str = "FENCING_OFF";
 

@@ -153,8 +153,12 @@ pub async fn remove_nodes_from_cib(call: Call) -> Result<Reply, Reply> {
 pub async fn status_plaintext(call: Call) -> Result<Reply, Reply> {
     let data = call.form().json("data_json")?;
     let flag = |name: &str| data[name].as_bool().unwrap_or(false);
-    let text =
-        crate::status::text(&call.app, &call.user, flag("verbose"), flag("hide_inactive_resources")).await;
+    let options = crate::status::Options {
+        full: flag("verbose"),
+        hide_inactive: flag("hide_inactive_resources"),
+        as_pcs: true,
+    };
+    let text = crate::status::text(&call.app, &call.user, options).await;
     let envelope = match text {
         Ok(text) => json!({"status": "success", "status_msg": null, "report_list": [], "data": text}),
         Err(error) => {
