@@ -2,7 +2,7 @@
 
 use crate::app::App;
 use anyhow::bail;
-use rhapsody_conf::{Conf, Severity};
+use rhapsody_conf::{Conf, Numbering, Severity};
 use rhapsody_host::Paths;
 use rhapsody_text::input::{self, Kind};
 use std::path::PathBuf;
@@ -27,6 +27,12 @@ pub fn text(paths: &Paths) -> std::io::Result<Option<String>> {
     let Some(written) = read(paths.corosync_conf())? else { return Ok(None) };
     let discovered = read(paths.found_nodes())?;
     Ok(Some(rhapsody_conf::in_force(written, discovered.as_deref())))
+}
+
+/// The version that the nodes give this host's file. Reloads may have raised it above the file's `config_version`.
+pub fn version(paths: &Paths, conf: &Conf) -> u64 {
+    let record = read(paths.corosync_conf_version()).ok().flatten();
+    record.and_then(|text| Numbering::parse(&text)).unwrap_or_default().version_of(conf.config_version())
 }
 
 /// Whether the file relies on node discovery instead of listing its nodes.

@@ -176,6 +176,11 @@ impl Paths {
         self.at("/var/lib/rhapsody/corosync.conf")
     }
 
+    /// The version with which corosync.conf was last in force. A reload raises it without changing that file.
+    pub fn corosync_conf_version(&self) -> PathBuf {
+        self.at("/var/lib/rhapsody/corosync.version")
+    }
+
     /// The discovered nodes, if corosync.conf does not list them.
     pub fn found_nodes(&self) -> PathBuf {
         self.at("/var/lib/rhapsody/nodes.conf")

@@ -5,7 +5,7 @@
 use crate::bugs::planted;
 use crate::config::{CorosyncConf, TieBreaker};
 use crate::membership::view::ViewId;
-use crate::{Config, NodeId, QuorumConfig};
+use crate::{Config, NodeId, Peer, QuorumConfig};
 use count::Count;
 use rhapsody_cib::{ClusterOptions, NoQuorumPolicy};
 use serde::{Deserialize, Serialize};
@@ -59,8 +59,8 @@ pub struct Memory {
     /// Earlier versions of corosync.conf, which absent nodes may still use. A partition must be quorate by each of
     /// them too, until one quorate view has used the new file.
     pub before: Vec<CorosyncConf>,
-    /// The files in `before` were replaced by a manual edit, perhaps only on this node, so their `wait_for_all` still
-    /// applies.
+    /// The files in `before` were replaced by a manual edit, perhaps only on this node, so their `wait_for_all` may
+    /// still apply.
     #[serde(skip_serializing_if = "crate::format::is_default")]
     pub edited: bool,
 }
@@ -179,14 +179,35 @@ fn old_conf_gives_quorum(
     members: &BTreeSet<NodeId>,
     vote: DeviceVote,
 ) -> bool {
-    // `wait_for_all` of the old file still applies after nodes were added or the file was edited manually. Added
-    // nodes have none of the cluster's data, so they cannot stand in for the old nodes that are absent.
+    // `wait_for_all` of the old file still applies after nodes were added or the file was edited manually, if the
+    // absent nodes may have gone on alone. Added nodes have none of the cluster's data, and cannot stand in for them.
     let has_added_node = members.iter().any(|id| old.nodes.iter().all(|peer| peer.id != *id));
-    let lacks_old_node = old.nodes.iter().any(|peer| !members.contains(&peer.id));
-    let awaits_old_node =
-        (has_added_node || memory.edited) && lacks_old_node && old.quorum.waits_for_all() && !memory.waited;
+    let absent: BTreeSet<NodeId> =
+        old.nodes.iter().map(|peer| peer.id).filter(|id| !members.contains(id)).collect();
+    let awaits_old_node = (has_added_node || memory.edited)
+        && old.quorum.waits_for_all()
+        && !memory.waited
+        && may_be_quorate(old, memory, &absent);
     let vote = if old.quorum.has_same_witness(current) { vote } else { DeviceVote::Withheld };
     Count::new(old, memory, members, vote).is_enough && !awaits_old_node
+}
+
+/// Whether the `absent` nodes could have quorum by this file, if they had the tie breaker and the device's vote.
+fn may_be_quorate(corosync: &CorosyncConf, memory: &Memory, absent: &BTreeSet<NodeId>) -> bool {
+    if absent.is_empty() {
+        return false;
+    }
+    let options = &corosync.quorum;
+    if options.last_man_standing && memory.standing_unknown {
+        // Their set may have shrunk until they are most of it. Only one node that outvotes no other never gets there.
+        let fewest_votes = corosync.nodes.iter().map(|peer| peer.votes).min();
+        let outvotes_another = |peer: &Peer| absent.contains(&peer.id) && Some(peer.votes) > fewest_votes;
+        if absent.len() > 1 || options.auto_tie_breaker || corosync.nodes.iter().any(outvotes_another) {
+            return true;
+        }
+    }
+    let count = Count::new(corosync, &Memory::default(), absent, DeviceVote::Cast);
+    count.is_enough || (options.auto_tie_breaker && 2 * (count.total + count.device) >= count.expected)
 }
 
 /// Whether the partition is quorate by [`Memory::next_standing`]. It is true if no such change is under way.

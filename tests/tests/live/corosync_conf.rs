@@ -135,12 +135,14 @@ fn links_votes_and_token_change_on_a_running_cluster() {
     c.ok("n2", "cp /run/all.conf /etc/corosync/corosync.conf");
     assert!(conf(&c).contains("name: n3"));
 
-    // A reload gives a manually edited file the next version, and every member applies it.
+    // A reload gives a manually edited file the next version. Every member applies it, and none writes it.
     c.ok("n2", "sed -i 's/token: 700/token: 800/' /etc/corosync/corosync.conf");
     c.ok("n2", "rhapsody cluster reload corosync");
     for node in c.nodes() {
-        c.shows(node, "cat /etc/corosync/corosync.conf", &["token: 800", "config_version: 5"]);
+        c.shows(node, "corosync-cmapctl totem.", &["totem.token (u32) = 800", "config_version (u64) = 5"]);
+        c.shows(node, "cat /etc/corosync/corosync.conf", &["config_version: 4"]);
     }
+    c.shows("n2", "rhapsody status", &["corosync.conf on n1, n3 differs"]);
     c.ok("n2", "rhapsody cluster sync corosync");
     assert!(conf(&c).contains("token: 800"));
     c.ok("n2", "rhapsody cluster reload corosync");

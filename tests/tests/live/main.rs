@@ -16,6 +16,7 @@ mod killed_daemons;
 mod manual;
 mod moving_resources;
 mod operating;
+mod other_programs;
 mod outcomes;
 mod package;
 mod peers_read_our_cib;

@@ -4,7 +4,7 @@
 //! open, read their own disks, and switch if the key there opens them. A key that was only written to a disk, or
 //! only to some, breaks no link: see [`Sessions`](crate::links::Sessions).
 
-use super::{LoopEvent, Shell};
+use super::{LoopEvent, Shell, conf_file};
 use crate::links::Secret;
 use crate::{log, threads};
 use anyhow::{Context, bail};
@@ -79,7 +79,8 @@ pub struct KeyReader {
 }
 
 impl KeyReader {
-    /// Starts the thread. It sends [`LoopEvent::KeyChecked`] periodically.
+    /// Starts the thread. It sends [`LoopEvent::KeyChecked`] periodically, and [`LoopEvent::ConfOnDisk`] for the file
+    /// that names the key.
     pub fn start(paths: Paths, to_loop: SyncSender<LoopEvent>) -> std::io::Result<KeyReader> {
         let (requests, waiting) = sync_channel(1);
         threads::spawn("authkey", STACK_BYTES, move || {
@@ -92,6 +93,7 @@ impl KeyReader {
                 if let Some(key) = key_on_disk(&paths) {
                     let _ = to_loop.send(to_event(key));
                 }
+                let _ = to_loop.send(LoopEvent::ConfOnDisk(conf_file::settings_on_disk(&paths)));
             }
         })?;
         Ok(KeyReader { requests })

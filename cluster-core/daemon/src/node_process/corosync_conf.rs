@@ -1,23 +1,30 @@
-//! Reads a changed corosync.conf for a reload, and applies and stores the one that the members have agreed on.
+//! Reads a changed corosync.conf for a reload, and applies the one that the members have agreed on.
 
 use super::clients::Requester;
 use super::setup::{self, Setup};
 use super::{Shell, authkey, discovery, now};
 use crate::links::{Addresses, LINKS_MAX, Secret};
 use crate::log;
-use anyhow::{Context, bail};
-use rhapsody_conf::Conf;
-use rhapsody_host::{Paths, files};
+use anyhow::bail;
+use rhapsody_conf::{Conf, Numbering};
 use rhapsody_node::NodeId;
 use rhapsody_node::config::CorosyncConf;
 use std::net::SocketAddr;
-use std::os::unix::fs::PermissionsExt;
+
+/// How a reload ranks the file against the one in force.
+#[derive(Clone, Copy)]
+pub enum Age {
+    /// A lower `config_version` makes it stale.
+    AsWritten,
+    /// All nodes have started with it, so it is not stale.
+    Newest,
+}
 
 impl Shell {
     /// Handles a client's request to put this node's corosync.conf into force. Returns an exit code if this process
     /// must end.
     pub fn reload(&mut self, requester: Requester) -> Option<i32> {
-        let next = match self.read_for_reload() {
+        let next = match self.read_for_reload(Age::AsWritten) {
             Ok(next) => next,
             Err(error) => {
                 self.refuse(requester, format!("{error:#}"));
@@ -30,25 +37,30 @@ impl Shell {
             self.use_key(&next.authkey);
         }
         let request = self.requests.open(requester);
+        self.submit_reload(request, &next);
+        self.carry_out_effects()
+    }
+
+    /// Passes the file to the driver. The caller must carry out the effects.
+    pub fn submit_reload(&mut self, request: u64, next: &Setup) {
         let up = self.links.state().up;
         let in_force = &self.setup;
         let up_and_unchanged_links = |peer: NodeId| {
             let is_up = |link: usize| up.get(&peer).is_some_and(|links| links.get(link) == Some(&true));
-            let is_unchanged = |link: usize| has_same_endpoints(in_force, &next, peer, link);
+            let is_unchanged = |link: usize| has_same_endpoints(in_force, next, peer, link);
             (link_mask(is_up), link_mask(is_unchanged))
         };
         self.driver.on_reload(now(), request, next.corosync(), up_and_unchanged_links);
-        self.carry_out_effects()
     }
 
     /// Reads the file from the disk. Fails if it has a change that a running cluster cannot apply.
-    fn read_for_reload(&self) -> anyhow::Result<Setup> {
+    pub fn read_for_reload(&self, age: Age) -> anyhow::Result<Setup> {
         let mut next = Setup::read(&self.paths, Some(&self.setup.name), &self.setup.text)?;
         // A file with a complete nodelist may need a higher `config_version` to count as new. With discovery, the
         // version is left alone, because it is derived from that of the list of discovered nodes.
         if next.networks.is_empty() {
             let version = |written, is_changed| self.driver.version_of_reload(written, is_changed);
-            next.text = with_version(&next.text, &self.setup.text, version)?;
+            next.text = with_version(&next.text, &self.setup.text, age, version)?;
             next.version = Conf::parse(&next.text)?.config_version();
         }
         let settings = |text: &str| Conf::parse(text).map(|conf| conf.settings());
@@ -95,6 +107,7 @@ impl Shell {
         }
         let addresses = self.addresses_of(&next);
         self.setup = next;
+        self.conf_watch.on_adopted(corosync);
         self.setup.record_in_force(&self.paths);
         self.remember_addresses(&addresses);
         let consensus_ms = self.setup.usable_consensus_ms(self.feeder.as_ref());
@@ -145,48 +158,24 @@ fn has_same_endpoints(old: &Setup, new: &Setup, peer: NodeId, link: usize) -> bo
         && old.ports.get(link) == new.ports.get(link)
 }
 
-/// Writes the file, unless the one on disk is at least as new. A missing or unreadable one is replaced.
+/// Returns the text with which a reloaded file is in force.
 ///
-/// If the nodes were discovered, only their list is stored, and the administrator's file stays as it is. This waits for
-/// the disk, so the loop never calls it.
-pub(super) fn store(paths: &Paths, corosync: &CorosyncConf) -> anyhow::Result<()> {
-    if let Some(found) = discovery::discovered_nodes(&corosync.text) {
-        return discovery::store(paths, &found);
-    }
-    let path = paths.corosync_conf();
-    let on_disk = rhapsody_host::text_file::read_settings(&path).unwrap_or_default();
-    if Conf::parse(&on_disk).is_ok_and(|conf| conf.config_version() >= corosync.version) {
-        return Ok(());
-    }
-    files::write_whole(&path, corosync.text.as_bytes(), 0o600)
-        .with_context(|| format!("cannot write {}", path.display()))?;
-    // The same mode as pcsd gives the file.
-    let mode = Conf::parse(&corosync.text)?.file_mode();
-    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(mode))?;
-    Ok(())
-}
-
-/// Returns the text of a reloaded file, with the `config_version` that it must have.
-///
-/// `decide` chooses that version. Its arguments are the version written in `text` (0 if there is none), and whether any
-/// other setting differs from the file `in_force`. If it chooses the version of `in_force`, nothing is to change, and
-/// that file's text is returned.
-fn with_version(text: &str, in_force: &str, decide: impl Fn(u64, bool) -> u64) -> anyhow::Result<String> {
-    let (mut new, old) = (Conf::parse(text)?, Conf::parse(in_force)?);
-    let settings = |conf: &Conf| {
-        let mut conf = conf.clone();
-        conf.remove("totem", "config_version");
-        conf.canonical()
+/// `decide` chooses its version. Its arguments are the version that the file claims (0 if none), and whether any other
+/// setting differs from the file `in_force`. If it chooses the version of `in_force`, nothing is to change, and that
+/// file's text is returned.
+fn with_version(
+    text: &str,
+    in_force: &str,
+    age: Age,
+    decide: impl Fn(u64, bool) -> u64,
+) -> anyhow::Result<String> {
+    let (new, old) = (Conf::parse(text)?, Conf::parse(in_force)?);
+    let claimed = match age {
+        Age::AsWritten => Numbering::of(in_force).version_of(new.config_version()),
+        Age::Newest => new.config_version().max(old.config_version()),
     };
-    Ok(match decide(new.config_version(), settings(&new) != settings(&old)) {
-        version if version == old.config_version() => in_force.to_owned(),
-        version if version == new.config_version() => text.to_owned(),
-        version => {
-            // `succeed` takes the version of the predecessor, and writes one more.
-            new.succeed(version - 1);
-            new.to_text()
-        }
-    })
+    let version = decide(claimed, new.unversioned() != old.unversioned());
+    Ok(if version == old.config_version() { in_force.to_owned() } else { new.text_as_version(version) })
 }
 
 #[cfg(test)]
@@ -198,22 +187,33 @@ mod tests {
         format!("# from a template\ntotem {{\n    token: {token}\n{version}}}\n")
     }
 
+    /// Version 4, of a file that says 2.
+    fn in_force() -> String {
+        Conf::parse(&file(Some(2), 1000)).unwrap().text_as_version(4)
+    }
+
     #[test]
-    fn a_changed_file_keeps_its_text_and_gets_its_version() {
-        for (written, version) in [(None, 5), (Some(4), 5), (Some(9), 9), (Some(3), 3)] {
+    fn a_changed_file_is_stale_only_if_its_own_version_has_fallen() {
+        for (written, age, claimed) in [
+            (None, Age::AsWritten, 4),
+            (Some(2), Age::AsWritten, 4),
+            (Some(9), Age::AsWritten, 9),
+            (Some(1), Age::AsWritten, 1),
+            (Some(1), Age::Newest, 4),
+        ] {
             let decide = |seen, is_changed| {
-                assert_eq!((seen, is_changed), (written.unwrap_or(0), true));
-                version
+                assert_eq!((seen, is_changed), (claimed, true));
+                9
             };
-            let text = with_version(&file(written, 2000), &file(Some(4), 1000), decide).unwrap();
-            assert_eq!(text, file(Some(version), 2000));
+            let text = with_version(&file(written, 2000), &in_force(), age, decide).unwrap();
+            assert!(text.starts_with(&file(Some(9), 2000)), "{text}");
+            assert_eq!(Numbering::of(&text), Numbering::new(9, written.unwrap_or(0)));
         }
     }
 
     #[test]
     fn the_same_settings_are_no_change() {
-        let in_force = file(Some(4), 1000);
         let decide = |_, is_changed| 4 + u64::from(is_changed);
-        assert_eq!(with_version(&file(None, 1000), &in_force, decide).unwrap(), in_force);
+        assert_eq!(with_version(&file(None, 1000), &in_force(), Age::AsWritten, decide).unwrap(), in_force());
     }
 }

@@ -88,6 +88,8 @@ pub enum LoopEvent {
     /// The authkey on this disk, read periodically. It is never adopted, and only serves to warn if it differs from the
     /// one in use.
     KeyChecked(Vec<u8>),
+    /// The settings of the corosync.conf on this disk, read periodically and after each change of the one in force.
+    ConfOnDisk(Option<String>),
     /// The disks that sbd reads have changed.
     SbdDisks(Option<String>),
 }
@@ -140,6 +142,7 @@ impl Shell {
                 self.notices.has_other_key_on_disk = key != self.setup.authkey;
                 None
             }
+            LoopEvent::ConfOnDisk(settings) => self.on_conf_on_disk(settings),
             LoopEvent::SbdDisks(disks) => self.report_sbd_disks(disks),
         }
     }

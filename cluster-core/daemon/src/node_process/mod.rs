@@ -7,6 +7,7 @@ mod agents;
 mod authkey;
 mod changes;
 mod clients;
+mod conf_file;
 mod corosync_conf;
 mod discovery;
 mod events;
@@ -84,6 +85,7 @@ struct Shell {
     witness: crate::witness::link::Link,
     link_watch: LinkWatch,
     key_reader: authkey::KeyReader,
+    conf_watch: conf_file::ConfWatch,
     notices: notices::Notices,
     /// The discovery of nodes, if corosync.conf does not list them.
     discovery: Option<Discovery>,

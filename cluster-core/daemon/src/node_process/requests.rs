@@ -170,6 +170,7 @@ impl Shell {
             }
             return;
         }
+        self.conf_watch.on_response(number, &response);
         let Some(request) = self.requests.pending.remove(&number) else { return };
         if request.wants_statistics {
             response = self.with_daemon_statistics(response);

@@ -3,6 +3,7 @@
 
 use super::agents::{Agents, Descriptions};
 use super::authkey::KeyReader;
+use super::conf_file::{ConfStore, ConfWatch};
 use super::executor_link::{ExecutorLink, Greeting};
 use super::feeder_link::FeederLink;
 use super::link_watch::LinkWatch;
@@ -49,6 +50,7 @@ struct Prepared {
     addresses: Addresses,
     resumed: Resumed,
     store: Store,
+    conf_store: ConfStore,
     stand_in: Option<StandIn>,
     feeder: Option<FeederLink>,
     executor: ExecutorLink,
@@ -75,6 +77,8 @@ impl Shell {
         let (executor, greeting) = ExecutorLink::connect(&paths.executor_socket(), &args, to_loop.clone())?;
         let discovery = discovery::search(&paths, &mut setup, &to_loop)?;
         let (store, recovered) = Store::open(&paths.cib())?;
+        let last_quorate = recovered.document.as_ref().and_then(Document::last_quorate_corosync_conf);
+        let conf_store = ConfStore::open(&paths, &mut setup, last_quorate.as_ref());
         let stored = Start { lost: recovered.lost, ..read_stored_state(&paths, &setup, recovered.document)? };
         let resumed = begin_incarnation(&paths, &greeting);
         let incarnation = resumed.incarnation();
@@ -87,6 +91,7 @@ impl Shell {
             addresses,
             resumed,
             store,
+            conf_store,
             stand_in,
             feeder,
             executor,
@@ -119,6 +124,7 @@ impl Shell {
             addresses,
             resumed,
             store,
+            conf_store,
             stand_in,
             feeder,
             executor,
@@ -136,7 +142,7 @@ impl Shell {
             socket::listen(&paths.core_socket(), &setup.name, recent_events.clone(), to_loop.clone())?;
         permits::listen(&paths.permit_socket(), to_loop.clone())?;
         let snapshots = Snapshots::start(clients.clone(), to_loop.clone())?;
-        let workers = Workers::start(&paths, &setup.name, store, locations, &to_loop)?;
+        let workers = Workers::start(&paths, &setup.name, store, conf_store, locations, &to_loop)?;
         watch_signals(signals, to_loop.clone())?;
         let service_events = watch_services(locations, to_loop.clone());
         if paths.root().is_none() && locations.systemd_runs {
@@ -152,6 +158,7 @@ impl Shell {
         name_resolver.watch(&setup, &addresses);
         sys::lock_memory();
         Ok(Shell {
+            conf_watch: ConfWatch::new(&config.corosync),
             driver: Driver::new(config, resumed),
             alerts: Alerts::new(locations.surroundings.clone(), incarnation),
             link_watch: LinkWatch::default(),
@@ -199,6 +206,7 @@ impl Shell {
             self.driver.on_description(now(), description.agent.clone(), has_metadata);
         }
         self.driver.start(now(), start, missed);
+        self.publish_started_with();
         if is_first_process {
             self.apply_start_state();
         }

@@ -36,6 +36,7 @@ impl Storage for Embedded {
             paths.node_name(),
             paths.corosync_conf_in_force(),
             paths.corosync_conf_changed(),
+            paths.corosync_conf_version(),
         ];
         state.iter().try_for_each(|path| remove_tree(path))
     }

@@ -16,7 +16,9 @@ use std::collections::BTreeMap;
 const RESEND_MS: u64 = 500;
 
 /// An attribute that is set while the file on the node's disk is not the one in force.
-pub(super) const OTHER_CONF: &str = "#other-corosync-conf";
+pub const OTHER_CONF: &str = "#other-corosync-conf";
+/// An attribute with a digest of the file that the node has started with. The daemon sets it, and a reload deletes it.
+pub const STARTED_WITH: &str = "#started-corosync-conf";
 
 /// The standing of the corosync.conf that is in force on this node.
 #[derive(Default)]
@@ -57,6 +59,8 @@ impl Membership {
             return;
         }
         if corosync.version > cx.config.corosync.version {
+            // Otherwise the file that this one replaces would be applied again.
+            cx.emit(Effect::SetFlagAttribute { name: STARTED_WITH, is_set: false });
             self.adopt_corosync_conf(cx, corosync, self.quorate());
         }
     }

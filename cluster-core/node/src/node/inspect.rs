@@ -4,11 +4,12 @@ use super::{Lifecycle, Node};
 use crate::config::CorosyncConf;
 use crate::invariant::ensure;
 use crate::local::inspect::Tended;
+use crate::membership::corosync_conf::STARTED_WITH;
 use crate::membership::view::{View, ViewId};
 use crate::replica::entry::Entry;
 use crate::replica::render::Reader;
 use crate::replica::snapshot::CibSnapshot;
-use crate::{Cib, FenceRequest};
+use crate::{Cib, FenceRequest, NodeId};
 use rhapsody_transition::ActionResource;
 use std::collections::BTreeMap;
 
@@ -96,6 +97,22 @@ impl Node {
     /// The corosync.conf that is in force here.
     pub fn corosync(&self) -> &CorosyncConf {
         &self.env.config.corosync
+    }
+
+    /// Whether this node has quorum, and all members have [started with](STARTED_WITH) the same corosync.conf as it
+    /// has. `listed` is that file's nodelist. Those of its nodes that are in the cluster already must be members.
+    pub fn have_all_started_alike(&self, listed: &[NodeId]) -> bool {
+        let (Some(view), Some(own)) = (self.membership.view(), self.own_attribute(STARTED_WITH)) else {
+            return false;
+        };
+        let has_started_alike = |id: &NodeId| {
+            let digest =
+                self.replica.status().nodes.get(id).and_then(|state| state.attributes.get(STARTED_WITH));
+            digest.is_some_and(|digest| digest == own)
+        };
+        self.is_quorate()
+            && view.members.keys().all(has_started_alike)
+            && listed.iter().all(|id| view.members.contains_key(id) || self.env.config.peer(*id).is_none())
     }
 
     /// The committed configuration.

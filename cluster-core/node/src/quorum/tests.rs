@@ -188,6 +188,27 @@ fn added_node_does_not_satisfy_wait_for_all() {
 }
 
 #[test]
+fn an_edited_file_waits_only_for_removed_nodes_that_may_have_gone_on_alone() {
+    // The old file, the new one, whether `last_man_standing` has ever dropped a node, and the result.
+    for (old, new, standing_unknown, is_quorate) in [
+        ("3 wfa", "2 two_node", false, true),
+        ("3 wfa lms", "2 two_node", true, true),
+        ("5 wfa", "3 wfa", false, true),
+        ("5 wfa lms", "3 wfa", false, true),
+        ("5 wfa lms", "3 wfa", true, false),
+        ("3 wfa lms atb", "2 two_node", true, false),
+        ("4 wfa", "2 two_node", false, false),
+        ("2 two_node", "1", false, false),
+    ] {
+        let before = vec![config(old).corosync];
+        let booted = Memory { before, edited: true, standing_unknown, ..Memory::default() };
+        let shrunk = config(new);
+        let members = shrunk.corosync.nodes.iter().map(|peer| peer.id).collect();
+        assert_eq!(judge(&shrunk, &booted, &members).quorate, is_quorate, "{old} to {new}");
+    }
+}
+
+#[test]
 fn quorum_is_unreachable_if_the_nodelist_lacks_a_majority_of_the_expected_votes() {
     for (text, is_reachable) in [("1 ev=3", false), ("2 ev=3", true), ("2 two_node", true), ("3", true)] {
         assert_eq!(can_be_had(&config(text).corosync), is_reachable, "{text}");

@@ -95,6 +95,13 @@ pub struct Meta {
     pub persistent: PersistentState,
 }
 
+impl crate::Document {
+    /// The corosync.conf that the node's last quorate view used, without its text.
+    pub fn last_quorate_corosync_conf(&self) -> Option<CorosyncConf> {
+        crate::kept::read::<Meta>(&self.meta)?.persistent.corosync
+    }
+}
+
 /// The digest of the `<configuration>` section (and nothing else of the CIB).
 pub fn digest(cib: &Cib) -> String {
     let text = cib.configuration().map(|section| cib.compact(section)).unwrap_or_default();

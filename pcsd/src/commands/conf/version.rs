@@ -2,25 +2,29 @@
 
 use super::push::{QUERY_TIMEOUT, names};
 use crate::commands::{Ctx, Done, quorum_view};
+use crate::corosync;
 use crate::peers::{self, PeerRequest};
 use rhapsody_api::{Report, messages};
 use rhapsody_conf::Conf;
-use std::cmp::Ordering;
 
 /// Gives the changed file the version that follows `before`. Fails if a node has a file that is newer, or that is
 /// different at the same version, because another change would be lost.
 pub async fn with_next_version(ctx: &Ctx, before: &Conf, mut after: Conf, nodes: &[String]) -> Done<Conf> {
-    let version = before.config_version();
+    let version = corosync::version(&ctx.app.paths, before);
     // With node discovery each node records the nodes that it has found, so their files may differ.
-    let lists_nodes = !crate::corosync::uses_discovery(&ctx.app.paths);
+    let lists_nodes = !corosync::uses_discovery(&ctx.app.paths);
     let mut outcome = Ok(());
     for (node, their_conf) in fetch_files(ctx, nodes).await {
-        let message = match their_conf.config_version().cmp(&version) {
-            Ordering::Greater => messages::corosync_config_differs_newer(&ctx.app.host),
-            Ordering::Equal if lists_nodes && their_conf.canonical() != before.canonical() => {
-                messages::corosync_config_differs(&ctx.app.host)
-            }
-            _ => continue,
+        let theirs = their_conf.config_version();
+        let message = if theirs > version {
+            messages::corosync_config_differs_newer(&ctx.app.host)
+        } else if lists_nodes
+            && theirs >= before.config_version()
+            && their_conf.unversioned() != before.unversioned()
+        {
+            messages::corosync_config_differs(&ctx.app.host)
+        } else {
+            continue;
         };
         outcome = Err(ctx.fail(Report::error(message).on_node(node)));
     }
@@ -55,14 +59,14 @@ async fn check_enough_reached(ctx: &Ctx, before: &Conf, after: &Conf, nodes: &[S
 pub async fn with_newest_version(ctx: &Ctx, mut conf: Conf, nodes: &[String]) -> Done<Conf> {
     let versions =
         fetch_files(ctx, nodes).await.into_iter().map(|(_, their_conf)| their_conf.config_version());
-    conf.succeed(versions.fold(conf.config_version(), u64::max));
+    conf.succeed(versions.fold(corosync::version(&ctx.app.paths, &conf), u64::max));
     check_valid(ctx, &conf)?;
     Ok(conf)
 }
 
 /// Validates the file before it is sent, since no node would accept an invalid one.
 fn check_valid(ctx: &Ctx, conf: &Conf) -> Done {
-    crate::corosync::check(&conf.tidy())
+    corosync::check(&conf.tidy())
         .map_err(|error| ctx.stop(messages::corosync_config_invalid_not_sent(&format!("{error:#}"))))
 }
 

@@ -9,6 +9,9 @@ use crate::compat::exit::{Exit, Outcome, Problem};
 use crate::compat::store::{Store, unexpected};
 use crate::{settings, target_conf};
 use rhapsody_api::core::{Member, Request, Response};
+use rhapsody_conf::Conf;
+use rhapsody_engine::EngineKind;
+use rhapsody_host::Paths;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
@@ -125,17 +128,27 @@ fn read_icmap() -> Result<Map, Problem> {
         Response::Quorum(quorum) => quorum,
         other => return Err(unexpected(&other)),
     };
-    let Ok(Some(conf)) = target_conf::of_this_host() else {
+    let in_force = conf_of_core();
+    let path_on_disk = settings::corosync_conf().filter(|_| in_force.is_none());
+    let Some(conf) = in_force.or_else(|| target_conf::of_this_host().ok()?) else {
         return Err(tool_error("corosync.conf of this node cannot be read"));
     };
     let mut map = icmap::from_conf(&conf);
     // The file on disk only restores the old form of some keys. If it cannot be read, the effective values stay.
-    if let Some(written) = settings::corosync_conf().and_then(|path| target_conf::read(path.to_str()?).ok()) {
+    if let Some(written) = path_on_disk.and_then(|path| target_conf::read(path.to_str()?).ok()) {
         icmap::restore_written_totem(&mut map, &written);
     }
     icmap::add_runtime_keys(&mut map, &local_node, &members, &quorum);
     icmap::add_totem_timings(&mut map, conf.settings().token_ms);
     Ok(map)
+}
+
+/// The corosync.conf that the embedded core uses, which the disk need not have. The core records none if it discovers
+/// the nodes, and only root can read its record.
+fn conf_of_core() -> Option<Conf> {
+    let paths = Paths::from_env();
+    let conf = target_conf::read(paths.corosync_conf_in_force().to_str()?).ok()?;
+    (rhapsody_engine::detect(&paths) == EngineKind::Embedded).then_some(conf)
 }
 
 fn read_stats() -> Result<Map, Problem> {

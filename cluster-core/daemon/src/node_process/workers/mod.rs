@@ -6,6 +6,7 @@ mod persist;
 mod scheduler;
 
 use super::LoopEvent;
+use super::conf_file::ConfStore;
 use crate::agent::AgentLocations;
 use crate::store::cib::Store;
 use rhapsody_host::Paths;
@@ -33,11 +34,12 @@ impl Workers {
         paths: &Paths,
         node_name: &str,
         store: Store,
+        conf_store: ConfStore,
         locations: &AgentLocations,
         to_loop: &SyncSender<LoopEvent>,
     ) -> std::io::Result<Workers> {
         Ok(Workers {
-            persist: persist::start(paths.clone(), store, to_loop.clone())?,
+            persist: persist::start(paths.clone(), store, conf_store, to_loop.clone())?,
             scheduler: scheduler::start(paths, to_loop.clone())?,
             journal: journal::start(paths, node_name, locations.surroundings.log_file.clone())?,
         })

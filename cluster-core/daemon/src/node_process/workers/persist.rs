@@ -1,7 +1,8 @@
 //! The thread that writes the CIB, corosync.conf and caches.
 
 use super::STACK_BYTES;
-use crate::node_process::{LoopEvent, authkey, corosync_conf};
+use crate::node_process::conf_file::{self, ConfStore};
+use crate::node_process::{LoopEvent, authkey};
 use crate::store::cib::Store;
 use crate::{log, threads};
 use rhapsody_conf::Conf;
@@ -35,10 +36,11 @@ pub(super) enum Job {
 pub(super) fn start(
     paths: Paths,
     store: Store,
+    conf_store: ConfStore,
     to_loop: SyncSender<LoopEvent>,
 ) -> std::io::Result<Sender<Job>> {
     let (queue, jobs) = channel();
-    let mut worker = Worker { paths, store, to_loop };
+    let mut worker = Worker { paths, store, conf_store, to_loop };
     threads::spawn("persist", STACK_BYTES, move || {
         let _ = worker.run(&jobs);
     })?;
@@ -49,6 +51,7 @@ pub(super) fn start(
 struct Worker {
     paths: Paths,
     store: Store,
+    conf_store: ConfStore,
     to_loop: SyncSender<LoopEvent>,
 }
 
@@ -100,11 +103,12 @@ impl Worker {
     }
 
     /// Also reads the key that the file names, because the loop must not wait for the disk.
-    fn store_corosync_conf(&self, corosync: &CorosyncConf) {
-        let result = corosync_conf::store(&self.paths, corosync).map_err(|error| format!("{error:#}"));
+    fn store_corosync_conf(&mut self, corosync: &CorosyncConf) {
+        let result = self.conf_store.store(corosync).map_err(|error| format!("{error:#}"));
         let conf = Conf::parse(&corosync.text).map_err(anyhow::Error::new);
         let key = conf.and_then(|conf| authkey::read(&self.paths, &conf));
         let _ = self.report(LoopEvent::CorosyncConfStored { version: corosync.version, result, key });
+        let _ = self.report(LoopEvent::ConfOnDisk(conf_file::settings_on_disk(&self.paths)));
     }
 
     fn report(&self, event: LoopEvent) -> ControlFlow<()> {
