@@ -354,11 +354,19 @@ fn under_the_name_of_pcs_our_warnings_name_no_resource_or_node() {
     let clone = r#"<clone id="copies"><group id="pair"><primitive id="redis" class="ocf" provider="heartbeat"
                    type="Dummy"/></group></clone>"#;
     let mut status = status("", &format!("{VIP}{clone}"), &started("vip", "IPaddr2"), ONLINE);
-    let added =
-        ["VIP is lost", "n2 is drained", "copies lag", "'pair' moves", "redis:0 fails", "A disk is full"];
+    let added = [
+        "VIP is lost",
+        "n2 is drained",
+        "copies lag",
+        "'pair' moves",
+        "redis:0 fails",
+        "Pairs",
+        "A disk is full",
+    ];
     status.warnings.extend(added.map(|text| rhapsody_status::Warning { code: "LATER", text: text.into() }));
     status.hide_names_in_warnings();
     let text = text(&status);
     assert!(text.contains("No stonith devices"), "{text}");
-    assert!(text.contains("\nA disk is full\n5 more in 'rhapsody status'\n"), "{text}");
+    let masked = "\n*** is lost\n*** is drained\n*** lag\n'***' moves\n***:0 fails\nA disk is full\n";
+    assert!(text.contains(&format!("{masked}More in 'rhapsody status'\n")), "{text}");
 }
