@@ -9,7 +9,7 @@ mod monitors;
 mod nodes;
 mod services;
 
-pub use monitors::stopped_replica;
+pub use monitors::{is_stopped_replica, stopped_replica};
 
 use crate::baseline::Baseline;
 use rhapsody_api::readiness::Finding;

@@ -44,7 +44,7 @@ mod watchdogs;
 pub use candidates::{Candidate, candidates};
 pub use definitions::definitions;
 pub use fencing::same_machine;
-pub use findings::{FILE_DIFFERS_FIX, stopped_replica, warning};
+pub use findings::{FILE_DIFFERS_FIX, is_stopped_replica, stopped_replica, warning};
 pub use layout::Layout;
 pub use outlook::{Outlook, findings, outlook};
 pub use regressions::regressions;

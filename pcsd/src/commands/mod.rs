@@ -34,6 +34,7 @@ mod quorum_view;
 pub mod readiness;
 mod redaction;
 mod remote_node;
+mod replicas;
 mod report;
 pub mod request_limits;
 pub mod resource;

@@ -15,10 +15,17 @@ const MYSQL_AGENTS: [&str; 2] = ["mysql", "mariadb"];
 /// The default of their parameter `reader_attribute`, which names that attribute.
 const READER_ATTRIBUTE_DEFAULT: &str = "readable";
 
+const REPLICA_BEHIND: &str = "replica-behind";
+
+/// Whether the finding is one of [`stopped_replica`].
+pub fn is_stopped_replica(finding: &Finding) -> bool {
+    super::code(finding) == REPLICA_BEHIND
+}
+
 /// The warning about a replica. `state` is a phrase such as "has stopped or lags".
 pub fn stopped_replica(id: &str, node: &str, state: &str) -> Finding {
     warning(
-        format!("replica-behind@{id}@{node}"),
+        format!("{REPLICA_BEHIND}@{id}@{node}"),
         format!("The replica of {id} on {node} {state}, so its promotion would lose data"),
         format!("repair the replication on {node}, and run the check again"),
     )

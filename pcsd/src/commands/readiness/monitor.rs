@@ -6,7 +6,7 @@ use super::{predict, probes};
 use crate::app::App;
 use rhapsody_cib::{Cib, ClusterOptions};
 use rhapsody_engine::{VersionKey, node_state};
-use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Verdict, text};
+use rhapsody_readiness::{Evidence, ResourceProblem, Scope, Verdict, is_stopped_replica, text};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -100,7 +100,7 @@ fn has_problems(evidence: &Evidence) -> bool {
     evidence.nodes.values().any(|node| {
         node.has_witness_vote == Some(false)
             || node.resources.values().any(is_missing)
-            || node.findings.iter().any(|finding| finding.error)
+            || node.findings.iter().any(|finding| finding.error || is_stopped_replica(finding))
     })
 }
 
